@@ -99,7 +99,7 @@ export class Mover {
     const { world } = this.#host;
     const what = `reassign ${move.topic}-${move.partition} to ${move.replicas?.join() ?? 'its original replicas'}`;
     movePartitions(this.#admin, [move]).then(
-      ([outcome]) => world.note(`${what}: ${outcome?.error?.message ?? 'begun'}`),
+      ([outcome]) => world.note(`${what}: ${outcome?.error?.message ?? 'started'}`),
       (error: Error) => {
         if (error instanceof ClientError) world.note(`${what}: ${error.message}`);
         else world.fail(error);
