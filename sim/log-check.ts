@@ -33,14 +33,20 @@ const EXPLAINED_EVENTS: Readonly<Record<ErrorCause, readonly LogEvent[]>> = {
   'no-quorum': ['quorum.unavailable'],
 };
 
-/** For any other logged error or fatal error, the pattern that its details must match. */
-const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, RegExp>> = {
-  storage:
-    /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline|log director|cannot be written|cannot write the metadata log/i,
-  corruption: /damaged|corrupt/i,
-  'lost-writes': /records are missing|missing records/i,
-  'no-quorum':
-    /quorum is unavailable|rejected this broker's registration: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
+/** Any other logged or fatal error is explained only if its details match one of these patterns. */
+const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
+  storage: [
+    /\b(EIO|ENOSPC|EDQUOT|ENOENT|disk)\b|offline/i,
+    // "Move it out of the log directory" is advice about leftover records, not a storage failure.
+    /(?<!move it out of the )log director/i,
+    /cannot be written|cannot write the metadata log|failed to write the topic ID/i,
+  ],
+  corruption: [/damaged|corrupt/i],
+  'lost-writes': [/records are missing|missing records/i],
+  'no-quorum': [
+    /quorum is unavailable/,
+    /rejected this broker's registration: (NOT_CONTROLLER|REQUEST_TIMED_OUT)/,
+  ],
 };
 
 /** Matches a logged exception that indicates a programming error. */
@@ -115,7 +121,9 @@ export class LogCheck {
   #isExplained(text: string): boolean {
     const details = text.replaceAll(IGNORED_FIELD, '');
     return [...this.#causes].some(
-      (cause) => hasEvent(text, ...EXPLAINED_EVENTS[cause]) || EXPLAINED_DETAILS[cause].test(details),
+      (cause) =>
+        hasEvent(text, ...EXPLAINED_EVENTS[cause]) ||
+        EXPLAINED_DETAILS[cause].some((pattern) => pattern.test(details)),
     );
   }
 
