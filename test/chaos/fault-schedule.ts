@@ -11,20 +11,22 @@ import type { Fault } from './faults/fault.ts';
 import type { History } from './history.ts';
 import { outageBoundMs, type Timeouts } from './timeouts.ts';
 
-/** After a checked round. A storm neither starts a run nor follows another by chance. */
+/**
+ * Probability that a storm follows a checked round. A random storm never starts a run or follows another
+ * storm.
+ */
 const STORM_CHANCE = 0.4;
 const STORM_FAULTS = { least: 2, most: 5 };
 const MAX_STORM_PAUSE_MS = 4_000;
 const ACTIVE_CONTROLLER_CHANCE = 0.4;
 const SECOND_VICTIM_CHANCE = 0.3;
-/** Share of the faults that outlast every timeout. */
+/** Fraction of faults that last longer than every timeout. */
 const LONG_CHANCE = 0.25;
 const RECOVERY_WAIT = { timeoutMs: 45_000, intervalMs: 100 };
 const POLL_MS = 200;
-/** A partition has recovered if it has accepted a write this recently. */
+/** A partition has recovered if it accepted a write within this time. */
 const RECOVERED_MS = 600;
 
-/** What a schedule acts on and reports to. */
 export interface ScheduleContext {
   readonly arena: Arena;
   readonly history: History;
@@ -34,8 +36,9 @@ export interface ScheduleContext {
 }
 
 /**
- * Injects faults in rounds, each of which starts and ends with all replicas in sync. A checked round harms a
- * minority and verifies availability. A storm overlaps faults on any number of nodes; only safety applies.
+ * Injects faults in rounds, each of which starts and ends with all replicas in sync. A checked round affects
+ * a minority of nodes and verifies availability. A storm overlaps faults on any number of nodes and verifies
+ * only safety.
  */
 export class FaultSchedule {
   readonly #context: ScheduleContext;
@@ -49,14 +52,14 @@ export class FaultSchedule {
   readonly counts = new Map<string, number>();
   checkedRounds = 0;
 
-  /** @param faults at least one */
+  /** @param faults must not be empty */
   constructor(context: ScheduleContext, faults: readonly Fault[], random: Random) {
     this.#context = context;
     this.#faults = faults;
     this.#random = random;
   }
 
-  /** Starts rounds for this long, or until the first anomaly. All nodes run afterwards. */
+  /** Runs rounds until the duration has elapsed or a violation is found. All nodes are running afterwards. */
   async run(durationMs: number): Promise<void> {
     const { history, logs } = this.#context;
     const endMs = performance.now() + durationMs;
@@ -89,7 +92,7 @@ export class FaultSchedule {
         return Number.isFinite(allowedMs) && currentMs > RECOVERED_MS && currentMs <= allowedMs;
       });
     probes.reset();
-    // A repair must not be what ends an outage.
+    // Keep the fault active until the partitions recover, so that the repair is not what ends the outage.
     await Promise.all(
       [...victims].map(([id, fault]) =>
         this.#inject(fault, id, random.fork(), () => isChecked && isPending()),
@@ -148,7 +151,7 @@ export class FaultSchedule {
     await this.#recover();
   }
 
-  /** @param mustLast postpones the repair while it is true; null in a storm, whose faults are short */
+  /** @param shouldPersist delays the repair while it returns true; null in a storm, where faults are short */
   async #inject(fault: Fault, id: number, random: Random, mustLast: (() => boolean) | null): Promise<void> {
     const { arena, history, timeouts } = this.#context;
     const isLong = mustLast !== null && fault.recovery !== 'handover' && random.chance(LONG_CHANCE);
@@ -170,7 +173,9 @@ export class FaultSchedule {
     }
   }
 
-  /** Waits until all replicas are in sync and writable, with the preferred leaders leading. */
+  /**
+   * Waits until all replicas are in sync, the preferred leaders are elected and all partitions are writable.
+   */
   async #recover(): Promise<void> {
     const { arena, history, probes } = this.#context;
     const supervisor = setInterval(() => this.#restartExitedNodes(), POLL_MS);

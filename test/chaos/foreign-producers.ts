@@ -7,34 +7,37 @@ import { sleep } from '../harness/wait.ts';
 import { LineProducer } from '../torture/line-producer.ts';
 import type { History } from './history.ts';
 
-/** Between the key and the value of a line. */
+/** Separates the key from the value in an input line. */
 const SEPARATOR = '|';
-/** A program is fed so many records at once, so often, and so many times before another takes its place. */
+/** Each process receives `records` records every `everyMs`, and is replaced after `times` such bursts. */
 const FEED = { records: 50, everyMs: 500, times: 120 };
 const SEEN_INTERVAL_MS = 50;
-/** Characters of what a program says when it fails. */
+/** Maximum length of the output reported for a failed process. */
 const SHOWN_OUTPUT = 1_000;
 /** Longer than any run. */
 const NEVER_MS = 4 * 3600_000;
 
-/** A foreign program that sends lines as records. */
+/** A third-party program that produces each input line as a record. */
 export interface ForeignClient {
   readonly name: 'librdkafka' | 'java';
   readonly mix: SizeMix;
   readonly command: string;
-  /** False where it reads more of its input before it sends the first line. */
+  /** False if the client buffers more input before it sends the first line. */
   readonly sendsAtOnce: boolean;
   readonly args: (bootstrap: string, topic: string) => readonly string[];
 }
 
-/** The SASL listeners that clients use in place of the plaintext ones. */
+/** The SASL listeners that clients use instead of the plaintext ones. */
 export interface SaslAccess {
   readonly bootstrap: string;
-  /** Valid for PLAIN too, which librdkafka uses. */
+  /** Also valid for PLAIN, which librdkafka uses. */
   readonly credentials: ScramCredentials;
 }
 
-/** The foreign clients of this machine. @throws Error when one is missing */
+/**
+ * Returns the third-party clients installed on this machine.
+ * @throws Error if one is missing
+ */
 export async function foreignClients(sasl: SaslAccess | null = null): Promise<ForeignClient[]> {
   const kcat = findTool('kcat');
   if (kcat === null) throw new Error('kcat is not installed');
@@ -42,7 +45,7 @@ export async function foreignClients(sasl: SaslAccess | null = null): Promise<Fo
   return [librdkafka(kcat, sasl), java(tools, sasl)];
 }
 
-/** The properties with which librdkafka authenticates, as `name=value`. */
+/** Returns librdkafka's authentication properties as `name=value` strings. */
 export function librdkafkaSasl(sasl: SaslAccess | null): string[] {
   if (sasl === null) return [];
   const { username, password } = sasl.credentials;
@@ -62,7 +65,7 @@ function librdkafka(kcat: string, sasl: SaslAccess | null): ForeignClient {
     mix: MOSTLY_SMALL,
     command: kcat,
     sendsAtOnce: false,
-    // Without -E it exits when no broker is reachable.
+    // Without -E, kcat exits when no broker is reachable.
     args: (bootstrap, topic) =>
       ['-E', '-b', sasl?.bootstrap ?? bootstrap, '-P', '-t', topic, '-p', '0', '-K', SEPARATOR].concat(
         properties.flatMap((property) => ['-X', property]),
@@ -101,8 +104,8 @@ function java(tools: KafkaTools, sasl: SaslAccess | null): ForeignClient {
 }
 
 /**
- * Runs one program of a foreign client after the other on partition 0 of a topic. A program that ends well
- * has had all its records acknowledged.
+ * Produces to partition 0 of a topic with a sequence of third-party client processes. A successful exit means
+ * that all of the process's records were acknowledged.
  */
 export class ForeignProducer {
   readonly #client: ForeignClient;
@@ -121,17 +124,17 @@ export class ForeignProducer {
     void this.#run();
   }
 
-  /** For people. */
+  /** Display name for messages. */
   get name(): string {
     return `${this.#client.name} in ${this.#topic}-0`;
   }
 
-  /** Records whose outcome the program has not told. */
+  /** Number of records whose outcome is not yet known. */
   get underWay(): number {
     return this.#current?.count ?? 0;
   }
 
-  /** Gives nothing new; what is under way goes on. */
+  /** Stops sending new records and lets in-flight records complete. */
   drain(): void {
     this.#isDraining = true;
   }
@@ -154,7 +157,8 @@ export class ForeignProducer {
     this.#current = lines;
     let failure: unknown = null;
     try {
-      // While the broker knows nothing of the producer, it may take a second batch and refuse the first.
+      // Wait for the first record. Without producer state, the broker could accept the second batch and then
+      // reject the first.
       await lines.feed(1);
       while (sendsAtOnce && !this.#history.hasSeen(number) && !lines.hasFailed) await sleep(SEEN_INTERVAL_MS);
       for (let i = 0; i < FEED.times && !this.#isDraining; i++) {

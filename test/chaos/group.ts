@@ -10,15 +10,18 @@ import { nameOf, PartitionReader, type ReaderWorld } from './readers.ts';
 const GROUP = 'workers';
 const PAUSE_MS = 200;
 const COMMIT_EVERY_MS = 500;
-/** A member leaves after a while, and another takes its place. */
+/** Range of a member's lifetime, after which it leaves and is replaced. */
 const STAY_MS = { least: 5_000, most: 40_000 };
-/** Shorter than a run, so that a member that was cut off is replaced. */
+/** Shorter than a run, so that a member that was partitioned away is replaced. */
 const TIMEOUTS = { requestTimeoutMs: 10_000, timeoutMs: 20_000, sessionTimeoutMs: 10_000 };
 
-/** Where a group goes on reading. */
+/** Committed offsets by partition name. */
 type Offsets = ReadonlyMap<string, number>;
 
-/** Members of one group that read, commit, leave and join; what they ask and are told goes to the history. */
+/**
+ * Runs the members of a consumer group, which consume, commit, leave and rejoin. Their requests and responses
+ * are recorded in the history.
+ */
 export class GroupReaders {
   readonly #world: ReaderWorld;
   readonly #admin: GroupAdmin;
@@ -32,7 +35,7 @@ export class GroupReaders {
     this.#done = Promise.all(lives);
   }
 
-  /** Ends all members, and asks a last time for what the group has committed. */
+  /** Stops all members and fetches the committed offsets one last time. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#done;
@@ -41,7 +44,7 @@ export class GroupReaders {
     this.#admin.close();
   }
 
-  /** Lets all members end by themselves. */
+  /** Signals all members to stop without waiting for them. */
   close(): void {
     this.#isStopped = true;
     this.#admin.close();
@@ -58,7 +61,7 @@ export class GroupReaders {
           await this.#readGeneration(member, `${actor}.${life}`, untilMs);
         await member.leave();
       } catch (error) {
-        // It is replaced: what it could not do, or does not know to be done, another member does.
+        // The member is replaced, and its successor redoes any work that failed or has an unknown outcome.
         if (!(error instanceof ClientError)) throw error;
       }
       member.close();
@@ -66,7 +69,7 @@ export class GroupReaders {
     }
   }
 
-  /** Joins, and reads from the committed offsets on until the group changes. */
+  /** Joins the group and consumes from the committed offsets until the next rebalance. */
   async #readGeneration(member: GroupMember, actor: string, untilMs: number): Promise<void> {
     const assigned = await member.join();
     const committed = await this.#committed(actor);
@@ -97,7 +100,7 @@ export class GroupReaders {
       .filter(({ offset }) => offset > 0);
     const ask = this.#ask('commit', actor, new Map(offsets.map((one) => [nameOf(one), textOf(one.offset)])));
     try {
-      // A try that was not answered may have been taken before the one that was refused.
+      // A rejection is inconclusive: an earlier attempt that got no response may have succeeded.
       this.#told(ask, (await member.commit(offsets)) ? 'accepted' : 'unknown');
     } catch (error) {
       this.#told(ask, 'unknown');
@@ -105,7 +108,7 @@ export class GroupReaders {
     }
   }
 
-  /** What the group has committed; null when nobody tells. */
+  /** Returns the group's committed offsets, or null if they cannot be fetched. */
   async #committed(actor: string): Promise<Offsets | null> {
     const names = this.#world.partitions.map(nameOf);
     const ask = this.#ask('fetch', actor, new Map());

@@ -14,25 +14,25 @@ import {
   type SimulationEvent,
 } from '../../sim/events.ts';
 
-/** More are not kept: one is enough to fail, a few help to see what they have in common. */
+/** One violation fails the run; a few more help to find the common cause. */
 const MAX_VIOLATIONS = 20;
 
-/** What all clients saw, held against the invariants of the simulator. */
+/** Checks everything that the clients observed against the simulator's invariants. */
 export class History {
   readonly #checkers: readonly Checker[];
   readonly #producers: boolean[] = [];
-  /** Acknowledged without an offset, by partition. */
+  /** Keys of records that were acknowledged without an offset, by partition. */
   readonly #placeless = new Map<PartitionName, Set<string>>();
   readonly #violations: Violation[] = [];
   readonly #included: History[] = [];
-  /** Producers of which readers have seen something. */
+  /** Producers from which at least one record has been consumed. */
   readonly #seenProducers = new Set<number>();
   #sequence = 0;
   #acknowledgedCount = 0;
   #observedCount = 0;
   #commitCount = 0;
 
-  /** @param checkers in place of those of plain records, where other things are seen */
+  /** @param checkers replaces the default checkers, which cover non-transactional records */
   constructor(checkers?: readonly Checker[]) {
     this.#checkers = checkers ?? [
       new AcknowledgedIsKept(),
@@ -46,12 +46,12 @@ export class History {
     ];
   }
 
-  /** What was found wrong, in the order in which it was seen. */
+  /** The violations in the order in which they were detected. */
   get violations(): readonly Violation[] {
     return [...this.#violations, ...this.#included.flatMap(({ violations }) => violations)];
   }
 
-  /** Counts the violations of another history, which has its own checkers, among these. */
+  /** Adds the violations of another history, which has its own checkers, to `violations`. */
   include(other: History): void {
     this.#included.push(other);
   }
@@ -68,22 +68,22 @@ export class History {
     return this.#commitCount;
   }
 
-  /** The number of a new producer. */
+  /** Registers a producer and returns its number. */
   addProducer(isIdempotent: boolean): number {
     return this.#producers.push(isIdempotent) - 1;
   }
 
-  /** True once a reader was handed a record of a producer. */
+  /** Whether any record of the producer has been consumed. */
   hasSeen(producer: number): boolean {
     return this.#seenProducers.has(producer);
   }
 
-  /** Orders what is asked of coordinators and what they answer. */
+  /** Returns a sequence number that orders coordinator requests and responses. */
   nextSequence(): number {
     return this.#sequence++;
   }
 
-  /** Shows an event to every checker. */
+  /** Passes an event to every checker. */
   emit(event: SimulationEvent): void {
     if (event.kind === 'acknowledged') this.#acknowledgedCount++;
     if (event.kind === 'observed') {
@@ -102,10 +102,7 @@ export class History {
       );
   }
 
-  /**
-   * A record was acknowledged, and its producer does not know at which offset: foreign programs tell only
-   * that all went well.
-   */
+  /** Records an acknowledgment whose offset is unknown. Third-party programs report only overall success. */
   acknowledgedSomewhere(partition: PartitionName, record: RecordIdentity): void {
     this.#acknowledgedCount++;
     let records = this.#placeless.get(partition);
@@ -113,7 +110,7 @@ export class History {
     records.add(recordKey(record));
   }
 
-  /** Something is wrong that no checker of records sees. */
+  /** Records a violation that was detected outside the checkers. */
   report(invariant: string, detail: string): void {
     this.#guard(() => {
       throw new Violation(invariant, detail);

@@ -9,7 +9,7 @@ import type { History } from './history.ts';
 import { OwnProducer, type ProducerPlan, WriteClock } from './producers.ts';
 import { audit, Follower, type LoadedPartition, type ReaderWorld, Rereader } from './readers.ts';
 
-/** Topics of the project's own client: their partitions, and the configs that make their logs different. */
+/** Topics written by the built-in client, with configs that exercise different log behavior. */
 const TOPICS: readonly {
   readonly name: string;
   readonly partitions: number;
@@ -20,7 +20,7 @@ const TOPICS: readonly {
 ];
 
 const IDEMPOTENT = { isIdempotent: true, compression: 0 } as const;
-/** From a record to near a megabyte in a batch; two producers share partition 0. */
+/** Batch sizes range from one record to almost 1 MB. Two producers share partition 0. */
 const PRODUCERS: readonly ProducerPlan[] = [
   { topic: 'records', partition: 0, ...IDEMPOTENT, burst: 2, everyMs: 50, batchBytes: 1 },
   { topic: 'records', partition: 0, ...IDEMPOTENT, burst: 15, everyMs: 150, batchBytes: 16_384 },
@@ -49,15 +49,18 @@ const GROUP_MEMBERS = 2;
 const DRAIN_TIMEOUT_MS = 30_000;
 const AUDIT_TIMEOUT_MS = 60_000;
 
-/** What a load consists of besides the project's own clients. */
+/** Options of a load, including the third-party clients to run alongside the built-in ones. */
 export interface LoadPlan {
   readonly clients: readonly ForeignClient[];
   readonly random: Random;
-  /** Below 1 the own clients write and read again less often: they share the processors with the nodes. */
+  /**
+   * Rate multiplier for the built-in producers and the rereader. Values below 1 leave more CPU time to the
+   * nodes.
+   */
   readonly pace?: number;
 }
 
-/** All clients of a run. */
+/** The producers and consumers of a run. */
 export class Load {
   readonly partitions: readonly LoadedPartition[];
   readonly clock = new WriteClock();
@@ -113,7 +116,7 @@ export class Load {
     return new Load(arena, history, partitions, { clients, random, pace });
   }
 
-  /** Writes nothing new, has everything under way acknowledged, and reads all of it again. */
+  /** Stops producing, waits for in-flight records to be acknowledged, then rereads every partition. */
   async finish(): Promise<void> {
     const { history } = this.#world;
     for (const producer of this.#producers) producer.drain();
@@ -139,7 +142,7 @@ export class Load {
     if (history.violations.length === 0) await audit(this.#world, AUDIT_TIMEOUT_MS);
   }
 
-  /** Ends all clients as they are. */
+  /** Closes all clients without draining them. */
   async close(): Promise<void> {
     for (const producer of [...this.#producers, ...this.#foreign]) producer.close();
     for (const reader of [this.#follower, this.#rereader, this.#group]) reader.close();

@@ -1,11 +1,11 @@
-// Injects faults into a real cluster under load, and checks its availability, its logs and everything that
-// the clients saw.
+// Injects faults into a real cluster under load, and checks its availability, its logs and the client
+// history.
 //
-//     npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--replicas 3] [--seed N]
-//                      [--faults kill,pause,…] [--sasl] [--default-timeouts] [--target odradek|kafka]
+// npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--replicas 3] [--seed N]
+// [--faults kill,pause,…] [--sasl] [--default-timeouts] [--target odradek|kafka]
 //
-// --controllers adds dedicated controllers to --nodes brokers. With --from COMMIT the nodes start on that
-// commit and get a rolling upgrade instead of faults; ODRADEK_CHECKOUT names an existing build of it.
+// --controllers adds dedicated controllers to the --nodes brokers. With --from COMMIT the nodes start on that
+// commit and get a rolling upgrade instead of faults; ODRADEK_CHECKOUT can point to an existing build of it.
 import { join } from 'node:path';
 import process from 'node:process';
 import { Random } from '../../src/base/random.ts';
@@ -25,31 +25,33 @@ import { settingsOf } from './timeouts.ts';
 import { upgradeOneByOne } from './upgrade.ts';
 import { Workloads } from './workloads/workloads.ts';
 
-/** For the start of a cluster and its return to health, in ms. */
+/** Time allowed for cluster startup and for recovery after the last fault. */
 const BEYOND_FAULTS_MS = 8 * 60_000;
-/** For the last reading, as a share of the time in which all was written. */
+/** Time allowed for the final audit, as a fraction of the run's duration. */
 const READING_SHARE = 0.5;
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const CHECKOUT_VARIABLE = 'ODRADEK_CHECKOUT';
 
-/** Compaction and transaction timeouts happen many times in a run. */
+/** Short intervals, so that compaction and transaction timeouts occur many times in a run. */
 const SETTINGS = {
   'log.cleaner.backoff.ms': '1000',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '1000',
 };
 
-/** Outside: prepares what needs the network, and runs the rest in a sandbox. */
+/**
+ * Runs outside the sandbox: prepares everything that needs network access, then re-executes in the sandbox.
+ */
 async function runOutside(options: Options): Promise<number> {
   const { seed, nodes, controllers, target, minutes, from } = options;
   console.log(`seed ${seed}: ${nodes + controllers} nodes of ${target} for ${minutes} minutes`);
   await KafkaTools.provide();
   if (from !== null) process.env[CHECKOUT_VARIABLE] ??= buildCommit(from).directory;
-  // The seed may have been drawn just now.
+  // Pass the seed explicitly, in case it was chosen at random.
   process.argv.push('--seed', String(seed));
   return await runInSandbox(canIsolate(), minutes * 60_000 * (1 + READING_SHARE) + BEYOND_FAULTS_MS);
 }
 
-/** Inside: the whole run. @returns true when nothing is wrong */
+/** Runs the test inside the sandbox. Returns true if no violation was found. */
 async function runInside(options: Options, directory: string): Promise<boolean> {
   const { from, replicationFactor } = options;
   const random = new Random(options.seed);
@@ -58,7 +60,7 @@ async function runInside(options: Options, directory: string): Promise<boolean> 
   const workloads = new Workloads(arena, history);
   const logs = new NodeLogs(arena, history);
   try {
-    // Commits that cannot replicate have no transactions in a cluster either.
+    // Old commits without replication do not support transactions in a cluster either.
     const plan = { isFull: from === null || replicationFactor > 1, overflowsEpochs: from === null };
     await workloads.start(plan, random.fork());
     if (from !== null) await upgradeOneByOne(arena, ODRADEK_NODE, history, options.minutes * 60_000);
@@ -125,7 +127,10 @@ function possibleFaults(faults: readonly Fault[], arena: Arena): Fault[] {
   return possible;
 }
 
-/** Skips what follows an anomaly: a broken cluster would only make it time out. */
+/**
+ * Runs the final checks. Stops at the first violation, since further steps would only time out on a broken
+ * cluster.
+ */
 async function audit(arena: Arena, workloads: Workloads, history: History): Promise<void> {
   const untilInSync = (): Promise<void> => arena.untilInSync(IN_SYNC_TIMEOUT_MS);
   for (const step of [untilInSync, () => workloads.finish(), untilInSync])

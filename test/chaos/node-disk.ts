@@ -12,12 +12,15 @@ import {
 import { join } from 'node:path';
 import { system } from './system.ts';
 
-/** Takes up nothing on the machine until it is written to. */
+/** The image is a sparse file, so it uses no disk space until it is written. */
 const SIZE_BYTES = 32 * 1024 ** 3;
-/** Left by the large part of the ballast and filled by writing, as the file system needs some room itself. */
+/**
+ * Space left by the preallocated ballast file, because the file system needs some itself. It is filled by
+ * writing.
+ */
 const REST_BYTES = 16 * 1024 ** 2;
 
-/** A file system of its own for the logs of one node, which can be filled up. */
+/** A dedicated file system for one node's logs, which a test can fill up. */
 export class NodeDisk {
   readonly path: string;
 
@@ -25,7 +28,10 @@ export class NodeDisk {
     this.path = path;
   }
 
-  /** Mounts one at `path`, in a file beside it. @throws Error where that is not possible */
+  /**
+   * Mounts a loop file system at `path`, backed by `<path>.img`.
+   * @throws Error if it cannot be created or mounted
+   */
   static create(path: string): NodeDisk {
     const image = `${path}.img`;
     mkdirSync(path, { recursive: true });
@@ -37,7 +43,7 @@ export class NodeDisk {
     return new NodeDisk(path);
   }
 
-  /** Leaves no room at all. */
+  /** Uses up all free space. */
   fill(): void {
     const { bavail, bsize } = statfsSync(this.path);
     const large = bavail * bsize - REST_BYTES;
@@ -52,12 +58,12 @@ export class NodeDisk {
     }
   }
 
-  /** Gives all room back. */
+  /** Releases the space taken by `fill`. */
   free(): void {
     for (const name of ['large', 'small']) rmSync(this.#ballast(name), { force: true });
   }
 
-  /** Not needed in a mount namespace that ends with the run. */
+  /** Not needed in a mount namespace that is destroyed at the end of the run. */
   unmount(): void {
     system('umount', ['--lazy', this.path]);
   }

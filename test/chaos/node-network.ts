@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { system } from './system.ts';
 
-/** Where `ip netns` keeps the names of namespaces. */
+/** Where `ip netns` stores named namespaces. */
 const NAMES = '/run/netns';
 const BRIDGE = 'hub';
 const SUBNET = '10.77.0';
 const CLIENTS = `${SUBNET}.254`;
-/** The only name server of the nodes. Queries to it are lost, so a lookup fails after two timeouts of 5 s. */
+/** The nodes' only name server. It never responds, so a lookup fails after two 5 s timeouts. */
 const SILENT_RESOLVER = `${SUBNET}.253`;
-/** No interface has this hardware address. */
+/** A MAC address that no interface has. */
 const NOWHERE = '02:00:00:00:00:ff';
-/** Listeners get their ports below the ephemeral range. */
+/** Listener ports are below the ephemeral range. */
 const LISTENER_PORTS = '1-32767';
 const MOUNT_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"';
 
@@ -37,7 +37,7 @@ export class NodeNetwork {
     this.#directory = directory;
   }
 
-  /** Sets it up in the network and mount namespace of this process, which must be its own. */
+  /** Creates the network in this process's network and mount namespaces, which must be private. */
   static create(ids: readonly number[], directory: string): NodeNetwork {
     const network = new NodeNetwork(ids, directory);
     mkdirSync(NAMES, { recursive: true });
@@ -71,7 +71,9 @@ export class NodeNetwork {
     return `node${id}.chaos.test`;
   }
 
-  /** The command line that runs a command on a node; the process is that of the command. */
+  /**
+   * Wraps a command so that it runs in a node's namespaces. The wrappers exec, so the pid is the command's.
+   */
   on(id: number, command: string, args: readonly string[]): { command: string; args: readonly string[] } {
     const withHosts = ['unshare', '--mount', 'sh', '-c', MOUNT_HOSTS, this.#hostsFile(id)];
     return { command: 'nsenter', args: [`--net=${NAMES}/node${id}`, ...withHosts, command, ...args] };
@@ -81,11 +83,11 @@ export class NodeNetwork {
   setResolvable(id: number, isResolvable: boolean): void {
     if (isResolvable) this.#unresolvable.delete(id);
     else this.#unresolvable.add(id);
-    // The file keeps its length and is not truncated, so a concurrent lookup still finds the other names.
+    // Overwrite in place with the same length, so that a concurrent lookup still finds the other names.
     for (const reader of this.#ids) this.#writeHosts(reader, 'r+');
   }
 
-  /** Installs a node's firewall. @returns a function that removes it */
+  /** Installs a node's firewall rules and returns a function that removes them. */
   drop(id: number, { input = [], output = [] }: DropRules): () => void {
     const chain = (hook: string, rules: readonly string[]): string =>
       `chain ${hook} { type filter hook ${hook} priority 0; ${rules.map((rule) => `${rule} drop; `).join('')}}`;
@@ -93,18 +95,18 @@ export class NodeNetwork {
     return () => void this.#run(id, 'nft', 'delete table ip fault');
   }
 
-  /** All traffic with some other nodes. */
+  /** Matches all traffic to and from the given nodes. */
   trafficWith(ids: readonly number[]): DropRules {
     const peers = this.#setOf(ids);
     return { input: [`ip saddr ${peers}`], output: [`ip daddr ${peers}`] };
   }
 
-  /** All traffic, including that of clients. */
+  /** Matches all traffic, including that of clients. */
   allTraffic(): DropRules {
     return { input: ['iifname eth0'], output: ['oifname eth0'] };
   }
 
-  /** The connections that a node opens to other nodes, or that they open to it. */
+  /** Matches the connections that a node opens to its peers (outbound) or accepts from them (inbound). */
   connections(id: number, direction: 'outbound' | 'inbound'): DropRules {
     const peers = this.#setOf(this.#ids.filter((other) => other !== id));
     const [received, sent] = direction === 'outbound' ? ['sport', 'dport'] : ['dport', 'sport'];
@@ -114,13 +116,13 @@ export class NodeNetwork {
     };
   }
 
-  /** Fetch requests to controller listeners. Heartbeats use the same ports and get through. */
+  /** Matches Fetch requests to controller listeners. Heartbeats use the same ports but are not matched. */
   metadataFetches(controllerPorts: readonly number[]): DropRules {
-    // The API key follows the four bytes of the frame's length.
+    // The API key follows the four-byte size prefix.
     return { output: [`tcp dport { ${controllerPorts.join(', ')} } @ih,32,16 ${ApiKey.FETCH}`] };
   }
 
-  /** The connections that a node has opened to other nodes and has not used for `idleMs`. */
+  /** Matches the node's outbound connections that have sent nothing for `idleMs`. */
   idleConnections(id: number, idleMs: number): DropRules {
     const listing = this.#run(id, 'ss', '-tniHO', 'state', 'established', 'sport', 'gt', ':32767');
     const ports = listing.split('\n').flatMap((line) => {

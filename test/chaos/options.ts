@@ -5,7 +5,7 @@ import { FAULTS } from './faults/all-faults.ts';
 import type { Fault } from './faults/fault.ts';
 import { DEFAULT_TIMEOUTS, SHORT_TIMEOUTS, type Timeouts } from './timeouts.ts';
 
-/** What the user wants. */
+/** The parsed command line. */
 export interface Options {
   readonly minutes: number;
   readonly nodes: number;
@@ -17,17 +17,17 @@ export interface Options {
   readonly replicationFactor: number;
   readonly target: 'odradek' | 'kafka';
   readonly faults: readonly Fault[];
-  /** Commit whose nodes are upgraded one by one, null for none. */
+  /** Commit from which to run a rolling upgrade, or null. */
   readonly from: string | null;
 }
 
-/** Ends the process with a line that says what is wrong with its arguments. */
+/** Prints a usage error and exits. */
 export function fail(message: string): never {
   console.error(message);
   process.exit(2);
 }
 
-/** Reads the command line. Ends the process where that makes no sense. */
+/** Parses the command line. Exits if it is invalid. */
 export function readOptions(): Options {
   const names = FAULTS.map(({ kind }) => kind);
   const { values } = parseArgs({

@@ -5,29 +5,29 @@ import type { CompressionCodec } from '../../src/io/compute.ts';
 import { MIXED, sizedValue } from '../harness/sized-records.ts';
 import type { History } from './history.ts';
 
-/** How a producer of the project's own client writes. */
+/** Configures a producer that uses the built-in client. */
 export interface ProducerPlan {
   readonly topic: string;
   readonly partition: number;
   readonly isIdempotent: boolean;
   readonly compression: CompressionCodec;
-  /** So many records are given at once, every so many ms, unless that many are under way already. */
+  /** Records sent every `everyMs`. A burst is skipped if this many are still in flight. */
   readonly burst: number;
   readonly everyMs: number;
-  /** Size at which a batch is closed; 1 makes each record a batch of its own. */
+  /** Size at which a batch is closed; 1 puts each record in a separate batch. */
   readonly batchBytes: number;
 }
 
-/** Longer than any run: a record that fails for good is an anomaly. */
+/** Longer than any run, so that a permanent failure is always a violation. */
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 
-/** When writes were accepted, over all producers that are told of each record. */
+/** Tracks acknowledgment times across all producers that report individual records. */
 export class WriteClock {
   #lastMs = performance.now();
-  /** Longest time without any accepted write, in ms. */
+  /** Longest time without any acknowledged write. */
   longestGapMs = 0;
-  /** Longest time that one record waited for its acknowledgement, in ms. */
+  /** Longest time from sending a record to its acknowledgment. */
   longestWaitMs = 0;
 
   accepted(givenMs: number): void {
@@ -38,7 +38,7 @@ export class WriteClock {
   }
 }
 
-/** Writes numbered records to one partition and reports each as it is acknowledged. */
+/** Produces numbered records to one partition and reports each acknowledgment to the history. */
 export class OwnProducer {
   readonly #plan: ProducerPlan;
   readonly #history: History;
@@ -71,17 +71,17 @@ export class OwnProducer {
     this.#timer = setInterval(() => this.#give(), plan.everyMs);
   }
 
-  /** For people. */
+  /** Display name for messages. */
   get name(): string {
     return `producer ${this.#number} in ${this.#plan.topic}-${this.#plan.partition}`;
   }
 
-  /** Records that are neither acknowledged nor failed. */
+  /** Number of records that have neither been acknowledged nor failed. */
   get underWay(): number {
     return this.#underWay;
   }
 
-  /** Gives nothing new; what is under way goes on. */
+  /** Stops sending new records and lets in-flight records complete. */
   drain(): void {
     clearInterval(this.#timer);
   }
@@ -112,7 +112,8 @@ export class OwnProducer {
           return;
         }
         this.#clock.accepted(givenMs);
-        // A duplicate that the broker no longer remembers has no offset.
+        // A duplicate whose batch is no longer in the broker's producer state is acknowledged without an
+        // offset.
         if (offset < 0) this.#history.acknowledgedSomewhere(name, record);
         else this.#history.emit({ kind: 'acknowledged', partition: name, offset, record, durable: true });
       });

@@ -1,6 +1,6 @@
 /**
- * Measures how long partitions do not accept acks=all writes. The probes ask every broker for the leader and
- * have a connection per partition, so that no client timeout or retry policy is part of the result.
+ * Measures how long partitions reject or stall acks=all writes. The probes query every broker for the leader
+ * and use one connection per partition, so that client timeouts and retry policies do not affect the result.
  */
 import { FastCompute } from '../../../sim/virtual/compute.ts';
 import type { Network } from '../../../src/io/network.ts';
@@ -11,16 +11,16 @@ import { realPorts } from '../../harness/own-client.ts';
 import type { Arena } from '../arena.ts';
 
 const TICK_MS = 200;
-/** A request without a response is repeated on a new connection after this time. */
+/** A request that has no response after this time is retried on a new connection. */
 const REQUEST_TIMEOUT_MS = 1_000;
 const compute = new FastCompute();
 
-/** The longest time for which a partition has not accepted a write. */
+/** Write outage statistics of one partition. */
 export interface Outage {
   readonly name: string;
   readonly replicas: readonly number[];
   readonly longestMs: number;
-  /** Since the last accepted write. */
+  /** Time since the last accepted write. */
   readonly currentMs: number;
 }
 
@@ -34,7 +34,10 @@ interface ProbedPartition extends Outage {
   currentMs: number;
 }
 
-/** One request at a time to one broker. Failures are ignored: only accepted writes count. */
+/**
+ * A connection to one broker with at most one request in flight. Failures are ignored; only accepted writes
+ * matter.
+ */
 class ProbeConnection {
   readonly #open: () => TestClient;
   #client: TestClient | null = null;
@@ -64,7 +67,10 @@ class ProbeConnection {
   }
 }
 
-/** Every broker leads one fully replicated partition, and one that it shares with only the next broker. */
+/**
+ * Writes to probe partitions. Each broker leads one fully replicated partition and one that is replicated
+ * only to the next broker.
+ */
 export class WriteProbes {
   readonly #ports = realPorts();
   readonly #partitions: readonly ProbedPartition[];
@@ -109,12 +115,12 @@ export class WriteProbes {
     return new WriteProbes(arena, topics);
   }
 
-  /** Of each partition, since the last `reset`. */
+  /** Per-partition outages since the last `reset`. */
   get outages(): readonly Outage[] {
     return this.#partitions;
   }
 
-  /** True if every partition has just accepted a write. */
+  /** Whether every partition has accepted a write within the last two ticks. */
   get areWritable(): boolean {
     return this.#partitions.every(({ leader, currentMs }) => leader >= 0 && currentMs <= 2 * TICK_MS);
   }
@@ -131,7 +137,7 @@ export class WriteProbes {
   }
 
   #tick(topics: readonly string[]): void {
-    // While this process is stalled nothing is sent, which is no outage of the cluster.
+    // Cap the elapsed time so that a stall of this process is not counted as a cluster outage.
     const elapsedMs = Math.min(performance.now() - this.#tickedMs, 2 * TICK_MS);
     this.#tickedMs = performance.now();
     for (const connection of this.#metadata.values())

@@ -7,11 +7,11 @@ import type { Fault } from './fault.ts';
 
 const SYNCS = 'fdatasync,fsync';
 const WRITES = 'write,writev,pwrite64,pwritev,fallocate';
-/** Longer than a fetch timeout of the quorum, in microseconds. */
+/** Delay in microseconds; longer than the quorum fetch timeout. */
 const SLOW = 'delay_enter=3000000';
 const BROKEN = { recovery: 'isr-shrink', breaksStorage: true } as const;
 
-/** Disks that are full, slow or failing, and data that disappears. */
+/** Full, slow and failing disks, and data loss. */
 export const DISK_FAULTS: readonly Fault[] = [
   {
     kind: 'full',
@@ -25,7 +25,7 @@ export const DISK_FAULTS: readonly Fault[] = [
       disk?.fill();
       return async () => {
         disk?.free();
-        // Apache Kafka does not use the directory again before a restart.
+        // Apache Kafka keeps the log directory offline until it is restarted.
         if (arena.plan.target === 'kafka') await arena.cluster.node(id).process.kill();
       };
     },
@@ -102,7 +102,7 @@ function replicationObstacle({ plan }: Arena): string | null {
   return plan.replicationFactor === 1 ? 'partitions have only one replica' : null;
 }
 
-/** Has strace tamper with the system calls on the existing segments of a disk. */
+/** Uses strace to inject a fault into system calls on a disk's existing segment files. */
 function traced(
   disk: 'data' | 'metadata',
   calls: string,
@@ -115,13 +115,13 @@ function traced(
       const { process } = arena.cluster.node(id);
       const directory = disk === 'data' ? arena.dataDirectoryOf(id) : arena.metadataDirectoryOf(id);
       const paths = globSync('*/*.log', { cwd: directory }).map((name) => join(directory, name));
-      // Without a path strace would tamper with every file and socket.
+      // Without a path filter, strace would inject the fault into every file and socket.
       if (paths.length === 0) return () => undefined;
       const fault = { calls, what, paths };
       const injection = await FaultInjection.attach(findTool('strace') ?? '', process.pid, fault);
       return async () => {
         await injection.lift();
-        // After EIO only a restart establishes what the device holds.
+        // After EIO the on-disk state is unknown until the node restarts and recovers.
         if (what === 'error=EIO') await process.kill();
       };
     },

@@ -4,10 +4,10 @@ import type { Arena } from '../arena.ts';
 import type { DropRules, NodeNetwork } from '../node-network.ts';
 import type { Fault } from './fault.ts';
 
-/** Longer than any heartbeat interval or fetch wait of a run. */
+/** Longer than any heartbeat interval or fetch wait time used in a run. */
 const IDLE_MS = 2_500;
 
-/** Lost packets and slow name lookups. No peer is ever told by a reset. */
+/** Packet loss and slow name lookups. Packets are dropped silently, so peers never see a connection reset. */
 export const NETWORK_FAULTS: readonly Fault[] = [
   {
     kind: 'cut',
@@ -36,7 +36,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     kind: 'inbound',
     title: 'one-way partition, unreachable for its peers',
     weight: 2,
-    // As in Apache Kafka, it keeps its session and its leadership while its ISRs shrink below the minimum.
+    // As in Apache Kafka, the node keeps its session and leadership while its ISRs shrink below the minimum.
     recovery: null,
     ...dropping((network, _, id) => network.connections(id, 'inbound')),
   },

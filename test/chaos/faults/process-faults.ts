@@ -1,9 +1,11 @@
 import { type Fault, NO_REPAIR } from './fault.ts';
 
-/** Without a controller a controlled shutdown waits for minutes; the node is killed instead. */
+/**
+ * Without a controller, controlled shutdown would block for minutes, so the node is killed after this time.
+ */
 const STOP_TIMEOUT_MS = 4_000;
 
-/** Signals to the process of a node. */
+/** Faults injected by sending a signal to the node's process. */
 export const PROCESS_FAULTS: readonly Fault[] = [
   {
     kind: 'kill',
