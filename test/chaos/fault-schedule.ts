@@ -198,7 +198,7 @@ export class FaultSchedule {
       if (process.running) continue;
       if (!this.#hasBrokenStorage(id))
         history.report(
-          'a node exits only for a reason',
+          'nodes exit only because of a storage fault',
           `node ${id}:\n${process.lines.slice(-5).join('\n')}`,
         );
       process.launch();

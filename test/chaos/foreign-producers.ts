@@ -178,7 +178,7 @@ export class ForeignProducer {
       else this.#history.emit({ kind: 'abandoned', partition, record });
     }
     if (failure === null) return;
-    this.#history.report('no record fails for good', (failure as Error).message.slice(0, SHOWN_OUTPUT));
+    this.#history.report('no record fails permanently', (failure as Error).message.slice(0, SHOWN_OUTPUT));
     await sleep(FEED.everyMs);
   }
 }

@@ -40,7 +40,11 @@ export class GroupReaders {
     this.#isStopped = true;
     await this.#done;
     const last = await this.#committed('audit');
-    if (last === null) this.#world.history.report('a committed offset is kept', 'nobody tells the offsets');
+    if (last === null)
+      this.#world.history.report(
+        'committed offsets are not lost',
+        'the committed offsets could not be fetched',
+      );
     this.#admin.close();
   }
 

@@ -123,8 +123,8 @@ export class History {
     const [first] = missing;
     if (first !== undefined)
       throw new Violation(
-        'an acknowledged record is kept',
-        `${missing.size} acknowledged records are not in ${partition}, ${first} among them`,
+        'acknowledged records are not lost',
+        `${missing.size} acknowledged records are missing from ${partition}, including ${first}`,
       );
   }
 

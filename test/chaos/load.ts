@@ -129,11 +129,11 @@ export class Load {
       () => left().length === 0,
       () =>
         left()
-          .map(({ name, underWay }) => `${underWay} of ${name} are not`)
+          .map(({ name, underWay }) => `${name} has ${underWay} unacknowledged records`)
           .join(', '),
     );
     await this.#within(
-      'what is written can be read',
+      'all written records can be consumed',
       DRAIN_TIMEOUT_MS,
       () => this.#follower.isAtEnd,
       () => this.#follower.places,
@@ -153,7 +153,7 @@ export class Load {
     const { history } = this.#world;
     if (history.violations.length > 0) return;
     await eventually(what, isSo, { timeoutMs }).catch(() =>
-      history.report(what, `after ${timeoutMs * PATIENCE} ms without faults ${state()}`),
+      history.report(what, `after ${timeoutMs * PATIENCE} ms without faults, ${state()}`),
     );
   }
 }

@@ -120,10 +120,10 @@ function possibleFaults(faults: readonly Fault[], arena: Arena): Fault[] {
   const possible = faults.filter((fault) => {
     const obstacle = fault.obstacle(arena);
     if (obstacle !== null && IN_CI) fail(`cannot inject ${fault.kind}: ${obstacle}`);
-    if (obstacle !== null) console.log(`left out: ${fault.title}, as ${obstacle}`);
+    if (obstacle !== null) console.log(`skipping ${fault.title}: ${obstacle}`);
     return obstacle === null;
   });
-  if (possible.length === 0) fail('none of the wanted faults is possible here');
+  if (possible.length === 0) fail('none of the requested faults can be injected in this environment');
   return possible;
 }
 

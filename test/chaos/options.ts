@@ -49,10 +49,11 @@ export function readOptions(): Options {
   const nodes = wholeNumber('nodes', values.nodes, 1, 9);
   if (!(minutes > 0 && minutes <= 600)) fail('--minutes must be a number above 0 and at most 600');
   if (target !== 'odradek' && target !== 'kafka') fail('--target must be odradek or kafka');
-  if (from !== null && target !== 'odradek') fail('--from is about Odradek: leave out --target');
+  if (from !== null && target !== 'odradek') fail('--from cannot be combined with --target kafka');
   const wanted = values.faults.split(',');
   const unknown = wanted.find((name) => !names.includes(name));
-  if (unknown !== undefined) fail(`--faults has "${unknown}"; there are ${names.join(', ')}`);
+  if (unknown !== undefined)
+    fail(`unknown fault "${unknown}" in --faults; expected one of ${names.join(', ')}`);
   return {
     minutes,
     nodes,
@@ -70,6 +71,6 @@ export function readOptions(): Options {
 function wholeNumber(name: string, text: string, least: number, most: number): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < least || value > most)
-    fail(`--${name} must be a whole number from ${least} to ${most}, not ${text}`);
+    fail(`--${name} must be an integer from ${least} to ${most}, got ${text}`);
   return value;
 }

@@ -105,7 +105,7 @@ export class OwnProducer {
         if (error?.reason === 'CLOSED') return;
         if (error !== null) {
           this.#history.report(
-            'no record fails for good',
+            'no record fails permanently',
             `${recordKey(record)} in ${name}: ${error.message}`,
           );
           this.#history.emit({ kind: 'abandoned', partition: name, record });

@@ -19,7 +19,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     weight: 2,
     ...BROKEN,
     needsBroker: true,
-    obstacle: ({ network }) => (network === null ? 'that takes root' : null),
+    obstacle: ({ network }) => (network === null ? 'root privileges are required' : null),
     inject: (arena, id) => {
       const disk = arena.diskOf(id);
       disk?.fill();

@@ -34,7 +34,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   },
   {
     kind: 'inbound',
-    title: 'one-way partition, unreachable for its peers',
+    title: 'one-way partition, unreachable from its peers',
     weight: 2,
     // As in Apache Kafka, the node keeps its session and leadership while its ISRs shrink below the minimum.
     recovery: null,
@@ -60,7 +60,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
   },
   {
     kind: 'silent',
-    title: 'machine gone silent',
+    title: 'host unreachable and killed',
     weight: 2,
     recovery: 'fencing',
     obstacle: firewallObstacle,
@@ -76,7 +76,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     title: 'kill -9 with slow DNS',
     weight: 1,
     recovery: 'fencing',
-    obstacle: ({ network }) => (network === null ? 'that takes root' : null),
+    obstacle: ({ network }) => (network === null ? 'root privileges are required' : null),
     inject: async (arena, id) => {
       const network = networkOf(arena);
       network.setResolvable(id, false);
@@ -96,13 +96,13 @@ function dropping(
 }
 
 function firewallObstacle({ network, ids }: Arena): string | null {
-  if (network === null) return 'that takes root';
+  if (network === null) return 'root privileges are required';
   if (ids.length === 1) return 'there is only one node';
   return findTool('nft') === null ? 'nft is not installed' : null;
 }
 
 function networkOf({ network }: Arena): NodeNetwork {
-  if (network === null) throw new Error('the nodes have no network of their own');
+  if (network === null) throw new Error('the nodes are not running in network namespaces');
   return network;
 }
 
