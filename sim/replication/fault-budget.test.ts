@@ -8,7 +8,7 @@ test('one replica fewer than min.insync.replicas may end uncleanly until all are
   const budget = new FaultBudget();
   assert.equal(budget.spend(1, [whole]), true);
   assert.equal(budget.spend(2, [whole]), false);
-  // The metadata may not know yet that the broker is gone.
+  // The metadata may not reflect the shutdown yet.
   budget.renew([whole]);
   assert.equal(budget.spend(2, [whole]), false);
   budget.returned(1);

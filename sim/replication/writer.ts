@@ -5,7 +5,6 @@ import { drawLargeValueBytes, largeValue } from '../batch-sizes.ts';
 import { type RecordIdentity, recordKey } from '../events.ts';
 import { type ClientHost, later } from './client-host.ts';
 
-/** How a producer writes. */
 export interface WriterPlan {
   readonly id: number;
   readonly topic: string;
@@ -14,30 +13,30 @@ export interface WriterPlan {
   readonly idempotent: boolean;
   readonly maxInFlight: number;
   readonly codec: CompressionCodec;
-  /** Most records that it gives at once. */
+  /** Maximum number of records in a burst. */
   readonly burst: number;
-  /** Mean pause between two bursts. */
+  /** Mean pause between bursts. */
   readonly pauseMs: number;
   readonly lingerMs: number;
   readonly valueBytes: number;
-  /** Share of bursts that are one record of nearly up to the largest size. */
+  /** Fraction of bursts that consist of one large record, up to nearly the maximum batch size. */
   readonly largeShare: number;
   readonly deliveryTimeoutMs: number;
 }
 
 const MAX_BATCH_BYTES = 1_000_000;
-/** More records than that do not wait for leaders. */
+/** Limits how many records pile up while a partition has no leader. */
 const MOST_OUTSTANDING = 60;
 
-/** An application that writes numbered records with the project's own client, and tells of each. */
+/** An application that produces numbered records with the built-in client and reports the outcome of each. */
 export class Writer {
   readonly plan: WriterPlan;
   readonly #host: ClientHost;
   readonly #producer: Producer;
-  /** By partition. */
+  /** The next record number for each partition. */
   readonly #nextNumbers: number[];
   #isDraining = false;
-  /** Records that were acknowledged, or with `acks` 0 sent. */
+  /** Number of records acknowledged, or merely sent with acks=0. */
   acknowledged = 0;
 
   constructor(plan: WriterPlan, host: ClientHost) {
@@ -56,17 +55,15 @@ export class Writer {
     });
   }
 
-  /** Its name in messages. */
   get name(): string {
     return this.#host.name;
   }
 
-  /** True once it writes nothing new and knows of everything what became of it. */
+  /** Whether the writer is draining and has no outstanding records. */
   get isDrained(): boolean {
     return this.#isDraining && this.#producer.outstandingCount === 0;
   }
 
-  /** Begins to write. */
   start(): void {
     later(this.#host, this.plan.pauseMs, () => {
       if (this.#isDraining) return;
@@ -75,12 +72,11 @@ export class Writer {
     });
   }
 
-  /** Writes nothing new. */
+  /** Stops producing new records. */
   drain(): void {
     this.#isDraining = true;
   }
 
-  /** Ends it. */
   stop(): void {
     this.#producer.close();
   }
@@ -109,9 +105,9 @@ export class Writer {
     const { world } = this.#host;
     if (error === null) this.acknowledged++;
     else world.note(`${this.#host.name} gives up ${recordKey(record)}: ${error.message}`);
-    // Without acks=all the leader alone has it, and may lose it with the leadership.
+    // Without acks=all, the record may exist only on the leader and be lost in a leader change.
     if (error !== null || this.plan.acks !== -1) world.emit({ kind: 'abandoned', partition, record });
-    // A duplicate that the broker no longer remembers has no offset.
+    // A duplicate whose batch metadata the broker has evicted is acknowledged without an offset.
     else if (offset >= 0) world.emit({ kind: 'acknowledged', partition, offset, record, durable: true });
   }
 }

@@ -1,6 +1,5 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 
-/** Name of the invariant. */
 export const ERRORS_FIT_THE_API = 'a client gets only errors that its API defines';
 
 const COORDINATOR = [
@@ -15,7 +14,7 @@ const TRANSACTION = [
   ErrorCode.INVALID_TXN_STATE,
 ];
 
-/** What the Java client handles. Anything else fails the application. */
+/** The errors that the Java client handles, by API. Any other error is fatal to the application. */
 const DEFINED: Readonly<Record<string, readonly number[]>> = {
   InitProducerId: [...TRANSACTION, ErrorCode.PRODUCER_FENCED],
   AddPartitionsToTxn: [...TRANSACTION, ErrorCode.PRODUCER_FENCED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
@@ -31,7 +30,10 @@ const DEFINED: Readonly<Record<string, readonly number[]>> = {
   OffsetFetch: [...COORDINATOR, ErrorCode.UNSTABLE_OFFSET_COMMIT, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
 };
 
-/** False if a coordinator's response has an error of another layer, or of another client's request. */
+/**
+ * Returns false if a coordinator's response carries an error that leaked from another layer or from another
+ * client's request.
+ */
 export function fitsApi(api: string, errorCode: number): boolean {
   return errorCode === ErrorCode.NONE || (DEFINED[api]?.includes(errorCode) ?? true);
 }

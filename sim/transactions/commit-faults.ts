@@ -6,16 +6,17 @@ import type { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { World } from '../world.ts';
 
 /**
- * - `coordinator-dies`: followers stop receiving from the coordinator as a commit is requested, and it is
- *   killed with a decision that only it has.
- * - `follower-dies`: a follower of the coordinator is killed between a decision and its completion.
+ * Faults injected during a commit.
+ * - `coordinator-dies`: replication from the coordinator stalls when a commit is requested, and the
+ *   coordinator is killed before its decision is replicated.
+ * - `follower-dies`: one of the coordinator's followers is killed between the commit decision and its
+ *   completion.
  */
 export const COMMIT_FAULTS = ['coordinator-dies', 'follower-dies'] as const;
 
-/** One of `COMMIT_FAULTS`. */
 export type CommitFault = (typeof COMMIT_FAULTS)[number];
 
-/** How far a commit is, as its producer sees it. */
+/** The progress of a commit, as seen by the producer. */
 export type CommitStage = 'requested' | 'decided';
 
 const SHARE_OF_COMMITS = 0.5;
@@ -24,15 +25,15 @@ const DOWN_MS = [50, 1_000, 3_000] as const;
 const FETCHER_CLIENT_ID_PREFIX = 'replica-fetcher-';
 
 /**
- * Kills brokers during commits, one at a time. A commit takes a few milliseconds, so faults at random times
- * hardly ever meet one.
+ * Kills brokers during commits, one at a time. A commit takes only a few milliseconds, so randomly timed
+ * faults rarely hit one.
  */
 export class CommitFaults {
   readonly #world: World;
   readonly #cluster: ReplicatedCluster;
   readonly #fault: CommitFault;
   readonly #random: Random;
-  /** Lifts the fault in effect; null without one. */
+  /** Lifts the active fault, or null if there is none. */
   #lift: (() => void) | null = null;
 
   constructor(world: World, cluster: ReplicatedCluster, fault: CommitFault) {
@@ -42,7 +43,7 @@ export class CommitFaults {
     this.#random = world.random.fork();
   }
 
-  /** May start a fault, if the coordinator's partition has all replicas in sync. */
+  /** Randomly injects a fault, provided that all replicas of the coordinator's partition are in sync. */
   onCommit(transactionalId: string, stage: CommitStage): void {
     const dueStage = this.#fault === 'coordinator-dies' ? 'requested' : 'decided';
     if (stage !== dueStage || this.#lift !== null || !this.#random.chance(SHARE_OF_COMMITS)) return;
@@ -59,7 +60,7 @@ export class CommitFaults {
     else this.#kill(victim);
   }
 
-  /** Lifts the fault in effect. */
+  /** Lifts the active fault. */
   stop(): void {
     this.#lift?.();
     this.#lift = null;
@@ -71,7 +72,7 @@ export class CommitFaults {
       (clientId, server) => server === node.host && clientId.startsWith(FETCHER_CLIENT_ID_PREFIX),
     );
     this.#hold(resume, this.#random.between(...STALL_MS), () => {
-      // The stalled responses must not arrive after all.
+      // Drop the connections so that the stalled responses are never delivered.
       for (const other of nodes) if (other !== node) internet.dropConnections(node.host, other.host);
       this.stop();
       if (node.machine.state !== 'down') this.#kill(node);
@@ -83,7 +84,7 @@ export class CommitFaults {
     this.#hold(restart, this.#random.below(this.#random.pick(DOWN_MS)), () => this.stop());
   }
 
-  /** Keeps a fault in effect, and calls `then` after `durationMs` unless `stop` has lifted it. */
+  /** Keeps a fault active, and calls `onExpiry` after `durationMs` unless `stop` has lifted it first. */
   #hold(lift: () => void, durationMs: number, then: () => void): void {
     const { clock } = this.#world;
     this.#lift = lift;

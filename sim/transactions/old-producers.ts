@@ -1,4 +1,7 @@
-/** Gives transactional ids a history of some 32,000 epochs, which no run has the time to produce. */
+/**
+ * Seeds transactional IDs with producer epochs near exhaustion. No run is long enough to bump an epoch some
+ * 32,000 times.
+ */
 import { ErrorCode } from '../../src/base/errors.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
 import { encodeCoordinatorRecord } from '../../src/coordinator/runtime/coordinator-record.ts';
@@ -11,17 +14,18 @@ import type { ClientHost } from '../replication/client-host.ts';
 import { InlineCompute } from '../virtual/compute.ts';
 import { PatientClient } from './patient-client.ts';
 
-/** The client id that may write to internal topics. */
+/** The client ID that is allowed to write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** Far above the ids that the controller allocates in a run. */
+/** Far above the producer IDs that the controller allocates in a run. */
 const FIRST_PRODUCER_ID = 1_000_000_000;
 const TIMEOUT_MS = 30_000;
 const PRODUCE_VERSION = 12;
 const INIT_VERSION = 5;
 
 /**
- * Appends a state record for each id to `__transaction_state`, before the producers start.
- * @param epochs by transactional id
+ * Appends a state record for each transactional ID to `__transaction_state`. Call it before the producers
+ * start.
+ * @param epochs initial producer epoch by transactional ID
  */
 export async function ageProducers(
   host: ClientHost,
@@ -34,7 +38,8 @@ export async function ageProducers(
     const partition = partitionFor(transactionalId, statePartitions);
     let neighbor = 0;
     while (partitionFor(`neighbor-${neighbor}`, statePartitions) !== partition) neighbor++;
-    // The first call creates the topic. In the second the coordinator notices the foreign record and reloads.
+    // The first call creates the topic. The second makes the coordinator notice the externally written record
+    // and reload.
     await initialize(client, `neighbor-${neighbor}`);
     const records = stateBatch(transactionalId, producerId++, producerEpoch, host.world.clock.wallMs());
     await client.ask({

@@ -9,11 +9,10 @@ import type { ClientHost } from '../replication/client-host.ts';
 import { ERRORS_FIT_THE_API, fitsApi } from './client-errors.ts';
 
 const RETRY_MS = 30;
-/** How long one thing is asked for again, by default. */
+/** Default time for which a request is retried. */
 const PATIENCE_MS = 6_000;
 const LAST_VERSION_WITH_ONE_KEY = 3;
 
-/** What may pass by itself. */
 const PASSING: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
@@ -31,13 +30,13 @@ const PASSING: ReadonlySet<number> = new Set([
   ErrorCode.NETWORK_EXCEPTION,
 ]);
 
-/** A request was refused for good, or nobody has answered for long. */
+/** A request failed with a non-retriable error, or its retries timed out. */
 export class Refusal extends Error {
   readonly errorCode: ErrorCode | null;
-  /** True if it was asked once: then it was not carried out before, either. */
+  /** Whether the first attempt failed, in which case no earlier attempt can have taken effect. */
   readonly isFirst: boolean;
 
-  /** @param errorCode null without an answer */
+  /** @param errorCode null if the retries timed out */
   constructor(api: string, errorCode: ErrorCode | null, isFirst: boolean) {
     super(`${api}: ${errorCode === null ? 'no answer in time' : errorName(errorCode)}`);
     this.errorCode = errorCode;
@@ -45,28 +44,28 @@ export class Refusal extends Error {
   }
 }
 
-/** Who answers: a coordinator, or the leader of a partition. */
+/** The destination of a request: a coordinator or a partition leader. */
 export type Answerer =
   | { readonly kind: 'group' | 'transaction'; readonly key: string }
   | { readonly kind: 'leader'; readonly topic: string; readonly partition: number };
 
-/** One request, and what its answer says. */
+/** A request, its destination, and how to extract the error code from its response. */
 export interface Question<Request, Response> {
   readonly of: Answerer;
   readonly call: Call<Request, Response>;
   readonly request: Request;
   readonly maxVersion: number;
   readonly codeOf: (response: Response) => number;
-  /** How long it is asked again. */
+  /** How long to keep retrying. */
   readonly patienceMs?: number | undefined;
 }
 
-/** Finds who answers, and asks again while that may help, as clients do. */
+/** Routes each request to its coordinator or leader and retries on retriable errors, as real clients do. */
 export class PatientClient {
   readonly #host: ClientHost;
   readonly #cluster: Cluster;
   readonly #coordinators = new Map<string, number>();
-  /** Requests whose answer never came: they may still be carried out. */
+  /** Number of requests that got no response and may therefore still take effect. */
   unanswered = 0;
 
   constructor(host: ClientHost) {
@@ -74,12 +73,11 @@ export class PatientClient {
     this.#cluster = new Cluster(host.ports, host.options);
   }
 
-  /** Ends it. */
   close(): void {
     this.#cluster.close();
   }
 
-  /** Waits for about so long. */
+  /** Sleeps for a random time averaging `meanMs`. */
   pause(meanMs: number): Promise<void> {
     const { world, random } = this.#host;
     return new Promise((resolve) => {
@@ -87,7 +85,10 @@ export class PatientClient {
     });
   }
 
-  /** The answer without an error. @throws Refusal */
+  /**
+   * Sends a request, retrying until it succeeds.
+   * @throws RequestFailedError on a non-retriable error or a timeout
+   */
   async ask<Request, Response>(question: Question<Request, Response>): Promise<Response> {
     const { clock } = this.#host.world;
     const { call, codeOf, patienceMs = PATIENCE_MS } = question;
@@ -112,7 +113,7 @@ export class PatientClient {
     }
   }
 
-  /** Null without an answer. */
+  /** Resolves to null if there is no response. */
   #send<Request, Response>(
     node: number,
     { call, request, maxVersion }: Pick<Question<Request, Response>, 'call' | 'request' | 'maxVersion'>,
@@ -131,7 +132,7 @@ export class PatientClient {
     });
   }
 
-  /** -1 while nobody is known. */
+  /** Returns the destination's node ID, or -1 if it is unknown. */
   async #find(of: Answerer): Promise<number> {
     const { metadata } = this.#cluster;
     if (of.kind === 'leader') {
@@ -164,7 +165,7 @@ export class PatientClient {
     });
   }
 
-  /** The partition of an internal topic that a key belongs to; null while nobody is known to lead it. */
+  /** Returns the partition of an internal topic that owns `key`, or null if its leader is unknown. */
   async partitionOf(
     topic: string,
     key: string,

@@ -22,13 +22,11 @@ import {
   WRITE_TXN_MARKERS,
 } from '../../src/client/transaction-apis.ts';
 
-/** A partition of a topic. */
 export interface Place {
   readonly topic: string;
   readonly partition: number;
 }
 
-/** True for the same partition. */
 export function isSamePlace(one: Place, other: Place): boolean {
   return one.topic === other.topic && one.partition === other.partition;
 }
@@ -39,30 +37,35 @@ export interface Batch {
   readonly records: readonly RecordIdentity[];
 }
 
-/** Sends a prepared request. */
+/** Sends a prepared request that arrives late. */
 export type Straggler = (through: PatientClient) => Promise<unknown>;
 
-/** The offset of a group in one partition. */
+/** A partition for which a group commits offsets. */
 export interface GroupPlace extends Place {
   readonly group: string;
 }
 
-/** How a producer writes. */
 export interface ProducerPlan {
-  /** Others may have the same: each fences the one before. */
+  /** Several producers may share it, in which case each fences the previous one. */
   readonly transactionalId: string;
-  /** Whether it adds partitions itself, and keeps its epoch from one transaction to the next. */
+  /**
+   * Whether to use the protocol from before KIP-890, in which the client adds partitions itself and keeps its
+   * epoch across transactions.
+   */
   readonly isFirstProtocol: boolean;
-  /** Highest Produce version of the first protocol. */
+  /** Maximum Produce version with the legacy protocol. */
   readonly oldProduceVersion: number;
-  /** For so long it sends a batch again. */
+  /** How long a batch is retried. */
   readonly deliveryTimeoutMs: number;
 }
 
 const NOBODY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 const COMPUTE = new InlineCompute();
 const PRODUCE_TIMEOUT_MS = 3_000;
-/** Highest versions by which clients add partitions themselves, and by which brokers do (KIP-890). */
+/**
+ * Maximum request versions for the legacy protocol and for the KIP-890 protocol, in which brokers add
+ * partitions.
+ */
 const FIRST_PROTOCOL = { addOffsets: 4, commitOffsets: 4, end: 4 } as const;
 const SECOND_PROTOCOL = { produce: 12, addOffsets: 4, commitOffsets: 5, end: 5 } as const;
 const LAST_ADDITION_BY_CLIENTS = 3;
@@ -72,27 +75,27 @@ const MARKERS_WITH_VERSION = 2;
 const VERSION_WITH_NEW_EPOCHS = 2;
 const MAX_EPOCH = 0x7fff;
 
-/** A transaction as its markers tell of it. */
+/** The information needed to write a completed transaction's markers. */
 interface EndedTransaction {
   readonly places: readonly Place[];
   readonly isCommitted: boolean;
-  /** Null if that is not known. */
+  /** Null if the producer ID in the markers is unknown. */
   readonly identity: ProducerIdentity | null;
 }
 
-/** A producer of a transactional id, from its InitProducerId on. */
+/** One session of a transactional producer, starting with InitProducerId. */
 export class ProducerSession {
   readonly #client: PatientClient;
   readonly #transactionalId: string;
   readonly #isFirstProtocol: boolean;
   readonly #deliveryTimeoutMs: number;
   readonly #oldProduceVersion: number;
-  /** Next sequence, by partition. */
+  /** Next sequence number for each partition. */
   readonly #sequences = new Map<string, number>();
-  /** Partitions of the open transaction. */
+  /** Partitions added to the open transaction. */
   readonly #added = new Set<string>();
   #identity = NOBODY;
-  /** Where the open transaction has written. */
+  /** Partitions that the open transaction has written to. */
   #places: Place[] = [];
   #last: EndedTransaction | null = null;
 
@@ -104,7 +107,10 @@ export class ProducerSession {
     this.#oldProduceVersion = plan.oldProduceVersion;
   }
 
-  /** Gets an id and an epoch, and fences all others. @param expected itself, if it goes on */
+  /**
+   * Obtains a producer ID and epoch, fencing all other producers with this transactional ID.
+   * @param expected the previous identity when resuming, or null
+   */
   async begin(timeoutMs: number, expected: ProducerIdentity | null): Promise<void> {
     const answer = await this.#client.ask({
       of: this.#coordinator,
@@ -120,18 +126,20 @@ export class ProducerSession {
     this.#become(answer);
   }
 
-  /** Its id and epoch. */
   get identity(): ProducerIdentity {
     return this.#identity;
   }
 
-  /** Writes records of one partition as one batch. @returns the offset of the first, -1 of a duplicate */
+  /** Writes the records to a partition as one batch. Returns the base offset, or -1 for a duplicate. */
   async produce({ topic, partition }: Place, records: readonly RecordIdentity[], timestampMs: number) {
     await this.#join({ topic, partition });
     return await this.#write({ topic, partition }, records, timestampMs);
   }
 
-  /** Whether the last transaction has written there: its marker may still be on its way. */
+  /**
+   * Whether the previous transaction wrote to this partition, in which case its marker may still be in
+   * flight.
+   */
   hasJustWritten({ topic, partition }: Place): boolean {
     return (
       this.#last?.places.some((place) => place.topic === topic && place.partition === partition) === true
@@ -139,16 +147,16 @@ export class ProducerSession {
   }
 
   /**
-   * A batch of the last transaction, which comes after its end: of a request that was under way for long.
-   * @throws Refusal, unless something is wrong
+   * Sends a batch of the previous transaction after it has ended, simulating a long-delayed request.
+   * @throws RequestFailedError when the broker rejects it, as a correct broker does
    */
   async produceLate(place: Place, records: readonly RecordIdentity[], timestampMs: number): Promise<void> {
     await this.#write(place, records, timestampMs);
   }
 
   /**
-   * The markers of the last transaction come once more, as when the first request of its coordinator was
-   * under way for long. With an epoch for each transaction nobody must take them for those of the next.
+   * Resends the previous transaction's markers, simulating a long-delayed request from its coordinator. With
+   * an epoch per transaction, brokers must not apply them to the next transaction.
    */
   async repeatMarkers(): Promise<void> {
     const last = this.#last;
@@ -182,9 +190,9 @@ export class ProducerSession {
   }
 
   /**
-   * Prepares a Produce request of the open transaction that is sent later, once, through another client: a
-   * request that is still in flight on a second connection when the transaction is aborted.
-   * @param batches the request goes to the leader of the first
+   * Prepares a Produce request for the open transaction, to be sent once through another client. This
+   * simulates a request that is still in flight on a second connection when the transaction aborts.
+   * @param batches the request is sent to the leader of the first batch's partition
    */
   async prepareStraggler(batches: readonly Batch[], timestampMs: number): Promise<Straggler> {
     for (const { place } of batches) await this.#join(place);
@@ -208,7 +216,7 @@ export class ProducerSession {
     return answer.responses[0]?.partitionResponses[0]?.baseOffset ?? -1;
   }
 
-  /** Takes the next sequences. */
+  /** Builds a Produce request, consuming the next sequence numbers. */
   #produceRequest(
     batches: readonly Batch[],
     timestampMs: number,
@@ -258,7 +266,7 @@ export class ProducerSession {
     this.#added.add(`${topic}-${partition}`);
   }
 
-  /** Commits the offset of a group in the transaction. */
+  /** Adds a group's offset commit to the transaction. */
   async sendOffset(place: GroupPlace, offset: number): Promise<void> {
     const { group } = place;
     const transactionalId = this.#transactionalId;
@@ -296,7 +304,10 @@ export class ProducerSession {
     };
   }
 
-  /** Commits or aborts what it has written since the last end. @param patienceMs see `Question` */
+  /**
+   * Commits or aborts the open transaction.
+   * @param retryTimeoutMs see `RoutedRequest`
+   */
   async end(committed: boolean, patienceMs?: number): Promise<void> {
     const answer = await this.#client.ask({
       of: this.#coordinator,
@@ -307,7 +318,7 @@ export class ProducerSession {
       codeOf: ({ errorCode }) => errorCode,
     });
     this.#added.clear();
-    // An id that was used up is not the one in the markers.
+    // After epoch exhaustion, the response has a new producer ID that differs from the one in the markers.
     const isKnown = answer.producerId === this.#identity.producerId;
     const { producerId, producerEpoch } = answer;
     this.#last = {
@@ -340,7 +351,10 @@ export class ProducerSession {
   }
 }
 
-/** What a group has committed, once no transaction with its offsets is open; 0 without anything. */
+/**
+ * Returns a group's committed offset, or 0 if there is none. Waits until no open transaction includes the
+ * offset.
+ */
 export async function committedOffset(
   client: PatientClient,
   { group, topic, partition }: GroupPlace,

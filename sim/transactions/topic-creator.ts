@@ -5,17 +5,17 @@ import type { ReplicatedTopicPlan } from '../replication/replication-scenario.ts
 
 const CREATE_TIMEOUT_MS = 1_000;
 
-/** Topics that are created while faults happen. */
+/** Topics to create while faults are being injected. */
 export interface NewTopicsPlan {
-  /** In order of creation, with one partition each. */
+  /** In creation order. Each has one partition. */
   readonly topics: readonly ReplicatedTopicPlan[];
-  /** With fewer replicas than brokers, a broker that lags need not hold up the writes. */
+  /** With fewer replicas than brokers, a lagging broker does not necessarily block writes. */
   readonly replicationFactor: number;
-  /** Mean time between two creations. */
+  /** Mean time between topic creations. */
   readonly everyMs: number;
 }
 
-/** Keeps creating topics, so that producers use partitions that some brokers do not know yet. */
+/** Keeps creating topics, so that producers use partitions that some brokers do not know about yet. */
 export class TopicCreator {
   /** Topics whose creation was acknowledged, oldest first. */
   readonly created: ReplicatedTopicPlan[] = [];
@@ -28,12 +28,10 @@ export class TopicCreator {
     this.#host = host;
   }
 
-  /** Starts creating. */
   start(): void {
     this.#createFrom(0);
   }
 
-  /** Creates no more topics. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -48,7 +46,7 @@ export class TopicCreator {
     });
   }
 
-  /** Each topic has its own client, so that a broker that hangs holds up only one. */
+  /** Uses a separate client per topic, so that a hung broker blocks only one creation. */
   async #create(plan: ReplicatedTopicPlan): Promise<void> {
     const { ports, options, random, world } = this.#host;
     const bootstrap = [random.pick(options.bootstrap)];

@@ -1,30 +1,37 @@
-/** What a transaction has of a topic that its producer reads: each offset belongs to one transaction. */
+/** The range of input offsets that a transaction consumed. Each offset belongs to exactly one transaction. */
 export interface Consumed {
   readonly group: string;
   readonly from: number;
-  /** Exclusive: what the group commits. */
+  /** Exclusive. This is the offset that the group commits. */
   readonly to: number;
 }
 
-/** A transaction as its producer knows it. */
+/** A transaction as seen by its producer. */
 export interface TransactionFacts {
-  /** Number within the run. */
+  /** Unique within the run. */
   readonly id: number;
-  /** Partitions as `topic-partition`, with the keys of the records. */
+  /** The partition (`topic-partition`) and key of each record. */
   readonly records: readonly { readonly partition: string; readonly key: string }[];
   readonly consumed: Consumed | null;
 }
 
-/** What transactional producers show. */
+/** Events emitted by transactional producers. */
 export type TransactionEvent =
-  /** A producer is about to ask that its transaction be committed; without it nobody may see any of it. */
+  /**
+   * A producer is about to request a commit. No record of the transaction may be visible before this event.
+   */
   | { readonly kind: 'commit-asked'; readonly transaction: TransactionFacts }
-  /** The coordinator has said that it is committed, or at once that it never will be. */
+  /**
+   * The coordinator confirmed the commit, or rejected its first attempt, in which case it can never commit.
+   */
   | { readonly kind: 'commit-told'; readonly id: number; readonly isCommitted: boolean }
-  /** The run is over and all partitions were read: the offsets that groups have, 0 without one. */
+  /**
+   * Each group's committed offset (0 if none), emitted after all partitions have been read at the end of the
+   * run.
+   */
   | { readonly kind: 'offsets-audited'; readonly groups: ReadonlyMap<string, number> };
 
-/** One line for the trace. */
+/** Formats an event as a trace line. */
 export function describeTransactionEvent(event: TransactionEvent): string {
   if (event.kind === 'commit-told')
     return `transaction ${event.id} is ${event.isCommitted ? 'committed' : 'refused'}`;

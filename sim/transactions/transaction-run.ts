@@ -13,9 +13,9 @@ import { Transactor } from './transactor.ts';
 const WARM_UP_LIMIT_MS = 5_000;
 
 /**
- * A run of transactions: applications write to replicated partitions, and commit or abort, while nodes stop
- * and stand still and the ways between them are cut. Then all that ends: every transaction must come to its
- * end, and be there as a whole or not at all.
+ * Simulates transactions. Applications write to replicated partitions and commit or abort while nodes stop,
+ * freeze and are partitioned. After the faults are lifted, every transaction must complete and be visible
+ * either entirely or not at all.
  */
 export class TransactionRun {
   readonly #world: World;
@@ -26,7 +26,7 @@ export class TransactionRun {
   readonly #creator: TopicCreator;
   readonly #admin: ClientHost;
   readonly #auditor: ClientHost;
-  /** Null outside the period of faults, and in runs without these. */
+  /** Null outside the fault injection phase, and in runs without commit faults. */
   #commitFaults: CommitFaults | null = null;
   #transactions = 0;
 
@@ -56,7 +56,7 @@ export class TransactionRun {
     this.#readers = scenario.readers.map((plan, i) => new Reader(plan, cluster.host(readers[i] as string)));
   }
 
-  /** Runs until `events` have happened and everything has healed. What is broken is in `world.failure`. */
+  /** Simulates `events` events, then heals the cluster. Any violation is recorded in `world.failure`. */
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     const { machines } = this.#cluster;
@@ -89,7 +89,7 @@ export class TransactionRun {
     await this.#cluster.machines.expect(() => (isDone ? null : 'the initial epochs are not written'));
   }
 
-  // The end.
+  // Healing
 
   async #heal(): Promise<void> {
     const { machines } = this.#cluster;
@@ -113,7 +113,7 @@ export class TransactionRun {
     await machines.expect(() => this.#cluster.watch.findUnequal());
   }
 
-  /** Transactions that are known to be committed, by transactional id. */
+  /** Returns the number of acknowledged commits per transactional ID. */
   #committed(): Map<string, number> {
     const committed = new Map<string, number>();
     for (const { plan, committed: count } of this.#transactors)
@@ -121,7 +121,7 @@ export class TransactionRun {
     return committed;
   }
 
-  /** A partition with a transaction that does not end, null if there is none. */
+  /** Describes a partition that still has an open transaction, or returns null if there is none. */
   #findUnstable(): string | null {
     for (const topic of this.#cluster.watch.image?.topics.all() ?? [])
       for (const [id, { leader }] of topic.partitions) {

@@ -16,7 +16,7 @@ import type { Place } from './producer-session.ts';
 import type { NewTopicsPlan } from './topic-creator.ts';
 import type { TransactorPlan } from './transactor.ts';
 
-/** Name of the scenario in which clients write in transactions. */
+/** Scenario with transactional producers. */
 export const TRANSACTION_SCENARIO = 'transactions' as const;
 
 const INPUT = 'in';
@@ -27,28 +27,28 @@ const GRAY_SHARE = 0.3;
 const COMMIT_FAULTS_SHARE = 0.25;
 const NO_OUTAGES = { stopEveryMs: 0, cutEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
 const MOST_NEW_TOPICS = 20;
-/** The last epoch that a producer is given. */
+/** The highest epoch that can be assigned to a producer. */
 const LAST_EPOCH = 0x7ffe;
 
-/** Everything about a run that is decided before it starts. Nothing acknowledged may be lost in it. */
+/** All parameters of a run, fixed before it starts. No acknowledged record may be lost in this scenario. */
 export interface TransactionScenario extends ReplicatedClusterPlan {
-  /** `min.insync.replicas` of all topics. */
+  /** `min.insync.replicas` of every topic. */
   readonly promised: ReadonlyMap<string, number>;
   readonly transactors: readonly TransactorPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly newTopics: NewTopicsPlan;
-  /** True if the faults begin only after a first commit, when the internal topics exist. */
+  /** Whether faults begin only after the first commit, when the internal topics exist. */
   readonly warmsUp: boolean;
-  /** Partitions of `__transaction_state`. */
+  /** Number of partitions of `__transaction_state`. */
   readonly statePartitions: number;
-  /** Transactional ids that start close to the last epoch. */
+  /** Transactional IDs whose epochs start close to exhaustion. */
   readonly initialEpochs: ReadonlyMap<string, number>;
   readonly commitFault?: CommitFault;
 }
 
 /**
- * Draws a run; the same generator state gives the same.
- * @param brokers at least `REPLICATION_FACTOR`; left out, the generator picks
+ * Generates a scenario deterministically from the state of `random`.
+ * @param brokers at least `REPLICATION_FACTOR`; chosen at random if undefined
  */
 export function drawTransactionScenario(brokers: number | undefined, random: Random): TransactionScenario {
   const losses = random.pick(['kills', 'kills', 'losses'] as const);
@@ -120,7 +120,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
   return random.chance(COMMIT_FAULTS_SHARE) ? withCommitFaults(racked, random.pick(COMMIT_FAULTS)) : racked;
 }
 
-/** Faults strike during commits instead of at random times, and nodes lose nothing that they wrote. */
+/** Injects faults during commits instead of at random times. Nodes lose no data. */
 function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFault): TransactionScenario {
   const calm: TransactionScenario = {
     ...scenario,
@@ -130,10 +130,11 @@ function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFaul
     warmsUp: true,
   };
   if (commitFault === 'coordinator-dies') {
-    // A retry would reach the next coordinator before anything else could abort the transaction.
+    // Disable commit retries, which would reach the next coordinator before anything else could abort the
+    // transaction.
     return { ...calm, transactors: calm.transactors.map((plan) => ({ ...plan, commitPatienceMs: 0 })) };
   }
-  // One coordinator outlives all faults, and cannot append while any of its followers is out of sync.
+  // A single coordinator survives all faults but cannot append while any of its followers is out of sync.
   const settings = {
     ...calm.settings,
     'transaction.state.log.num.partitions': '1',
@@ -143,8 +144,8 @@ function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFaul
 }
 
 /**
- * Nodes stay up and connected, but fall behind. Crashes leave so few transactions running that the races
- * between them are hardly met.
+ * Gray failures: nodes stay up and connected but fall behind. Crashes leave too few transactions running to
+ * hit the races between them.
  */
 function withGrayFaults(faults: ClusterFaults, random: Random): ClusterFaults {
   const nodeFaults = {
@@ -163,7 +164,10 @@ function drawInitialEpochs(transactors: readonly TransactorPlan[], random: Rando
   );
 }
 
-/** Some write to all partitions, others make something of one topic in the other; some have rivals. */
+/**
+ * Generates producers that write to all partitions, plus a consume-transform-produce loop. Some transactional
+ * IDs have two competing producers.
+ */
 function drawTransactors(
   topics: readonly ReplicatedTopicPlan[],
   version: number,

@@ -17,38 +17,43 @@ import {
 } from './producer-session.ts';
 import type { Consumed } from './transaction-events.ts';
 
-/** How an application writes in transactions. */
 export interface TransactorPlan extends ProducerPlan {
-  /** Number of the producer in the keys of its records. */
+  /** Producer ID used in the record keys. */
   readonly id: number;
   readonly timeoutMs: number;
   readonly outputs: readonly Place[];
-  /** What it reads and commits with what it writes for it; null for one that only writes. */
+  /**
+   * The partition whose offsets are committed in each transaction, or null for a produce-only application.
+   */
   readonly input: GroupPlace | null;
-  /** False if it only advances the offset of `input` by one per transaction, without fetching. */
+  /** If false, the offset of `input` is advanced by one per transaction without fetching. */
   readonly fetchesInput: boolean;
-  /** Share of transactions that also write to the newest topic. */
+  /** Fraction of transactions that also write to the newest topic. */
   readonly newTopicShare: number;
   readonly pauseMs: number;
-  /** Most records of a batch. */
+  /** Maximum number of records in a batch. */
   readonly burst: number;
   readonly abortShare: number;
-  /** Share of aborts during which more requests of the transaction are in flight on a second connection. */
+  /**
+   * Fraction of aborts during which more requests of the transaction are in flight on a second connection.
+   */
   readonly stragglerShare: number;
   /**
-   * Share of transactions in the middle of which it is gone, with requests under way: until the transaction
-   * is timed out, or somebody starts it again at once.
+   * Fraction of transactions during which the application crashes with requests in flight. It restarts either
+   * immediately or after about the transaction timeout.
    */
   readonly vanishShare: number;
-  /** How long it retries a commit before it restarts; by default as long as any other request. */
+  /**
+   * How long a commit is retried before the application restarts. Defaults to the timeout of other requests.
+   */
   readonly commitPatienceMs?: number;
 }
 
-/** What the transactors of a run share. */
+/** State shared by all transactors in a run. */
 export interface TransactorContext {
-  /** Gives numbers of transactions. */
+  /** Allocates the next transaction number. */
   readonly nextId: () => number;
-  /** A partition of the topic that was created last during the run; null before the first. */
+  /** Returns a partition of the most recently created topic, or null if none has been created yet. */
   readonly newestPlace: () => Place | null;
   /** Called before EndTxn is sent for a commit, and after it has succeeded. */
   readonly onCommit: (transactionalId: string, stage: CommitStage) => void;
@@ -61,49 +66,50 @@ interface Written {
 }
 
 /**
- * After the first failure in a row; twice as long after each: rivals would else fence each other for ever.
+ * Initial restart backoff. It doubles with each consecutive failure, because competing producers would
+ * otherwise fence each other forever.
  */
 const RESTART_MS = 150;
 const MAX_DOUBLINGS = 5;
 const POLL_MS = 200;
 const MOST_BATCHES = 4;
-/** Share of transactions of which something comes after their end. */
+/** Fraction of transactions that are followed by a delayed batch or marker. */
 const LATE_SHARE = 0.1;
-/** The next transaction is open by then, or soon will be. */
+/** Delay by which the next transaction is open, or about to be. */
 const LATE_MS = 50;
-/** As `max.in.flight.requests.per.connection`. */
+/** Matches `max.in.flight.requests.per.connection`. */
 const MOST_STRAGGLERS = 5;
-/** Mean times between two stragglers: together they span the time in which an abort is carried out. */
+/** Mean gaps between stragglers, chosen so that together they span the duration of an abort. */
 const STRAGGLER_GAPS_MS = [1, 2, 5] as const;
 
-/** The application is gone with an open transaction. */
+/** The application crashed with an open transaction. */
 class Vanished extends Error {}
 /** The producer needs a new epoch before its next transaction. */
 class EpochSpoiled extends Error {}
 
 /**
- * An application that writes in transactions, each to several partitions; it may write what it makes of what
- * it reads. It begins anew when it was fenced or cannot know what became of a request.
+ * An application that writes to several partitions per transaction, optionally as a consume-transform-produce
+ * loop. It restarts when it is fenced or cannot determine the outcome of a request.
  */
 export class Transactor {
   readonly plan: TransactorPlan;
   readonly #host: ClientHost;
   readonly #client: PatientClient;
-  /** Has connections of its own. */
+  /** Sends stragglers over separate connections. */
   readonly #secondClient: PatientClient;
   readonly #consumer: Consumer;
   readonly #context: TransactorContext;
-  /** Next number of a record, by partition. */
+  /** The next record number for each partition. */
   readonly #numbers = new Map<string, number>();
-  /** How it names itself when it begins anew without having been fenced. */
+  /** The identity to resume with when restarting without having been fenced. */
   #former: ProducerIdentity | null = null;
-  /** In a row, without a commit in between. */
+  /** Consecutive failures since the last commit. */
   #failures = 0;
   #isFinishing = false;
   #isStopped = false;
-  /** True once it writes nothing more. */
+  /** Whether the application has stopped writing. */
   isFinished = false;
-  /** Transactions that are known to be committed. */
+  /** Number of acknowledged commits. */
   committed = 0;
 
   constructor(plan: TransactorPlan, host: ClientHost, context: TransactorContext) {
@@ -120,22 +126,19 @@ export class Transactor {
     });
   }
 
-  /** Its name in messages. */
   get name(): string {
     return this.#host.name;
   }
 
-  /** Begins to write. */
   start(): void {
     this.#run().catch((error: Error) => this.#host.world.fail(error));
   }
 
-  /** Has it end its transaction and begin no other. */
+  /** Lets the current transaction complete and starts no new one. */
   finish(): void {
     this.#isFinishing = true;
   }
 
-  /** Ends it. */
   stop(): void {
     this.#isStopped = true;
     this.#client.close();
@@ -175,7 +178,7 @@ export class Transactor {
       if (consumed === null || consumed.to > consumed.from) await this.#runTransaction(session, consumed);
       const isLate = this.#host.random.chance(LATE_SHARE);
       if (isLate) await this.#comeLate(session);
-      // By the first protocol a request that is still under way may hit the next transaction.
+      // With the legacy protocol, a request that is still in flight could land in the next transaction.
       if (isFirstProtocol && (isLate || this.#client.unanswered > unanswered)) {
         this.#former = session.identity;
         return;
@@ -184,7 +187,7 @@ export class Transactor {
     }
   }
 
-  /** Reads on from where the group is. */
+  /** Consumes from the group's committed offset. */
   async #read(input: GroupPlace): Promise<Consumed> {
     const { topic, partition, group } = input;
     const from = await committedOffset(this.#client, input);
@@ -218,7 +221,7 @@ export class Transactor {
       if (!(error instanceof Refusal)) throw error;
       this.#host.world.note(`${this.name} aborts: ${error.message}`);
       await session.end(false);
-      // What it has sent may still arrive.
+      // Requests that were already sent may still arrive.
       if (this.plan.isFirstProtocol) this.#former = session.identity;
       if (this.plan.isFirstProtocol) throw error;
       return;
@@ -228,7 +231,7 @@ export class Transactor {
     else await session.end(false);
   }
 
-  /** Aborts without waiting for its last requests. Each lands before the marker or is rejected. */
+  /** Aborts without waiting for the last requests. Each must either land before the marker or be rejected. */
   async #abortWithStragglers(session: ProducerSession, consumed: Consumed | null): Promise<void> {
     const { random, world } = this.#host;
     const place = random.pick(session.places);
@@ -275,8 +278,9 @@ export class Transactor {
   }
 
   /**
-   * Something of the last transaction is carried out only now: a batch, or the markers. By the first protocol
-   * nobody can tell a batch from those before it while the marker is on its way.
+   * Delivers a delayed batch or the markers of the previous transaction. With the legacy protocol, a late
+   * batch is indistinguishable from the earlier ones until the marker arrives, so it goes to a partition that
+   * the transaction did not write to.
    */
   async #comeLate(session: ProducerSession): Promise<void> {
     const { world, random } = this.#host;
@@ -292,7 +296,7 @@ export class Transactor {
     await session.produceLate(place, records, world.clock.wallMs()).catch(unlessRefused);
   }
 
-  /** Writes to some partitions, at once. */
+  /** Writes to several partitions concurrently. */
   async #write(session: ProducerSession): Promise<Written[]> {
     const { random, world } = this.#host;
     const { outputs, burst } = this.plan;
