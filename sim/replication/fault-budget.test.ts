@@ -4,7 +4,7 @@ import { type BudgetedPartition, FaultBudget } from './fault-budget.ts';
 
 const whole: BudgetedPartition = { name: 'a-0', replicas: [1, 2, 3], isr: [1, 2, 3], minInsyncReplicas: 2 };
 
-test('one replica fewer than min.insync.replicas may end uncleanly until all are in sync again', () => {
+test('allows min.insync.replicas - 1 unclean shutdowns until all replicas are back in sync', () => {
   const budget = new FaultBudget();
   assert.equal(budget.spend(1, [whole]), true);
   assert.equal(budget.spend(2, [whole]), false);
@@ -18,9 +18,9 @@ test('one replica fewer than min.insync.replicas may end uncleanly until all are
   assert.equal(budget.spend(2, [whole]), true);
 });
 
-test('a node ends uncleanly only where every partition that it holds allows it', () => {
+test('allows an unclean shutdown only if every partition on the node has budget left', () => {
   const strict: BudgetedPartition = { ...whole, name: 'b-0', replicas: [1, 4], minInsyncReplicas: 1 };
   const budget = new FaultBudget();
   assert.equal(budget.spend(1, [whole, strict]), false);
-  assert.equal(budget.spend(2, [whole, strict]), true, 'what was refused has not counted');
+  assert.equal(budget.spend(2, [whole, strict]), true, 'a rejected shutdown must not be charged');
 });

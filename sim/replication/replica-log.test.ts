@@ -21,11 +21,11 @@ function append(file: VirtualFile, ...batches: readonly Buffer[]): void {
   file.append(batches, (error) => assert.equal(error, null));
 }
 
-test('a log is followed over segments and cuts, and a batch that is not whole does not count', () => {
+test('tracks a log across segments and truncations, and ignores an incomplete batch', () => {
   const disk = new VirtualDisk();
   const log = new ReplicaLog(disk, [DIRECTORY]);
   const look = (): readonly [number, ...number[]] => [log.look(), ...log.batches.map(({ offset }) => offset)];
-  assert.deepEqual(look(), [0], 'there is no directory yet');
+  assert.deepEqual(look(), [0], 'the directory does not exist yet');
 
   disk.makeDirectory(DIRECTORY);
   const first = disk.open(`${DIRECTORY}/${offsetFileName(0, '.log')}`, 'create');
@@ -42,6 +42,6 @@ test('a log is followed over segments and cuts, and a batch that is not whole do
   disk.remove(`${DIRECTORY}/${offsetFileName(6, '.log')}`);
   first.truncate(sizeBytes);
   append(first, batch(2, 'b', 1));
-  assert.deepEqual(look(), [1, 0, 2], 'the same records of another epoch are another batch');
+  assert.deepEqual(look(), [1, 0, 2], 'the same records in a different epoch are a different batch');
   assert.equal(log.batches[1]?.leaderEpoch, 1);
 });

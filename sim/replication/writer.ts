@@ -104,7 +104,7 @@ export class Writer {
   #told(partition: string, record: RecordIdentity, error: ClientError | null, offset: number): void {
     const { world } = this.#host;
     if (error === null) this.acknowledged++;
-    else world.note(`${this.#host.name} gives up ${recordKey(record)}: ${error.message}`);
+    else world.note(`${this.#host.name} failed to produce ${recordKey(record)}: ${error.message}`);
     // Without acks=all, the record may exist only on the leader and be lost in a leader change.
     if (error !== null || this.plan.acks !== -1) world.emit({ kind: 'abandoned', partition, record });
     // A duplicate whose batch metadata the broker has evicted is acknowledged without an offset.

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 
-export const ERRORS_FIT_THE_API = 'a client gets only errors that its API defines';
+export const ERRORS_FIT_THE_API = 'a client receives only the errors that its API defines';
 
 const COORDINATOR = [
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,

@@ -38,7 +38,7 @@ export class Refusal extends Error {
 
   /** @param errorCode null if the retries timed out */
   constructor(api: string, errorCode: ErrorCode | null, isFirst: boolean) {
-    super(`${api}: ${errorCode === null ? 'no answer in time' : errorName(errorCode)}`);
+    super(`${api}: ${errorCode === null ? 'timed out' : errorName(errorCode)}`);
     this.errorCode = errorCode;
     this.isFirst = isFirst;
   }

@@ -334,7 +334,7 @@ export class ProducerSession {
     if (producerEpoch === MAX_EPOCH)
       throw new Violation(
         'a producer can always be fenced',
-        `${this.#transactionalId} got epoch ${MAX_EPOCH}`,
+        `${this.#transactionalId} was assigned epoch ${MAX_EPOCH}`,
       );
     this.#identity = { producerId, producerEpoch };
     this.#sequences.clear();

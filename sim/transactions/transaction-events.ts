@@ -34,11 +34,11 @@ export type TransactionEvent =
 /** Formats an event as a trace line. */
 export function describeTransactionEvent(event: TransactionEvent): string {
   if (event.kind === 'commit-told')
-    return `transaction ${event.id} is ${event.isCommitted ? 'committed' : 'refused'}`;
+    return `commit of transaction ${event.id} ${event.isCommitted ? 'succeeded' : 'was rejected'}`;
   if (event.kind === 'offsets-audited')
-    return `groups have ${[...event.groups].map(([group, offset]) => `${group}@${offset}`).join(' ')}`;
+    return `committed offsets: ${[...event.groups].map(([group, offset]) => `${group}@${offset}`).join(' ')}`;
   const { id, records, consumed } = event.transaction;
   const written = records.map(({ partition, key }) => `${partition}=${key}`).join(' ');
-  const read = consumed === null ? '' : ` for ${consumed.group} ${consumed.from} to ${consumed.to}`;
-  return `transaction ${id} is to be committed:${read} ${written}`;
+  const read = consumed === null ? '' : ` ${consumed.group} consumed ${consumed.from} to ${consumed.to},`;
+  return `committing transaction ${id}:${read} ${written}`;
 }

@@ -86,7 +86,9 @@ export class TransactionRun {
       () => (isDone = true),
       (error: Error) => this.#world.fail(error),
     );
-    await this.#cluster.machines.expect(() => (isDone ? null : 'the initial epochs are not written'));
+    await this.#cluster.machines.expect(() =>
+      isDone ? null : 'the initial producer epochs have not been written',
+    );
   }
 
   // Healing
@@ -100,13 +102,14 @@ export class TransactionRun {
     const before = this.#committed();
     await machines.expect(() => {
       for (const [transactionalId, committed] of this.#committed())
-        if (committed === before.get(transactionalId)) return `${transactionalId} commits nothing`;
+        if (committed === before.get(transactionalId))
+          return `${transactionalId} has not committed a transaction`;
       return null;
     });
     for (const transactor of this.#transactors) transactor.finish();
     await machines.expect(() => {
       const busy = this.#transactors.find(({ isFinished }) => !isFinished);
-      if (busy !== undefined) return `${busy.name} does not come to an end`;
+      if (busy !== undefined) return `${busy.name} has not finished`;
       return this.#cluster.findOutOfSync() ?? this.#findUnstable() ?? this.#cluster.findBehind(this.#readers);
     });
     for (const client of [...this.#transactors, ...this.#readers]) client.stop();
@@ -127,10 +130,13 @@ export class TransactionRun {
       for (const [id, { leader }] of topic.partitions) {
         const node = this.#cluster.machines.nodes.find((one) => one.id === leader);
         const partition = node?.machine.broker?.partition(topic.name, id) ?? null;
-        if (partition === null) return `${leader} does not have ${topic.name}-${id}`;
+        if (partition === null) return `leader ${leader} does not host ${topic.name}-${id}`;
         const { lastStableOffset, highWatermark } = partition;
         if (lastStableOffset < highWatermark)
-          return `${topic.name}-${id} is stable up to ${lastStableOffset} and committed up to ${highWatermark}`;
+          return (
+            `${topic.name}-${id} has last stable offset ${lastStableOffset}, below its high watermark ` +
+            `${highWatermark}`
+          );
       }
     return null;
   }
@@ -148,7 +154,7 @@ export class TransactionRun {
         },
       );
     await this.#cluster.machines.expect(() =>
-      groups.size < places.size ? 'the offsets of a group are not told' : null,
+      groups.size < places.size ? 'cannot fetch the committed offsets of all groups' : null,
     );
     client.close();
     if (this.#world.failure === null) this.#world.emit({ kind: 'offsets-audited', groups });

@@ -155,7 +155,7 @@ export class Transactor {
         if (error instanceof EpochSpoiled) continue;
         const isKnown = error instanceof Refusal || error instanceof Vanished || error instanceof ClientError;
         if (!isKnown) throw error;
-        world.note(`${this.name} begins anew: ${error.message}`);
+        world.note(`${this.name} restarts: ${error.message}`);
         if (error instanceof Vanished)
           await this.#client.pause(this.#host.random.chance(0.5) ? this.plan.timeoutMs : 1);
         else await this.#client.pause(RESTART_MS * 2 ** Math.min(this.#failures++, MAX_DOUBLINGS));
@@ -171,7 +171,9 @@ export class Transactor {
     this.#former = null;
     await session.begin(timeoutMs, former);
     const { producerId, producerEpoch } = session.identity;
-    this.#host.world.note(`${this.name} is ${producerId}/${producerEpoch} of ${transactionalId}`);
+    this.#host.world.note(
+      `${this.name} is producer ${producerId}, epoch ${producerEpoch}, of ${transactionalId}`,
+    );
     while (!this.#isFinishing && !this.#isStopped) {
       const unanswered = this.#client.unanswered;
       const consumed = input === null ? null : await this.#read(input);
@@ -210,8 +212,8 @@ export class Transactor {
     const { abortShare, vanishShare, input } = this.plan;
     const writing = this.#write(session);
     if (random.chance(vanishShare)) {
-      writing.catch((error: Error) => this.#ignoreRefusal('was gone', error));
-      throw new Vanished('it was gone in the middle of a transaction');
+      writing.catch((error: Error) => this.#ignoreRefusal('request failed after a crash', error));
+      throw new Vanished('crashed during a transaction');
     }
     let written: Written[];
     try {
@@ -258,7 +260,7 @@ export class Transactor {
     if (!this.plan.isFirstProtocol) return;
     // Only a new epoch keeps the stragglers out of the next transaction.
     this.#former = session.identity;
-    throw new EpochSpoiled('it aborted with requests in flight');
+    throw new EpochSpoiled('aborted with requests in flight');
   }
 
   #ignoreRefusal(what: string, error: Error): void {
@@ -284,7 +286,7 @@ export class Transactor {
    */
   async #comeLate(session: ProducerSession): Promise<void> {
     const { world, random } = this.#host;
-    const unlessRefused = (error: Error): void => this.#ignoreRefusal('comes late', error);
+    const unlessRefused = (error: Error): void => this.#ignoreRefusal('delayed request failed', error);
     if (!this.plan.isFirstProtocol) {
       const repeated = this.#client.pause(LATE_MS).then(() => session.repeatMarkers());
       repeated.catch(unlessRefused);
