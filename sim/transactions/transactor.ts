@@ -254,7 +254,9 @@ export class Transactor {
         .then(() => this.#client.pause(gapMs))
         .then(
           () =>
-            void send(this.#secondClient).catch((error: Error) => this.#ignoreRefusal('straggles', error)),
+            void send(this.#secondClient).catch((error: Error) =>
+              this.#ignoreRefusal('straggler failed', error),
+            ),
         );
     await Promise.all([session.end(false), sent]);
     if (!this.plan.isFirstProtocol) return;
