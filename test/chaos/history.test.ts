@@ -42,7 +42,7 @@ test('replicas must be equal batch by batch, however they are cut into segments'
   assert.deepEqual(compare(t, [[a]], null), ['every replica has its log']);
 });
 
-/** A batch of one record. */
+/** Builds a single-record batch. */
 function batch(offset: number, value: string, epoch = 7): Buffer {
   const bytes = buildBatch(
     { records: [{ key: null, value: Buffer.from(value), timestampMs: 1 }] },
@@ -52,7 +52,10 @@ function batch(offset: number, value: string, epoch = 7): Buffer {
   return bytes;
 }
 
-/** What is found in two replicas, each given as segments of batches, or null for none. */
+/**
+ * Compares replicas and returns the violated invariants. Each replica is a list of segments, or null if its
+ * log is missing.
+ */
 function compare(t: TestContext, ...replicas: readonly (readonly (readonly Buffer[])[] | null)[]): string[] {
   const directory = temporaryDirectory('replicas');
   t.after(directory.remove);

@@ -12,41 +12,41 @@ import type { History } from './history.ts';
 
 const POLL_MS = 500;
 const PAUSE_MS = 100;
-/** Reading again must not take the processors from the nodes. */
+/** Keeps rereads from taking too much CPU time from the nodes. */
 const REREAD_PAUSE_MS = 1_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 
-/** A partition that is written to, and the sizes of its records. */
+/** A partition under load and the size distribution of its records. */
 export interface LoadedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly mix: SizeMix;
 }
 
-/** What all readers share. */
+/** State shared by all readers. */
 export interface ReaderWorld {
   readonly ports: ClientPorts;
   readonly bootstrap: readonly string[];
   readonly history: History;
   readonly partitions: readonly LoadedPartition[];
-  /** The highest leader epoch of a record that any reader has read, by partition. */
+  /** The highest leader epoch of any consumed record, by partition. */
   readonly epochsRead: Map<string, number>;
 }
 
-/** Name of a partition in a history. */
+/** Returns the `topic-partition` name used in the history. */
 export function nameOf({ topic, partition }: { readonly topic: string; readonly partition: number }): string {
   return `${topic}-${partition}`;
 }
 
-/** Reads partitions and reports what it is handed, and every offset that is missing or comes again. */
+/** Consumes partitions and reports each record to the history, along with any skipped or repeated offset. */
 export class PartitionReader {
   readonly #world: ReaderWorld;
   readonly #consumer: Consumer;
-  /** Offset that is due, by partition. */
+  /** Next expected offset, by partition. */
   readonly #due = new Map<string, number>();
   readonly #onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null;
 
-  /** @param onRecord is given each record in place of the history */
+  /** @param onRecord if set, receives each record instead of the history */
   constructor(
     world: ReaderWorld,
     onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null = null,
@@ -59,24 +59,26 @@ export class PartitionReader {
     });
   }
 
-  /** Reads these partitions from now on, each from its offset. */
+  /** Replaces the assignment. Each partition is consumed from its given offset. */
   assign(assignments: readonly (Assignment & { readonly offset: number })[]): void {
     this.#due.clear();
     for (const assignment of assignments) this.#due.set(nameOf(assignment), assignment.offset);
     this.#consumer.assign(assignments);
   }
 
-  /** Offset of the next record of a partition; undefined where it is not assigned. */
+  /** Returns the next offset of a partition, or undefined if it is not assigned. */
   position(partition: string): number | undefined {
     return this.#due.get(partition);
   }
 
-  /** End of what can be read, as the last answer said; -1 before. */
+  /** Returns the high watermark from the last response, or -1 before the first response. */
   end({ topic, partition }: { readonly topic: string; readonly partition: number }): number {
     return this.#consumer.highWatermark(topic, partition);
   }
 
-  /** Takes what there is, waiting a little. Errors that pass by themselves are waited for. */
+  /**
+   * Fetches once and processes the records. Backs off after an error and reports it unless it is retriable.
+   */
   async poll(): Promise<void> {
     let chunks: readonly FetchedRecords[] = [];
     try {
@@ -96,8 +98,8 @@ export class PartitionReader {
   }
 
   /**
-   * A new consumer that gets its metadata from a deposed leader may seek past that leader's log end, as with
-   * Kafka. The same error from the leader of the latest epoch that was read is a violation.
+   * As with Kafka, a new consumer that gets its metadata from a deposed leader may seek past that leader's
+   * log end offset. The same error from the leader of the latest consumed epoch is a violation.
    */
   #isFromDeposedLeader(error: ClientError): boolean {
     if (!(error instanceof FetchError) || error.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return false;
@@ -134,7 +136,7 @@ function identityOf({ key, value }: RecordView, mix: SizeMix): RecordIdentity | 
   return record !== null && numberOfSized(value, mix) === record.number ? record : null;
 }
 
-/** Follows all partitions from their start. */
+/** Continuously consumes all partitions from the beginning. */
 export class Follower {
   readonly #world: ReaderWorld;
   readonly #reader: PartitionReader;
@@ -148,17 +150,17 @@ export class Follower {
     this.#done = this.#run();
   }
 
-  /** Offset that is read next in a partition. */
+  /** Returns the next offset to be consumed from a partition. */
   position(partition: LoadedPartition): number {
     return this.#reader.position(nameOf(partition)) ?? 0;
   }
 
-  /** True once it has read all that the last answers spoke of. */
+  /** Whether every partition has been consumed up to its last known high watermark. */
   get isAtEnd(): boolean {
     return this.#world.partitions.every((one) => this.position(one) === this.#reader.end(one));
   }
 
-  /** How far it has come, for people. */
+  /** Describes the progress in each partition, for messages. */
   get places(): string {
     return this.#world.partitions
       .map((one) => `${nameOf(one)} is read up to ${this.position(one)} of ${this.#reader.end(one)}`)
@@ -171,7 +173,7 @@ export class Follower {
     this.#reader.close();
   }
 
-  /** Ends it as it is. */
+  /** Closes the consumer without waiting for the current poll. */
   close(): void {
     this.#isStopped = true;
     this.#reader.close();
@@ -182,12 +184,15 @@ export class Follower {
   }
 }
 
-/** Reads again and again a stretch of what a follower has read, with a new consumer each time. */
+/**
+ * Repeatedly rereads a random range that the tailing reader has already consumed, with a new consumer each
+ * time.
+ */
 export class Rereader {
   readonly #done: Promise<void>;
   #isStopped = false;
 
-  /** @param pace below 1 it pauses longer */
+  /** @param pace rate multiplier; values below 1 lengthen the pauses */
   constructor(world: ReaderWorld, follower: Follower, random: Random, pace: number) {
     this.#done = this.#run(world, follower, random, REREAD_PAUSE_MS / pace);
   }
@@ -197,7 +202,7 @@ export class Rereader {
     await this.#done;
   }
 
-  /** Lets it end by itself. */
+  /** Signals the reader to stop without waiting for it. */
   close(): void {
     this.#isStopped = true;
   }
@@ -219,8 +224,8 @@ export class Rereader {
 }
 
 /**
- * Reads every partition from its start to its end with a fresh consumer, and reports it as a whole.
- * @param timeoutMs for which a partition may give nothing
+ * Reads every partition from start to end with a new consumer and emits its full contents as an audit event.
+ * @param timeoutMs maximum time without progress on a partition
  */
 export async function audit(world: ReaderWorld, timeoutMs: number): Promise<void> {
   for (const partition of world.partitions) {

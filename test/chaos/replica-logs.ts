@@ -7,7 +7,7 @@ import { type LoadedPartition, nameOf } from './readers.ts';
 
 const compute = new FastCompute();
 
-/** Where the replicas of a cluster lie. */
+/** Where the replicas of a cluster are stored. */
 export interface ReplicaPlaces {
   readonly ids: readonly number[];
   readonly replicationFactor: number;
@@ -15,8 +15,8 @@ export interface ReplicaPlaces {
 }
 
 /**
- * Compares the logs of all replicas batch by batch; the nodes must have been stopped in good order. @returns
- * the number of batches
+ * Compares the logs of all replicas batch by batch and returns the number of batches. The nodes must have
+ * shut down cleanly.
  */
 export function compareReplicas(
   { ids, replicationFactor, dataDirectoryOf }: ReplicaPlaces,
@@ -55,7 +55,7 @@ function hasLog(path: string): boolean {
   }
 }
 
-/** A line for each batch of a log, which tells all of its content by the checksum. */
+/** Summarizes each batch of a log in one line. The CRC stands in for the contents. */
 function batchesOf(path: string): string[] {
   const lines: string[] = [];
   for (const { view, isWhole } of batchesIn(path)) {
@@ -68,8 +68,8 @@ function batchesOf(path: string): string[] {
 }
 
 /**
- * The batches of a log, segment by segment, each up to the first that is damaged. The view is moved on to the
- * next one.
+ * Yields the batches of a log, stopping in each segment after the first corrupt one. The view is reused
+ * between batches.
  */
 export function* batchesIn(
   path: string,

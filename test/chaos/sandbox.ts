@@ -5,35 +5,39 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-/** Names the directory of a run to the process inside. */
+/** Passes the run directory to the sandboxed process. */
 const DIRECTORY_VARIABLE = 'ODRADEK_CHAOS_DIRECTORY';
-/** Namespaces that end with their first process, and all that a run starts, mounts or connects with them. */
+/**
+ * The namespaces are destroyed when their first process exits, along with the run's processes, mounts and
+ * connections.
+ */
 const UNSHARE = ['--net', '--pid', '--mount', '--fork', '--kill-child', '--mount-proc'];
 
-/** Below the directory of a run; kept when the run fails. */
+/** Subdirectory of the run directory. It is preserved if the run fails. */
 export const LOG_DIRECTORY = 'logs';
 
-/** The directory of this run, null outside of the sandbox. */
+/** Returns the run directory, or null outside the sandbox. */
 export function sandboxDirectory(): string | null {
   return process.env[DIRECTORY_VARIABLE] ?? null;
 }
 
-/** True when this machine lets us make namespaces, which takes root. */
+/** Whether namespaces can be created, which requires root. */
 export function canIsolate(): boolean {
   return spawnSync('unshare', [...UNSHARE, 'true']).status === 0;
 }
 
 /**
- * Runs this program again with the same arguments and a directory of its own, in namespaces where `isolated`.
- * The run is ended after `limitMs`, with this process, and on SIGINT and SIGTERM; its directory is removed.
- * @returns its exit code
+ * Re-executes this program with the same arguments and a temporary directory, in new namespaces if
+ * `isolated`. The run is terminated after `limitMs`, when this process exits, or on SIGINT, SIGTERM or
+ * SIGHUP. The directory is removed afterwards.
+ * @returns the exit code of the run
  */
 export async function runInSandbox(isolated: boolean, limitMs: number): Promise<number> {
   const directory = temporaryDirectory('chaos');
   const program = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const [command = '', ...args] = isolated ? ['unshare', ...UNSHARE, ...program] : program;
   const child = spawn(command, args, {
-    // The process inside ends when its input does.
+    // The sandboxed process exits when its stdin is closed.
     stdio: ['pipe', 'inherit', 'inherit'],
     env: { ...process.env, [DIRECTORY_VARIABLE]: directory.path, TMPDIR: directory.path },
   });
@@ -60,13 +64,16 @@ export async function runInSandbox(isolated: boolean, limitMs: number): Promise<
   return code;
 }
 
-/** Ends this process when the one that started it is gone. */
+/** Makes this process exit when its parent does. */
 export function endWithStarter(): void {
   process.stdin.on('end', () => process.exit(1)).resume();
   process.stdin.unref();
 }
 
-/** Without a namespace the process inside has to end what it started, which it does when its input ends. */
+/**
+ * Without a PID namespace the child must clean up its own processes, so close its stdin instead of killing
+ * it.
+ */
 function endWith(child: ChildProcess, isolated: boolean): () => void {
   return () => {
     if (isolated) child.kill('SIGKILL');

@@ -1,4 +1,4 @@
-/** The timeouts of a cluster, and how long it may take to recover from a fault with them. */
+/** Cluster timeouts and the recovery time limits derived from them. */
 
 /** The settings that determine how soon a cluster reacts to a fault. */
 export interface Timeouts {
@@ -20,7 +20,7 @@ export const DEFAULT_TIMEOUTS: Timeouts = {
   'controller.quorum.request.timeout.ms': 2_000,
 };
 
-/** Fits more faults into a run. */
+/** Shorter timeouts that fit more faults into a run. */
 export const SHORT_TIMEOUTS: Timeouts = {
   'broker.heartbeat.interval.ms': 1_000,
   'broker.session.timeout.ms': 4_500,
@@ -31,19 +31,19 @@ export const SHORT_TIMEOUTS: Timeouts = {
 };
 
 /**
- * How the partitions of a faulty broker become writable again: they are not interrupted, the broker hands
- * over its leadership, the controller fences it, or leaders remove it from their ISRs.
+ * How the partitions of a faulty broker become writable again: writes are never interrupted, the broker hands
+ * over leadership, the controller fences it, or the leaders remove it from their ISRs.
  */
 export type Recovery = 'uninterrupted' | 'handover' | 'fencing' | 'isr-shrink';
 
-/** Allowed on top of every timeout, for metadata propagation and for nodes that share CPUs. */
+/** Added to every limit to allow for metadata propagation and for nodes that share CPUs. */
 const SLACK_MS = 2_500;
 
-/** The longest write outage that is not an anomaly. */
+/** Returns the longest acceptable write outage. */
 export function outageBoundMs(timeouts: Timeouts, recovery: Recovery): number {
   const heartbeatMs = timeouts['broker.heartbeat.interval.ms'];
   // The faulty node may be the active controller. A leader resigns after 1.5 fetch timeouts, an election
-  // timeout is randomized to up to twice its setting, and one vote may be split.
+  // timeout is randomized to up to twice its configured value, and one election may end in a split vote.
   const electionMs =
     1.5 * timeouts['controller.quorum.fetch.timeout.ms'] +
     4 * timeouts['controller.quorum.election.timeout.ms'];
@@ -62,7 +62,7 @@ export function outageBoundMs(timeouts: Timeouts, recovery: Recovery): number {
   }
 }
 
-/** The timeouts as lines of a configuration. */
+/** Converts the timeouts to broker settings. */
 export function settingsOf(timeouts: Timeouts): Record<string, string> {
   return Object.fromEntries(Object.entries(timeouts).map(([name, ms]) => [name, String(ms)]));
 }

@@ -5,12 +5,12 @@ import type { History } from './history.ts';
 
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
-/** Java's exit code after SIGTERM is the one that a shell gives to it. */
+/** A JVM exits with 143 (128 + SIGTERM) after a clean shutdown. */
 const CODES_OF_STOPPED: readonly (number | null)[] = [0, 143];
 
 /**
- * Has another program run the nodes, one after the other, while clients write and read. Before and after each
- * step the cluster works for a while with the versions that it has, and takes a new topic.
+ * Performs a rolling upgrade to `program` under load. Before and after each step, the cluster runs for a
+ * while with its current mix of versions and creates a topic.
  */
 export async function upgradeOneByOne(
   arena: Arena,
@@ -34,8 +34,8 @@ export async function upgradeOneByOne(
 }
 
 /**
- * Stops each node, has another program start on its directory and settings, and waits until all replicas are
- * in sync; then `work` is called.
+ * Restarts each node in turn with `program`, keeping its directory and settings. Calls `work` after each
+ * restart, once all replicas are in sync.
  */
 export async function replaceOneByOne(
   arena: Arena,

@@ -1,7 +1,3 @@
-/**
- * A topic that the cleaner has gone through: each record that is left is what was written at its offset, and
- * the newest of each key is there.
- */
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../src/records/builder.ts';
 import { type Bench, compute, recordsIn } from '../broker/records.ts';
@@ -9,17 +5,20 @@ import { readTopic } from './reading.ts';
 import { type Content, type Outcome, START_MS } from './content.ts';
 
 const KEYS = 3;
-/** Batches of each half, and records of each batch. */
+/** Batches per half, and records per batch. */
 const BATCHES = 6;
 const RECORDS = 2;
 
-/** See the head of the file. */
+/**
+ * A compacted topic. Every surviving record must match what was written at its offset, and the newest record
+ * of each key must be present.
+ */
 export class CompactedTopic implements Content {
   readonly topic = 'compacted';
   readonly isCompacted = true;
-  /** `key=value`, by offset. */
+  /** `key=value` by offset. */
   readonly #written = new Map<number, string>();
-  /** `key=value` of the newest record, by key. */
+  /** The newest `key=value` of each key. */
   readonly #newest = new Map<string, string>();
 
   async write(bench: Bench, half: number): Promise<void> {

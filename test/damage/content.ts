@@ -4,23 +4,24 @@ import type { Bench } from '../broker/records.ts';
 export const START_MS = 1_767_225_600_000;
 
 /**
- * What reading something comes to: `whole`, `less` than was written, or `told`: a client gets bytes or
- * offsets that it can see to be wrong, by the crc or because the next fetch is out of range.
+ * The result of reading data back. `complete`: everything was read. `incomplete`: some data is missing.
+ * `detectable`: the client received bytes or offsets that it can tell are wrong, from the CRC or because the
+ * next fetch is out of range.
  */
 export type Outcome = 'whole' | 'less' | 'told';
 
-/** Something that clients write into a broker, and that others read. */
+/** Test data that is written to a broker and verified after the directory is corrupted. */
 export interface Content {
-  /** The topic it is in, of one partition. */
+  /** The single-partition topic that holds the data. */
   readonly topic: string;
-  /** Gaps between its offsets are right. */
+  /** If true, offset gaps are expected. */
   readonly isCompacted: boolean;
-  /** Writes one half, 0 or 1; the broker is stopped in between. */
+  /** Writes half 0 or half 1 of the data. The broker is restarted between the halves. */
   write(bench: Bench, half: number): Promise<void>;
   /**
-   * Reads all of it as a client does. @param isBelieved whether a batch header may be wrong where no crc
-   * covers it and nobody looks
-   * @throws AssertionError if it gets anything that was not written there
+   * Reads all the data as a client would.
+   * @param allowsBadHeader whether a header field outside the CRC may be corrupt without the broker noticing
+   * @throws AssertionError if it reads anything that was not written
    */
   check(bench: Bench, isBelieved: boolean): Promise<Outcome>;
 }

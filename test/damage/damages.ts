@@ -1,28 +1,29 @@
-/** Damage to one file of a data directory: which there are, and doing it. */
+/** Enumerates and applies corruptions of a single file in a data directory. */
 import type { Random } from '../../src/base/random.ts';
 
-/** A byte that is changed in one of three ways, or a file that ends early. */
+/** Flip one bit, invert a byte, zero a byte, or truncate the file. */
 export const KINDS = ['bit', 'inverted', 'zero', 'cut'] as const;
 
-/** Share of random damages that leave an empty file. */
+/** Fraction of random corruptions that truncate the file to zero bytes. */
 const EMPTIED = 0.3;
 
-/** Damage to one file. */
+/** A corruption of one file. */
 export interface Damage {
   readonly path: string;
   readonly kind: (typeof KINDS)[number];
-  /** Byte that is changed, or the new size. */
+  /** Position of the modified byte, or the new file size. */
   readonly position: number;
-  /** Which bit of the byte, for `bit`. */
+  /** Index of the flipped bit, for the kind `bit`. */
   readonly bit: number;
 }
 
-/** A data directory: what its files hold, by path. */
+/** The file contents of a data directory, by path. */
 export type DirectoryImage = ReadonlyMap<string, Buffer>;
 
 /**
- * Every damage to every file: each byte changed in each way that changes it, a cut at each length. @param
- * random says which bit of a byte is flipped
+ * Yields every corruption of every file: each modification that changes a byte, and truncation to each
+ * length.
+ * @param random selects the bit to flip in each byte
  */
 export function* everyDamage(image: DirectoryImage, random: Random): Generator<Damage> {
   for (const [path, content] of image) {
@@ -34,7 +35,7 @@ export function* everyDamage(image: DirectoryImage, random: Random): Generator<D
   }
 }
 
-/** `count` damages, as many to each file, in any order: an empty one, or others anywhere in it. */
+/** Returns `count` random corruptions, spread evenly over the non-empty files. */
 export function someDamages(image: DirectoryImage, count: number, random: Random): Damage[] {
   const files = [...image].filter(([, content]) => content.length > 0);
   const left = [...files];
@@ -46,7 +47,7 @@ export function someDamages(image: DirectoryImage, count: number, random: Random
   });
 }
 
-/** What the file holds after it. */
+/** Returns the file contents with the corruption applied. */
 export function damaged(content: Buffer, { kind, position, bit }: Damage): Buffer {
   if (kind === 'cut') return content.subarray(0, position);
   const bytes = Buffer.from(content);
@@ -55,12 +56,12 @@ export function damaged(content: Buffer, { kind, position, bit }: Damage): Buffe
   return bytes;
 }
 
-/** In words, for messages; `parseDamage` reads it. */
+/** Formats a corruption for messages and `--case`; the inverse of `parseCorruption`. */
 export function damageText({ path, kind, position, bit }: Damage): string {
   return `${path}:${position}:${kind}${kind === 'bit' ? bit : ''}`;
 }
 
-/** The damage that such a text names. */
+/** Parses the output of `formatCorruption`. */
 export function parseDamage(text: string): Damage {
   const [path = '', position, kind = ''] = text.split(':');
   const known = KINDS.find((one) => kind.startsWith(one));

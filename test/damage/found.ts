@@ -1,13 +1,13 @@
-/** Places in a sample by what they mean, for damage that was found to be taken for good. */
+/** Builds corruptions that target a specific field, for regression tests. */
 import assert from 'node:assert/strict';
 import { BatchField, BatchView } from '../../src/records/batch.ts';
 import type { Damage, DirectoryImage } from './damages.ts';
 import { DATA } from './sample.ts';
 
-/** A field of a batch's header, or its first record. */
+/** A batch header field, or the start of the records. */
 export type Place = keyof typeof BatchField | 'records';
 
-/** Changes byte `byte` of a field in the batch of `topic` that holds `offset`. */
+/** Corrupts byte `byte` of a field in the batch of `topic` that contains `offset`. */
 export function inBatch(
   image: DirectoryImage,
   topic: string,
@@ -28,10 +28,7 @@ export function inBatch(
   return assert.fail(`${topic} has no batch at ${offset}`);
 }
 
-/**
- * Changes byte `byte` of the last entry, of `entryBytes`, in the last file of `topic` that ends so and has
- * any.
- */
+/** Corrupts byte `byte` of the last entry in the topic's last non-empty file with the given suffix. */
 export function inLastEntry(
   image: DirectoryImage,
   topic: string,
@@ -46,7 +43,7 @@ export function inLastEntry(
   return { path, kind: 'inverted', position: content.length - entryBytes + byte, bit: 0 };
 }
 
-/** Changes a byte of an offset that a group committed. */
+/** Corrupts one byte of a committed offset. */
 export function inCommit(image: DirectoryImage, offset: number): Damage {
   const value = Buffer.alloc(8);
   value.writeBigInt64BE(BigInt(offset));

@@ -1,4 +1,3 @@
-/** What groups have committed, in the internal topic of their offsets: the newest is told, or the loss is. */
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import {
@@ -11,27 +10,30 @@ import type { Bench } from '../broker/records.ts';
 import type { Content, Outcome } from './content.ts';
 
 const GROUPS = ['one', 'two'] as const;
-/** Commits of each group in each half. */
+/** Commits per group in each half. */
 const COMMITS = 5;
-/** What the first group commits last. */
+/** The last offset that the first group commits. */
 export const LAST_COMMIT = 1000 + 2 * COMMITS - 1;
-/** Rolls a segment now and then. */
+/** Spaced out so that segments roll between commits. */
 const COMMIT_EVERY_MS = 400;
-/** Times that a coordinator which is loading is asked again, and how long after. */
+/** Maximum attempts while the coordinator is loading. */
 const TRIES = 20;
 const RETRY_MS = 50;
-/** What a coordinator says that is still loading, or that does not serve. */
+/** Errors returned by a coordinator that is loading or unavailable. */
 const LOADING: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
 ]);
 
-/** See the head of the file. */
+/**
+ * Committed offsets in `__consumer_offsets`. A group must get its latest offset, unless the broker reports
+ * data loss.
+ */
 export class GroupOffsets implements Content {
   readonly topic = '__consumer_offsets';
   readonly isCompacted = true;
-  /** Offsets that were committed to any partition, newest last, by group. */
+  /** The committed offsets of each group, oldest first. */
   readonly #committed = new Map<string, number[]>(GROUPS.map((group) => [group, []]));
 
   async write(bench: Bench, half: number): Promise<void> {
@@ -84,7 +86,7 @@ export class GroupOffsets implements Content {
   }
 }
 
-/** What a group is told of the partition; -1 if there is nothing, or nobody to say. */
+/** Returns the group's committed offset, or -1 if there is none or the coordinator is unavailable. */
 async function offsetOf(bench: Bench, groupId: string): Promise<number> {
   for (let tries = 0; tries < TRIES; tries++) {
     const answer = await bench.world.wait(

@@ -1,5 +1,6 @@
-// Damages every byte of every file of a small data directory in turn, starts a broker on it each time, and
-// looks at what it serves. The directories are those of `sample.ts`, the same each time.
+// Corrupts every byte of every file in a small data directory, one at a time. For each corruption it starts a
+// broker and checks the data that the broker serves. The directories come from `sample.ts` and are
+// deterministic.
 import { fork } from 'node:child_process';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
@@ -32,16 +33,16 @@ const { values } = parseArgs({
   },
 });
 
-/** Failures that are printed of each directory: a single cause often has hundreds. */
+/** Maximum failures printed per directory, since a single bug often causes hundreds. */
 const MAX_PRINTED = 40;
 
-/** `2/5` as numbers. */
+/** Parses a `--part` value such as `2/5`. */
 function partOf(text: string): readonly [index: number, of: number] {
   const [index = 1, of = 1] = text.split('/').map(Number);
   return [index, of];
 }
 
-/** Tries its part of the damages after one end. @returns how many failed */
+/** Runs this process's share of the corruptions for one shutdown mode and returns the number of failures. */
 async function run(end: End, untilMs: number): Promise<number> {
   const [index, of] = partOf(values.part);
   const sample = await makeSample(end);
@@ -72,7 +73,7 @@ async function run(end: End, untilMs: number): Promise<number> {
   return outcomes.get('failed') ?? 0;
 }
 
-/** Has this program run in several processes, each with a part. @returns how many of them failed */
+/** Splits the work across child processes and returns how many of them failed. */
 async function share(jobs: number): Promise<number> {
   const args = process.argv.slice(2);
   const [index, of] = partOf(values.part);

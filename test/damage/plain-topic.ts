@@ -1,7 +1,3 @@
-/**
- * A topic of ordinary batches in several segments: each batch is read as it was written, and found by offset
- * and by time.
- */
 import assert from 'node:assert/strict';
 import { BATCH_SIZE_LIMITS } from '../../sim/batch-sizes.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
@@ -12,18 +8,18 @@ import { batchOf, type Bench, compute } from '../broker/records.ts';
 import { readTopic } from './reading.ts';
 import { type Content, type Outcome, START_MS } from './content.ts';
 
-/** Where a record batch's crc begins to cover it. */
+/** Position in a batch of the first byte covered by the CRC. */
 const COVERED_AT = 21;
-/** Batches of each half, and records of each batch. */
+/** Batches per half, and records per batch. */
 const BATCHES = 5;
 const RECORDS = 2;
 
-/** How the batches of a topic are made. */
+/** Describes the batches written to a topic. */
 interface Making {
   readonly topic: string;
   readonly codec: CompressionCodec;
   readonly producerId: number;
-  /** Bytes of the value of each batch's last record, in turn; small ones if left out. */
+  /** Value sizes for the last record of each batch, used in rotation. Values are small if omitted. */
   readonly valueBytes?: readonly number[];
 }
 
@@ -33,7 +29,7 @@ const MADE: readonly Making[] = [
   { topic: 'zstd', codec: 4, producerId: 7 },
 ];
 
-/** More than a batch takes beside that value. */
+/** Upper bound on the size of a batch excluding that value. */
 const OVERHEAD_BYTES = 160;
 
 interface WrittenBatch {
@@ -42,7 +38,10 @@ interface WrittenBatch {
   readonly timestampMs: number;
 }
 
-/** See the head of the file. */
+/**
+ * A topic of ordinary batches in several segments. Every batch must read back unchanged and be found by
+ * offset and by timestamp.
+ */
 export class PlainTopic implements Content {
   readonly topic: string;
   readonly isCompacted = false;
@@ -54,12 +53,12 @@ export class PlainTopic implements Content {
     this.#made = made;
   }
 
-  /** Plain, compressed, and compressed by an idempotent producer. */
+  /** Returns an uncompressed topic, a compressed one, and a compressed one with an idempotent producer. */
   static all(): PlainTopic[] {
     return MADE.map((made) => new PlainTopic(made));
   }
 
-  /** Batches about as large as the buffers of the broker, up to the largest that it takes. */
+  /** Returns a topic with batches near the broker's buffer sizes, up to the maximum batch size. */
   static large(): PlainTopic {
     const valueBytes = BATCH_SIZE_LIMITS.map((limit) => limit - OVERHEAD_BYTES);
     return new PlainTopic({ topic: 'large', codec: 0, producerId: 7, valueBytes });
@@ -100,7 +99,8 @@ export class PlainTopic implements Content {
     const outcome = await readTopic(bench, this.topic, {}, (view, bytes, position) => {
       const covered = coveredBytes(bytes, position);
       const known = this.#batches.get(view.baseOffset);
-      // Whose header is believed may stand at another offset, but it is one that was written.
+      // With a corrupt header the batch may appear at another offset, but its contents must have been
+      // written.
       const isKnown = isBelieved
         ? [...this.#batches.values()].some((one) => one.covered === covered)
         : known?.covered === covered;
@@ -113,7 +113,7 @@ export class PlainTopic implements Content {
     return 'whole';
   }
 
-  /** Every offset and every timestamp is found where it is. */
+  /** Checks that every batch is found by offset and by timestamp. */
   async #lookUp(bench: Bench): Promise<void> {
     const { topic } = this;
     for (const [baseOffset, { lastOffset, timestampMs }] of this.#batches) {

@@ -5,14 +5,14 @@ import { buildBatch } from '../../src/records/builder.ts';
 import { type Bench, compute, type FetchOptions, recordsIn } from '../broker/records.ts';
 import type { Outcome } from './content.ts';
 
-/** Fetches that reading everything takes at most. */
+/** Maximum fetches needed to read a whole topic. */
 const MAX_FETCHES = 100;
-/** Times that a partition is asked for which has no leader yet, and the time in between. */
+/** Maximum retries while a partition has no leader. */
 const MAX_TRIES = 5;
 const RETRY_MS = 100;
-/** Key of what is written once a damaged directory is served again. */
+/** Key of the records written after the broker has started on the corrupt directory. */
 const AFTERWARDS = Buffer.from('afterwards');
-/** What a broker says of a partition that it does not serve. */
+/** Errors for a partition that the broker does not serve. */
 const NOT_SERVED: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -20,8 +20,8 @@ const NOT_SERVED: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Takes a batch whose crc is right, at `position` of the fetched bytes. `aborted` are the transactions that
- * the answer names.
+ * Called for each batch with a valid CRC, at `position` in the fetched bytes. `aborted` lists the response's
+ * aborted transactions.
  */
 export type OnBatch = (
   view: BatchView,
@@ -31,9 +31,9 @@ export type OnBatch = (
 ) => void;
 
 /**
- * Reads partition 0 of a topic from its start to its end as a consumer does, which stops where it is shown
- * something impossible: that is `told`.
- * @throws AssertionError if it comes to no end
+ * Reads partition 0 of a topic from start to end like a consumer. Stops with `detectable` if a response is
+ * visibly invalid.
+ * @throws AssertionError if the end is not reached within `MAX_FETCHES`
  */
 export async function readTopic(
   bench: Bench,
@@ -42,7 +42,7 @@ export async function readTopic(
   onBatch: OnBatch,
 ): Promise<Outcome> {
   let first = await bench.fetch(topic, 0, options);
-  // The files of a log are mended when somebody first asks for it; clients ask again until that is done.
+  // A lazy log is recovered on first access, and clients retry until that completes.
   for (let tries = 0; first.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER && tries < MAX_TRIES; tries++) {
     await bench.world.pass(RETRY_MS);
     first = await bench.fetch(topic, 0, options);
@@ -66,7 +66,7 @@ export async function readTopic(
       if (!records.subarray(position, position + view.sizeBytes).includes(AFTERWARDS))
         onBatch(view, records, position, data.abortedTransactions ?? []);
       next = Math.max(next, view.endOffset);
-      // No client can ask for it.
+      // No client could fetch this offset.
       if (next > Number.MAX_SAFE_INTEGER / 2) return 'told';
     }
     if (position === 0) return 'told';
@@ -74,10 +74,7 @@ export async function readTopic(
   return assert.fail(`reading ${topic} comes to no end`);
 }
 
-/**
- * The log goes on: what is written now gets the offset at its end and is found there. @throws AssertionError
- * if not
- */
+/** Checks that the log still accepts a record and returns it at the acknowledged offset. */
 export async function writeOn(bench: Bench, topic: string): Promise<void> {
   const timestampMs = bench.world.wallMs();
   const records = [{ key: AFTERWARDS, value: Buffer.from(`at ${timestampMs}`), timestampMs }];

@@ -1,4 +1,4 @@
-/** The users of a cluster with SASL: one that the third-party clients run as, and one without ACLs. */
+/** The users of a SASL cluster: one for the third-party clients and one that has no ACLs. */
 import { ErrorCode } from '../../../src/base/errors.ts';
 import { nodeSecrets } from '../../../src/io/node/node-secrets.ts';
 import { operationByName } from '../../../src/security/acl/acl-names.ts';
@@ -15,7 +15,7 @@ import type { Arena } from '../arena.ts';
 import type { History } from '../history.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
-/** May read and write the topics of the third-party clients. */
+/** Allowed to read and write the topics of the third-party clients. */
 export const WRITER: ScramCredentials = { mechanism: 'SCRAM-SHA-512', ...PLAIN_USER };
 const OUTSIDER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
 
@@ -24,7 +24,7 @@ const PROTECTED_TOPIC = 'records';
 const PAUSE_MS = 500;
 const TIMEOUT_MS = 2_000;
 
-/** Creates both users and the ACLs of the writer, and waits until every broker has them. */
+/** Creates both users and the writer's ACLs, and waits until every broker has them. */
 export async function createUsers(
   ports: ClientPorts,
   arena: Arena,
@@ -58,7 +58,7 @@ export async function createUsers(
   for (const address of arena.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
 }
 
-/** Checks on every broker, also one that has just started, that a user without ACLs is denied. */
+/** Continuously checks that every broker, even one that has just started, denies a user without ACLs. */
 export class Outsider {
   #isStopped = false;
   deniedCount = 0;

@@ -1,7 +1,7 @@
 /**
- * Transactional ids whose producer epoch is about to overflow. Reaching that epoch takes 32,766 transactions,
- * so the ids are written to `__transaction_state` directly. Each is used once its coordinator has reloaded
- * the partition.
+ * Exercises transactional ids whose producer epoch is about to overflow. Reaching that epoch would take
+ * 32,766 transactions, so the ids are written directly to `__transaction_state`. Each id is used only after
+ * its coordinator has reloaded the partition.
  */
 import { recordKey } from '../../../sim/events.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
@@ -23,7 +23,7 @@ import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
 const LAST_EPOCH = 32_766;
 const ID_COUNT = 300;
-/** This id is left to the Java producer. */
+/** Index of the id reserved for the Java producer. */
 const JAVA_INDEX = 3;
 /** Far above the ids that the controller allocates. */
 const FIRST_PRODUCER_ID = 2 ** 40;
@@ -32,7 +32,10 @@ const ABANDONED_TIMEOUT_MS = 1_000;
 const POLL_MS = 500;
 const REQUEST_TIMEOUT_MS = 5_000;
 
-/** Takes one id after the other across the overflow, by commits and aborts or by a transaction timeout. */
+/**
+ * Drives one id at a time through the epoch overflow, either by commits and aborts or by a transaction
+ * timeout.
+ */
 export class EpochOverflow {
   readonly #ports: ClientPorts;
   readonly #bootstrap: readonly string[];
@@ -42,7 +45,7 @@ export class EpochOverflow {
   #isStopped = false;
   overflowCount = 0;
 
-  /** Call `seed` first. The transactions are checked with those of `load`. */
+  /** Call `seed` first. The transactions are checked together with those of `load`. */
   constructor(ports: ClientPorts, bootstrap: readonly string[], load: TransactionLoad) {
     this.#ports = ports;
     this.#bootstrap = bootstrap;
@@ -57,7 +60,7 @@ export class EpochOverflow {
     const first = new Producer(ports, { bootstrap, transactionalId: 'creates-the-topic' });
     await first.begin().finally(() => first.close());
     const [topic] = await arena.ask((admin) => admin.describeTopics([TRANSACTION_STATE_TOPIC]));
-    // Brokers accept writes to internal topics from this client id only.
+    // Brokers accept writes to internal topics only from this client id.
     const producer = new Producer(ports, { bootstrap, clientId: '__admin_client', idempotent: false });
     const writes = Array.from({ length: ID_COUNT }, (_, i) => {
       const partition = partitionFor(idOf(i), topic?.partitions.length ?? 1);
@@ -66,7 +69,7 @@ export class EpochOverflow {
     await Promise.all(writes).finally(() => producer.close());
   }
 
-  /** Ends after the transaction that is open. */
+  /** Stops once the open transaction has completed. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#done;
@@ -99,7 +102,7 @@ export class EpochOverflow {
     }
   }
 
-  /** Opens a transaction in the last epoch, and waits until the coordinator has aborted it. */
+  /** Opens a transaction in the last epoch and waits until the coordinator has aborted it. */
   async #abandonTransaction(transactionalId: string): Promise<void> {
     const record = { producer: this.#load.history.addProducer(true), number: 0 };
     const producer = new Producer(this.#ports, {

@@ -1,4 +1,4 @@
-/** A transactional Java producer, and read_committed consumers of Java and librdkafka. */
+/** Runs a transactional Java producer, and Java and librdkafka consumers with read_committed isolation. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -14,10 +14,10 @@ import { TRANSACTIONS } from '../../migration/transactions.ts';
 import { librdkafkaSasl, type SaslAccess } from '../foreign-producers.ts';
 import type { History } from '../history.ts';
 
-/** The transactional id and the group of the Java clients. */
+/** The transactional id and group id of the Java clients. */
 export const JAVA_CLIENT_ID = 'java';
 
-/** Longer than any run: a record or a transaction that fails is an anomaly. */
+/** Longer than any run, so that a failed record or transaction is always a violation. */
 const NEVER_MS = 4 * 3600_000;
 const JAVA_PROPERTIES = {
   'transactional.id': JAVA_CLIENT_ID,
@@ -37,12 +37,11 @@ const PAUSE_MS = 300;
 const KEPT_ERROR_CHARACTERS = 1_500;
 const WAIT = { timeoutMs: 30_000 };
 
-/** Where the clients connect and report. */
 export interface ThirdPartyPlan {
   readonly tools: KafkaTools;
   readonly bootstrap: string;
   readonly sasl: SaslAccess | null;
-  /** The history of the transactional load, whose audit covers these transactions too. */
+  /** The history of the transactional load, whose audit also covers these transactions. */
   readonly history: History;
 }
 
@@ -50,7 +49,7 @@ export interface ThirdPartyPlan {
 export class ThirdPartyTransactions {
   readonly #history: History;
   readonly #children: ChildProcessWithoutNullStreams[] = [];
-  /** `partition key` of the records that each consumer has read. */
+  /** The records that each consumer has read, as `partition key` strings. */
   readonly #read = new Map<string, Set<string>>();
   readonly #committed: string[] = [];
   readonly #kill = (): void => this.#children.forEach((child) => child.kill('SIGKILL'));
@@ -75,7 +74,10 @@ export class ThirdPartyTransactions {
     void this.#produce(java, random);
   }
 
-  /** Ends after the open transaction, once both consumers have read everything that Java committed. */
+  /**
+   * Completes the open transaction, waits until both consumers have read every committed record, then stops
+   * the clients.
+   */
   async finish(): Promise<void> {
     this.#isStopped = true;
     await eventually('the Java producer ends its transaction', () => this.#endTransaction === null, WAIT);

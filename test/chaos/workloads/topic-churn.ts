@@ -3,11 +3,14 @@ import { ClientError } from '../../../src/client/client-error.ts';
 import { sleep } from '../../harness/wait.ts';
 import type { Arena } from '../arena.ts';
 
-/** Long enough at times for the connections to the controller to become idle. */
+/** Long pauses let the connections to the controller go idle. */
 const PAUSE_MS = { least: 500, most: 8_000 };
 const NAME = 'churn';
 
-/** Creates and deletes a topic, so that metadata changes and new replicas start fetching during faults. */
+/**
+ * Repeatedly creates and deletes a topic, so that metadata changes and new replicas start fetching during
+ * faults.
+ */
 export class TopicChurn {
   readonly #done: Promise<void>;
   readonly #stopped = Promise.withResolvers<void>();

@@ -16,9 +16,9 @@ import { TopicChurn } from './topic-churn.ts';
 
 const TRANSACTORS = 2;
 
-/** Which of the optional workloads run. */
+/** Selects the optional workloads. */
 export interface WorkloadPlan {
-  /** Transactions, a compacted topic and topic churn. */
+  /** Enables transactions, a compacted topic and topic churn. */
   readonly isFull: boolean;
   readonly overflowsEpochs: boolean;
 }
@@ -77,7 +77,7 @@ export class Workloads {
     if (overflowsEpochs) this.#overflow = new EpochOverflow(ports, bootstrap, this.#transactions);
   }
 
-  /** Stops writing, and audits what the clients were told against what they can read. */
+  /** Stops producing and checks that everything acknowledged to the clients can be consumed. */
   async finish(): Promise<void> {
     this.#outsider?.close();
     await Promise.all([this.#churn?.stop(), this.#overflow?.stop(), this.#thirdParty?.finish()]);
@@ -101,7 +101,7 @@ export class Workloads {
     this.#compared = `${batches} batches and ${keys} compacted keys compared on ${places.replicationFactor} replicas`;
   }
 
-  /** What the clients have done, as lines. */
+  /** Summary lines for the end of the run. */
   get summary(): string[] {
     const { acknowledgedCount, observedCount, commitCount } = this.#history;
     return [
@@ -114,7 +114,7 @@ export class Workloads {
     ].filter((line) => typeof line === 'string');
   }
 
-  /** Ends all clients as they are. */
+  /** Closes all clients without draining them. */
   async close(): Promise<void> {
     this.#thirdParty?.close();
     for (const one of [this.#outsider, this.#churn, this.#overflow, this.#transactions, this.#accounts])
