@@ -11,7 +11,7 @@ import { compareReplicas } from './replica-logs.ts';
 
 const found = (history: History) => history.violations.map(({ invariant }) => invariant);
 
-test('records that a foreign program had acknowledged are missed in the audit', () => {
+test('the audit detects a missing record that was acknowledged without an offset', () => {
   const history = new History();
   const producer = history.addProducer(true);
   const records = [0, 1, 2].map((number) => ({ offset: number, record: { producer, number } }));
@@ -19,10 +19,10 @@ test('records that a foreign program had acknowledged are missed in the audit', 
   history.emit({ kind: 'audit', partition: 't-0', start: 0, records });
   assert.deepEqual(found(history), []);
   history.emit({ kind: 'audit', partition: 't-0', start: 0, records: records.slice(0, 2) });
-  assert.deepEqual(found(history), ['an acknowledged record is kept']);
+  assert.deepEqual(found(history), ['acknowledged records are not lost']);
 });
 
-test('a record that stands twice is an error of an idempotent producer only', () => {
+test('a duplicate record is a violation only for an idempotent producer', () => {
   const history = new History();
   for (const isIdempotent of [false, true]) {
     const record = { producer: history.addProducer(isIdempotent), number: 0 };
@@ -33,13 +33,13 @@ test('a record that stands twice is an error of an idempotent producer only', ()
   }
 });
 
-test('replicas must be equal batch by batch, however they are cut into segments', (t) => {
+test('replicas must be equal batch by batch, regardless of segment boundaries', (t) => {
   const [a, b, c] = [batch(0, 'a'), batch(1, 'b'), batch(2, 'c')];
   assert.deepEqual(compare(t, [[a, b, c]], [[a], [b, c]]), []);
   assert.deepEqual(compare(t, [[a, b, c]], [[a, b]]), ['all replicas are equal']);
   assert.deepEqual(compare(t, [[a, b]], [[a, batch(1, 'x')]]), ['all replicas are equal']);
   assert.deepEqual(compare(t, [[a, b]], [[a, batch(1, 'b', 8)]]), ['all replicas are equal']);
-  assert.deepEqual(compare(t, [[a]], null), ['every replica has its log']);
+  assert.deepEqual(compare(t, [[a]], null), ['every replica has a log']);
 });
 
 /** Builds a single-record batch. */

@@ -87,7 +87,7 @@ export class PartitionReader {
       if (!(error instanceof ClientError)) throw error;
       if (error.reason === 'CLOSED') return;
       if (!error.retriable && !this.#isFromDeposedLeader(error))
-        this.#world.history.report('what is written can be read', error.message);
+        this.#world.history.report('all written records can be consumed', error.message);
       await sleep(PAUSE_MS);
     }
     for (const chunk of chunks) this.#take(chunk);
@@ -110,7 +110,7 @@ export class PartitionReader {
     const { history, partitions, epochsRead } = this.#world;
     const loaded = partitions.find((one) => one.topic === topic && one.partition === partition);
     const name = nameOf({ topic, partition });
-    if (loaded === undefined) throw new Error(`${name} is read and not written to`);
+    if (loaded === undefined) throw new Error(`received records from ${name}, which is not under load`);
     epochsRead.set(name, Math.max(epochsRead.get(name) ?? -1, leaderEpoch));
     for (const view of records) {
       const due = this.#due.get(name) ?? 0;
@@ -118,12 +118,12 @@ export class PartitionReader {
         history.emit({
           kind: 'unsound',
           partition: name,
-          detail: `offset ${view.offset} came where ${due} was due`,
+          detail: `expected offset ${due}, got ${view.offset}`,
         });
       this.#due.set(name, view.offset + 1);
       const record = identityOf(view, loaded.mix);
       if (record === null) {
-        const detail = `the record at ${view.offset} is not one that was written`;
+        const detail = `the record at offset ${view.offset} is corrupt`;
         history.emit({ kind: 'unsound', partition: name, detail });
       } else if (this.#onRecord !== null) this.#onRecord(name, view.offset, record);
       else history.emit({ kind: 'observed', partition: name, offset: view.offset, record, durable: true });
@@ -163,7 +163,7 @@ export class Follower {
   /** Describes the progress in each partition, for messages. */
   get places(): string {
     return this.#world.partitions
-      .map((one) => `${nameOf(one)} is read up to ${this.position(one)} of ${this.#reader.end(one)}`)
+      .map((one) => `${nameOf(one)} is at offset ${this.position(one)} of ${this.#reader.end(one)}`)
       .join(', ');
   }
 
@@ -237,7 +237,7 @@ export async function audit(world: ReaderWorld, timeoutMs: number): Promise<void
     while (reader.end(partition) < 0 || (reader.position(name) ?? 0) < reader.end(partition)) {
       if (performance.now() > deadlineMs) {
         const place = `${reader.position(name)} of ${reader.end(partition)}`;
-        world.history.report('what is written can be read', `${name} is read up to ${place}`);
+        world.history.report('all written records can be consumed', `${name} is stuck at offset ${place}`);
         break;
       }
       const { length } = records;

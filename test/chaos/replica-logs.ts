@@ -32,7 +32,7 @@ export function compareReplicas(
       .map(({ id, path }) => ({ id, batches: batchesOf(path) }));
     const [first, ...others] = replicas;
     if (first === undefined || replicas.length !== replicationFactor) {
-      history.report('every replica has its log', `${name} has ${replicas.length} logs`);
+      history.report('every replica has a log', `${name} has ${replicas.length} logs`);
       continue;
     }
     batchCount += first.batches.length;
@@ -61,7 +61,8 @@ function batchesOf(path: string): string[] {
   for (const { view, isWhole } of batchesIn(path)) {
     const { baseOffset, endOffset, partitionLeaderEpoch, sizeBytes, crc } = view;
     lines.push(
-      `offsets ${baseOffset}..${endOffset - 1}, epoch ${partitionLeaderEpoch}, ${sizeBytes} bytes, ${isWhole ? `crc ${crc}` : 'damaged'}`,
+      `offsets ${baseOffset}..${endOffset - 1}, epoch ${partitionLeaderEpoch}, ${sizeBytes} bytes, ` +
+        `${isWhole ? `crc ${crc}` : 'corrupt'}`,
     );
   }
   return lines;

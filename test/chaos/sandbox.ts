@@ -43,7 +43,7 @@ export async function runInSandbox(isolated: boolean, limitMs: number): Promise<
   });
   const end = endWith(child, isolated);
   const timer = setTimeout(() => {
-    console.error(`The run has not ended after ${Math.round(limitMs / 1000)} s.`);
+    console.error(`The run timed out after ${Math.round(limitMs / 1000)} s.`);
     end();
   }, limitMs);
   let isInterrupted = false;
@@ -85,5 +85,5 @@ function keepLogs(logs: string): void {
   if (!existsSync(logs)) return;
   const kept = join(tmpdir(), `odradek-chaos-logs-${process.pid}`);
   cpSync(logs, kept, { recursive: true });
-  console.error(`The logs of the nodes are in ${kept}.`);
+  console.error(`The node logs were saved to ${kept}.`);
 }

@@ -22,12 +22,14 @@ export async function upgradeOneByOne(
   const pauseMs = durationMs / (ids.length + 1);
   const work = async (): Promise<void> => {
     const versions = cluster.nodes.map((node) => `${node.id}: ${node.program.name}`).join(', ');
-    console.log(`working with ${versions}`);
+    console.log(`running with ${versions}`);
     await sleep(pauseMs);
     const name = `made-by-${cluster.nodes.map((node) => (node.program.name === program.name ? 'new' : 'old')).join('-')}`;
     await arena
       .createTopics([{ name, numPartitions: 3 }])
-      .catch((error: Error) => history.report('versions work together', `topic ${name}: ${error.message}`));
+      .catch((error: Error) =>
+        history.report('mixed versions interoperate', `topic ${name}: ${error.message}`),
+      );
   };
   await work();
   await replaceOneByOne(arena, program, history, work);
@@ -46,7 +48,7 @@ export async function replaceOneByOne(
   for (const node of arena.cluster.nodes) {
     const { code, signal } = await node.process.stop(STOP_TIMEOUT_MS);
     if (!CODES_OF_STOPPED.includes(code))
-      history.report('a node stops in good order', `node ${node.id} ended with ${signal ?? `code ${code}`}`);
+      history.report('nodes shut down cleanly', `node ${node.id} exited with ${signal ?? `code ${code}`}`);
     node.changeProgram(arena.place(program, node.id));
     await node.process.start();
     await arena.untilInSync(IN_SYNC_TIMEOUT_MS);

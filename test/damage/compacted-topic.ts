@@ -50,7 +50,12 @@ export class CompactedTopic implements Content {
       for (const { offset, key, value } of recordsIn(bytes.subarray(position, position + view.sizeBytes))) {
         const text = `${String(key)}=${String(value)}`;
         if (isBelieved) assert.ok(known.has(text), `${text} was never written`);
-        else assert.equal(text, this.#written.get(offset), `the record at ${offset} of ${this.topic}`);
+        else
+          assert.equal(
+            text,
+            this.#written.get(offset),
+            `the record at offset ${offset} of ${this.topic} differs from what was written`,
+          );
         seen.add(text);
       }
     });

@@ -65,6 +65,6 @@ export function damageText({ path, kind, position, bit }: Damage): string {
 export function parseDamage(text: string): Damage {
   const [path = '', position, kind = ''] = text.split(':');
   const known = KINDS.find((one) => kind.startsWith(one));
-  if (known === undefined) throw new Error(`no damage: ${text}`);
+  if (known === undefined) throw new Error(`invalid corruption "${text}": expected PATH:POSITION:KIND`);
   return { path, kind: known, position: Number(position), bit: Number(kind.slice(known.length)) };
 }

@@ -25,7 +25,7 @@ export function inBatch(
       return { path, kind: 'inverted', bit: 0, ...change, position: start + (change.byte ?? 0) };
     }
   }
-  return assert.fail(`${topic} has no batch at ${offset}`);
+  return assert.fail(`${topic} has no batch at offset ${offset}`);
 }
 
 /** Corrupts byte `byte` of the last entry in the topic's last non-empty file with the given suffix. */

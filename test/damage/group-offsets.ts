@@ -79,7 +79,10 @@ export class GroupOffsets implements Content {
     for (const [group, offsets] of this.#committed) {
       const found = await offsetOf(bench, group);
       if (found === offsets.at(-1)) continue;
-      assert.ok(found < 0 || offsets.includes(found), `${group} is told ${found}, which it never committed`);
+      assert.ok(
+        found < 0 || offsets.includes(found),
+        `${group} received offset ${found}, which it never committed`,
+      );
       outcome = 'less';
     }
     return outcome;

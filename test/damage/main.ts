@@ -60,7 +60,7 @@ async function run(end: End, untilMs: number): Promise<number> {
   for (const damage of all) {
     if (i++ % of !== index - 1 || !damage.path.includes(values.file)) continue;
     if (performance.now() > untilMs) {
-      console.log(`out of time at ${damageText(damage)}`);
+      console.log(`time limit reached at ${damageText(damage)}`);
       break;
     }
     try {
@@ -98,7 +98,7 @@ if (values.help) {
 }
 const ends = ENDS.filter((end) => values.end === undefined || values.end === end);
 if (ends.length === 0) {
-  console.error(`there is no end "${values.end}"\n\n${HELP}`);
+  console.error(`invalid --end "${values.end}"\n\n${HELP}`);
   process.exit(2);
 }
 const jobs = Number(values.jobs);

@@ -104,7 +104,10 @@ export class PlainTopic implements Content {
       const isKnown = isBelieved
         ? [...this.#batches.values()].some((one) => one.covered === covered)
         : known?.covered === covered;
-      assert.ok(isKnown, `the batch at ${view.baseOffset} of ${this.topic} is not what was written`);
+      assert.ok(
+        isKnown,
+        `the batch at offset ${view.baseOffset} of ${this.topic} differs from what was written`,
+      );
       seen.add(covered);
     });
     if (outcome !== 'whole') return outcome;
@@ -118,7 +121,10 @@ export class PlainTopic implements Content {
     const { topic } = this;
     for (const [baseOffset, { lastOffset, timestampMs }] of this.#batches) {
       const { records } = await bench.fetch(topic, lastOffset, { maxBytes: 1 });
-      assert.ok(records !== null && records.length > 0, `offset ${lastOffset} of ${topic} is found`);
+      assert.ok(
+        records !== null && records.length > 0,
+        `a fetch at offset ${lastOffset} of ${topic} returned no records`,
+      );
       assert.equal(new BatchView().at(records, 0).baseOffset, baseOffset);
       const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: timestampMs }];
       const answer = await bench.world.wait(
@@ -129,7 +135,7 @@ export class PlainTopic implements Content {
         }),
       );
       const found = Number(answer.topics[0]?.partitions[0]?.offset);
-      assert.equal(found, baseOffset, `time ${timestampMs} of ${topic}`);
+      assert.equal(found, baseOffset, `wrong offset for timestamp ${timestampMs} in ${topic}`);
     }
   }
 }

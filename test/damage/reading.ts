@@ -71,7 +71,7 @@ export async function readTopic(
     }
     if (position === 0) return 'told';
   }
-  return assert.fail(`reading ${topic} comes to no end`);
+  return assert.fail(`reading ${topic} did not reach the end of the log`);
 }
 
 /** Checks that the log still accepts a record and returns it at the acknowledged offset. */
@@ -80,8 +80,12 @@ export async function writeOn(bench: Bench, topic: string): Promise<void> {
   const records = [{ key: AFTERWARDS, value: Buffer.from(`at ${timestampMs}`), timestampMs }];
   const { errorCode, baseOffset } = await bench.produce(topic, buildBatch({ records }, compute));
   if (NOT_SERVED.has(errorCode)) return;
-  assert.equal(errorCode, ErrorCode.NONE, `${topic} takes no more`);
+  assert.equal(errorCode, ErrorCode.NONE, `${topic} rejected a write after recovery`);
   const data = await bench.fetch(topic, Number(baseOffset));
   const [record] = recordsIn(data.records, Number(baseOffset));
-  assert.deepEqual(record?.key, AFTERWARDS, `what was written to ${topic} at ${baseOffset} is there`);
+  assert.deepEqual(
+    record?.key,
+    AFTERWARDS,
+    `the record written to ${topic} at offset ${baseOffset} is missing`,
+  );
 }

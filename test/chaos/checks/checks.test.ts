@@ -21,7 +21,7 @@ function logLine(level: LogLevel, message: string, fields?: LogFields): string {
   return written;
 }
 
-test('only partitions with a replica on the faulty broker may wait for its fencing', () => {
+test('only partitions with a replica on the faulty broker may be unavailable until it is fenced', () => {
   assert.deepEqual(violated(KILLED, [1, 2, 3], 12_000), []);
   assert.deepEqual(violated(KILLED, [2, 3], 12_000), ['a partition with healthy replicas stays writable']);
   assert.deepEqual(violated(KILLED, [1, 2, 3], 30_000), [
@@ -33,7 +33,7 @@ test('a graceful restart must not wait for the session timeout', () => {
   assert.equal(violated(new Map([[1, { recovery: 'handover' }]]), [1, 2, 3], 9_000).length, 1);
 });
 
-test('a partition with two faulty replicas or without a second one need not recover', () => {
+test('a partition with two faulty replicas or a single replica need not recover', () => {
   assert.deepEqual(violated(new Map([...KILLED, [2, { recovery: 'fencing' }]]), [1, 2, 3], 99_000), []);
   assert.deepEqual(violated(KILLED, [1], 99_000), []);
 });
@@ -44,7 +44,7 @@ test('only a broker whose fault interrupts its heartbeats may be fenced', () => 
   assert.equal(violated(new Map([[1, { recovery: null, keepsSession: true }]]), [1], 0, [1]).length, 1);
 });
 
-test('a broken disk explains an error, and nothing explains a failed assertion', () => {
+test('a storage fault explains a logged error but never a failed assertion', () => {
   expectErrors(/offsets increase/);
   const broken = { hasBrokenStorage: true, mayHaveLostQuorum: true };
   const offline = logLine('error', 'Log directory is offline');
