@@ -11,13 +11,13 @@ import { startOn } from './start.ts';
 
 const HELP = `npm run damage -- [options]
 
-  --end E         ${ENDS.join(', ')} (default: all three)
-  --file TEXT     only files whose path contains it
-  --case C        one damage, as a failure names it; with --end
-  --part I/N      every N-th damage, from the I-th on (default 1/1)
-  --seed N        picks the bit that is flipped in each byte (default 1)
-  --minutes N     ends after so long, and says how far it came (default 120)
-  --jobs N        processes that share the work (default 1)
+  --end E         how the previous run ended: ${ENDS.join(', ')} (default: all)
+  --file TEXT     corrupt only files whose path contains TEXT
+  --case C        run one corruption, as printed in a failure; use with --end
+  --part I/N      run every Nth corruption, starting with the Ith (default 1/1)
+  --seed N        seed for choosing the bit to flip in each byte (default 1)
+  --minutes N     stop after N minutes and print the position reached (default 120)
+  --jobs N        number of worker processes (default 1)
 `;
 
 const { values } = parseArgs({
