@@ -13,7 +13,7 @@ import {
 } from './network.ts';
 import { pattern } from './world.ts';
 
-/** Sending: order, back-pressure, file ranges. */
+/** Conformance tests for sending: ordering, backpressure and file ranges. */
 export function networkSendSuite(name: string, factory: NetworkFactory): void {
   pressureSuite(name, factory);
   orderSuite(name, factory);
@@ -21,7 +21,7 @@ export function networkSendSuite(name: string, factory: NetworkFactory): void {
   revocationSuite(name, factory);
 }
 
-/** More than all buffers between two sockets hold. */
+/** Exceeds the combined capacity of all buffers between two sockets. */
 const FLOOD_BYTES = 24 * 1024 * 1024;
 
 function pressureSuite(name: string, factory: NetworkFactory): void {
@@ -183,7 +183,8 @@ function revocationSuite(name: string, factory: NetworkFactory): void {
       const file = await fileOf(world, 'f', lengthBytes);
       const ranges = Array.from({ length: 8 }, () => file.lease(0, lengthBytes));
       for (const range of ranges) world.server.send(serverId, [sizePrefix(lengthBytes), range]);
-      // Long enough for all buffers to be full: nobody looks at the ranges any more unless told.
+      // Wait for all buffers to fill, so that only the revocation callback can make the sender notice the
+      // truncation.
       await world.pass(40);
       assert.ok(world.server.unsentBytes(serverId) > 0);
       server.outside(() => file.truncate(1000));

@@ -13,23 +13,23 @@ import { pattern, type World } from './world.ts';
 import { excuseFailure } from '../harness/error-guard.ts';
 
 /**
- * Two networks that reach each other (they may be one), and a disk for file ranges. Received frames are
- * overwritten after use.
+ * Two mutually reachable networks, possibly the same instance, and a disk for file ranges. Receive buffers
+ * are poisoned after use.
  */
 export interface NetworkWorld extends World {
   readonly server: Network;
   readonly client: Network;
-  /** Where the server listens and the client connects to. */
+  /** The host that the server listens on. */
   readonly host: string;
   readonly disk: Disk;
   readonly root: string;
   end(): Promise<void>;
 }
 
-/** Makes networks under test; a text says why that cannot be done here. */
+/** Creates the networks under test, or returns the reason why they are unavailable on this machine. */
 export type NetworkFactory = () => NetworkWorld | string;
 
-/** Runs a test body in a network world, or skips it with the reason. */
+/** Runs `body` against new networks, or skips the test if they are unavailable. */
 export async function withNetwork(
   context: { skip(message?: string): void },
   factory: NetworkFactory,
@@ -47,7 +47,7 @@ export async function withNetwork(
   }
 }
 
-/** Bounds that no test meets by accident. */
+/** Returns limits generous enough that no test reaches them by accident. */
 export function limits(changes: Partial<ConnectionLimits> = {}): ConnectionLimits {
   return {
     maxFrameBytes: 16 * 1024 * 1024,
@@ -56,17 +56,17 @@ export function limits(changes: Partial<ConnectionLimits> = {}): ConnectionLimit
   };
 }
 
-/** Remembers what it is told, and holds the network to its promises about the order of calls. */
+/** A handler that records all events and asserts the network's guarantees about callback order. */
 export class Recorder implements NetworkHandler {
   readonly opened = new Map<ConnectionId, { readonly host: string; readonly port: number }>();
   readonly frames: { readonly connection: ConnectionId; readonly bytes: Buffer }[] = [];
   readonly closed = new Map<ConnectionId, { readonly reason: CloseReason; readonly detail: string }>();
   readonly drained: ConnectionId[] = [];
-  /** Credits that remain, as this side has set them. */
+  /** Remaining credits per connection. */
   readonly credits = new Map<ConnectionId, number>();
-  /** Called with each table, before it is remembered. */
+  /** Called with each frame table before its frames are recorded. */
   onTable: ((frames: FrameTable) => void) | null = null;
-  /** Credits given in `onOpen`. */
+  /** Credits granted in `onOpen`. */
   readonly #firstCredits: number;
   readonly #network: Network;
   #inside = false;
@@ -76,24 +76,23 @@ export class Recorder implements NetworkHandler {
     this.#firstCredits = firstCredits;
   }
 
-  /** The one connection that was opened. */
+  /** The only connection opened so far. */
   get connection(): ConnectionId {
     assert.equal(this.opened.size, 1);
     return [...this.opened.keys()][0] as ConnectionId;
   }
 
-  /** Frames so far, as bytes. */
+  /** The payloads of the frames received so far. */
   get received(): Buffer[] {
     return this.frames.map((frame) => frame.bytes);
   }
 
-  /** Sets credits, and keeps count. */
   give(connection: ConnectionId, credits: number): void {
     this.credits.set(connection, credits);
     this.outside(() => this.#network.setCredits(connection, credits));
   }
 
-  /** Runs a call into the network during which no handler may be called. */
+  /** Runs `call` and fails if the network invokes a handler synchronously during it. */
   outside<T>(call: () => T): T {
     const before = this.#inside;
     this.#inside = true;
@@ -146,7 +145,7 @@ export class Recorder implements NetworkHandler {
   }
 }
 
-/** Two ends of one connection. */
+/** The two ends of a connection. */
 export interface Pair {
   readonly listener: Listener;
   readonly server: Recorder;
@@ -155,7 +154,7 @@ export interface Pair {
   readonly clientId: ConnectionId;
 }
 
-/** Listens, connects, and waits for both ends. */
+/** Listens, connects, and waits until both ends are open. */
 export async function connectPair(
   world: NetworkWorld,
   options: { serverLimits?: ConnectionLimits; serverCredits?: number; clientCredits?: number } = {},
@@ -178,7 +177,7 @@ export async function connectPair(
   return { listener, server, client, serverId: server.connection, clientId };
 }
 
-/** A frame with its size prefix. */
+/** Concatenates the frames, each preceded by its size prefix. */
 export function framed(...frames: Buffer[]): Buffer {
   return Buffer.concat(
     frames.flatMap((frame) => {
@@ -189,14 +188,13 @@ export function framed(...frames: Buffer[]): Buffer {
   );
 }
 
-/** A size prefix alone. */
 export function sizePrefix(lengthBytes: number): Buffer {
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(lengthBytes);
   return prefix;
 }
 
-/** A file of patterned bytes. */
+/** Creates a file filled with `pattern` bytes. */
 export async function fileOf(world: NetworkWorld, name: string, lengthBytes: number): Promise<DiskFile> {
   const file = world.disk.open(`${world.root}/${name}`, 'create');
   let done = false;
@@ -208,7 +206,7 @@ export async function fileOf(world: NetworkWorld, name: string, lengthBytes: num
   return file;
 }
 
-/** Whether the last reference of a range was given back. */
+/** Whether the last reference to the range has been released. */
 export function isReleased(range: FileRange): boolean {
   try {
     range.retain();

@@ -9,8 +9,8 @@ import { realWorld } from './real-world.ts';
 import { called } from './world.ts';
 
 /**
- * `NodeDisk` in a temporary directory, over either set of system calls; a small tmpfs where a capacity is
- * asked for.
+ * Creates `NodeDisk` instances in a temporary directory with the given file operations. Mounts a small tmpfs
+ * if a capacity is requested.
  */
 export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFactory {
   return (options = {}) => {
@@ -47,13 +47,13 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
   };
 }
 
-/** True if files in the directory can leave the memory: those of a file system in memory cannot. */
+/** Whether the directory is backed by a device. Files on a tmpfs cannot be evicted from memory. */
 function isOnDevice(root: string): boolean {
   const TMPFS = 0x01021994;
   return fs.statfsSync(root).type !== TMPFS;
 }
 
-/** Real system calls, of which some are made to fail or to write less. */
+/** Wraps real file operations to inject errors and short writes. */
 class FaultyOperations {
   readonly operations: FileOperations;
   readonly #failures: { operation: string; code: string; left: number }[] = [];
@@ -106,7 +106,7 @@ class FaultyOperations {
   }
 }
 
-/** Some of the bytes, at least one. */
+/** Returns the first half of the bytes, but at least one byte. */
 function shorter(parts: readonly Buffer[]): readonly Buffer[] {
   const whole = Buffer.concat(parts);
   return [whole.subarray(0, Math.max(1, whole.length >> 1))];

@@ -74,7 +74,7 @@ for (const taker of IMPLEMENTATIONS) {
   );
 }
 
-/** What is used of a test's context. */
+/** The subset of `TestContext` that the helpers need. */
 interface Context {
   after(callback: () => void): void;
 }
@@ -87,7 +87,7 @@ function refusalNaming(child: ChildProcess): (error: Error & { code?: string }) 
   };
 }
 
-/** Waits until a child says that it holds the lock. */
+/** Waits until the child process reports that it holds the lock. */
 async function holding(context: Context, child: ChildProcess): Promise<ChildProcess> {
   context.after(() => void child.kill('SIGKILL'));
   child.stderr?.pipe(process.stderr);

@@ -9,7 +9,7 @@ import type { NetworkFactory } from './network.ts';
 import { realWorld } from './real-world.ts';
 import { called } from './world.ts';
 
-/** Two networks of this machine over its loopback, and a disk with few descriptors. */
+/** Creates two real networks on the loopback interface, and a disk with a low descriptor limit. */
 export function nodeNetworkFactory(parts: {
   makeNetwork: (clock: Clock) => Network;
   makeOperations: () => FileOperations;

@@ -20,7 +20,7 @@ const record: fc.Arbitrary<SomeRecord> = fc.record({
   headers: fc.array(fc.record({ key: bytes, value: fc.option(bytes) }), { maxLength: 3 }),
 });
 
-/** What every record walk finds. */
+/** Conformance tests for `Compute.walkRecords`. */
 export function recordWalkSuite(name: string, makeWorld: () => ComputeWorld): void {
   validSuite(name, makeWorld);
   malformedSuite(name, makeWorld);
@@ -99,7 +99,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
       const bytesOfOne = Buffer.from(hex.replaceAll(' ', ''), 'hex');
       return compute.walkRecords(bytesOfOne, 0, bytesOfOne.length, 1).status;
     };
-    // length 6: attributes, timestamp, offset, key null, value null, no headers
+    // Length 6, then attributes, timestamp delta, offset delta, null key, null value and no headers.
     assert.equal(status('0c 00 00 00 01 01 00'), 'ok');
     assert.equal(status('0c 00 00 00 01 01 01'), 'corrupt');
     assert.equal(status('10 00 00 00 01 01 02 01 01'), 'corrupt');
@@ -128,7 +128,7 @@ function sized(bytes: Buffer | null): Buffer {
   return bytes === null ? varint(-1n) : Buffer.concat([varint(BigInt(bytes.length)), bytes]);
 }
 
-/** Zigzag, then seven bits a byte, low ones first. */
+/** Encodes a zigzag varint: seven bits per byte, least significant first. */
 function varint(value: bigint): Buffer {
   const bytes: number[] = [];
   let rest = BigInt.asUintN(64, value < 0n ? -2n * value - 1n : 2n * value);

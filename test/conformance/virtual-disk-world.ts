@@ -4,7 +4,7 @@ import type { DiskFactory } from './disk.ts';
 import { virtualWorld } from './virtual-world.ts';
 import { called } from './world.ts';
 
-/** A virtual disk, quick (all inline) or with the latency of a real one. */
+/** Creates virtual disks that either complete operations inline or simulate SSD latency. */
 export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
   return (options = {}) => {
     const world = virtualWorld();

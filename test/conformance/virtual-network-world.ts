@@ -4,7 +4,7 @@ import { VirtualInternet } from '../../sim/virtual/network.ts';
 import type { NetworkFactory } from './network.ts';
 import { virtualWorld } from './virtual-world.ts';
 
-/** Two hosts of a virtual internet. */
+/** Creates two hosts on a virtual network. */
 export function virtualNetworkFactory(seed: number): NetworkFactory {
   return () => {
     const world = virtualWorld();

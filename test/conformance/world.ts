@@ -1,16 +1,21 @@
 import assert from 'node:assert/strict';
 import type { Clock } from '../../src/io/clock.ts';
 
-/** Time as a conformance test sees it: real for some implementations, virtual for the others. */
+/**
+ * The environment of a conformance test. It hides whether the implementation under test runs in real or
+ * virtual time.
+ */
 export interface World {
   readonly clock: Clock;
-  /** Waits until the condition holds; fails the test when it does not within some seconds. */
+  /** Waits until the condition holds, and fails the test on timeout. */
   until(condition: () => boolean, what: string): Promise<void>;
-  /** Lets so much time pass. */
+  /** Waits for `durationMs` of real or virtual time. */
   pass(durationMs: number): Promise<void>;
 }
 
-/** Starts something that calls back, and waits for the call. A second call fails the test. */
+/**
+ * Starts a callback-style operation and returns its result. Fails the test if the callback is called twice.
+ */
 export async function called<T>(world: World, start: (done: (value: T) => void) => void): Promise<T> {
   const values: T[] = [];
   start((value) => {
@@ -21,7 +26,7 @@ export async function called<T>(world: World, start: (done: (value: T) => void) 
   return values[0] as T;
 }
 
-/** Bytes that differ from place to place: any shift or mixture shows. */
+/** Returns position-dependent bytes, so that any shifted or interleaved data is detected. */
 export function pattern(lengthBytes: number, seed = 0): Buffer {
   const bytes = Buffer.alloc(lengthBytes);
   for (let i = 0; i < lengthBytes; i++) bytes[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;

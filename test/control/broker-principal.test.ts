@@ -1,4 +1,4 @@
-// A broker whose principal has only ClusterAction.
+// Tests a broker whose principal has only the ClusterAction permission.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';

@@ -1,4 +1,4 @@
-// A node whose metadata log cannot be written either catches up or stops.
+// A node that cannot write its metadata log must either catch up or stop serving.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';

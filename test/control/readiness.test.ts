@@ -1,4 +1,4 @@
-// A node that cannot work logs why, and /readyz returns 503.
+// A node that cannot serve must log the reason and return 503 from /readyz.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../harness/error-guard.ts';

@@ -1,4 +1,5 @@
-// Graceful shutdown: leadership moves while the broker still serves, and nothing waits for a dead quorum.
+// Tests graceful shutdown. Leadership must move while the broker is still serving, and shutdown must not wait
+// for an unavailable quorum.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';

@@ -1,4 +1,4 @@
-// Requests to a controller that goes silent, or that is busy.
+// Tests requests to a controller that is unresponsive or busy.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
@@ -9,7 +9,7 @@ import { produce, topicCreation, type VirtualNode, VirtualNodes } from './virtua
 const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
 const DEDICATED = { brokers: [1, 2, 3], controllers: [7, 8, 9] };
 
-/** Starts recording; the function returns the brokers of `ids` that `observer` has seen fenced since. */
+/** Returns a function that lists which of `ids` the observer has seen fenced since this call. */
 function watchFencing(observer: VirtualNode, ids: readonly number[]): () => number[] {
   const from = observer.images.length;
   return () => ids.filter((id) => observer.images.slice(from).some(({ cluster }) => !cluster.isUnfenced(id)));
@@ -91,7 +91,8 @@ test('a request that cannot be re-encoded fails alike, without retries, on every
   const configs = [{ name: 'cleanup.policy', value }];
   const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
   const frame = Buffer.concat(encodeRequest(CreateTopics, 4, 99, 'test', { topics }) as Buffer[]);
-  // Each invalid byte is decoded as U+FFFD, which takes three: too long for a string.
+  // Each invalid byte decodes to U+FFFD, which re-encodes to three bytes and exceeds the maximum string
+  // length.
   const start = frame.indexOf(value);
   frame.fill(0xff, start, start + value.length);
   for (const node of cluster.nodes) {

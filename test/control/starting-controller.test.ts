@@ -15,7 +15,7 @@ const BrokerHeartbeat = { request: BrokerHeartbeatRequest, response: BrokerHeart
 test('a controller that has not loaded its ACLs returns NOT_CONTROLLER instead of denying requests', async () => {
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const cluster = new VirtualNodes({ brokers: [], controllers: [7, 8, 9], settings });
-  // Without a majority it never gets any metadata.
+  // Without a majority, the controller never loads any metadata.
   void cluster.node(7).start();
   await cluster.pass(1000);
   const client = await cluster.connect(7, 9093);

@@ -25,33 +25,32 @@ import { eventOf } from '../harness/logged-events.ts';
 
 const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
-/** The directory of the metadata log on every node. */
 export const METADATA_LOG_DIRECTORY = '/data/__cluster_metadata-0';
 
-/** The body of a DescribeQuorum request. */
+/** The body of a DescribeQuorum request for the metadata log. */
 export const METADATA_LOG = {
   topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
 };
 
-/** The nodes of a cluster by role; an id in both lists is a combined node. */
+/** Node IDs by role. An ID in both lists is a combined node. */
 export interface Topology {
   readonly brokers: readonly number[];
   readonly controllers: readonly number[];
   readonly settings?: Readonly<Record<string, string>>;
-  /** Uses `controller.quorum.bootstrap.servers`, and formats no node as a voter. */
+  /** Uses `controller.quorum.bootstrap.servers` and formats no node as a voter. */
   readonly isWithoutVoters?: boolean;
   readonly seed?: number;
 }
 
-/** One machine and the node on it. */
+/** A node together with its simulated machine. */
 export class VirtualNode {
   readonly id: number;
   readonly host: string;
   readonly disk: VirtualDisk;
   readonly lines: LoggedLine[] = [];
-  /** Every image that the node has applied. */
+  /** Every metadata image that the node has applied. */
   readonly images: MetadataImage[] = [];
-  /** The error with which the node asked its owner to end it. */
+  /** The fatal storage error that the node reported, if any. */
   failure: BrokerError | null = null;
   broker: Broker | null = null;
   readonly #cluster: VirtualNodes;
@@ -76,7 +75,7 @@ export class VirtualNode {
     return this.images.at(-1) ?? MetadataImage.EMPTY;
   }
 
-  /** Formats the disk if it is empty, and starts the node. */
+  /** Formats the disk if necessary and starts the node. */
   async start(): Promise<void> {
     const { internet, random } = this.#cluster;
     const clock = this.#clock.forHost();
@@ -110,7 +109,7 @@ export class VirtualNode {
     });
   }
 
-  /** A graceful shutdown, as on SIGTERM. */
+  /** Shuts down gracefully, as on SIGTERM. */
   async stop(): Promise<void> {
     await this.broker?.close();
     this.kill();
@@ -121,7 +120,7 @@ export class VirtualNode {
     this.broker = null;
   }
 
-  /** As SIGSTOP: connections stay open and silent. */
+  /** Suspends the node as SIGSTOP would. Its connections stay open but unresponsive. */
   freeze(): void {
     this.#clock.freeze();
     this.#cluster.internet.freeze(this.host);
@@ -132,12 +131,12 @@ export class VirtualNode {
     this.#cluster.internet.thaw(this.host);
   }
 
-  /** A GET on the admin port. */
+  /** Sends a GET request to the admin server. */
   http(path: string): Promise<HttpResponse> {
     return new Promise((resolve) => this.#admin?.({ method: 'GET', path }, resolve));
   }
 
-  /** The event codes of the lines logged at this level. */
+  /** Returns the event codes logged at this level. */
   logged(level: string): unknown[] {
     return this.lines.filter((line) => line.level === level).map(eventOf);
   }
@@ -160,7 +159,7 @@ export class VirtualNode {
   }
 }
 
-/** The machines, their network and a client host. */
+/** The nodes of a cluster, their network and a client host. */
 export class VirtualNodes {
   readonly clock = new VirtualClock();
   readonly random: Random;
@@ -178,7 +177,7 @@ export class VirtualNodes {
     this.nodes = [...ids].map((id) => new VirtualNode(this, id, topology));
   }
 
-  /** Resolves when all nodes serve and have seen each other. */
+  /** Resolves once all nodes have started and see every broker as unfenced. */
   static async start(topology: Topology): Promise<VirtualNodes> {
     const cluster = new VirtualNodes(topology);
     await cluster.wait(Promise.all(cluster.nodes.map((node) => node.start())));
@@ -198,14 +197,14 @@ export class VirtualNodes {
     return this.clock.drive(promise, 400_000);
   }
 
-  /** @returns the virtual milliseconds until the promise resolved */
+  /** Waits for the promise and returns the elapsed virtual time in milliseconds. */
   async timed(promise: Promise<unknown>): Promise<number> {
     const startMs = this.clock.monotonicMs();
     await this.wait(promise);
     return this.clock.monotonicMs() - startMs;
   }
 
-  /** @returns the virtual milliseconds until the condition held */
+  /** Waits for the condition and returns the elapsed virtual time in milliseconds. */
   async until(condition: () => boolean, limitMs = 60_000): Promise<number> {
     const startMs = this.clock.monotonicMs();
     assert.ok(await this.clock.driveUntilTrue(condition, limitMs), `never true: ${String(condition)}`);
@@ -231,7 +230,7 @@ export class VirtualNodes {
     return this.node(topics[0]?.partitions[0]?.leaderId ?? -1);
   }
 
-  /** Creates a topic with one partition through its leader. */
+  /** Creates a single-partition topic by sending the request to its first replica. */
   async createTopic(name: string, replicas: readonly number[]): Promise<void> {
     const client = await this.connect(replicas[0] ?? -1);
     const { topics } = await this.wait(client.call(CreateTopics, 7, topicCreation(name, replicas)));
@@ -240,7 +239,7 @@ export class VirtualNodes {
   }
 }
 
-/** The body of a CreateTopics request for a topic with one partition. */
+/** Builds a CreateTopics request for a single-partition topic. */
 export function topicCreation(name: string, replicas: readonly number[], timeoutMs = 30_000) {
   const assignments = [{ partitionIndex: 0, brokerIds: [...replicas] }];
   return {
@@ -249,7 +248,7 @@ export function topicCreation(name: string, replicas: readonly number[], timeout
   };
 }
 
-/** Produces one record to partition 0. @returns the error code; NETWORK_EXCEPTION on a disconnect */
+/** Produces one record to partition 0 and returns the error code, or NETWORK_EXCEPTION on a disconnect. */
 export async function produce(client: TestClient, topic: string, acks = -1): Promise<number> {
   const topicData = [{ name: topic, partitionData: [{ index: 0, records: batchOf(['value']) }] }];
   const response = await client.call(Produce, 12, { acks, timeoutMs: 30_000, topicData }).catch(() => null);
