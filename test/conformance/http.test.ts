@@ -32,13 +32,13 @@ httpSuite('virtual', () => {
     ask: async (port, method, path) => {
       const answers: (HttpResponse | null)[] = [];
       http.request(port, method, path, (response) => answers.push(response));
-      await world.until(() => answers.length > 0, 'an answer');
+      await world.until(() => answers.length > 0, 'a response');
       return answers[0] ?? null;
     },
   };
 });
 
-test('node http: HEAD has the length and no body, and a body that is sent is not read', async () => {
+test('node http: HEAD returns the content length without a body, and request bodies are ignored', async () => {
   const { promise, resolve } = Promise.withResolvers<HttpListener>();
   new NodeHttpServer().listen(
     {

@@ -25,7 +25,7 @@ export function networkSendSuite(name: string, factory: NetworkFactory): void {
 const FLOOD_BYTES = 24 * 1024 * 1024;
 
 function pressureSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: what a slow reader does not take is told, and the drain when it has`, (context) =>
+  test(`${name} network: a slow reader causes backpressure, and onDrain fires once it catches up`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const frame = pattern(1024 * 1024 - 4);
@@ -39,7 +39,7 @@ function pressureSuite(name: string, factory: NetworkFactory): void {
       await world.pass(10);
       assert.ok(
         world.server.unsentBytes(serverId) > 1024 * 1024,
-        'a reader without credits takes only so much',
+        'a reader without credits buffers only a limited amount',
       );
       assert.equal(server.drained.length, 0);
       client.give(clientId, count);
@@ -49,7 +49,7 @@ function pressureSuite(name: string, factory: NetworkFactory): void {
       for (const bytes of client.received) assert.ok(bytes.equals(frame));
     }));
 
-  test(`${name} network: parts of all sizes leave as one stream in their order`, (context) =>
+  test(`${name} network: buffers and file ranges of all sizes are sent in order`, (context) =>
     withNetwork(context, factory, async (world) => {
       const random = new Random(9);
       const { client, serverId } = await connectPair(world);
@@ -77,7 +77,7 @@ function pressureSuite(name: string, factory: NetworkFactory): void {
 }
 
 function orderSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: both ends may send at once without waiting for each other`, (context) =>
+  test(`${name} network: both ends can send concurrently without deadlock`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world);
       for (let i = 0; i < 6; i++) {
@@ -89,7 +89,7 @@ function orderSuite(name: string, factory: NetworkFactory): void {
       server.received.forEach((bytes, i) => assert.ok(bytes.equals(pattern(2_000_000, i + 50))));
     }));
 
-  test(`${name} network: what is sent before an outgoing connection stands goes out first`, (context) =>
+  test(`${name} network: data queued before the connection is established is sent first`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, listener } = await connectPair(world);
       const early = world.client.connect({
@@ -107,7 +107,7 @@ function orderSuite(name: string, factory: NetworkFactory): void {
 }
 
 function rangeSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: zeros after a range arrive once, whether or not they stand in the file behind it`, (context) =>
+  test(`${name} network: zero bytes after a range are sent exactly once, whether or not the file contains them`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { client, serverId } = await connectPair(world);
       const file = await fileOf(world, 'f', 40_000);
@@ -120,28 +120,28 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
         world.server.send(serverId, [sizePrefix(range.lengthBytes + end.length), range, end]);
       });
       await world.until(() => client.frames.length === ends.length, 'all frames');
-      await world.until(() => ranges.every(isReleased), 'the references');
+      await world.until(() => ranges.every(isReleased), 'the ranges to be released');
       client.received.forEach((bytes, i) => {
         const expected = Buffer.concat([pattern(40_000).subarray(i * 100), ends[i] as Buffer]);
         assert.ok(bytes.equals(expected), `frame ${i}`);
       });
     }));
 
-  test(`${name} network: a range is given back when it was sent, one for each send`, (context) =>
+  test(`${name} network: each range is released after it has been sent`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { client, serverId } = await connectPair(world);
       const file = await fileOf(world, 'f', 2_500_000);
       const ranges = [file.lease(0, 2_500_000), file.lease(7, 100), file.lease(2_499_999, 1)];
       for (const range of ranges) world.server.send(serverId, [sizePrefix(range.lengthBytes), range]);
       await world.until(() => client.frames.length === 3, 'three frames');
-      await world.until(() => ranges.every(isReleased), 'the references');
+      await world.until(() => ranges.every(isReleased), 'the ranges to be released');
       client.received.forEach((bytes, i) => {
         const { position, lengthBytes } = ranges[i] as { position: number; lengthBytes: number };
         assert.ok(bytes.equals(pattern(2_500_000).subarray(position, position + lengthBytes)));
       });
     }));
 
-  test(`${name} network: ranges to a slow reader outlive the deletion of their files`, (context) =>
+  test(`${name} network: ranges queued for a slow reader survive the deletion of their files`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const lengthBytes = 2_000_000;
@@ -158,7 +158,7 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
       for (const bytes of client.received) assert.ok(bytes.equals(pattern(lengthBytes)));
     }));
 
-  test(`${name} network: ranges are given back when the connection ends before they are sent, or was gone already`, (context) =>
+  test(`${name} network: unsent ranges are released if the connection closes or is already closed`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const file = await fileOf(world, 'f', 2_000_000);
@@ -166,8 +166,8 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
       for (const range of queued) world.server.send(serverId, [sizePrefix(2_000_000), range]);
       assert.ok(!isReleased(queued[11] as (typeof queued)[0]));
       world.client.close(clientId, 'now');
-      await world.until(() => server.closed.size === 1, 'the end');
-      await world.until(() => queued.every(isReleased), 'the references');
+      await world.until(() => server.closed.size === 1, 'the connection to close');
+      await world.until(() => queued.every(isReleased), 'the ranges to be released');
       const late = file.lease(0, 10);
       assert.equal(world.server.send(serverId, [sizePrefix(10), late]), 0);
       assert.ok(isReleased(late));
@@ -176,7 +176,7 @@ function rangeSuite(name: string, factory: NetworkFactory): void {
 }
 
 function revocationSuite(name: string, factory: NetworkFactory): void {
-  test(`${name} network: truncation under a range that waits ends the connection, and no wrong byte is sent`, (context) =>
+  test(`${name} network: truncating a queued range closes the connection without sending wrong bytes`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const lengthBytes = 3_000_000;
@@ -190,15 +190,15 @@ function revocationSuite(name: string, factory: NetworkFactory): void {
       server.outside(() => file.truncate(1000));
       let appended = false;
       file.append([Buffer.alloc(lengthBytes, 0xee)], () => (appended = true));
-      await world.until(() => appended && server.closed.size === 1, 'the end');
+      await world.until(() => appended && server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'range');
-      await world.until(() => ranges.every(isReleased), 'the references');
+      await world.until(() => ranges.every(isReleased), 'the ranges to be released');
       client.give(clientId, 100);
-      await world.until(() => client.closed.size === 1, 'the other end');
+      await world.until(() => client.closed.size === 1, 'the peer to close');
       for (const bytes of client.received) assert.ok(bytes.equals(pattern(lengthBytes)));
     }));
 
-  test(`${name} network: a range that is revoked before it is sent ends the connection`, (context) =>
+  test(`${name} network: sending a revoked range closes the connection`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId } = await connectPair(world);
       const file = await fileOf(world, 'f', 1000);
@@ -206,13 +206,13 @@ function revocationSuite(name: string, factory: NetworkFactory): void {
       file.truncate(100);
       const parts = [sizePrefix(10), good, sizePrefix(100), revoked, sizePrefix(5), behind];
       server.outside(() => world.server.send(serverId, parts));
-      await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'the end');
+      await world.until(() => server.closed.size === 1 && client.closed.size === 1, 'both ends to close');
       assert.equal(server.closed.get(serverId)?.reason, 'range');
       assert.ok([good, revoked, behind].every(isReleased));
       assert.ok(client.frames.length <= 1);
     }));
 
-  test(`${name} network: truncation behind a range leaves it alone`, (context) =>
+  test(`${name} network: truncating after the end of a range does not affect it`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const file = await fileOf(world, 'f', 3_000_000);

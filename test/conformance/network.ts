@@ -104,24 +104,27 @@ export class Recorder implements NetworkHandler {
   }
 
   onOpen(connection: ConnectionId, peer: { readonly host: string; readonly port: number }): void {
-    assert.ok(!this.#inside, 'no handler is called inside a call');
+    assert.ok(!this.#inside, 'handlers must not be called synchronously');
     assert.ok(!this.opened.has(connection), 'a connection is opened once');
     this.opened.set(connection, peer);
     this.give(connection, this.#firstCredits);
   }
 
   onFrames(frames: FrameTable): void {
-    assert.ok(!this.#inside, 'no handler is called inside a call');
-    assert.ok(frames.count > 0, 'a table is not empty');
+    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(frames.count > 0, 'a frame table must not be empty');
     const counts = new Map<ConnectionId, number>();
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
-      assert.ok(this.opened.has(connection) && !this.closed.has(connection), 'frames come while it is open');
+      assert.ok(
+        this.opened.has(connection) && !this.closed.has(connection),
+        'frames arrive only on open connections',
+      );
       counts.set(connection, (counts.get(connection) ?? 0) + 1);
     }
     for (const [connection, count] of counts) {
       const left = (this.credits.get(connection) ?? 0) - count;
-      assert.ok(left >= 0, 'no more frames than credits');
+      assert.ok(left >= 0, 'frames must not exceed the credits');
       this.credits.set(connection, left);
     }
     this.onTable?.(frames);
@@ -132,15 +135,18 @@ export class Recorder implements NetworkHandler {
   }
 
   onClose(connection: ConnectionId, reason: CloseReason, detail: string): void {
-    assert.ok(!this.#inside, 'no handler is called inside a call');
+    assert.ok(!this.#inside, 'handlers must not be called synchronously');
     assert.ok(!this.closed.has(connection), 'a connection is closed once');
     assert.ok(this.opened.has(connection) || reason === 'connect' || reason === 'local');
     this.closed.set(connection, { reason, detail });
   }
 
   onDrain(connection: ConnectionId): void {
-    assert.ok(!this.#inside, 'no handler is called inside a call');
-    assert.ok(this.opened.has(connection) && !this.closed.has(connection), 'a drain comes while it is open');
+    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(
+      this.opened.has(connection) && !this.closed.has(connection),
+      'onDrain is called only for open connections',
+    );
     this.drained.push(connection);
   }
 }

@@ -19,7 +19,7 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
       const mount = spawnSync('mount', ['-t', 'tmpfs', '-o', `size=${options.capacityBytes}`, 'tmpfs', root]);
       if (mount.status !== 0) {
         fs.rmdirSync(root);
-        return 'a small file system needs the right to mount a tmpfs';
+        return 'limiting the capacity requires permission to mount a tmpfs';
       }
     }
     const world = realWorld();

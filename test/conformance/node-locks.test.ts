@@ -24,7 +24,7 @@ for (const holder of IMPLEMENTATIONS) {
     const skip =
       noAddon !== null && (holder === 'addon' || taker === 'addon') ? `no addon: ${noAddon}` : false;
     test(
-      `a lock held by a process (${holder}) is refused to another (${taker}), who is told by whom`,
+      `a lock held by one process (${holder}) excludes another (${taker}), and the error names the holder`,
       { skip },
       (context) =>
         inDirectory(context, async (path) => {
@@ -32,12 +32,16 @@ for (const holder of IMPLEMENTATIONS) {
           const child = await holding(context, spawn(process.execPath, [script, holder, path]));
           const { disk } = createPorts({ prefer: taker });
           assert.throws(() => disk.lock(path), refusalNaming(child));
-          assert.throws(() => disk.lock(path), refusalNaming(child), 'asking did not free it');
+          assert.throws(
+            () => disk.lock(path),
+            refusalNaming(child),
+            'a failed attempt does not release the lock',
+          );
           child.kill('SIGKILL');
           await once(child, 'exit');
           disk.lock(path).release();
           assert.equal(fs.statSync(path).size, 0, 'the file stays empty');
-          assert.deepEqual(fs.readdirSync(join(path, '..')), ['.lock'], 'nothing is left beside it');
+          assert.deepEqual(fs.readdirSync(join(path, '..')), ['.lock'], 'no other files are left behind');
         }),
     );
   }
@@ -50,7 +54,7 @@ for (const taker of IMPLEMENTATIONS) {
       ? `no addon: ${noAddon}`
       : false;
   test(
-    `the record lock that Apache Kafka takes excludes ours (${taker}), and ours excludes it`,
+    `the ${taker} lock and the fcntl lock used by Apache Kafka are mutually exclusive`,
     { skip },
     (context) =>
       inDirectory(context, async (path) => {

@@ -17,7 +17,9 @@ for (const prefer of ['addon', 'portable'] as const) {
     [0o022, '644', '755'],
     [0o077, '600', '700'],
   ] as const) {
-    const title = `${prefer} disk: the umask ${umask.toString(8)} alone limits who may use new files and directories`;
+    const title =
+      `${prefer} disk: only the umask ${umask.toString(8)} restricts the permissions of new files and ` +
+      'directories';
     test(title, { skip }, async () => {
       const root = fs.mkdtempSync(join(tmpdir(), 'odradek-permissions-'));
       const { disk } = createPorts({ prefer });

@@ -11,7 +11,7 @@ export function realWorld(): World {
     until: async (condition, what) => {
       const endMs = clock.monotonicMs() + 10_000;
       while (!condition()) {
-        assert.ok(clock.monotonicMs() < endMs, `waited in vain for ${what}`);
+        assert.ok(clock.monotonicMs() < endMs, `timed out waiting for ${what}`);
         await sleep(1);
       }
     },

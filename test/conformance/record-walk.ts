@@ -27,7 +27,7 @@ export function recordWalkSuite(name: string, makeWorld: () => ComputeWorld): vo
 }
 
 function validSuite(name: string, makeWorld: () => ComputeWorld): void {
-  test(`${name} compute: the walk finds count, timestamps, offsets and null keys of any records`, () => {
+  test(`${name} compute: walkRecords reports the count, timestamps, offsets and null keys of valid records`, () => {
     const { compute } = makeWorld();
     fc.assert(
       fc.property(
@@ -61,7 +61,7 @@ function validSuite(name: string, makeWorld: () => ComputeWorld): void {
 }
 
 function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
-  test(`${name} compute: any other count, and any cut, is corrupt`, () => {
+  test(`${name} compute: a wrong record count or truncated input is corrupt`, () => {
     const { compute } = makeWorld();
     fc.assert(
       fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, at) => {
@@ -75,7 +75,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
     );
   });
 
-  test(`${name} compute: bytes that are no records never make the walk throw or read on`, () => {
+  test(`${name} compute: walkRecords neither throws nor reads out of bounds on random bytes`, () => {
     const { compute } = makeWorld();
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(5), (array, count) => {
@@ -85,7 +85,7 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
     );
   });
 
-  test(`${name} compute: timestamp deltas past 2^53 are an overflow, not a rounded value`, () => {
+  test(`${name} compute: timestamp deltas beyond 2^53 are reported as an overflow instead of being rounded`, () => {
     const { compute } = makeWorld();
     for (const timestampDelta of [2n ** 53n, -(2n ** 53n), 2n ** 63n - 1n, -(2n ** 63n)]) {
       const one = encodeRecord({ timestampDelta, offsetDelta: 0, key: null, value: null, headers: [] });

@@ -8,7 +8,7 @@ export function virtualWorld(): World & { readonly clock: VirtualClock } {
   return {
     clock,
     until: async (condition, what) => {
-      assert.ok(await clock.driveUntilTrue(condition, 60_000), `waited in vain for ${what}`);
+      assert.ok(await clock.driveUntilTrue(condition, 60_000), `timed out waiting for ${what}`);
     },
     pass: async (durationMs) => {
       const endMs = clock.monotonicMs() + durationMs;

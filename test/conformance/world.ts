@@ -20,7 +20,7 @@ export async function called<T>(world: World, start: (done: (value: T) => void) 
   const values: T[] = [];
   start((value) => {
     values.push(value);
-    assert.equal(values.length, 1, 'a callback is called once');
+    assert.equal(values.length, 1, 'the callback is called once');
   });
   await world.until(() => values.length > 0, 'a callback');
   return values[0] as T;

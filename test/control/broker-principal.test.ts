@@ -29,7 +29,7 @@ async function startWithClusterAction(): Promise<VirtualCluster> {
   return cluster;
 }
 
-test('DescribeQuorum is authorized as the client, not as the broker that forwards it', async () => {
+test("DescribeQuorum is authorized against the client's principal, not the forwarding broker's", async () => {
   const cluster = await startWithClusterAction();
   const expected = { admin: ErrorCode.NONE, nobody: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
   for (const user of ['admin', 'nobody'] as const) {
@@ -39,7 +39,7 @@ test('DescribeQuorum is authorized as the client, not as the broker that forward
   }
 });
 
-test('ClusterAction lets a broker create internal topics, and no others', async () => {
+test('ClusterAction allows a broker to create only internal topics', async () => {
   const cluster = await startWithClusterAction();
   const client = await cluster.connect(BROKER_NODE, 'admin');
   await cluster.wait(client.call(FindCoordinator, 3, { key: 'g', keyType: 0 }));

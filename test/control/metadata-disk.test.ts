@@ -63,7 +63,7 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
   });
 }
 
-test('a node stops serving when the snapshot that it needs does not fit its disk', async () => {
+test('a node stops serving when a snapshot that it needs does not fit on its disk', async () => {
   const settings = {
     'metadata.log.max.record.bytes.between.snapshots': '1',
     'metadata.max.retention.bytes': '1',
@@ -81,7 +81,7 @@ test('a node stops serving when the snapshot that it needs does not fit its disk
   assert.match(follower.failure?.message ?? '', /metadata log in \/data has not been writable/);
 });
 
-test('the only voter waits out a full metadata disk', async () => {
+test('the only voter survives a full metadata disk and resumes when space is freed', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const controller = cluster.node(9);
   const freeSpace = fillMetadataDisk(controller);

@@ -9,7 +9,7 @@ function diagnosisOf({ lines }: VirtualNode): string {
   return String(lines.find(isEvent('quorum.leader_unreachable'))?.fields['why']);
 }
 
-test('a lost quorum fails /readyz and is logged, until it is back', async () => {
+test('losing the quorum is logged and fails /readyz until the quorum recovers', async () => {
   expectErrors('quorum.unavailable');
   const settings = { 'controller.quorum.retry.backoff.ms': '500' };
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9], settings });
@@ -37,7 +37,7 @@ test('an election does not fail /readyz', async () => {
   }
 });
 
-test('a broker whose heartbeats get no response fails /readyz although it follows the quorum', async () => {
+test('a broker whose heartbeats get no response fails /readyz even though it still fetches metadata', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const resume = cluster.internet.stallResponses('heartbeat-1');
   await cluster.pass(10_000);
@@ -49,7 +49,7 @@ test('a broker whose heartbeats get no response fails /readyz although it follow
   assert.equal((await cluster.node(1).http('/readyz')).status, 200);
 });
 
-test('controllers that deny each other name super.users', async () => {
+test("controllers that deny each other's requests log a hint about super.users", async () => {
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], settings });
   for (const node of cluster.nodes) void node.start();
@@ -58,7 +58,7 @@ test('controllers that deny each other name super.users', async () => {
   assert.equal((await cluster.node(1).http('/readyz')).status, 503);
 });
 
-test('controllers that were formatted without a voter say so', async () => {
+test('controllers formatted without any voter log that as the reason', async () => {
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], isWithoutVoters: true });
   for (const node of cluster.nodes) void node.start();
   await cluster.pass(11_000);

@@ -6,7 +6,7 @@ import { VirtualNodes } from './virtual-nodes.ts';
 const RETRY_BACKOFF_MS = 20;
 const LEADERLESS_MS = 900;
 
-test('observers back off from a restarted quorum leader that no longer leads', async () => {
+test('observers back off from a restarted controller that is no longer the quorum leader', async () => {
   const controllers = [7, 8, 9];
   const cluster = await VirtualNodes.start({ brokers: [1], controllers });
   const former = await cluster.activeController();

@@ -11,7 +11,7 @@ function leaderSeenBy({ image }: VirtualNode): number | undefined {
   return image.topics.byName('t')?.partition(0)?.leader;
 }
 
-test('leadership moves at once although an acks=all write is waiting', async () => {
+test('leadership moves immediately even though an acks=all write is pending', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
   await cluster.createTopic('t', [1, 2]);
   const [toOld, toNew] = [await cluster.connect(1), await cluster.connect(2)];
@@ -28,7 +28,7 @@ test('leadership moves at once although an acks=all write is waiting', async () 
   assert.ok((await cluster.timed(stopped)) < 500);
 });
 
-test('without controlled shutdown a broker stops as the leader, and is fenced later', async () => {
+test('without controlled shutdown, a broker stops while still the leader and is fenced later', async () => {
   const settings = { 'controlled.shutdown.enable': 'false' };
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9], settings });
   await cluster.createTopic('t', [1, 2]);
@@ -48,12 +48,15 @@ test('a single node restarts promptly without controlled shutdown', async () => 
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [1], settings });
   await cluster.createTopic('t', [1]);
   await cluster.wait(cluster.node(1).stop());
-  assert.ok((await cluster.timed(cluster.node(1).start())) < 3000, 'it does not wait out its old session');
+  assert.ok(
+    (await cluster.timed(cluster.node(1).start())) < 3000,
+    'the node does not wait for its old session to expire',
+  );
   assert.equal(await cluster.wait(produce(await cluster.connect(1), 't')), ErrorCode.NONE);
   assert.deepEqual(cluster.node(1).logged('warn'), []);
 });
 
-test('the active controller stops within a second and leaves a successor', async () => {
+test('the active controller shuts down within a second and hands over to a successor', async () => {
   const cluster = await VirtualNodes.start(COMBINED);
   const active = await cluster.activeController();
   const others = cluster.nodes.filter((node) => node !== active).map(({ id }) => id);
@@ -63,7 +66,7 @@ test('the active controller stops within a second and leaves a successor', async
   assert.deepEqual(active.logged('warn'), []);
 });
 
-test('controlled shutdown outlasts the fencing of a frozen broker', async () => {
+test('controlled shutdown completes after a frozen broker is fenced', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2, 3], controllers: [9] });
   await cluster.createTopic('t', [1, 2]);
   cluster.node(3).freeze();
@@ -78,7 +81,7 @@ test('the last node of a quorum does not wait for a controller that cannot be el
   for (const node of cluster.nodes) assert.ok((await cluster.timed(node.stop())) < 3000, node.host);
 });
 
-test('nodes that are signalled together all stop promptly', async () => {
+test('nodes that are signaled together all shut down promptly', async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const cluster = await VirtualNodes.start({ ...COMBINED, seed });
     await cluster.createTopic('t', [1, 2, 3]);
@@ -86,7 +89,7 @@ test('nodes that are signalled together all stop promptly', async () => {
   }
 });
 
-test('a silent controller delays shutdown by a session timeout at most', async () => {
+test('an unresponsive controller delays shutdown by at most a session timeout', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [9] });
   await cluster.createTopic('t', [1, 2]);
   const client = await cluster.connect(1);

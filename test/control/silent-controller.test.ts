@@ -32,7 +32,7 @@ for (const [name, topology] of Object.entries({ combined: COMBINED, dedicated: D
     assert.deepEqual(fenced(), []);
   });
 
-  test(`a forwarded request follows the leader of the quorum (${name})`, async () => {
+  test(`a forwarded request is retried on the new quorum leader (${name})`, async () => {
     const cluster = await VirtualNodes.start(topology);
     const [active, first] = await activeAndOthers(cluster);
     active.freeze();
@@ -50,18 +50,21 @@ test('writes resume within 7 s when the leader of a partition is the frozen acti
   assert.ok((await cluster.timed(produce(client, 't'))) < 500);
 });
 
-test('heartbeats do not wait behind forwarded requests', async () => {
+test('heartbeats are not blocked by forwarded requests', async () => {
   const settings = { 'broker.heartbeat.interval.ms': '100', 'broker.session.timeout.ms': '450' };
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9], settings });
   const fenced = watchFencing(cluster.node(9), [1]);
   const clients = [];
   for (let i = 0; i < 200; i++) clients.push(await cluster.connect(1));
   const creations = clients.map((client, i) => client.call(CreateTopics, 7, topicCreation(`t${i}`, [1])));
-  assert.ok((await cluster.timed(Promise.all(creations))) > 450, 'the queue outlasts a session');
+  assert.ok(
+    (await cluster.timed(Promise.all(creations))) > 450,
+    'the queue takes longer than a session timeout to drain',
+  );
   assert.deepEqual(fenced(), []);
 });
 
-test('a forwarded request ends at its own timeout and is not retried afterwards', async () => {
+test('a forwarded request fails at its own timeout and is not retried afterward', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const client = await cluster.connect(1);
   cluster.node(9).kill();
@@ -85,7 +88,7 @@ for (const seed of [1, 2, 3])
     await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
   });
 
-test('a request that cannot be re-encoded fails alike, without retries, on every broker', async () => {
+test('a request that cannot be re-encoded fails without retries on every broker', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
   const value = 'v'.repeat(20_000);
   const configs = [{ name: 'cleanup.policy', value }];

@@ -207,7 +207,10 @@ export class VirtualNodes {
   /** Waits for the condition and returns the elapsed virtual time in milliseconds. */
   async until(condition: () => boolean, limitMs = 60_000): Promise<number> {
     const startMs = this.clock.monotonicMs();
-    assert.ok(await this.clock.driveUntilTrue(condition, limitMs), `never true: ${String(condition)}`);
+    assert.ok(
+      await this.clock.driveUntilTrue(condition, limitMs),
+      `timed out waiting for ${String(condition)}`,
+    );
     return this.clock.monotonicMs() - startMs;
   }
 
