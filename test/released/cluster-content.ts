@@ -1,4 +1,7 @@
-/** A secured three-node cluster, and what its clients can read: metadata, transactions and credentials. */
+/**
+ * A secured three-node cluster, and a snapshot of the metadata, transactions and credentials that its clients
+ * can read.
+ */
 import { createHash } from 'node:crypto';
 import { type AccessRight, describeAcls } from '../../src/client/acls.ts';
 import { Admin, type AdminOptions } from '../../src/client/admin.ts';
@@ -21,7 +24,7 @@ export const LEDGER = { name: 'ledger', numPartitions: 3 } as const;
 export const LEDGER_GROUP = 'bookkeepers';
 /** Allowed to read and write the ledger. */
 export const ANNA: ScramCredentials = { mechanism: 'SCRAM-SHA-512', username: 'anna', password: 'anna-2' };
-/** Allowed everything by a wildcard, but denied writes to the ledger. */
+/** Allowed all operations through a wildcard ACL, but denied writes to the ledger. */
 export const BERT: ScramCredentials = { mechanism: 'SCRAM-SHA-256', username: 'bert', password: 'bert-1' };
 
 const NODE_IDS = [1, 2, 3];
@@ -29,7 +32,7 @@ const MAX_INT = '2147483647';
 const CENTURY_MS = String(100 * 365 * 86_400_000);
 const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
 
-/** Nothing expires, however old the data is when it is opened. */
+/** Expiration is disabled, so the archived data stays valid regardless of its age. */
 const SETTINGS = {
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
@@ -48,15 +51,15 @@ const SETTINGS = {
   'delegation.token.expiry.time.ms': CENTURY_MS,
 };
 
-/** What clients of the cluster can read. */
+/** The cluster state visible to clients. */
 export interface SecuredContent {
   readonly clusterId: string | null;
   readonly features: Readonly<Record<string, number>>;
   readonly topics: Readonly<Record<string, { readonly id: string; readonly replicas: readonly string[] }>>;
-  /** `offset key hash` of each record of the ledger, by partition. */
+  /** One `offset key hash` line per ledger record, by partition. */
   readonly committed: readonly (readonly string[])[];
   readonly uncommitted: readonly (readonly string[])[];
-  /** `state producerId:epoch partitions` by transactional id. */
+  /** `state producerId:epoch partitions` by transactional ID. */
   readonly transactions: Readonly<Record<string, string>>;
   readonly groupOffsets: readonly number[];
   readonly users: readonly ScramUserInfo[];
@@ -64,19 +67,19 @@ export interface SecuredContent {
   readonly quotas: readonly ClientQuotas[];
 }
 
-/** What is stored next to the archive of a cluster. */
+/** The JSON fixture stored with a cluster's archive. */
 export interface ReleasedCluster {
   readonly content: SecuredContent;
   /** A delegation token that `ANNA` owns. */
   readonly token: ScramCredentials;
 }
 
-/** Three nodes with SASL and ACLs, and clients that are closed with their owner. */
+/** Three nodes with SASL and ACLs. Their clients are closed when the owner is cleaned up. */
 export class SecuredCluster {
   readonly nodes: NodeCluster;
   readonly saslBootstrap: readonly string[];
   readonly ports: ClientPorts;
-  /** Of a super user. */
+  /** Client options for a super user. */
   readonly options: AdminOptions;
   readonly admin: Admin;
   readonly #owner: ClusterOwner;
@@ -92,7 +95,7 @@ export class SecuredCluster {
     owner.after(close);
   }
 
-  /** Configures nodes whose data is in `root/ID/data`; it neither formats nor starts them. */
+  /** Configures nodes with their data in `root/ID/data`, without formatting or starting them. */
   static async prepare(owner: ClusterOwner, program: NodeProgram, root: string): Promise<SecuredCluster> {
     const nodes = await NodeCluster.prepare(owner, {
       voters: 'configured',
@@ -103,7 +106,7 @@ export class SecuredCluster {
     return new SecuredCluster(owner, nodes, await addSaslListeners(nodes));
   }
 
-  /** Has a client closed with the cluster. */
+  /** Registers a client to be closed with the cluster. */
   own<T extends { close(): void }>(client: T): T {
     this.#owner.after(() => Promise.resolve(client.close()));
     return client;
@@ -118,7 +121,6 @@ export class SecuredCluster {
     await eventually(`every ISR has ${count} replicas`, isReached, WAIT);
   }
 
-  /** Reads everything. */
   async read(): Promise<SecuredContent> {
     const { admin } = this;
     const groups = this.own(new GroupAdmin(this.ports, this.options));
@@ -141,7 +143,10 @@ export class SecuredCluster {
     };
   }
 
-  /** The ledger up to the last stable offset or the high watermark, by partition. */
+  /**
+   * Reads each ledger partition up to the last stable offset or the high watermark, depending on the
+   * isolation level.
+   */
   async records(isolationLevel: 'read_committed' | 'read_uncommitted'): Promise<string[][]> {
     const topic = LEDGER.name;
     const partitions = Array.from({ length: LEDGER.numPartitions }, (_, partition) => ({ topic, partition }));

@@ -42,8 +42,8 @@ const COMMANDS = [
 ];
 
 /**
- * Fills `root/ID/data` of three nodes. One is killed and misses the last transactions; the others shut down
- * cleanly while one transaction is open.
+ * Populates `root/ID/data` for three nodes. One node is killed and misses the last transactions. The others
+ * shut down cleanly while a transaction is still open.
  */
 export async function writeCluster(checkout: string, root: string): Promise<ReleasedCluster> {
   const program = join(checkout, 'dist/odradek.mjs');
@@ -76,7 +76,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
       readdirSync(metadata).some((name) => /[1-9].*\.checkpoint$/.test(name));
     await eventually('a metadata snapshot exists', hasSnapshot, { timeoutMs: TIMEOUT_MS });
     await Promise.all(nodes.nodes.map((node) => node.process.stop()));
-    // The configuration has the paths and ports of this run.
+    // The config files contain paths and ports specific to this run.
     for (const { propertiesFile } of nodes.nodes) rmSync(propertiesFile);
     return { content, token };
   } finally {
@@ -103,7 +103,7 @@ async function createToken(cluster: SecuredCluster): Promise<ScramCredentials> {
   return { mechanism: 'SCRAM-SHA-256', username: tokenId, password, isToken: true };
 }
 
-/** Two producers whose transactions interleave and span segments. */
+/** Runs two producers whose transactions interleave and span segments. */
 async function writeTransactions(cluster: SecuredCluster, phase: string): Promise<void> {
   const producers = [0, 1].map((i) => producerOf(cluster, `${phase}-${i}`));
   for (let round = 0; round < 6; round++) {
@@ -118,7 +118,7 @@ async function writeTransactions(cluster: SecuredCluster, phase: string): Promis
   }
 }
 
-/** A committed transaction follows the open one, beyond the last stable offset. */
+/** Leaves one transaction open and commits another after it, beyond the last stable offset. */
 async function leaveTransactionOpen(cluster: SecuredCluster): Promise<void> {
   const [open, blocked] = [producerOf(cluster, 'open'), producerOf(cluster, 'blocked')];
   await open.begin();

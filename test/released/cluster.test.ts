@@ -1,4 +1,4 @@
-// A cluster starts on the data of a released version, with its transactions, credentials and ACLs.
+// Tests that a cluster starts on a released version's data and keeps its transactions, credentials and ACLs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Producer } from '../../src/client/producer.ts';

@@ -1,4 +1,5 @@
-// Command lines, settings files and variables that worked with released versions work as they did.
+// Tests that command lines, config files and environment variables from released versions still work the same
+// way.
 import assert from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,14 +16,14 @@ import { type AnsweredStep, TOUR_SETTINGS, takeSteps } from './steps.ts';
 import type { Surface } from './surface.ts';
 import { brokerOn } from './writing.ts';
 
-/** Another build to test, to see that the test is right about a released one. */
+/** Set ODRADEK_CHECKOUT to validate this test against a released build. */
 const CHECKOUT = process.env['ODRADEK_CHECKOUT'] ?? ROOT_DIRECTORY;
-/** Options that many commands share are not exercised with each of them. */
+/** Options shared by many commands need not be exercised with each one. */
 const SHARED_OPTIONS =
   /^--(help|version|bootstrap-server|bootstrap-controller|profile|command-config|timeout|json)$/;
 const CLUSTER_ID = 'promise-promise-promis';
 
-/** Ways to start a broker; `FILE`, `DATA`, `PORT` and `ADMIN` are filled in. */
+/** Broker command lines. `FILE`, `DATA`, `PORT`, `ADMIN` and `CLUSTER` are placeholders. */
 const STARTS = {
   file: '--config FILE --format --port PORT --cluster-id CLUSTER --admin-port ADMIN --set num.partitions=5 --log-format json --log-level debug',
   plain: 'start -p PORT -d DATA -s num.partitions=5 -s log.retention.hours=3 --log-format human',
@@ -76,7 +77,7 @@ test('options, a settings file and variables start a broker, the later winning',
   t.after(() => broker.dispose());
   await broker.start();
   const configs = await configsOf(place.port);
-  // From the file, a variable and an option.
+  // These come from the file, the environment and an option, respectively.
   assert.equal(configs.get('message.max.bytes'), '2000000');
   assert.equal(configs.get('log.retention.hours'), '2');
   assert.equal(configs.get('num.partitions'), '5');

@@ -1,6 +1,6 @@
 /**
- * Everything that clients can read of a node, in a form to compare: records by hashes, offsets, configs,
- * groups.
+ * Reads everything that clients can see on a node (record hashes, offsets, configs and groups) into a
+ * comparable form.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -16,49 +16,44 @@ import { withClient } from '../harness/node-content.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { PATIENCE } from '../harness/wait.ts';
 
-/** Records of a span, hashed together. */
+/** Number of records hashed together in one span. */
 const SPAN_RECORDS = 100;
 const READ_TIMEOUT_MS = 60_000;
 const HASH_DIGITS = 16;
 const YEAR_MS = 365 * 86_400_000;
-/** Resource types of configs. Source: ConfigResource. */
+/** Config resource types, from Kafka's ConfigResource. */
 const RESOURCE = { topic: 2, broker: 4, clientMetrics: 16, group: 32 } as const;
-/**
- * Where a config comes from when somebody set it at run time. Source: DescribeConfigsResponse.ConfigSource.
- */
+/** Sources of dynamic configs, from Kafka's DescribeConfigsResponse.ConfigSource. */
 const DYNAMIC_SOURCES: ReadonlySet<number> = new Set([1, 2, 3, 7, 8]);
 
-/** Some records in a row: first and last offset, how many, and the hash of all that they hold. */
+/** A run of consecutive records and a hash of their content. */
 export type Span = readonly [first: number, last: number, count: number, hash: string];
 
-/** What a partition holds. */
 export interface PartitionContent {
   readonly start: number;
   readonly end: number;
-  /** Name of its log directory. */
+  /** Name of the partition's log directory. */
   readonly directory: string;
   readonly spans: readonly Span[];
-  /** Timestamps and the offsets that ListOffsets finds for them. */
+  /** Timestamps and the offsets that ListOffsets returns for them. */
   readonly byTime: readonly (readonly [timestampMs: number, offset: number])[];
   /**
-   * Where each leader epoch before the one of this start ended: the first record behind it, or the end of the
-   * log.
+   * For each leader epoch before the current one, the offset of the first record after it, or the log end
+   * offset.
    */
   readonly epochEnds: readonly number[];
-  /** Idempotent producers that do not expire for years: id, epoch and last sequence. */
+  /** Idempotent producers that will not expire for years. */
   readonly producers: readonly (readonly [id: number, epoch: number, sequence: number])[];
 }
 
-/** What a topic is and holds. */
 export interface TopicContent {
   readonly topicId: string;
   readonly configs: Readonly<Record<string, string | null>>;
   readonly partitions: readonly PartitionContent[];
-  /** Of a compacted topic: the hash of the newest value of each key, null for a tombstone. */
+  /** For compacted topics, the hash of each key's latest value, or null for a tombstone. */
   readonly newest?: Readonly<Record<string, string | null>>;
 }
 
-/** What a group is and has committed. */
 export interface GroupContent {
   readonly type: string;
   readonly state: string;
@@ -66,22 +61,21 @@ export interface GroupContent {
   readonly offsets: readonly CommittedOffset[];
 }
 
-/** What a node holds. */
 export interface ClusterContent {
   readonly clusterId: string | null;
-  /** Configs that were set at run time of other things than topics, by type and name. */
+  /** Dynamic configs of resources other than topics, by type and name. */
   readonly configs: Readonly<Record<string, Readonly<Record<string, string | null>>>>;
   readonly topics: Readonly<Record<string, TopicContent>>;
   readonly groups: Readonly<Record<string, GroupContent>>;
 }
 
-/** Things whose configs are read, as `[type, name]`. */
+/** Resources whose configs are read. */
 export type ConfigPlaces = readonly (readonly [type: keyof typeof RESOURCE, name: string])[];
 
 /**
- * Reads a node through its port of the loopback interface, all records included.
- * @param former content of the same node, written to since: what came later is left out, but for the ends of
- * logs and what is newest.
+ * Reads a node's entire content, including all records, through a loopback port.
+ * @param baseline earlier content of the same node. Anything written since is ignored, except in log end
+ * offsets and the latest values of compacted topics.
  */
 export async function readCluster(
   port: number,
@@ -173,7 +167,7 @@ async function readPartition(
   };
 }
 
-/** Records from one offset up to another, which is exclusive. */
+/** Reads the records in `[start, end)`. */
 async function readRecords(
   { ports, port, topic }: Source,
   partition: number,
@@ -217,7 +211,7 @@ function newestOf(records: readonly RecordView[]): Record<string, string | null>
   return newest;
 }
 
-/** Hash of a value, as `newest` has it. */
+/** Hashes a value in the format of `TopicContent.newest`. */
 export function hashOf(value: Buffer | string): string {
   return digits(createHash('sha256').update(value).digest('hex'));
 }

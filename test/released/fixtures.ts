@@ -1,7 +1,4 @@
-/**
- * What is kept of released versions under `testdata/released/`: one directory for each format of the data on
- * disk.
- */
+/** Fixtures from released versions. `testdata/released/` has one directory per on-disk format. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,36 +8,35 @@ import type { Ending } from './writing.ts';
 
 const DIRECTORY = join(ROOT_DIRECTORY, 'testdata/released');
 const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
-/** Brotli's largest common window, 16 MB: logs in several directories share their bytes. */
+/** Brotli's largest standard window (16 MB), so that data repeated across logs is compressed only once. */
 const WINDOW_BITS = 24;
 
-/** A single node that was stopped or killed, or three nodes. */
+/** A single node that was stopped or killed, or a three-node cluster. */
 export type Archive = Ending | 'cluster';
 
-/** A released version that stands for a format. */
+/** The released version that represents an on-disk format. */
 export interface ReleasedFormat {
-  /** Counts changes after which a former version cannot read the data. */
+  /** Incremented by each change that makes the data unreadable for earlier versions. */
   readonly format: number;
-  /** All 40 digits. */
+  /** The full 40-digit commit hash. */
   readonly commit: string;
 }
 
-/** The table of formats, oldest first. */
+/** All formats, oldest first. */
 export const FORMATS: readonly ReleasedFormat[] = JSON.parse(
   readFileSync(join(DIRECTORY, 'formats.json'), 'utf8'),
 );
 
-/** Path of something that is kept of a format. */
 export function keptFile(format: number, name: string): string {
   return join(DIRECTORY, `format-${format}`, name);
 }
 
-/** Reads a JSON file that is kept of a format; the caller says what it holds. */
+/** Reads a JSON fixture without validating that it is a `T`. */
 export function readKept<T>(format: number, name: string): T {
   return JSON.parse(readFileSync(keptFile(format, name), 'utf8')) as T;
 }
 
-/** Writes a JSON file that is kept of a format. Innermost arrays stand on one line. */
+/** Writes a JSON fixture, with each innermost array on one line. */
 export function keep(format: number, name: string, content: unknown): void {
   const text = JSON.stringify(content, null, 1).replaceAll(/\[[^[\]{}]*\]/g, (array) =>
     array.replaceAll(/\n\s*/g, ''),
@@ -49,7 +45,7 @@ export function keep(format: number, name: string, content: unknown): void {
   writeFileSync(keptFile(format, name), `${text}\n`);
 }
 
-/** Keeps log directories below `root`, and what clients read there. */
+/** Archives the log directories under `root` together with the content that clients read from them. */
 export function keepDirectories(format: number, name: Archive, root: string, content: unknown): void {
   const options = ['--sparse', '--sort=name', '--owner=0', '--group=0', '--numeric-owner'];
   const archive = execFileSync('tar', [...options, '-cf', '-', '.'], {
@@ -65,7 +61,10 @@ export function keepDirectories(format: number, name: Archive, root: string, con
   writeFileSync(keptFile(format, `${name}.tar.br`), brotliCompressSync(archive, { params }));
 }
 
-/** Puts kept log directories below `root`. @returns what clients of the released version read there. */
+/**
+ * Extracts archived log directories into `root` and returns the content that clients read from the released
+ * version.
+ */
 export function unpackDirectories<T>(format: number, name: Archive, root: string): T {
   const input = brotliDecompressSync(readFileSync(keptFile(format, `${name}.tar.br`)));
   execFileSync('tar', ['-xf', '-'], { cwd: root, input });

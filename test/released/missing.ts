@@ -1,7 +1,7 @@
 /**
- * What was released and is not there, each with its path; nothing when all is kept. Objects may have more
- * members, and lists of names more names; a pair of numbers is a range, which may be wider; the usage of a
- * command may have further optional arguments.
+ * Lists everything in `released` that `current` lacks or has changed, each with its path. Additions are
+ * compatible: an object may gain members, a list of names may gain names, a range (a pair of numbers) may
+ * widen, and a command's usage may gain optional arguments.
  */
 export function missing(released: unknown, today: unknown, path = ''): string[] {
   const differs = () => [`${path}: ${JSON.stringify(released)} is ${JSON.stringify(today) ?? 'missing'}`];

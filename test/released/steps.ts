@@ -1,31 +1,30 @@
 /**
- * A tour through the commands that talk to a broker, with each of their options; what a released build
- * answered is kept.
+ * A script that exercises the CLI commands and each of their options. A released build's output is stored as
+ * a fixture.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { run } from '../harness/run.ts';
 
-/** One command line and what came of it. */
+/** A command line to run. */
 export interface Step {
-  /** As typed, split at blanks; `~` stands for a blank within a word. */
+  /** Arguments separated by spaces. `~` represents a space within an argument. */
   readonly line: string;
-  /** Given on standard input. */
+  /** Written to standard input. */
   readonly input?: string;
 }
 
-/** A step with its answer. */
 export interface AnsweredStep extends Step {
   readonly code: number | null;
   /**
-   * With `--json` the value or values; of `consume` and `--export` the text; of others, which are for people,
-   * nothing.
+   * The parsed values for `--json`, the raw text for `consume` and `--export`, and null for human-readable
+   * output.
    */
   readonly output: unknown;
 }
 
-/** Files in the working directory of the steps. */
+/** Files created in the working directory before the steps run. */
 const FILES: Readonly<Record<string, string>> = {
   'lines.txt': 'from a file\nin two lines\n',
   'offsets.csv': 't,0,1\nt,1,0\n',
@@ -41,9 +40,7 @@ const FILES: Readonly<Record<string, string>> = {
   ].join('\n'),
 };
 
-/**
- * Values that differ in each run, and texts for people, by the name of their member; only their type is kept.
- */
+/** JSON keys whose values vary between runs or are human-readable text. Only their type is compared. */
 const VOLATILE =
   /^(error|topicId|clusterId|timestampMs|memberId|host|address|coordinator|epoch|leaderEpoch|port|path|directoryId|\w+(Time|time|Timestamp|Fetch|CaughtUp)Ms|totalBytes|usableBytes)$/;
 const TIMEOUT_MS = 60_000;
@@ -51,7 +48,7 @@ const TIMEOUT_MS = 60_000;
 const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion)\b/;
 const UUID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
-/** Of the broker that the steps run against. */
+/** Settings of the broker that the steps run against. */
 export const TOUR_SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
@@ -69,7 +66,7 @@ const JSON_RECORDS = [
   { key: null, value: null, partition: 1, timestampMs: 1_767_225_602_000 },
 ];
 
-/** All steps, in their order. A release only appends, so that one tour covers all formats. */
+/** Releases may only append steps, so that a single run covers all formats. */
 export const STEPS: readonly Step[] = [
   { line: 'topics create t -p 3 -r 1 -c retention.ms=-1 --config min.insync.replicas=1 --json' },
   { line: 'topics create t --if-not-exists --json' },
@@ -199,8 +196,8 @@ export const STEPS: readonly Step[] = [
 ];
 
 /**
- * Takes steps with the commands of a checkout, towards one broker without topics.
- * @param directory an empty one to work in
+ * Runs the steps with a checkout's CLI against a broker that has no topics.
+ * @param directory an empty working directory
  */
 export async function takeSteps(
   steps: readonly Step[],
@@ -230,7 +227,7 @@ function outputOf(words: readonly string[], stdout: string): unknown {
   return words[0] === 'consume' || words.includes('--export') ? stdout : null;
 }
 
-/** Records by partition and offset: partitions come in any order. */
+/** Parses records and sorts them by partition and offset, because partitions are consumed in any order. */
 function recordsOf(stdout: string): unknown {
   const placeOf = (line: string) => {
     const { partition, offset } = JSON.parse(line) as { partition: number; offset: number };
@@ -240,14 +237,14 @@ function recordsOf(stdout: string): unknown {
   return lines.sort((a, b) => placeOf(a) - placeOf(b)).map((line): unknown => JSON.parse(line));
 }
 
-/** What was written line by line, or as one value. */
+/** Parses output that is either one JSON object per line or a single JSON value. */
 function valuesOf(stdout: string): unknown {
   const lines = stdout.split('\n').filter((line) => line !== '');
   const isEachWhole = lines.every((line) => line.startsWith('{') && line.endsWith('}'));
   return isEachWhole ? lines.map((line): unknown => JSON.parse(line)) : JSON.parse(stdout);
 }
 
-/** The value without what differs in each run. */
+/** Replaces volatile values with their type names. */
 function steady(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(steady);
   if (typeof value !== 'object' || value === null) return value;

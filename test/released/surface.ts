@@ -1,6 +1,5 @@
 /**
- * What users of a build may rely on, as an inventory: exports, commands with their options, settings, APIs
- * and metrics.
+ * Inventories the public surface of a build: exports, commands and their options, settings, APIs and metrics.
  */
 import { join } from 'node:path';
 import process from 'node:process';
@@ -13,36 +12,37 @@ import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { brokerOn } from './writing.ts';
 
-/** Names with what belongs to each. */
 type Table<T> = Readonly<Record<string, T>>;
 
-/** A command as its help shows it. */
+/** A command as described by its help output. */
 export interface CommandSurface {
-  /** What stands behind its name, such as `[options] <name...>`. */
+  /** The usage line after the command name, such as `[options] <name...>`. */
   readonly usage: string;
-  /** Options by their long names: how they are written, such as `-p, --port <port>`. */
+  /** Option syntax, such as `-p, --port <port>`, by long name. */
   readonly options: Table<string>;
 }
 
-/** All of it. */
 export interface Surface {
-  /** What the package exports at run time: names of a class's members, static ones with `static `. */
+  /**
+   * The package's runtime exports with the names of their members. Static members are prefixed with `static
+   * `.
+   */
   readonly exports: Table<readonly string[]>;
-  /** By their words, such as `topics create`; '' is the program itself. */
+  /** Keyed by command path, such as `topics create`. The empty string is the program itself. */
   readonly commands: Table<CommandSurface>;
-  /** Defaults of settings by what they are for. */
+  /** Default values by resource type and setting name. */
   readonly settings: Table<Table<string | null>>;
-  /** Lowest and highest version by the name of the API. */
+  /** Minimum and maximum version by API name. */
   readonly apis: Table<readonly [number, number]>;
-  /** Names of metrics with their types. */
+  /** Metric types by metric name. */
   readonly metrics: Table<string>;
 }
 
 const HELP_TIMEOUT_MS = 30_000;
-/** Settings that are of a run and not of the build. */
+/** Settings whose values depend on the test run rather than on the build. */
 const OF_THE_RUN = /^(advertised\.)?listeners$|^log\.dirs?$|^odradek\.(admin\.port|cluster\.id)$/;
 
-/** Reads the inventory of a checkout whose `dist` is built. */
+/** Reads the public surface of a checkout whose `dist` has been built. */
 export async function readSurface(checkout: string): Promise<Surface> {
   const directory = temporaryDirectory('surface');
   const adminPort = await freePort();
@@ -78,7 +78,7 @@ function membersOf(value: unknown): string[] {
   ].filter((name) => !usual.has(name.replace('static ', '')));
 }
 
-/** All commands, found by the lists in the help of those above them. */
+/** Discovers all commands by recursively following the command lists in the help output. */
 async function commandsOf(checkout: string): Promise<Table<CommandSurface>> {
   const commands: Record<string, CommandSurface> = {};
   const open: string[][] = [[]];
@@ -102,7 +102,7 @@ async function commandsOf(checkout: string): Promise<Table<CommandSurface>> {
 async function settingsOf(client: TestClient): Promise<Table<Table<string | null>>> {
   const topic = { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   await client.call(CreateTopics, 7, { topics: [topic], timeoutMs: 10_000, validateOnly: false });
-  // A group has configs once one is set.
+  // A group's configs can be described only after one of them has been set.
   const config = { name: 'consumer.session.timeout.ms', configOperation: 0, value: '45000' };
   const group = { resourceType: 32, resourceName: 'g', configs: [config] };
   await client.call(IncrementalAlterConfigs, 1, { resources: [group], validateOnly: false });

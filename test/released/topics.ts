@@ -1,41 +1,41 @@
-/** Topics of the released data directories, and the records that the two halves of their life bring. */
+/**
+ * The topics in the released data directories, and the records written before (half 0) and after (half 1) a
+ * broker restart.
+ */
 import { createCipheriv } from 'node:crypto';
 
-/** A record before it is written. */
 export interface NewRecord {
   readonly topic: string;
   readonly partition: number;
   readonly key?: string;
-  /** Left out for a tombstone. */
+  /** Omitted for a tombstone. */
   readonly value?: Buffer;
   readonly headers?: Readonly<Record<string, string>>;
   readonly timestampMs: number;
 }
 
-/** Records that one request writes as one batch. */
+/** Records that are sent as a single batch. */
 export interface NewBatch {
   readonly codec: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd';
   readonly isIdempotent?: boolean;
   readonly records: readonly NewRecord[];
 }
 
-/** How a topic is made. */
 export interface NewTopic {
   readonly partitions: number;
   readonly configs: Readonly<Record<string, string>>;
 }
 
-/** Time of the first record. */
+/** Timestamp of the first record. */
 const START_MS = Date.UTC(2026, 0, 1);
-/** Records that must outlive every retention and expiry by time, whenever the directories are read. */
+/** Timestamp for records that must never reach time-based retention or expiration, whenever the tests run. */
 export const FAR_MS = Date.UTC(2100, 0, 1);
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 const SEGMENT = { 'segment.bytes': '1048576' } as const;
-/** For ever, within the whole numbers that are exact. */
+/** `Number.MAX_SAFE_INTEGER`, which is effectively infinite. */
 const FOREVER_MS = '9007199254740991';
 const KEPT = { 'retention.ms': '-1' } as const;
 
-/** All of them by name. */
 export const TOPICS: Readonly<Record<string, NewTopic>> = {
   ...Object.fromEntries(CODECS.map((codec) => [`codec-${codec}`, { partitions: 1, configs: KEPT }])),
   segments: { partitions: 3, configs: { ...KEPT, ...SEGMENT, 'index.interval.bytes': '1024' } },
@@ -61,10 +61,10 @@ export const TOPICS: Readonly<Record<string, NewTopic>> = {
   },
 };
 
-/** Bytes that no codec makes smaller, and longer than any buffer through which recovery reads. */
+/** Incompressible bytes, longer than any read buffer used by log recovery. */
 const NOISE = noise(270_000);
 
-/** The batches of one half, in the order in which they are written. */
+/** Returns the batches of one half in write order. */
 export function batchesOf(half: 0 | 1): NewBatch[] {
   return [
     ...CODECS.flatMap((codec) => codecBatches(codec, half)),
@@ -76,7 +76,7 @@ export function batchesOf(half: 0 | 1): NewBatch[] {
   ];
 }
 
-/** From one record to a megabyte; 256 KiB is the size of the buffers of recovery. */
+/** Batch sizes range from one small record to a megabyte, and straddle the 256 KiB recovery buffer size. */
 function codecBatches(codec: NewBatch['codec'], half: 0 | 1): NewBatch[] {
   const shapes: readonly (readonly [count: number, valueBytes: number])[] = [
     [1, 10],
@@ -94,8 +94,8 @@ function codecBatches(codec: NewBatch['codec'], half: 0 | 1): NewBatch[] {
       topic,
       partition: 0,
       key: `${half}-${n}-${i}`,
-      // Many records are alike, as those of real topics: gzip would make other bytes of the same noise each
-      // time.
+      // Large batches use repetitive values, as real topics do. Gzip would encode the same noise differently
+      // each time, which would bloat the archive.
       value: count < 1_000 ? part(i * valueBytes, valueBytes) : Buffer.alloc(valueBytes, `${half} ${i} `),
       headers: i % 10 === 0 ? { origin: codec } : {},
       timestampMs: timestampMs + i,
@@ -104,7 +104,7 @@ function codecBatches(codec: NewBatch['codec'], half: 0 | 1): NewBatch[] {
   });
 }
 
-/** Some segments in each partition, with batches of many sizes. */
+/** Fills several segments in each partition with batches of varying size. */
 function segmentBatches(half: 0 | 1): NewBatch[] {
   return Array.from({ length: 90 }, (_, n) => {
     const [partition, count] = [n % 3, 1 + ((n * 37) % 150)];
@@ -150,7 +150,7 @@ function sizedBatches(half: 0 | 1): NewBatch[] {
   }));
 }
 
-/** The first half is older than the topic keeps records. */
+/** The records of the first half are older than the topic's retention time. */
 function timedBatches(half: 0 | 1): NewBatch[] {
   return Array.from({ length: 10 }, (_, n) => ({
     codec: 'none',
@@ -189,7 +189,7 @@ function smallBatches(half: 0 | 1): NewBatch[] {
   return batches;
 }
 
-/** Some bytes of `NOISE`, which goes round. */
+/** Returns a slice of `NOISE`, wrapping around at the end. */
 function part(from: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
   for (let at = 0; at < length; ) {

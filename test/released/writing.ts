@@ -1,6 +1,5 @@
 /**
- * Writes the data directories of a released build, with its own broker, its own commands and the clients that
- * it was released with.
+ * Writes the data directories of a released build, using that build's broker, CLI and client dependencies.
  */
 import type * as Kafka from '@platformatic/kafka';
 import assert from 'node:assert/strict';
@@ -16,17 +15,17 @@ import { eventually } from '../harness/wait.ts';
 import { type ClusterContent, type ConfigPlaces, readCluster } from './content.ts';
 import { batchesOf, type NewBatch, TOPICS } from './topics.ts';
 
-/** Names of the log directories; the first holds the metadata. */
+/** The first log directory also holds the metadata log. */
 export const LOG_DIRECTORIES = ['disk-1', 'disk-2', 'disk-3'] as const;
 
-/** What has configs of its own beside topics. */
+/** Resources other than topics that have dynamic configs. */
 export const CONFIG_PLACES: ConfigPlaces = [
   ['broker', '1'],
   ['group', 'consumer-group'],
   ['clientMetrics', 'subscription'],
 ];
 
-/** Settings with which the directories are written: retention, cleaner and snapshots have to come soon. */
+/** Makes retention, compaction and metadata snapshots happen quickly while the directories are written. */
 const WRITER_SETTINGS: Readonly<Record<string, string>> = {
   'log.retention.check.interval.ms': '300',
   'log.segment.delete.delay.ms': '0',
@@ -36,13 +35,13 @@ const WRITER_SETTINGS: Readonly<Record<string, string>> = {
   'group.initial.rebalance.delay.ms': '0',
 };
 
-/** How the broker that wrote a directory ended. */
+/** How the broker that wrote the directories exited. */
 export type Ending = 'stopped' | 'killed';
 
 const TIMEOUT_MS = 60_000;
 const SESSION_TIMEOUT_MS = 1_800_000;
 
-/** A broker of some build on the log directories below `root`. */
+/** Prepares a broker process from `checkout` on the log directories under `root`. */
 export async function brokerOn(
   checkout: string,
   root: string,
@@ -62,7 +61,8 @@ export async function brokerOn(
 }
 
 /**
- * Fills empty log directories below `root`, and tells what clients of the build read there before it ends.
+ * Populates empty log directories under `root` and returns the content that clients read just before the
+ * broker exits.
  */
 export async function writeDirectories(
   checkout: string,
@@ -100,7 +100,7 @@ async function clientsOf(checkout: string): Promise<typeof Kafka> {
   return (await import(pathToFileURL(path).href)) as typeof Kafka;
 }
 
-/** The clients, and what they do one after the other. */
+/** The clients and the individual steps that populate the broker. */
 class Writer {
   readonly #kafka: typeof Kafka;
   readonly #checkout: string;
@@ -131,7 +131,7 @@ class Writer {
         topics: [{ topic, partitions, replicas: 1 }],
         configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
       });
-    // A name that is used again, and one that is gone.
+    // Cover both a recreated topic and a deleted topic.
     for (const topic of ['made-again', 'gone']) {
       await this.#admin.createTopics({ topics: [{ topic, partitions: 1, replicas: 1 }] });
       await this.#admin.deleteTopics({ topics: [topic] });
@@ -170,7 +170,7 @@ class Writer {
     await producer.send({ messages, acks: -1, compression: codec });
   }
 
-  /** One config of each kind of thing that has some. */
+  /** Sets one dynamic config for each resource type. */
   async configure(): Promise<void> {
     const { ConfigResourceTypes: types, IncrementalAlterConfigOperationTypes: operations } = this.#kafka;
     const changes = [
@@ -188,7 +188,7 @@ class Writer {
     });
   }
 
-  /** Groups without members: one that stays, one that is deleted. */
+  /** Creates two groups without members and deletes one of them. */
   async commitOffsets(): Promise<void> {
     for (const groupId of ['without-members', 'deleted'])
       await this.#admin.alterConsumerGroupOffsets({
@@ -202,7 +202,7 @@ class Writer {
     await this.#command(['consume', 'made-again', '--group', 'command', '--max-messages', '100']);
   }
 
-  /** A member in a group of either protocol, each of which commits. */
+  /** Joins one member to a group of each protocol and commits offsets. */
   async joinGroups(): Promise<void> {
     const { Consumer, GroupProtocols } = this.#kafka;
     const options = { clientId: 'member', bootstrapBrokers: [this.#bootstrap], autocommit: false as const };
@@ -246,14 +246,16 @@ class Writer {
     });
   }
 
-  /** What the first half wrote too long ago is deleted before the second comes. */
+  /** Waits until retention has deleted the expired records of the first half. */
   async untilKeptLogsAreShort(): Promise<void> {
     await eventually('old records are deleted', async () => (await this.#start('by-time')) === 10n, {
       timeoutMs: TIMEOUT_MS,
     });
   }
 
-  /** Retention by size, the cleaner, the checkpoints and the snapshots have nothing left to do. */
+  /**
+   * Waits until size-based retention, the log cleaner, checkpoints and metadata snapshots have all caught up.
+   */
   async untilBackgroundWorkIsDone(root: string): Promise<void> {
     const metadata = join(root, LOG_DIRECTORIES[0], '__cluster_metadata-0');
     await eventually(
@@ -290,7 +292,7 @@ function isCheckpointed(path: string): boolean {
   return existsSync(path) && /^deleted-records 0 7$/m.test(readFileSync(path, 'utf8'));
 }
 
-/** The cleaner has come up to the active segment of the compacted topic. */
+/** Whether the cleaner has reached the active segment of the compacted topic. */
 function isClean(root: string): boolean {
   for (const name of LOG_DIRECTORIES) {
     const folder = join(root, name, 'compacted-0');
