@@ -168,7 +168,7 @@ export class SecuredCluster {
         }
       return ends.every((end, partition) => consumer.position(topic, partition) >= end);
     };
-    await eventually(`${topic} is read`, isRead, { ...WAIT, intervalMs: 0 });
+    await eventually(`${topic} is fully consumed`, isRead, { ...WAIT, intervalMs: 0 });
     consumer.close();
     return lines;
   }

@@ -19,7 +19,7 @@ for (const { format, commit } of FORMATS.slice(1))
     await cluster.nodes.start();
     await cluster.untilIsrSize(3);
 
-    await t.test('clients read what they read from the released version', async () => {
+    await t.test('clients read the same content as from the released version', async () => {
       // A new leader exposes its records once the followers have fetched.
       await untilHolds(async () => assert.deepEqual(await cluster.read(), content));
     });
@@ -36,7 +36,7 @@ for (const { format, commit } of FORMATS.slice(1))
       );
     });
 
-    await t.test('passwords, tokens and DENY rules still apply', async () => {
+    await t.test('passwords, tokens and DENY ACLs still apply', async () => {
       const send = (credentials: ScramCredentials) =>
         producerOf(cluster, credentials).send({ topic: LEDGER.name, value: 'x' });
       await send(token);

@@ -30,7 +30,7 @@ const STARTS = {
   long: 'start -c FILE --data-dir DATA --format --port PORT --log-level warn',
 } as const;
 
-test('the commands respond like those of every released version', async (t) => {
+test('command output is compatible with every released version', async (t) => {
   const directory = temporaryDirectory('commands');
   const broker = await brokerOn(CHECKOUT, join(directory.path, 'data'), TOUR_SETTINGS);
   t.after(async () => {
@@ -48,7 +48,7 @@ test('the commands respond like those of every released version', async (t) => {
     );
 });
 
-test('every option of every released command is used here', () => {
+test('every option of every released command is exercised', () => {
   for (const { format } of FORMATS) {
     const lines = readKept<AnsweredStep[]>(format, 'commands.json').map(({ line }) => line);
     const { commands } = readKept<Surface>(format, 'surface.json');
@@ -67,7 +67,7 @@ test('every option of every released command is used here', () => {
   }
 });
 
-test('options, a settings file and variables start a broker, the later winning', async (t) => {
+test('options override environment variables, which override the config file', async (t) => {
   const place = await placeOf(t);
   const broker = brokerBy(STARTS.file, place, {
     KAFKA_NUM_PARTITIONS: '4',
@@ -108,7 +108,7 @@ test('short options start a broker with the development profile', async (t) => {
   await broker.stop();
 });
 
-test('a setting that is not allowed ends the start with code 2', async (t) => {
+test('an invalid setting fails startup with exit code 2', async (t) => {
   const broker = brokerBy(`${STARTS.plain} --set num.partitions=none`, await placeOf(t), {});
   broker.launch();
   assert.deepEqual(await broker.waitEnd(20_000), { code: 2, signal: null });

@@ -145,7 +145,11 @@ async function readPartition(
   const middle = records[records.length >> 1];
   if (middle !== undefined) {
     const [next] = await readRecords(source, partition, [middle.offset, middle.offset + 1]);
-    assert.equal(next?.offset, middle.offset, `${topic}-${partition} is read from its middle on`);
+    assert.equal(
+      next?.offset,
+      middle.offset,
+      `a fetch from the middle of ${topic}-${partition} starts at the requested offset`,
+    );
   }
   const times = [records[0], middle, records.at(-1)].flatMap((record) => record?.timestampMs ?? []);
   const behind = (offset: number) => records.find((record) => record.offset >= offset)?.offset ?? offset;
@@ -179,7 +183,10 @@ async function readRecords(
   consumer.assign([{ topic, partition, offset: start }]);
   try {
     while (consumer.position(topic, partition) < end) {
-      assert.ok(performance.now() < deadlineMs, `${topic}-${partition} is not read to offset ${end} in time`);
+      assert.ok(
+        performance.now() < deadlineMs,
+        `timed out reading ${topic}-${partition} up to offset ${end}`,
+      );
       const fetched = await consumer.fetch(1_000);
       records.push(...fetched.flatMap((chunk) => chunk.records).filter(({ offset }) => offset < end));
     }

@@ -52,7 +52,7 @@ export async function brokerOn(
   const args = ['start', '--port', String(port), '--data-dir', directories];
   for (const [name, value] of Object.entries(settings)) args.push('--set', `${name}=${value}`);
   return new BrokerProcess({
-    name: `the broker of ${checkout}`,
+    name: `broker from ${checkout}`,
     command: process.execPath,
     args: [join(checkout, 'dist/odradek.mjs'), ...args],
     port,
