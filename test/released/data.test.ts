@@ -1,5 +1,5 @@
-// Log directories that released versions wrote are read, served and written on: testdata/released/ holds one
-// stopped and one killed broker's of every format.
+// Tests that log directories written by released versions can be read and appended to. For every format,
+// testdata/released/ has the directories of a stopped broker and of a killed broker.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GroupAdmin } from '../../src/client/group-admin.ts';
@@ -18,12 +18,12 @@ import { FORMATS, unpackDirectories } from './fixtures.ts';
 import { FAR_MS } from './topics.ts';
 import { brokerOn, CONFIG_PLACES, type Ending } from './writing.ts';
 
-/** Committed offsets of groups without members expire by this, and the directories grow old. */
+/** Prevents the committed offsets of empty groups from expiring as the fixtures age. */
 const SETTINGS = { 'offsets.retention.minutes': '2147483647' };
 const NEW_VALUE = 'written later';
-/** A key of the compacted topic that has a value, and one that has a tombstone. */
+/** One key of the compacted topic that has a value, and one that has a tombstone. */
 const NEW_KEYS = ['key 1', 'key 10'];
-/** Records of each batch of the idempotent producer. */
+/** Records per batch written by the idempotent producer. */
 const BATCH_RECORDS = 3;
 
 for (const { format, commit } of FORMATS)
@@ -56,9 +56,7 @@ async function checkDirectories(
   await checkWrittenOn(broker, released);
 }
 
-/**
- * A record for each partition, offsets for a group, and a batch of the idempotent producer that comes twice.
- */
+/** Appends to every partition, commits a group offset, and resends a batch of the idempotent producer. */
 async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise<void> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [broker.bootstrap] };
@@ -86,7 +84,7 @@ async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise
   await repeatIdempotent(broker.port, released.topics['idempotent']);
 }
 
-/** The producer did not hear of its last batch: it sends it again, and then the next one. */
+/** Retries the producer's last batch as if the response had been lost, then sends the next batch. */
 async function repeatIdempotent(port: number, topic: TopicContent | undefined): Promise<void> {
   const [partition] = topic?.partitions ?? [];
   const [producer] = partition?.producers ?? [];
@@ -112,7 +110,7 @@ async function repeatIdempotent(port: number, topic: TopicContent | undefined): 
   assert.deepEqual(await send(lastSequence + 1, 1), [0, partition.end]);
 }
 
-/** What was there is there still, and so is what `writeOn` wrote. */
+/** Checks that both the released content and the writes of `appendNewData` are present. */
 async function checkWrittenOn(broker: BrokerProcess, released: ClusterContent): Promise<void> {
   const content = await readCluster(broker.port, CONFIG_PLACES, released);
   for (const [name, topic] of Object.entries(released.topics)) {
@@ -126,7 +124,7 @@ async function checkWrittenOn(broker: BrokerProcess, released: ClusterContent): 
       assert.deepEqual(found, { ...topic, partitions }, name);
       continue;
     }
-    // The cleaner may go on with what has come.
+    // The cleaner may already have compacted the new records, so compare only the latest values.
     const newer = NEW_KEYS.map((key) => [key, hashOf(NEW_VALUE)]);
     assert.deepEqual(found?.newest, { ...topic.newest, ...Object.fromEntries(newer) }, name);
   }

@@ -1,4 +1,4 @@
-// Programs that were written against released versions run with today's package, and compile against its
+// Tests that programs written against released versions run with the current package and compile against its
 // declarations.
 import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,10 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { FORMATS, keptFile } from './fixtures.ts';
 
 const TIMEOUT_MS = 60_000;
-/** The test runner tells its children that they are tests; a program is run as a user runs it. */
+/**
+ * Clears the variable that the test runner sets for its children, so that the programs run as they would for
+ * a user.
+ */
 const AS_A_USER = { NODE_TEST_CONTEXT: undefined };
 
 const programs = FORMATS.flatMap(({ format }) =>

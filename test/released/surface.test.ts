@@ -1,5 +1,5 @@
-// Nothing that a released version offered disappears: exports, commands, options, settings and their
-// defaults, versions of APIs, metrics.
+// Tests that nothing offered by a released version is removed: exports, commands, options, settings and their
+// defaults, API versions and metrics.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
@@ -8,9 +8,7 @@ import { missing } from './missing.ts';
 import { readSurface, type Surface } from './surface.ts';
 
 const THROTTLE = 'Apache Kafka describes a rate of throttled replication only where it is set';
-/**
- * Answers of released versions that were wrong, by format: the difference and why today's answer is right.
- */
+/** Intentional fixes to incorrect released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
     '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
