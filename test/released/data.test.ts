@@ -28,7 +28,7 @@ const BATCH_RECORDS = 3;
 
 for (const { format, commit } of FORMATS)
   for (const ending of ['stopped', 'killed'] as const)
-    test(`data of format ${format} (${commit.slice(0, 7)}), ${ending}, is served and written on`, (t) =>
+    test(`a broker reads and appends to the data of a ${ending} broker of format ${format} (${commit.slice(0, 7)})`, (t) =>
       checkDirectories(t, format, ending));
 
 async function checkDirectories(
@@ -46,7 +46,7 @@ async function checkDirectories(
   for (const start of ['first', 'second']) {
     await broker.start();
     const content = await readCluster(broker.port, CONFIG_PLACES, released);
-    assert.deepEqual(content, released, `after the ${start} start`);
+    assert.deepEqual(content, released, `after the ${start} startup`);
     await broker.stop();
   }
   await broker.start();
@@ -69,7 +69,7 @@ async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise
       for (const [partition, { end }] of partitions.entries())
         for (const [i, key] of keys.entries()) {
           const { offset } = await producer.send({ topic, partition, key, value: NEW_VALUE });
-          assert.equal(offset, end + i, `${topic}-${partition} goes on where it ended`);
+          assert.equal(offset, end + i, `${topic}-${partition} continues at its previous end offset`);
         }
     }
     const [outcome] = await groups.commitOffsets('without-members', [
@@ -88,7 +88,7 @@ async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise
 async function repeatIdempotent(port: number, topic: TopicContent | undefined): Promise<void> {
   const [partition] = topic?.partitions ?? [];
   const [producer] = partition?.producers ?? [];
-  assert.ok(partition !== undefined && producer !== undefined, 'the producer is known');
+  assert.ok(partition !== undefined && producer !== undefined, 'the producer state exists');
   const [producerId, producerEpoch, lastSequence] = producer;
   const send = (baseSequence: number, count: number) =>
     withClient(port, async (client) => {
@@ -106,7 +106,7 @@ async function repeatIdempotent(port: number, topic: TopicContent | undefined): 
       return [result?.errorCode, Number(result?.baseOffset)];
     });
   const again = await send(lastSequence + 1 - BATCH_RECORDS, BATCH_RECORDS);
-  assert.deepEqual(again, [0, partition.end - BATCH_RECORDS], 'the batch is known and not written again');
+  assert.deepEqual(again, [0, partition.end - BATCH_RECORDS], 'the duplicate batch is not appended again');
   assert.deepEqual(await send(lastSequence + 1, 1), [0, partition.end]);
 }
 

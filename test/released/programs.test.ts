@@ -32,7 +32,7 @@ for (const program of programs)
     assert.match(stdout, /partition 2 holds 3 records|pass [1-9]|every export works/);
   });
 
-test('they compile against the declarations of the package', async (t) => {
+test("the programs compile against the package's type declarations", async (t) => {
   const directory = temporaryDirectory('types');
   t.after(directory.remove);
   const compile = async (project: string, ...more: readonly string[]) => {

@@ -7,7 +7,7 @@ import { FORMATS, readKept } from './fixtures.ts';
 import { missing } from './missing.ts';
 import { readSurface, type Surface } from './surface.ts';
 
-const THROTTLE = 'Apache Kafka describes a rate of throttled replication only where it is set';
+const THROTTLE = 'Apache Kafka describes a replication throttle rate only if it is set';
 /** Intentional fixes to incorrect released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
@@ -19,15 +19,19 @@ const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = 
   },
 };
 
-test('everything that released versions offer is there, except for corrected answers', async () => {
+test('the surface of every released version is preserved, apart from known corrections', async () => {
   const today = await readSurface(ROOT_DIRECTORY);
   for (const { format, commit } of FORMATS) {
     const differences = missing(readKept<Surface>(format, 'surface.json'), today);
-    assert.deepEqual(differences.sort(), Object.keys(CORRECTIONS[format] ?? {}).sort(), `of ${commit}`);
+    assert.deepEqual(
+      differences.sort(),
+      Object.keys(CORRECTIONS[format] ?? {}).sort(),
+      `compared with ${commit}`,
+    );
   }
 });
 
-test('what is missing is found', () => {
+test('removals and changes are detected, and additions are allowed', () => {
   assert.deepEqual(
     missing({ a: { b: '1', c: null }, d: [1, 4], e: ['x'] }, { a: { b: '1' }, d: [2, 4], e: [] }),
     ['/a/c: null is missing', '/d: [1,4] is [2,4]', '/e: x is missing'],
