@@ -95,7 +95,7 @@ test('the only controller refuses to start as a broker-only node and explains ho
     const [line = '', ...more] = node.process.lines.filter((text) => text.includes('process.roles'));
     assert.match(
       line,
-      /process\.roles = "?broker"? .*node 1 is the only controller .*: write broker,controller, or /,
+      /process\.roles = "?broker"? .*node 1 is the only controller .*: use broker,controller, or /,
     );
     assert.deepEqual(more, []);
     node.configure({});

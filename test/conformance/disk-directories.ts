@@ -25,7 +25,7 @@ function namesSuite(name: string, factory: DiskFactory): void {
       const entries = disk.list(root);
       assert.deepEqual(
         entries.map((entry) => entry.name),
-        [...names, 'b'].sort((one, other) => Buffer.compare(Buffer.from(one), Buffer.from(other))),
+        [...names, 'b'].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b))),
       );
       const byName = new Map(entries.map((entry) => [entry.name, entry]));
       assert.equal(byName.get('a')?.sizeBytes, 17);

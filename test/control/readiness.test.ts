@@ -43,7 +43,7 @@ test('a broker whose heartbeats get no response fails /readyz even though it sti
   await cluster.pass(10_000);
   const { status, body } = await cluster.node(1).http('/readyz');
   assert.equal(status, 503);
-  assert.match(String(body), /heartbeats to the controller fail/);
+  assert.match(String(body), /heartbeats to the controller are failing/);
   resume();
   await cluster.pass(5000);
   assert.equal((await cluster.node(1).http('/readyz')).status, 200);
@@ -62,5 +62,5 @@ test('controllers formatted without any voter log that as the reason', async () 
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], isWithoutVoters: true });
   for (const node of cluster.nodes) void node.start();
   await cluster.pass(11_000);
-  assert.match(diagnosisOf(cluster.node(1)), /no voter is known/);
+  assert.match(diagnosisOf(cluster.node(1)), /no voters are known/);
 });
