@@ -1,17 +1,16 @@
-// Compiles native/ offline when its sources changed, with the machine's C compiler, or with a cross compiler
-// for another processor. Plain JavaScript for Node 18 and newer: it runs before anything else does. Where
-// there is no compiler the portable implementation serves, so nothing here fails hard.
+// Compiles native/ when its sources have changed, using the local C compiler or a cross compiler, without
+// network access. This is plain JavaScript for Node 18 and newer because it runs before anything else.
+// Failures are not fatal: without the addon the broker uses the portable implementation.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const compilers = ['cc', 'gcc', 'clang'];
-/** What a package is released with, by the compiler that makes it on another processor. */
+/** The architectures included in a release, and the cross compiler for each. */
 export const releasedFor = { x64: 'x86_64-linux-gnu-gcc', arm64: 'aarch64-linux-gnu-gcc' };
-// The node binary brings libc and libuv along, so nothing is linked but the compiler's own helpers: one
-// binary for every version of both, glibc and musl alike. For musl no call may have a name that only glibc
-// has, as those of fortified calls and of 64-bit offsets are.
+// The node binary provides libc and libuv, so only libgcc is linked and one binary works with any version of
+// glibc or musl. For musl, the addon must avoid glibc-only symbols such as fortified and `*64` calls.
 const flags = [
   '-std=c11',
   '-O2',
@@ -31,7 +30,7 @@ function sourcesOf(root) {
   return names.sort().map((name) => join(folder, name));
 }
 
-/** Processors of 32 bits have file offsets of 64 by request. */
+/** 32-bit architectures, which must opt in to 64-bit file offsets. */
 const narrow = new Set(['arm', 'ia32', 'mips', 'mipsel']);
 
 function flagsFor(arch) {
@@ -44,7 +43,7 @@ function hashOf(files, arch) {
   return hash.digest('hex');
 }
 
-/** Tries the compilers until one succeeds; returns null, or what the last one said. */
+/** Tries each compiler until one succeeds. Returns null on success, otherwise the last error. */
 function compile({ headers, sources, output, arch }) {
   const own = process.env.CC ? [process.env.CC] : compilers;
   const candidates = arch === process.arch ? own : [releasedFor[arch]];
@@ -60,10 +59,10 @@ function compile({ headers, sources, output, arch }) {
 }
 
 /**
- * Builds the addon into `<root>/.build/` unless a binary of the same sources is there.
+ * Builds the addon into `<root>/.build/` unless it is up to date.
  * @param {{ root: string, arch?: string, log?: (line: string) => void }} options
- * @returns {Promise<{ path: string, reason?: undefined } | { reason: string, path?: undefined }>} the binary,
- * or why there is none
+ * @returns {Promise<{ path: string, reason?: undefined } | { reason: string, path?: undefined }>} the path of
+ * the binary, or the reason it was not built
  */
 export async function buildAddon({ root, arch = process.arch, log = () => {} }) {
   if (process.platform !== 'linux') return { reason: `the addon is for Linux, this is ${process.platform}` };
@@ -77,7 +76,7 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
     if (existsSync(path) && existsSync(stamp) && readFileSync(stamp, 'utf8') === hash) return { path };
     if (!existsSync(headers)) return { reason: 'node-api-headers is not installed' };
     mkdirSync(folder, { recursive: true });
-    // Under another name first: a process may have the old one mapped, and two builds may run at once.
+    // Build to a temporary name: a process may have the old binary mapped, and builds may run concurrently.
     const fresh = `${path}.${process.pid}`;
     const problem = compile({
       headers,

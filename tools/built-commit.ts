@@ -1,4 +1,4 @@
-/** A former commit of this project, built as its users build it. */
+/** Builds an earlier commit of this project with the same commands that a user would run. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,23 +6,24 @@ import { join } from 'node:path';
 import process from 'node:process';
 
 const ROOT = join(import.meta.dirname, '..');
-/** Room for the list of files that `git archive` writes; the whole tree is a few megabytes. */
+/** Buffer limit for the output of `git archive`. The tree is only a few megabytes. */
 const MAX_ARCHIVE_BYTES = 512 * 1024 * 1024;
 
-/** A checkout of its own with `node_modules` and `dist`. */
+/** A separate checkout with `node_modules` and `dist`. */
 export interface BuiltCommit {
-  /** All 40 digits. */
+  /** The full commit hash. */
   readonly commit: string;
-  /** Root of the checkout; it is no git repository. */
+  /** Root of the checkout, which is not a git repository. */
   readonly directory: string;
-  /** Removes it; the end of this process does so too. */
+  /** Deletes the checkout. Also called on process exit. */
   remove(): void;
 }
 
 /**
- * Takes a commit out of this repository into a temporary directory, and runs `npm ci` and `npm run build`
- * there, which takes about a minute.
- * @param revision a commit as git takes it. @throws Error when there is no such commit, or it does not build.
+ * Extracts a commit into a temporary directory and runs `npm ci` and `npm run build`, which takes about a
+ * minute.
+ * @param revision any git revision
+ * @throws Error if the commit does not exist or fails to build
  */
 export function buildCommit(revision: string): BuiltCommit {
   const commit = execFileSync('git', ['rev-parse', '--verify', `${revision}^{commit}`], {

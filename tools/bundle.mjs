@@ -1,6 +1,6 @@
-// Bundles src/ into dist/ when a source file changed since the last bundle. dist/odradek.mjs is the command,
-// which runs dist/program.js; dist/index.mjs is the package's entry. The addon's binaries are copied beside
-// them. For a release type declarations are added.
+// Bundles src/ into dist/ when a source file has changed. dist/odradek.mjs is the CLI launcher, which runs
+// dist/program.js, and dist/index.mjs is the package entry point. The addon binaries are copied to dist/ as
+// well. A release build also includes type declarations.
 import { createHash } from 'node:crypto';
 import {
   chmodSync,
@@ -15,21 +15,17 @@ import {
 import { basename, join } from 'node:path';
 import { writeDeclarations } from './declarations.mjs';
 
-/** Packages that stay imports: they load native code of their own and come as the package's dependencies. */
+/** Packages that are not bundled, because they load native code. They are installed as dependencies. */
 const external = ['snappy', 'lz4-napi'];
 
 /**
- * What a start need not evaluate, by the name of its import. Written as usual in the sources, which run
- * unbundled as well; in the bundle each is evaluated when something of it is first used: the regular
- * expressions of consumer groups take two megabytes of tables, and Node's own module loads half of its
- * network code.
+ * Modules that the bundle loads on first use to speed up startup, with the names imported from each. The
+ * sources use ordinary imports so that they also run unbundled. re2js has 2 MB of tables, and
+ * node:child_process loads much of Node's network code.
  */
 const lazily = { re2js: ['RE2JS'], 'node-forge': ['default'], 'node:child_process': ['default'] };
 
-/**
- * Puts a stand-in before each module of `lazily`, which loads it by `require`: the one call that esbuild
- * keeps where it stands.
- */
+/** Replaces each module in `lazyImports` with a proxy that calls `require`, which esbuild does not hoist. */
 const lazyModules = {
   name: 'lazy-modules',
   setup({ onResolve, onLoad }) {
@@ -48,7 +44,7 @@ const lazyModules = {
   },
 };
 
-/** Hash over everything that the bundle is made from. */
+/** Hashes all inputs of the bundle. */
 function sourceHash(root, addons) {
   const hash = createHash('sha256');
   const add = (path) => hash.update(path.slice(root.length)).update(readFileSync(path));
@@ -62,7 +58,7 @@ function sourceHash(root, addons) {
   return hash.digest('hex');
 }
 
-/** Writes the licences of the packages that are part of the bundles, as those ask for. */
+/** Writes the license texts of the bundled packages, as their licenses require. */
 function writeLicenses(root, dist, built) {
   const packages = new Set();
   for (const { metafile } of built)
@@ -81,7 +77,10 @@ function writeLicenses(root, dist, built) {
   writeFileSync(join(dist, 'licenses.txt'), texts.join(`\n${'-'.repeat(80)}\n\n`));
 }
 
-/** Refuses the import where Node is older than `oldest`, such as `22.18`: later, parts would be missing. */
+/**
+ * Returns code that throws on import if Node is older than `oldest` (such as `22.18`), rather than failing
+ * later on a missing API.
+ */
 function oldNodeGuard(oldest) {
   const [major, minor] = oldest.split('.').map(Number);
   const message = `odradek needs Node ${oldest} or newer; this is `;
@@ -89,9 +88,9 @@ function oldNodeGuard(oldest) {
 }
 
 /**
- * Writes dist/ unless it is up to date: a release serves in a checkout too.
+ * Writes dist/ unless it is up to date. An existing release build also satisfies a development build.
  * @param {{ root: string, release?: boolean, addons?: string[], log?: (line: string) => void }} options
- * `addons`: paths of the binaries, the one of this machine first
+ * `addons` lists the paths of the addon binaries, starting with the one for this machine
  */
 export async function bundle({ root, release = false, addons = [], log = () => {} }) {
   const dist = join(root, 'dist');
@@ -127,13 +126,13 @@ export async function bundle({ root, release = false, addons = [], log = () => {
       chunkNames: 'chunks/[name]-[hash]',
       splitting: true,
       format: 'esm',
-      // Bundled CommonJS packages call require() for Node's own modules.
+      // Bundled CommonJS packages call require() for Node's built-in modules.
       banner: {
         js: `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);${oldNodeGuard(oldest)}`,
       },
     }),
-    // One script, the value of which is a function: only of scripts Node hands out the code that V8 has made
-    // by some time.
+    // A single script that evaluates to a function, because Node can create a V8 code cache after execution
+    // only for scripts.
     build({
       ...common,
       entryPoints: [join(root, 'src/cli/main.ts')],

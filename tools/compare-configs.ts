@@ -1,11 +1,11 @@
 /**
- * Holds the project's tables of configs against the facts of Apache Kafka: field by field, both ways.
+ * Compares the project's config definitions with Apache Kafka's, field by field and in both directions.
  *
- *     node tools/compare-configs.ts [DIRECTORY]     (default ../shared/protocol)
+ * Usage: node tools/compare-configs.ts [DIRECTORY] (default ../shared/protocol)
  *
- * DIRECTORY has broker-configs.tsv, topic-configs.tsv, group-configs.tsv, client-quota-configs.tsv,
- * client-metrics-configs.tsv and remote-log-metadata-configs.tsv. Exits 1 and lists the differences if there
- * are any, 2 if the files cannot be read.
+ * DIRECTORY contains broker-configs.tsv, topic-configs.tsv, group-configs.tsv, client-quota-configs.tsv,
+ * client-metrics-configs.tsv and remote-log-metadata-configs.tsv. Exits with 1 if there are differences and
+ * with 2 if the files cannot be read.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,13 +17,13 @@ import { type GroupConfigDefinition, dynamicGroupConfigs } from '../src/config/t
 import { remoteLogMetadataConfigs } from '../src/config/tables/remote-log-metadata.ts';
 import { type TopicConfigDefinition, topicConfigs } from '../src/config/tables/topic.ts';
 
-/** A row of a file, or a config of ours in the same form: columns by name. */
+/** A TSV row, or one of our configs in the same form, keyed by column name. */
 type Row = Readonly<Record<string, string>>;
 
-/** What describes a config besides its name, and is not compared: the class that defines it in Kafka. */
+/** Columns that are not compared. `definedIn` is the Kafka class that defines the config. */
 const IGNORED_COLUMNS: ReadonlySet<string> = new Set(['definedIn']);
 
-/** Compares rows by the columns of `theirs`; one line per difference. */
+/** Compares the columns present in `theirs` and returns one line per difference. */
 function differences(
   file: string,
   theirs: ReadonlyMap<string, Row>,
@@ -55,12 +55,12 @@ function readRows(path: string): Map<string, Row> {
   return new Map(rows.map((row) => [keyOf(row), row]));
 }
 
-/** Quotas of different entities may share a name. */
+/** The key includes the entity type, because quotas of different entities may share a name. */
 function keyOf(row: Row): string {
   return row['entity'] === undefined ? (row['name'] ?? '') : `${row['entity']}/${row['name'] ?? ''}`;
 }
 
-/** A config of ours with the columns of the files. */
+/** Converts one of our config definitions to a TSV row. */
 function ownRow(name: string, definition: ConfigDefinition): Record<string, string> {
   const { defaultText } = definition;
   return {

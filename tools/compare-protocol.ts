@@ -1,11 +1,11 @@
 /**
- * Holds the project's schemas, API table and error codes against the facts of Apache Kafka: field by field,
- * both ways.
+ * Compares the project's schemas, API table and error codes with Apache Kafka's, field by field and in both
+ * directions.
  *
- *     node tools/compare-protocol.ts [DIRECTORY]     (default ../shared/protocol)
+ * Usage: node tools/compare-protocol.ts [DIRECTORY] (default ../shared/protocol)
  *
- * DIRECTORY has messages.json, records.json, api-keys.tsv and errors.tsv. Exits 1 and lists the differences
- * if there are any, 2 if the files cannot be read.
+ * DIRECTORY contains messages.json, records.json, api-keys.tsv and errors.tsv. Exits with 1 if there are
+ * differences and with 2 if the files cannot be read.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import { ErrorCode, invalidatesMetadata, isRetriable } from '../src/base/errors.
 import { API_KEYS } from '../src/protocol/api-keys.ts';
 import { type FieldSpec, MAX_INT64, type MessageSpec, type StructSpec } from '../src/protocol/schema.ts';
 
-/** A field as messages.json has it. */
+/** A field definition in messages.json. */
 interface KafkaField {
   readonly name: string;
   readonly type: string;
@@ -22,7 +22,7 @@ interface KafkaField {
   readonly [key: string]: unknown;
 }
 
-/** A message as messages.json has it. */
+/** A message definition in messages.json. */
 interface KafkaMessage {
   readonly name: string;
   readonly type: string;
@@ -44,7 +44,7 @@ function expectEqual(where: string, what: string, ours: unknown, theirs: unknown
   if (a !== b) differences.push(`${where}: ${what} is ${a ?? 'missing'}, Kafka has ${b ?? 'none'}`);
 }
 
-/** Every schema of the project by name. */
+/** Loads all of the project's schemas, keyed by name. */
 async function ownSchemas(): Promise<Map<string, MessageSpec>> {
   const schemas = new Map<string, MessageSpec>();
   for (const folder of ['messages', 'records']) {
@@ -95,13 +95,13 @@ function compareMessage(kafka: KafkaMessage, own: MessageSpec): number {
   return comparison.fields;
 }
 
-/** Options of a field that have the same name here and there. */
+/** Field options that have the same name in both schema formats. */
 const SAME_OPTIONS = ['tag', 'ignorable', 'mapKey', 'entityType', 'zeroCopy'] as const;
 const OTHER_KEYS = ['name', 'type', 'versions', 'fields', 'default'];
 const VERSION_KEYS = ['nullableVersions', 'taggedVersions', 'flexibleVersions'];
 const KNOWN_KEYS = new Set<string>([...OTHER_KEYS, ...VERSION_KEYS, ...SAME_OPTIONS]);
 
-/** Compares the fields of one message; knows its common structs. */
+/** Compares the fields of one message, resolving its common structs. */
 class FieldComparison {
   fields = 0;
   readonly #message: KafkaMessage;
@@ -120,7 +120,7 @@ class FieldComparison {
     }
   }
 
-  /** Every common struct of Kafka's must be one here and be in use. */
+  /** Reports each of Kafka's common structs that our schema does not use. */
   finish(): void {
     for (const { name } of this.#message.commonStructs ?? []) {
       if (!this.#used.has(name)) differences.push(`${this.#message.name}: common struct ${name} is not used`);
@@ -166,7 +166,7 @@ class FieldComparison {
   }
 }
 
-/** The type as Kafka writes it: `[]FetchTopic`, `int64`. */
+/** Formats a type in Kafka's notation, such as `[]FetchTopic` or `int64`. */
 function typeName(field: FieldSpec): string {
   const { element } = field;
   const name = element === null ? field.type : typeof element === 'string' ? element : element.name;
@@ -174,7 +174,7 @@ function typeName(field: FieldSpec): string {
   return field.type === 'array' ? `[]${kafka}` : kafka;
 }
 
-/** A default as Kafka writes it. */
+/** Formats a default value in Kafka's notation. */
 function defaultText(value: unknown): string | undefined {
   if (value === undefined) return undefined;
   if (typeof value === 'string') return value;
@@ -182,7 +182,7 @@ function defaultText(value: unknown): string | undefined {
   return value === MAX_INT64 ? '9223372036854775807' : JSON.stringify(value);
 }
 
-/** The rows of a tab-separated file with a head line. */
+/** Reads a TSV file that has a header line. */
 function readTable(path: string): Record<string, string>[] {
   const [head = '', ...lines] = readFileSync(path, 'utf8').trimEnd().split('\n');
   const names = head.split('\t');

@@ -1,11 +1,11 @@
-// Writes the package's type declarations into dist/types/: those that its entry refers to, and no others.
+// Writes the type declarations reachable from the package entry point to dist/types/.
 import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { spawnSync } from 'node:child_process';
 
 const imported = /(\bfrom |\bimport\()(["'])(\.{1,2}\/[^"']+)\.ts\2/g;
 
-/** Types that do not hold are told, and stop nothing here: that is the business of "npm run check". */
+/** Type errors are logged but do not fail the build; `npm run check` enforces them. */
 export function writeDeclarations({ root, log }) {
   const folder = join(root, 'dist/types');
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
@@ -23,8 +23,9 @@ export function writeDeclarations({ root, log }) {
 }
 
 /**
- * Names the imports of a declaration and of all behind it by `.js`, which every version of TypeScript finds.
- * @returns their paths
+ * Rewrites the `.ts` imports of a declaration file and its transitive imports to `.js`, which every
+ * TypeScript version resolves.
+ * @returns the paths of all reachable files
  */
 function keepReferred(path, kept = new Set()) {
   if (kept.has(path)) return kept;

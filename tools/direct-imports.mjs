@@ -1,5 +1,5 @@
-// Given to `node --import`: an import of a TypeScript file by its relative path is that file. Node would look
-// for links, packages and formats on the way to each, which is half of the start of a test with 300 files.
+// Loaded with `node --import`. Resolves relative TypeScript imports directly, skipping Node's symlink,
+// package and format lookups, which take half the startup time of a test that imports 300 files.
 import { registerHooks } from 'node:module';
 
 registerHooks({

@@ -1,11 +1,11 @@
-// Given to `node --import` with `--test`: ends the process of a test file some time after its last test. A
-// foreign client, such as kafkajs, may go on with its attempts for hours after it was closed.
+// Loaded with `node --import` under `--test`. Exits a test process shortly after its last test, because
+// third-party clients such as kafkajs may keep retrying for hours after they are closed.
 import process from 'node:process';
 import { after } from 'node:test';
 
 const GRACE_MS = 10_000;
 
-// The process that starts those of the files has no tests.
+// Skip the parent process of the test runner, which has no tests.
 if (process.env.NODE_TEST_CONTEXT !== undefined)
   after(() => {
     setTimeout(() => {

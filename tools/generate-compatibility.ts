@@ -1,5 +1,5 @@
-// Writes the list of APIs in docs/compatibility.md, from what a broker really advertises, Kafka's own ranges
-// and the heads of the handlers. `--check` only says whether the page is up to date.
+// Generates the API table in docs/compatibility.md from the versions that a broker advertises, Kafka's
+// version ranges and the handlers' header comments. `--check` only verifies that the page is up to date.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { virtualSecurityPorts } from '../sim/virtual/secrets.ts';
@@ -21,7 +21,7 @@ import { writeList } from './written-list.ts';
 
 const BROKER = { host: 'broker', port: 9092 } as const;
 
-/** What a fresh broker answers to ApiVersions, by API key. */
+/** Returns the version ranges in a new broker's ApiVersions response, by API key. */
 async function advertised(): Promise<Map<number, { min: number; max: number }>> {
   const clock = new VirtualClock();
   const random = new Random(1);
@@ -72,7 +72,7 @@ async function advertised(): Promise<Map<number, { min: number; max: number }>> 
   return await clock.drive(answer);
 }
 
-/** The `Omitted:` paragraph at the head of each handler, by the name of its file. */
+/** Returns the `Omitted:` paragraph of each handler's header comment, by file name. */
 function omissions(): Map<string, string> {
   const found = new Map<string, string>();
   for (const path of list('src/{server,broker}/api/**/*.ts')) {
@@ -104,7 +104,7 @@ function stableRange(api: ApiDescription): string {
   return range({ min: api.minVersion, max: api.latestVersionUnstable ? api.maxVersion - 1 : api.maxVersion });
 }
 
-/** The list of APIs: those served, and the names of the others. */
+/** Renders the table of supported APIs and the list of unsupported ones. */
 async function apiList(): Promise<string> {
   const served = await advertised();
   const left = omissions();
@@ -127,7 +127,7 @@ ${wrapped(missing.join(', '))}.
 `;
 }
 
-/** A text in lines that are no longer than those of other pages. */
+/** Wraps text to the line limit of the docs. */
 function wrapped(text: string): string {
   return text.replaceAll(new RegExp(`(.{1,${MAX_DOC_COLUMNS - 1}})(?: |$)`, 'g'), '$1\n').trimEnd();
 }

@@ -1,7 +1,7 @@
 /**
- * Writes docs/configuration.md from the tables in src/config/.
+ * Generates docs/configuration.md from the config definitions in src/config/.
  *
- *     node tools/generate-config-docs.ts
+ * Usage: node tools/generate-config-docs.ts
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,7 @@ import { shareGroupConfigs } from '../src/config/tables/share-groups.ts';
 import { topicConfigs } from '../src/config/tables/topic.ts';
 import { transactionConfigs } from '../src/config/tables/transactions.ts';
 
-/** The generated page. */
+/** Path of the generated page. */
 export const PAGE = join(import.meta.dirname, '../docs/configuration.md');
 
 type Table = Readonly<Record<string, ConfigDefinition>>;
@@ -46,7 +46,7 @@ const brokerSections: readonly (readonly [string, Table])[] = [
   ['Metadata of tiered storage, behind the prefix `rlmm.config.`', remoteLogMetadataConfigs],
 ];
 
-/** The text of docs/configuration.md. */
+/** Renders the contents of docs/configuration.md. */
 export function configurationPage(): string {
   const parts = [
     INTRODUCTION,
@@ -204,7 +204,10 @@ function groupTable(): string {
   );
 }
 
-/** Meaning, with why it does nothing where that is so, type, default and allowed values. */
+/**
+ * Returns the description, type, default and allowed values cells. The description explains why a setting has
+ * no effect, if so.
+ */
 function facts(definition: ConfigDefinition, ineffective: string | null): string[] {
   const { defaultText, doc, internal, rule, type } = definition;
   return [

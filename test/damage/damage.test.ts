@@ -26,9 +26,9 @@ expectErrors(
   'coordinator.load_failed',
 );
 
-/** Cases of each directory, picked by the seed; `npm run damage` tries all. */
+/** Random corruptions per sample. `npm run damage` tries all of them. */
 const CASES = rounds(100);
-/** Those of each directory with large batches. */
+/** Random corruptions per sample with large batches. */
 const LARGE_CASES = rounds(12);
 const SEED = Number(process.env.ODRADEK_DAMAGE_SEED ?? DEFAULT_SEED);
 
@@ -65,7 +65,7 @@ suite('a topic with batches as large as the buffers of the broker is served as f
   }
 });
 
-/** What was once taken for good, or ended in an assertion. */
+/** Specific corruptions that are easy to mistake for valid data or that could trip an assertion. */
 const FOUND: readonly {
   readonly title: string;
   readonly end: End;

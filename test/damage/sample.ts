@@ -1,4 +1,4 @@
-/** A data directory as a whole broker left it, and what was written into it. */
+/** Creates a sample data directory by running a complete broker on a virtual disk. */
 import assert from 'node:assert/strict';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { Bench } from '../broker/records.ts';
@@ -10,32 +10,31 @@ import { GroupOffsets } from './group-offsets.ts';
 import { PlainTopic } from './plain-topic.ts';
 import { Transactions } from './transactions.ts';
 
-/** Where brokers have it. */
+/** Path of the data directory. */
 export const DATA = '/data';
 
-/** A directory, and what was written into it. */
+/** A data directory and the datasets written to it. */
 export interface Sample {
   readonly image: DirectoryImage;
   readonly contents: readonly Content[];
   /**
-   * Segments that a start believes without a look: all after a clean stop, else those below the recovery
-   * point.
+   * Whether startup skips validation of a segment. That holds for all segments after a clean shutdown, and
+   * otherwise for those below the recovery point.
    */
   isTrusted(path: string): boolean;
 }
 
 /**
- * How a broker came to its end: `crash` before recovery points were ever written, `late crash` when sealed
- * segments were below them.
+ * How the broker's last run ended. `crash` occurs before any recovery point is checkpointed; `late crash`
+ * occurs after the recovery points have passed the sealed segments.
  */
 export const ENDS = ['clean stop', 'crash', 'late crash'] as const;
-/** One of them. */
 export type End = (typeof ENDS)[number];
 
-/** Runs with which directories are written and later read. */
+/** Settings used both to write a sample and to read it back. */
 export const SETTINGS = { 'offsets.topic.num.partitions': '1' } as const;
 
-/** Little data, but several segments, a cleaner that has something to do, and metadata with a snapshot. */
+/** Even a small amount of data yields several segments, work for the cleaner and a metadata snapshot. */
 const WRITING = {
   ...SETTINGS,
   'log.roll.ms': '1000',
@@ -49,7 +48,7 @@ function smallContents(): Content[] {
   return [...PlainTopic.all(), new Transactions(), new CompactedTopic(), new GroupOffsets()];
 }
 
-/** Runs a broker, writes into it, stops it in between, and brings it to its end. */
+/** Writes the datasets in two halves with a restart in between, then ends the broker in the given mode. */
 export async function makeSample(end: End, contents: readonly Content[] = smallContents()): Promise<Sample> {
   const world = virtualWorld(5 + ENDS.indexOf(end));
   const settings = { ...WRITING, 'log.initial.task.delay.ms': end === 'crash' ? '3600000' : '500' };
@@ -77,7 +76,7 @@ export async function makeSample(end: End, contents: readonly Content[] = smallC
   return { image, contents, isTrusted };
 }
 
-/** What the checkpoint of recovery points says, by partition directory. */
+/** Parses the recovery point checkpoint into offsets by partition directory. */
 function recoveryPoints(image: DirectoryImage): Map<string, number> {
   const lines = image.get(`${DATA}/recovery-point-offset-checkpoint`)?.toString().trim().split('\n') ?? [];
   return new Map(

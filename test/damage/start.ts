@@ -1,4 +1,4 @@
-/** What a start makes of a data directory once one of its files is damaged. */
+/** Checks how a broker starts on a data directory that has one corrupt file. */
 import assert from 'node:assert/strict';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
@@ -21,14 +21,13 @@ const isLasting = isEvent(
   'index.rebuild_failed',
   'coordinator.load_failed',
 );
-/** Bytes of a batch that no crc covers: base offset, length, epoch, magic. */
+/** Leading bytes of a batch that the CRC does not cover: base offset, length, leader epoch and magic. */
 const UNCOVERED_BYTES = 17;
 
 /**
- * Starts a broker on the damaged directory, reads everything as clients do, and does so again after a stop in
- * good order.
- * @throws AssertionError if it serves something that was not written there, loses something without a word,
- * refuses without naming the file, or is not done with the damage by the second start
+ * Starts a broker on the corrupt directory and reads all data, then repeats this after a clean restart.
+ * @throws AssertionError if the broker serves data that was not written, loses data silently, fails to start
+ * without naming the file, or has not finished its repairs by the second startup
  */
 export async function startOn(sample: Sample, damage: Damage): Promise<Outcome | 'refused'> {
   const world = virtualWorld(9);
@@ -42,7 +41,8 @@ export async function startOn(sample: Sample, damage: Damage): Promise<Outcome |
     return 'refused';
   }
   const outcome = await readAll(bench, sample, damage);
-  // Another id of the directory, well formed, is taken at its word: then the replicas are elsewhere.
+  // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
+  // directory.
   if (outcome === 'less' && !damage.path.endsWith('/meta.properties'))
     assert.ok(world.lines.some(isAlarm), 'what is lost is told');
   for (const { topic } of contentsAt(sample, damage)) {
@@ -53,7 +53,7 @@ export async function startOn(sample: Sample, damage: Damage): Promise<Outcome |
   const before = world.lines.length;
   await bench.startAgain(SETTINGS);
   const again = await readAll(bench, sample, damage);
-  // A node with another directory first has to be given its replicas anew.
+  // After a directory id change, the replicas must first be reassigned to the new directory.
   if (!damage.path.endsWith('/meta.properties'))
     assert.equal(again, outcome, 'the second start serves what the first did');
   const alarms = world.lines.slice(before).filter((line) => isAlarm(line) && !isLasting(line));
@@ -86,15 +86,15 @@ async function readAll(bench: Bench, sample: Sample, damage: Damage): Promise<Ou
   return outcome;
 }
 
-/** What the damage may reach: that to a partition's own files no other. */
+/** Returns the datasets that the corruption can affect. A partition's files affect only that partition. */
 function contentsAt({ contents }: Sample, { path }: Damage): readonly Content[] {
   const hit = contents.filter(({ topic }) => path.includes(`/${topic}-0/`));
   return hit.length > 0 ? hit : contents;
 }
 
 /**
- * The first bytes of a batch, which no crc covers, in a segment that is trusted: they are believed, as Kafka
- * does (ADR 14).
+ * Whether the corruption is in the leading bytes of a batch, which the CRC does not cover. As in Kafka, these
+ * bytes are not verified in a trusted segment (ADR 14).
  */
 function isUncovered(sample: Sample, { path, kind, position }: Damage): boolean {
   const content = sample.image.get(path) as Buffer;
@@ -105,7 +105,7 @@ function isUncovered(sample: Sample, { path, kind, position }: Damage): boolean 
   return position - at < UNCOVERED_BYTES;
 }
 
-/** Puts the files on the disk of a machine whose broker has ended. */
+/** Writes the image to the virtual disk, as if left behind by a broker process that has exited. */
 export async function restore(world: VirtualTestWorld, image: DirectoryImage): Promise<void> {
   for (const [path, content] of image) {
     world.disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));

@@ -1,7 +1,3 @@
-/**
- * Transactions of two producers that overlap: a reader of committed records is given none that was aborted,
- * whatever file is hit.
- */
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AbortedFilter } from '../../src/client/aborted-filter.ts';
@@ -11,14 +7,17 @@ import { readTopic } from './reading.ts';
 import { type Content, type Outcome, START_MS } from './content.ts';
 
 const READ_COMMITTED = 1;
-/** Transactions of each half. */
+/** Transactions per half. */
 const TRANSACTIONS = 5;
 
-/** See the head of the file. */
+/**
+ * Overlapping transactions of two producers. A read_committed consumer must never see an aborted record,
+ * whichever file is corrupt.
+ */
 export class Transactions implements Content {
   readonly topic = 'transactional';
   readonly isCompacted = false;
-  /** Values that were written in transactions and committed. */
+  /** Values of the committed transactions. */
   readonly #committed = new Set<string>();
 
   async write(bench: Bench, half: number): Promise<void> {
@@ -29,8 +28,8 @@ export class Transactions implements Content {
       const value = `${typeOf(i)} ${i} xxxxxxxx`;
       const from = { producerId: producerOf(i), producerEpoch: 0, baseSequence: Math.floor(i / 2) };
       await this.#append(bench, batchOf([value], { ...from, transactional: true }, timestampMs));
-      // Before its marker the other producer has begun its next one; the last one is open while the broker is
-      // stopped.
+      // Each marker follows the start of the other producer's next transaction, so one transaction stays open
+      // across the restart.
       if (i > 0) await this.#end(bench, i - 1, timestampMs);
       if (typeOf(i) === 'COMMIT') this.#committed.add(value);
     }
@@ -43,7 +42,7 @@ export class Transactions implements Content {
     return this.#append(bench, buildControlBatch(marker, compute));
   }
 
-  /** As a coordinator does. */
+  /** Appends directly to the partition, as a coordinator does. */
   async #append(bench: Bench, buffer: Buffer): Promise<void> {
     const partition = bench.broker.partition(this.topic, 0);
     assert.ok(partition !== null);
@@ -61,7 +60,7 @@ export class Transactions implements Content {
   }
 
   async check(bench: Bench, isBelieved: boolean): Promise<Outcome> {
-    // Which transaction a batch belongs to is told by its offset.
+    // Batches are matched to transactions by offset, which a corrupt header invalidates.
     if (isBelieved) return 'told';
     const seen = new Set<string>();
     let answer: unknown = null;
