@@ -65,7 +65,8 @@ function compile({ headers, sources, output, arch }) {
  * the binary, or the reason it was not built
  */
 export async function buildAddon({ root, arch = process.arch, log = () => {} }) {
-  if (process.platform !== 'linux') return { reason: `the addon is for Linux, this is ${process.platform}` };
+  if (process.platform !== 'linux')
+    return { reason: `the addon requires Linux, but this is ${process.platform}` };
   const headers = join(root, 'node_modules/node-api-headers/include');
   const folder = join(root, '.build');
   const path = join(folder, `odradek-linux-${arch}.node`);
@@ -88,7 +89,7 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
       rmSync(fresh, { force: true });
       rmSync(stamp, { force: true });
       rmSync(path, { force: true });
-      log(`the addon for ${arch} was not built, the portable implementation serves there: ${problem}`);
+      log(`cannot build the addon for ${arch}; the portable implementation will be used: ${problem}`);
       return { reason: problem };
     }
     renameSync(fresh, path);

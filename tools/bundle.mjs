@@ -71,7 +71,7 @@ function writeLicenses(root, dist, built) {
     .map((path) => {
       const { name, version } = JSON.parse(readFileSync(join(root, path, 'package.json'), 'utf8'));
       const file = readdirSync(join(root, path)).find((entry) => /^licen[cs]e/i.test(entry));
-      if (file === undefined) throw new Error(`${path} is bundled and has no licence`);
+      if (file === undefined) throw new Error(`${path} is bundled but has no license file`);
       return `${name} ${version}\n\n${readFileSync(join(root, path, file), 'utf8').trim()}\n`;
     });
   writeFileSync(join(dist, 'licenses.txt'), texts.join(`\n${'-'.repeat(80)}\n\n`));

@@ -33,15 +33,15 @@ function differences(
   for (const [key, row] of theirs) {
     const own = ours.get(key);
     if (own === undefined) {
-      found.push(`${file}: ${key} is missing here`);
+      found.push(`${file}: ${key} is missing from Odradek`);
       continue;
     }
     for (const [column, value] of Object.entries(row)) {
       if (IGNORED_COLUMNS.has(column) || own[column] === value) continue;
-      found.push(`${file}: ${key}: ${column} is "${value}" there and "${own[column] ?? ''}" here`);
+      found.push(`${file}: ${key}: ${column} is "${value}" in Kafka but "${own[column] ?? ''}" in Odradek`);
     }
   }
-  for (const key of ours.keys()) if (!theirs.has(key)) found.push(`${file}: ${key} is only here`);
+  for (const key of ours.keys()) if (!theirs.has(key)) found.push(`${file}: ${key} exists only in Odradek`);
   return found;
 }
 

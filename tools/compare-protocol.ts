@@ -53,8 +53,8 @@ async function ownSchemas(): Promise<Map<string, MessageSpec>> {
       if (!file.endsWith('.ts') || file.endsWith('.test.ts')) continue;
       const module = (await import(new URL(file, directory).href)) as Record<string, MessageSpec>;
       for (const [name, schema] of Object.entries(module)) {
-        expectEqual(file, 'name of the export', name, schema.name);
-        if (schemas.has(name)) differences.push(`${name}: there are two`);
+        expectEqual(file, 'export name', name, schema.name);
+        if (schemas.has(name)) differences.push(`${name}: defined twice`);
         schemas.set(name, schema);
       }
     }
@@ -87,7 +87,7 @@ function compareMessage(kafka: KafkaMessage, own: MessageSpec): number {
   const known = ['name', 'type', 'apiKey', 'listeners', 'validVersions', 'flexibleVersions'];
   known.push('latestVersionUnstable', 'fields', 'commonStructs', 'where');
   for (const key of Object.keys(kafka)) {
-    if (!known.includes(key)) differences.push(`${name}: nothing compares ${key}`);
+    if (!known.includes(key)) differences.push(`${name}: property ${key} is not compared`);
   }
   const comparison = new FieldComparison(kafka);
   comparison.struct(name, kafka.fields ?? [], own.fields());
@@ -113,7 +113,7 @@ class FieldComparison {
 
   struct(where: string, kafka: readonly KafkaField[], own: Readonly<Record<string, FieldSpec>>): void {
     const theirs = kafka.map((field) => field.name.charAt(0).toLowerCase() + field.name.slice(1));
-    expectEqual(where, 'order of fields', Object.keys(own), theirs);
+    expectEqual(where, 'field order', Object.keys(own), theirs);
     for (const [index, field] of kafka.entries()) {
       const spec = own[theirs[index] as string];
       if (spec !== undefined) this.#field(`${where}.${field.name}`, field, spec);
@@ -130,7 +130,7 @@ class FieldComparison {
   #field(where: string, kafka: KafkaField, own: FieldSpec): void {
     this.fields++;
     for (const key of Object.keys(kafka)) {
-      if (!KNOWN_KEYS.has(key)) differences.push(`${where}: nothing compares ${key}`);
+      if (!KNOWN_KEYS.has(key)) differences.push(`${where}: property ${key} is not compared`);
     }
     const { options } = own;
     expectEqual(where, 'type', typeName(own), kafka.type);
@@ -150,7 +150,7 @@ class FieldComparison {
 
   #element(where: string, kafka: KafkaField, own: StructSpec): void {
     if (kafka.fields !== undefined) {
-      expectEqual(where, 'versions of the struct', own.versions, null);
+      expectEqual(where, 'struct versions', own.versions, null);
       this.struct(where, kafka.fields, own.fields);
       return;
     }
@@ -159,7 +159,7 @@ class FieldComparison {
       differences.push(`${where}: Kafka has no common struct ${own.name}`);
       return;
     }
-    expectEqual(where, 'versions of the struct', own.versions, common.versions);
+    expectEqual(where, 'struct versions', own.versions, common.versions);
     if (this.#used.has(own.name)) return;
     this.#used.add(own.name);
     this.struct(`${this.#message.name}.${own.name}`, common.fields, own.fields);
@@ -201,7 +201,7 @@ function compareApis(rows: readonly Record<string, string>[]): void {
   const live = rows.filter((row) => row['validVersions'] !== 'none');
   expectEqual(
     'API table',
-    'order of keys',
+    'key order',
     API_KEYS.map((api) => String(api.key)),
     live.map((row) => row['apiKey']),
   );
@@ -245,7 +245,7 @@ async function main(directory: string): Promise<number> {
   for (const difference of differences) console.log(difference);
   console.log(
     `${own.size} schemas with ${fields} fields, ${API_KEYS.length} APIs, ${errors.length} error codes: ` +
-      (differences.length === 0 ? 'no difference' : `${differences.length} differences`),
+      (differences.length === 0 ? 'no differences' : `${differences.length} differences`),
   );
   return differences.length === 0 ? 0 : 1;
 }

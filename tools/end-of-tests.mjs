@@ -9,7 +9,7 @@ const GRACE_MS = 10_000;
 if (process.env.NODE_TEST_CONTEXT !== undefined)
   after(() => {
     setTimeout(() => {
-      console.error(`Ended with these at work: ${process.getActiveResourcesInfo().join(', ')}`);
+      console.error(`Forcing exit with active resources: ${process.getActiveResourcesInfo().join(', ')}`);
       process.exit();
     }, GRACE_MS).unref();
   });

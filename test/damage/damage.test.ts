@@ -32,9 +32,9 @@ const CASES = rounds(100);
 const LARGE_CASES = rounds(12);
 const SEED = Number(process.env.ODRADEK_DAMAGE_SEED ?? DEFAULT_SEED);
 
-suite('a data directory with one damaged file is served as far as it is sound, or refused by its name', () => {
+suite('with one corrupt file, the broker serves the valid data or fails to start with an error naming the file', () => {
   for (const end of ENDS) {
-    test(`after a ${end}, anywhere`, async (t) => {
+    test(`random corruptions after a ${end}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
       const sample = await makeSample(end);
       const failures: string[] = [];
@@ -48,9 +48,9 @@ suite('a data directory with one damaged file is served as far as it is sound, o
   }
 });
 
-suite('a topic with batches as large as the buffers of the broker is served as far as it is sound', () => {
+suite('with one corrupt segment of very large batches, the broker serves the valid data', () => {
   for (const end of ENDS) {
-    test(`after a ${end}, with one damaged file`, async (t) => {
+    test(`random corruptions after a ${end}`, async (t) => {
       t.diagnostic(`ODRADEK_DAMAGE_SEED=${SEED}`);
       const sample = await makeSample(end, [PlainTopic.large()]);
       const logs = new Map([...sample.image].filter(([path]) => /\/large-0\/.*\.log$/.test(path)));
@@ -73,80 +73,79 @@ const FOUND: readonly {
   readonly outcome: Outcome | 'refused';
 }[] = [
   {
-    title: 'an entry of the offset index that ends a range too early hides no aborted transaction behind it',
+    title: 'an offset index entry that ends a range too early does not hide a later aborted transaction',
     end: 'late crash',
     where: (image) => ({ path: firstOf(image, 'transactional', '.index'), kind: 'bit', position: 4, bit: 4 }),
     outcome: 'whole',
   },
   {
-    title: 'a damaged abort marker that a recovery need not check leaves its transaction aborted',
+    title: 'a corrupt abort marker below the recovery point leaves its transaction aborted',
     end: 'late crash',
     where: (image) => inBatch(image, 'transactional', 10, 'producerId', { byte: 1 }),
     outcome: 'told',
   },
   {
-    title: 'a segment that ends before an abort marker leaves the transaction aborted, whoever writes on',
+    title: 'a transaction stays aborted after further writes when its abort marker was truncated away',
     end: 'crash',
     where: (image) => inBatch(image, 'transactional', 4, 'baseOffset', { kind: 'cut' }),
     outcome: 'less',
   },
   {
-    title: 'a wrong byte in a committed offset is nobody’s offset',
+    title: 'a corrupt committed offset is never returned to a group',
     end: 'clean stop',
     where: (image) => inCommit(image, LAST_COMMIT),
     outcome: 'less',
   },
   {
-    title: 'the last batch has an offset far away: the log does not go on from there',
+    title: 'the log does not continue from a last batch whose base offset is far too high',
     end: 'clean stop',
     where: (image) => inBatch(image, 'compacted', 22, 'baseOffset', { kind: 'bit', bit: 3 }),
     outcome: 'less',
   },
   {
-    title: 'the last batch has an offset below its segment: the log does not end there',
+    title: 'the log end offset is not taken from a last batch whose base offset is below its segment',
     end: 'clean stop',
     where: (image) => inBatch(image, 'zstd', 19, 'baseOffset', { byte: 7, kind: 'zero' }),
     outcome: 'less',
   },
   {
-    title:
-      'the first batch of a segment has a later offset: that there is nothing where it should be is told',
+    title: 'missing records are logged when the base offset of the first batch in a segment is too high',
     end: 'late crash',
     where: (image) => inBatch(image, 'zstd', 0, 'baseOffset', { byte: 7, kind: 'bit', bit: 4 }),
     outcome: 'less',
   },
   {
-    title: 'a batch that claims the offsets of those behind it is cut after a crash, not believed',
+    title: 'a batch that overlaps the offsets of later batches is truncated after a crash',
     end: 'crash',
     where: (image) => inBatch(image, 'plain', 6, 'baseOffset', { byte: 6 }),
     outcome: 'less',
   },
   {
-    title: 'a batch of the metadata that claims a later epoch is cut, so that the snapshot takes its place',
+    title: 'a metadata batch whose epoch is too high is truncated and replaced by the snapshot',
     end: 'crash',
     where: (image) => inBatch(image, '__cluster_metadata', 1, 'partitionLeaderEpoch', { byte: 1 }),
     outcome: 'whole',
   },
   {
-    title: 'the last entry of an index names an offset that the log has yet to reach: appends go on',
+    title: 'appends succeed when the last index entry has an offset beyond the log end offset',
     end: 'clean stop',
     where: (image) => inLastEntry(image, 'compacted', '.index', 8, 2),
     outcome: 'whole',
   },
   {
-    title: 'the last entry of an index names a position before the file',
+    title: 'all data is served when the last index entry has a negative position',
     end: 'clean stop',
     where: (image) => inLastEntry(image, 'compacted', '.index', 8, 4),
     outcome: 'whole',
   },
   {
-    title: 'a damaged snapshot of the metadata is told of once',
+    title: 'a corrupt metadata snapshot is logged only once',
     end: 'clean stop',
     where: (image) => ({ path: lastSnapshot(image), kind: 'inverted', position: 500, bit: 0 }),
     outcome: 'whole',
   },
   {
-    title: 'the partition.metadata of the metadata log is written anew',
+    title: 'an empty partition.metadata file of the metadata log is rewritten',
     end: 'clean stop',
     where: () => ({
       path: `${DATA}/__cluster_metadata-0/partition.metadata`,
@@ -157,7 +156,7 @@ const FOUND: readonly {
     outcome: 'whole',
   },
   {
-    title: 'a wrong digit in node.id: the refusal names meta.properties',
+    title: 'a corrupt node.id fails startup with an error naming meta.properties',
     end: 'late crash',
     where: (image) => {
       const path = `${DATA}/meta.properties`;
@@ -168,7 +167,7 @@ const FOUND: readonly {
   },
 ];
 
-suite('damage that was once taken for good', () => {
+suite('targeted corruptions', () => {
   const samples = new Map<End, Promise<Sample>>();
   const sampleOf = (end: End): Promise<Sample> => {
     const sample = samples.get(end) ?? makeSample(end);
@@ -183,7 +182,7 @@ suite('damage that was once taken for good', () => {
   }
 });
 
-test('once the damaged file of a coordinator is removed groups go on from what is left', async () => {
+test('groups resume from the remaining data after a corrupt offsets segment is deleted', async () => {
   const { image, contents } = await makeSample('clean stop');
   const groups = contents.find((content) => content instanceof GroupOffsets) as GroupOffsets;
   const { path } = inCommit(image, LAST_COMMIT);

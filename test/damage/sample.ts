@@ -67,7 +67,11 @@ export async function makeSample(end: End, contents: readonly Content[] = smallC
   const image = new Map<string, Buffer>();
   collect(world.disk, DATA, image);
   const points = recoveryPoints(image);
-  assert.equal(points.size > 0, end !== 'crash', 'recovery points are written, but before a first task');
+  assert.equal(
+    points.size > 0,
+    end !== 'crash',
+    'recovery points must be checkpointed in every mode except an early crash',
+  );
   const isTrusted = (path: string): boolean => {
     const [, partition, base] = /\/([^/]+)\/(\d{20})\.log$/.exec(path) ?? [];
     if (partition === undefined) return false;

@@ -44,7 +44,7 @@ export async function startOn(sample: Sample, damage: Damage): Promise<Outcome |
   // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
   // directory.
   if (outcome === 'less' && !damage.path.endsWith('/meta.properties'))
-    assert.ok(world.lines.some(isAlarm), 'what is lost is told');
+    assert.ok(world.lines.some(isAlarm), 'data loss must be logged as a warning or error');
   for (const { topic } of contentsAt(sample, damage)) {
     if (!topic.startsWith('__')) await writeOn(bench, topic);
   }
@@ -55,19 +55,22 @@ export async function startOn(sample: Sample, damage: Damage): Promise<Outcome |
   const again = await readAll(bench, sample, damage);
   // After a directory id change, the replicas must first be reassigned to the new directory.
   if (!damage.path.endsWith('/meta.properties'))
-    assert.equal(again, outcome, 'the second start serves what the first did');
+    assert.equal(again, outcome, 'the second startup must serve the same data as the first');
   const alarms = world.lines.slice(before).filter((line) => isAlarm(line) && !isLasting(line));
-  assert.deepEqual(alarms.map(lineText), [], 'the second start is quiet');
+  assert.deepEqual(alarms.map(lineText), [], 'the second startup must not log new warnings or errors');
   bench.broker.checkInvariants();
   world.kill();
   return outcome;
 }
 
 function checkRefusal(error: unknown, { path }: Damage, lines: readonly LoggedLine[]): void {
-  assert.ok(error instanceof BrokerError, `an operating error, not ${String((error as Error).stack)}`);
+  assert.ok(error instanceof BrokerError, `expected a BrokerError, got ${String((error as Error).stack)}`);
   const text = `${error.message} ${String((error.cause as Error | undefined)?.message ?? '')}`;
   const name = path.slice(path.lastIndexOf('/') + 1);
-  assert.ok(`${text} ${lines.map(lineText).join(' ')}`.includes(name), `the refusal names ${name}: ${text}`);
+  assert.ok(
+    `${text} ${lines.map(lineText).join(' ')}`.includes(name),
+    `the startup error must name ${name}: ${text}`,
+  );
 }
 
 async function readAll(bench: Bench, sample: Sample, damage: Damage): Promise<Outcome> {
@@ -79,7 +82,7 @@ async function readAll(bench: Bench, sample: Sample, damage: Damage): Promise<Ou
     if (found === 'told')
       assert.ok(
         isHit && sample.isTrusted(damage.path),
-        `${content.topic}: only what was trusted may be torn`,
+        `${content.topic}: only a segment that skipped recovery may return corrupt data`,
       );
     if (found !== 'whole') outcome = found;
   }

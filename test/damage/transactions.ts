@@ -74,7 +74,10 @@ export class Transactions implements Content {
         answer = bytes;
         if (filter.leavesOut(view) || view.isControl) return;
         for (const value of valuesOf(recordsIn(bytes.subarray(position, position + view.sizeBytes)))) {
-          assert.ok(this.#committed.has(value), `${value} is given as committed`);
+          assert.ok(
+            this.#committed.has(value),
+            `the uncommitted value ${value} was returned to a read_committed consumer`,
+          );
           seen.add(value);
         }
       },
