@@ -8,7 +8,7 @@ import { join } from 'node:path';
 
 const compilers = ['cc', 'gcc', 'clang'];
 /** The architectures included in a release, and the cross compiler for each. */
-export const releasedFor = { x64: 'x86_64-linux-gnu-gcc', arm64: 'aarch64-linux-gnu-gcc' };
+export const crossCompilers = { x64: 'x86_64-linux-gnu-gcc', arm64: 'aarch64-linux-gnu-gcc' };
 // The node binary provides libc and libuv, so only libgcc is linked and one binary works with any version of
 // glibc or musl. For musl, the addon must avoid glibc-only symbols such as fortified and `*64` calls.
 const flags = [
@@ -22,7 +22,7 @@ const flags = [
   '-fPIC',
   '-fvisibility=hidden',
 ];
-const linking = ['-shared', '-nodefaultlibs', '-lgcc', '-pthread'];
+const linkFlags = ['-shared', '-nodefaultlibs', '-lgcc', '-pthread'];
 
 function sourcesOf(root) {
   const folder = join(root, 'native');
@@ -31,25 +31,25 @@ function sourcesOf(root) {
 }
 
 /** 32-bit architectures, which must opt in to 64-bit file offsets. */
-const narrow = new Set(['arm', 'ia32', 'mips', 'mipsel']);
+const archs32Bit = new Set(['arm', 'ia32', 'mips', 'mipsel']);
 
 function flagsFor(arch) {
-  return narrow.has(arch) ? [...flags, '-D_FILE_OFFSET_BITS=64'] : flags;
+  return archs32Bit.has(arch) ? [...flags, '-D_FILE_OFFSET_BITS=64'] : flags;
 }
 
 function hashOf(files, arch) {
-  const hash = createHash('sha256').update([...flagsFor(arch), ...linking].join(' '));
+  const hash = createHash('sha256').update([...flagsFor(arch), ...linkFlags].join(' '));
   for (const file of files) hash.update(file.slice(file.lastIndexOf('/'))).update(readFileSync(file));
   return hash.digest('hex');
 }
 
 /** Tries each compiler until one succeeds. Returns null on success, otherwise the last error. */
 function compile({ headers, sources, output, arch }) {
-  const own = process.env.CC ? [process.env.CC] : compilers;
-  const candidates = arch === process.arch ? own : [releasedFor[arch]];
+  const local = process.env.CC ? [process.env.CC] : compilers;
+  const candidates = arch === process.arch ? local : [crossCompilers[arch]];
   let problem = `${candidates.join(', ')}: not found`;
   for (const compiler of candidates) {
-    const args = [...flagsFor(arch), '-I', headers, ...sources, '-o', output, ...linking];
+    const args = [...flagsFor(arch), '-I', headers, ...sources, '-o', output, ...linkFlags];
     const run = spawnSync(compiler, args, { encoding: 'utf8', timeout: 120_000 });
     if (run.status === 0) return null;
     if (run.error?.code !== 'ENOENT')
@@ -78,21 +78,21 @@ export async function buildAddon({ root, arch = process.arch, log = () => {} }) 
     if (!existsSync(headers)) return { reason: 'node-api-headers is not installed' };
     mkdirSync(folder, { recursive: true });
     // Build to a temporary name: a process may have the old binary mapped, and builds may run concurrently.
-    const fresh = `${path}.${process.pid}`;
+    const temporaryPath = `${path}.${process.pid}`;
     const problem = compile({
       headers,
       sources: sources.filter((file) => file.endsWith('.c')),
-      output: fresh,
+      output: temporaryPath,
       arch,
     });
     if (problem !== null) {
-      rmSync(fresh, { force: true });
+      rmSync(temporaryPath, { force: true });
       rmSync(stamp, { force: true });
       rmSync(path, { force: true });
       log(`cannot build the addon for ${arch}; the portable implementation will be used: ${problem}`);
       return { reason: problem };
     }
-    renameSync(fresh, path);
+    renameSync(temporaryPath, path);
     writeFileSync(stamp, hash);
     return { path };
   } catch (error) {

@@ -23,18 +23,18 @@ const external = ['snappy', 'lz4-napi'];
  * sources use ordinary imports so that they also run unbundled. re2js has 2 MB of tables, and
  * node:child_process loads much of Node's network code.
  */
-const lazily = { re2js: ['RE2JS'], 'node-forge': ['default'], 'node:child_process': ['default'] };
+const lazyImports = { re2js: ['RE2JS'], 'node-forge': ['default'], 'node:child_process': ['default'] };
 
 /** Replaces each module in `lazyImports` with a proxy that calls `require`, which esbuild does not hoist. */
 const lazyModules = {
   name: 'lazy-modules',
   setup({ onResolve, onLoad }) {
-    const filter = new RegExp(`^(${Object.keys(lazily).join('|')})$`);
+    const filter = new RegExp(`^(${Object.keys(lazyImports).join('|')})$`);
     onResolve({ filter }, ({ path, namespace, resolveDir }) =>
       namespace === 'lazy' ? undefined : { path, namespace: 'lazy', pluginData: resolveDir },
     );
     onLoad({ filter, namespace: 'lazy' }, ({ path, pluginData: resolveDir }) => {
-      const names = lazily[path];
+      const names = lazyImports[path];
       const proxy = (load) => `new Proxy({}, { get: (_, name) => ${load}[name] })`;
       const contents = names.includes('default')
         ? `module.exports = ${proxy(`require('${path}')`)};`
@@ -63,8 +63,8 @@ function writeLicenses(root, dist, built) {
   const packages = new Set();
   for (const { metafile } of built)
     for (const input of Object.keys(metafile.inputs)) {
-      const found = /^(?:[\w-]+:)?(node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input);
-      if (found !== null) packages.add(found[1]);
+      const match = /^(?:[\w-]+:)?(node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(input);
+      if (match !== null) packages.add(match[1]);
     }
   const texts = [...packages]
     .sort((a, b) => (a < b ? -1 : 1))
@@ -78,12 +78,12 @@ function writeLicenses(root, dist, built) {
 }
 
 /**
- * Returns code that throws on import if Node is older than `oldest` (such as `22.18`), rather than failing
+ * Returns code that throws on import if Node is older than `minVersion` (such as `22.18`), rather than failing
  * later on a missing API.
  */
-function oldNodeGuard(oldest) {
-  const [major, minor] = oldest.split('.').map(Number);
-  const message = `odradek needs Node ${oldest} or newer; this is `;
+function nodeVersionGuard(minVersion) {
+  const [major, minor] = minVersion.split('.').map(Number);
+  const message = `odradek requires Node ${minVersion} or newer, but this is `;
   return `{ const [major, minor] = process.versions.node.split('.').map(Number); if (major < ${major} || (major === ${major} && minor < ${minor})) throw new Error('${message}' + process.version + ' (' + process.execPath + ')'); }`;
 }
 
@@ -97,10 +97,10 @@ export async function bundle({ root, release = false, addons = [], log = () => {
   const stamp = join(root, '.build/dist.sha256');
   const hash = sourceHash(root, addons.slice(0, 1));
   const released = `release ${sourceHash(root, addons)}`;
-  const found = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];
-  if (found.includes(release ? released : hash)) return;
+  const stamps = existsSync(dist) && existsSync(stamp) ? readFileSync(stamp, 'utf8').split('\n') : [];
+  if (stamps.includes(release ? released : hash)) return;
   const { version, engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  const oldest = engines.node.replace('>=', '');
+  const minVersion = engines.node.replace('>=', '');
   const { build } = await import('esbuild');
   rmSync(dist, { recursive: true, force: true });
   mkdirSync(dist, { recursive: true });
@@ -128,7 +128,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
       format: 'esm',
       // Bundled CommonJS packages call require() for Node's built-in modules.
       banner: {
-        js: `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);${oldNodeGuard(oldest)}`,
+        js: `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);${nodeVersionGuard(minVersion)}`,
       },
     }),
     // A single script that evaluates to a function, because Node can create a V8 code cache after execution
@@ -157,7 +157,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
     minifySyntax: true,
     banner: { js: '#!/usr/bin/env node' },
     define: {
-      ODRADEK_ENGINE: JSON.stringify(oldest),
+      ODRADEK_ENGINE: JSON.stringify(minVersion),
       ODRADEK_PROGRAM_ID: JSON.stringify(program.digest('hex').slice(0, 16)),
     },
   });

@@ -3,7 +3,7 @@ import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { spawnSync } from 'node:child_process';
 
-const imported = /(\bfrom |\bimport\()(["'])(\.{1,2}\/[^"']+)\.ts\2/g;
+const relativeImport = /(\bfrom |\bimport\()(["'])(\.{1,2}\/[^"']+)\.ts\2/g;
 
 /** Type errors are logged but do not fail the build; `npm run check` enforces them. */
 export function writeDeclarations({ root, log }) {
@@ -14,10 +14,10 @@ export function writeDeclarations({ root, log }) {
     cwd: root,
   });
   if (run.status !== 0) log(`type declarations may be wrong:\n${run.stdout || run.error}`);
-  const kept = keepReferred(join(folder, 'index.d.ts'));
+  const reachable = rewriteReachable(join(folder, 'index.d.ts'));
   for (const name of readdirSync(folder, { recursive: true })) {
     const path = join(folder, name);
-    if (path.endsWith('.d.ts') && !kept.has(path)) rmSync(path);
+    if (path.endsWith('.d.ts') && !reachable.has(path)) rmSync(path);
   }
   removeEmptyFolders(folder);
 }
@@ -27,14 +27,14 @@ export function writeDeclarations({ root, log }) {
  * TypeScript version resolves.
  * @returns the paths of all reachable files
  */
-function keepReferred(path, kept = new Set()) {
-  if (kept.has(path)) return kept;
-  kept.add(path);
+function rewriteReachable(path, reachable = new Set()) {
+  if (reachable.has(path)) return reachable;
+  reachable.add(path);
   const text = readFileSync(path, 'utf8');
-  writeFileSync(path, text.replace(imported, '$1$2$3.js$2'));
-  for (const [, , , target] of text.matchAll(imported))
-    keepReferred(`${resolve(dirname(path), target)}.d.ts`, kept);
-  return kept;
+  writeFileSync(path, text.replace(relativeImport, '$1$2$3.js$2'));
+  for (const [, , , target] of text.matchAll(relativeImport))
+    rewriteReachable(`${resolve(dirname(path), target)}.d.ts`, reachable);
+  return reachable;
 }
 
 function removeEmptyFolders(folder) {

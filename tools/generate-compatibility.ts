@@ -118,11 +118,11 @@ async function apiList(): Promise<string> {
       rows.push(`| ${api.key} | ${api.name} | ${range(here)} | ${stableRange(api)} | ${omitted} |`);
     }
   }
-  return `| key | API | versions | versions of Apache Kafka | not supported |
+  return `| key | API | versions | Kafka versions | not supported |
 | --- | --- | --- | --- | --- |
 ${rows.join('\n')}
 
-Not served yet, and not advertised:
+These APIs are not implemented and not advertised:
 ${wrapped(missing.join(', '))}.
 `;
 }

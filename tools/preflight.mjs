@@ -21,10 +21,10 @@ if (!existsSync(join(root, 'node_modules'))) {
   process.exit(1);
 }
 
-const { buildAddon, releasedFor } = await import('./build-addon.mjs');
+const { buildAddon, crossCompilers } = await import('./build-addon.mjs');
 const log = (line) => console.error(line);
 const release = process.argv.includes('--release');
-const others = release ? Object.keys(releasedFor).filter((arch) => arch !== process.arch) : [];
+const others = release ? Object.keys(crossCompilers).filter((arch) => arch !== process.arch) : [];
 const built = [];
 for (const arch of [process.arch, ...others]) built.push(await buildAddon({ root, arch, log }));
 if (process.argv.includes('--bundle')) {

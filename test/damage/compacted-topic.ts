@@ -60,6 +60,6 @@ export class CompactedTopic implements Content {
       }
     });
     const isWhole = [...this.#newest.values()].every((text) => seen.has(text));
-    return outcome === 'whole' && !isWhole ? 'less' : outcome;
+    return outcome === 'complete' && !isWhole ? 'incomplete' : outcome;
   }
 }

@@ -8,7 +8,7 @@ export const START_MS = 1_767_225_600_000;
  * `detectable`: the client received bytes or offsets that it can tell are wrong, from the CRC or because the
  * next fetch is out of range.
  */
-export type Outcome = 'whole' | 'less' | 'told';
+export type Outcome = 'complete' | 'incomplete' | 'detectable';
 
 /** Test data that is written to a broker and verified after the directory is corrupted. */
 export interface Content {

@@ -70,79 +70,79 @@ const FOUND: readonly {
   readonly title: string;
   readonly end: End;
   readonly where: (image: DirectoryImage) => Damage;
-  readonly outcome: Outcome | 'refused';
+  readonly outcome: Outcome | 'rejected';
 }[] = [
   {
     title: 'an offset index entry that ends a range too early does not hide a later aborted transaction',
     end: 'late crash',
     where: (image) => ({ path: firstOf(image, 'transactional', '.index'), kind: 'bit', position: 4, bit: 4 }),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'a corrupt abort marker below the recovery point leaves its transaction aborted',
     end: 'late crash',
     where: (image) => inBatch(image, 'transactional', 10, 'producerId', { byte: 1 }),
-    outcome: 'told',
+    outcome: 'detectable',
   },
   {
     title: 'a transaction stays aborted after further writes when its abort marker was truncated away',
     end: 'crash',
     where: (image) => inBatch(image, 'transactional', 4, 'baseOffset', { kind: 'cut' }),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'a corrupt committed offset is never returned to a group',
     end: 'clean stop',
     where: (image) => inCommit(image, LAST_COMMIT),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'the log does not continue from a last batch whose base offset is far too high',
     end: 'clean stop',
     where: (image) => inBatch(image, 'compacted', 22, 'baseOffset', { kind: 'bit', bit: 3 }),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'the log end offset is not taken from a last batch whose base offset is below its segment',
     end: 'clean stop',
     where: (image) => inBatch(image, 'zstd', 19, 'baseOffset', { byte: 7, kind: 'zero' }),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'missing records are logged when the base offset of the first batch in a segment is too high',
     end: 'late crash',
     where: (image) => inBatch(image, 'zstd', 0, 'baseOffset', { byte: 7, kind: 'bit', bit: 4 }),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'a batch that overlaps the offsets of later batches is truncated after a crash',
     end: 'crash',
     where: (image) => inBatch(image, 'plain', 6, 'baseOffset', { byte: 6 }),
-    outcome: 'less',
+    outcome: 'incomplete',
   },
   {
     title: 'a metadata batch whose epoch is too high is truncated and replaced by the snapshot',
     end: 'crash',
     where: (image) => inBatch(image, '__cluster_metadata', 1, 'partitionLeaderEpoch', { byte: 1 }),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'appends succeed when the last index entry has an offset beyond the log end offset',
     end: 'clean stop',
     where: (image) => inLastEntry(image, 'compacted', '.index', 8, 2),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'all data is served when the last index entry has a negative position',
     end: 'clean stop',
     where: (image) => inLastEntry(image, 'compacted', '.index', 8, 4),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'a corrupt metadata snapshot is logged only once',
     end: 'clean stop',
     where: (image) => ({ path: lastSnapshot(image), kind: 'inverted', position: 500, bit: 0 }),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'an empty partition.metadata file of the metadata log is rewritten',
@@ -153,7 +153,7 @@ const FOUND: readonly {
       position: 0,
       bit: 0,
     }),
-    outcome: 'whole',
+    outcome: 'complete',
   },
   {
     title: 'a corrupt node.id fails startup with an error naming meta.properties',
@@ -163,7 +163,7 @@ const FOUND: readonly {
       const position = (image.get(path) as Buffer).indexOf('node.id=') + 'node.id='.length;
       return { path, kind: 'bit', position, bit: 1 };
     },
-    outcome: 'refused',
+    outcome: 'rejected',
   },
 ];
 
@@ -189,10 +189,10 @@ test('groups resume from the remaining data after a corrupt offsets segment is d
   const world = virtualWorld();
   await restore(world, new Map([...image].filter(([name]) => name !== path)));
   const bench = await Bench.open(world, SETTINGS);
-  assert.equal(await groups.check(bench), 'less');
+  assert.equal(await groups.check(bench), 'incomplete');
   assert.ok(!world.lines.some(isEvent('coordinator.load_failed')));
   await groups.write(bench, 1);
-  assert.equal(await groups.check(bench), 'whole');
+  assert.equal(await groups.check(bench), 'complete');
   await world.end();
 });
 

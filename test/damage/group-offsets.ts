@@ -75,7 +75,7 @@ export class GroupOffsets implements Content {
   }
 
   async check(bench: Bench): Promise<Outcome> {
-    let outcome: Outcome = 'whole';
+    let outcome: Outcome = 'complete';
     for (const [group, offsets] of this.#committed) {
       const found = await offsetOf(bench, group);
       if (found === offsets.at(-1)) continue;
@@ -83,7 +83,7 @@ export class GroupOffsets implements Content {
         found < 0 || offsets.includes(found),
         `${group} received offset ${found}, which it never committed`,
       );
-      outcome = 'less';
+      outcome = 'incomplete';
     }
     return outcome;
   }

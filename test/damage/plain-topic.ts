@@ -110,10 +110,10 @@ export class PlainTopic implements Content {
       );
       seen.add(covered);
     });
-    if (outcome !== 'whole') return outcome;
-    if (seen.size < this.#batches.size) return 'less';
+    if (outcome !== 'complete') return outcome;
+    if (seen.size < this.#batches.size) return 'incomplete';
     if (!isBelieved) await this.#lookUp(bench);
-    return 'whole';
+    return 'complete';
   }
 
   /** Checks that every batch is found by offset and by timestamp. */

@@ -47,29 +47,29 @@ export async function readTopic(
     await bench.world.pass(RETRY_MS);
     first = await bench.fetch(topic, 0, options);
   }
-  if (NOT_SERVED.has(first.errorCode)) return 'less';
+  if (NOT_SERVED.has(first.errorCode)) return 'incomplete';
   let next = Math.max(0, Number(first.logStartOffset));
   const view = new BatchView();
   for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {
     const data = await bench.fetch(topic, next, options);
     const { errorCode, records } = data;
     const end = options.isolationLevel === 1 ? data.lastStableOffset : data.highWatermark;
-    if (NOT_SERVED.has(errorCode)) return 'less';
-    if (errorCode !== ErrorCode.NONE) return 'told';
-    if (records === null || records.length === 0) return next < end ? 'told' : 'whole';
+    if (NOT_SERVED.has(errorCode)) return 'incomplete';
+    if (errorCode !== ErrorCode.NONE) return 'detectable';
+    if (records === null || records.length === 0) return next < end ? 'detectable' : 'complete';
     let position = 0;
     for (; position + BATCH_HEADER_BYTES <= records.length; position += view.sizeBytes) {
       view.at(records, position);
       if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > records.length) break;
       if (view.magic !== CURRENT_MAGIC || !isCrcValid(compute, records, position, view.sizeBytes))
-        return 'told';
+        return 'detectable';
       if (!records.subarray(position, position + view.sizeBytes).includes(AFTERWARDS))
         onBatch(view, records, position, data.abortedTransactions ?? []);
       next = Math.max(next, view.endOffset);
       // No client could fetch this offset.
-      if (next > Number.MAX_SAFE_INTEGER / 2) return 'told';
+      if (next > Number.MAX_SAFE_INTEGER / 2) return 'detectable';
     }
-    if (position === 0) return 'told';
+    if (position === 0) return 'detectable';
   }
   return assert.fail(`reading ${topic} did not reach the end of the log`);
 }

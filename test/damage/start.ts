@@ -29,7 +29,7 @@ const UNCOVERED_BYTES = 17;
  * @throws AssertionError if the broker serves data that was not written, loses data silently, fails to start
  * without naming the file, or has not finished its repairs by the second startup
  */
-export async function startOn(sample: Sample, damage: Damage): Promise<Outcome | 'refused'> {
+export async function startOn(sample: Sample, damage: Damage): Promise<Outcome | 'rejected'> {
   const world = virtualWorld(9);
   const content = sample.image.get(damage.path) as Buffer;
   await restore(world, new Map([...sample.image, [damage.path, damaged(content, damage)]]));
@@ -38,12 +38,12 @@ export async function startOn(sample: Sample, damage: Damage): Promise<Outcome |
     bench = await Bench.open(world, SETTINGS);
   } catch (error) {
     checkRefusal(error, damage, world.lines);
-    return 'refused';
+    return 'rejected';
   }
   const outcome = await readAll(bench, sample, damage);
   // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
   // directory.
-  if (outcome === 'less' && !damage.path.endsWith('/meta.properties'))
+  if (outcome === 'incomplete' && !damage.path.endsWith('/meta.properties'))
     assert.ok(world.lines.some(isAlarm), 'data loss must be logged as a warning or error');
   for (const { topic } of contentsAt(sample, damage)) {
     if (!topic.startsWith('__')) await writeOn(bench, topic);
@@ -74,17 +74,17 @@ function checkRefusal(error: unknown, { path }: Damage, lines: readonly LoggedLi
 }
 
 async function readAll(bench: Bench, sample: Sample, damage: Damage): Promise<Outcome> {
-  let outcome: Outcome = 'whole';
+  let outcome: Outcome = 'complete';
   for (const content of contentsAt(sample, damage)) {
     const isHit = damage.path.includes(`/${content.topic}-0/`);
     const mayBeBelieved = sample.isTrusted(damage.path) || content.isCompacted;
     const found = await content.check(bench, isHit && mayBeBelieved && isUncovered(sample, damage));
-    if (found === 'told')
+    if (found === 'detectable')
       assert.ok(
         isHit && sample.isTrusted(damage.path),
         `${content.topic}: only a segment that skipped recovery may return corrupt data`,
       );
-    if (found !== 'whole') outcome = found;
+    if (found !== 'complete') outcome = found;
   }
   return outcome;
 }

@@ -61,7 +61,7 @@ export class Transactions implements Content {
 
   async check(bench: Bench, isBelieved: boolean): Promise<Outcome> {
     // Batches are matched to transactions by offset, which a corrupt header invalidates.
-    if (isBelieved) return 'told';
+    if (isBelieved) return 'detectable';
     const seen = new Set<string>();
     let answer: unknown = null;
     let filter = new AbortedFilter([]);
@@ -82,7 +82,7 @@ export class Transactions implements Content {
         }
       },
     );
-    return outcome === 'whole' && seen.size < this.#committed.size ? 'less' : outcome;
+    return outcome === 'complete' && seen.size < this.#committed.size ? 'incomplete' : outcome;
   }
 }
 
