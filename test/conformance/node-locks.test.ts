@@ -67,7 +67,7 @@ for (const taker of IMPLEMENTATIONS) {
         const lock = disk.lock(path);
         assert.throws(() => disk.lock(path), {
           code: 'ELOCKED',
-          message: new RegExp(`this process, ${process.pid}`),
+          message: new RegExp(`this process \\(PID ${process.pid}\\)`),
         });
         const second = spawnSync('python3', ['-c', PYTHON, path], { encoding: 'utf8', input: '' });
         assert.notEqual(second.status, 0);
