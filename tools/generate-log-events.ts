@@ -1,13 +1,13 @@
 /**
- * Writes docs/log-events.md from the log statements in src/.
+ * Generates docs/log-events.md from the log statements in src/.
  *
- *     node tools/generate-log-events.ts
+ * Usage: node tools/generate-log-events.ts
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type LogStatement, readLogStatements } from './log-statements.ts';
 
-/** The generated page. */
+/** Path of the generated page. */
 export const PAGE = join(import.meta.dirname, '../docs/log-events.md');
 
 const INTRODUCTION = `# Log events
@@ -27,7 +27,7 @@ then reports, at the level of the dropped lines, their number in \`suppressed\` 
 \`suppressedEvent\`. The messages of \`config.warning\` and \`config.open_listener\` describe the specific problem.
 `;
 
-/** The text of the page, with one row per event code. */
+/** Renders the page, with one row per event code. */
 export function logEventsPage(statements: readonly LogStatement[]): string {
   const rows = statements.map(
     ({ event, level, message }) => `| \`${event}\` | ${level ?? '*varies*'} | ${message ?? '*varies*'} |`,

@@ -1,4 +1,4 @@
-// Writes the list of metrics in docs/operations.md. `--check` only says whether it is up to date.
+// Generates the metrics table in docs/operations.md. `--check` only verifies that it is up to date.
 import { METRICS } from '../src/node/metrics/metrics-page.ts';
 import { writeList } from './written-list.ts';
 

@@ -1,11 +1,14 @@
-/** Finds the log statements of the product and checks them against the codes in src/base/log-events.ts. */
+/** Finds the log statements in src/ and checks them against the codes in src/base/log-events.ts. */
 import { isNode, list, type Node, readSource, type Source, walk } from './tidy/source.ts';
 
 const CODES_FILE = 'src/base/log-events.ts';
 const CODE_FORMAT = /^[a-z]+(_[a-z]+)*\.[a-z]+(_[a-z]+)*$/;
 const LEVELS: ReadonlySet<string | null> = new Set(['debug', 'info', 'warn', 'error']);
 
-/** A place that writes a log line. A part is null unless it is a string literal. */
+/**
+ * A call or table entry that writes a log line. `event`, `level` and `message` are null unless they are
+ * string literals.
+ */
 export interface LogStatement {
   /** `path:line` */
   readonly location: string;
@@ -14,14 +17,14 @@ export interface LogStatement {
   readonly message: string | null;
 }
 
-/** Every log statement in src/, tests excluded. */
+/** Returns all log statements in src/, excluding tests. */
 export function readLogStatements(): LogStatement[] {
   return list('src/**/*.ts')
     .filter((path) => !path.endsWith('.test.ts'))
     .flatMap((path) => logStatementsOf(readSource(path)));
 }
 
-/** The members of the `LogEvent` type. */
+/** Returns the members of the `LogEvent` type. */
 export function readDeclaredEvents(): string[] {
   return [...readSource(CODES_FILE).text.matchAll(/\| '(.*)'/g)].map(([, code = '']) => code);
 }
@@ -40,7 +43,7 @@ export function logStatementsOf(source: Source): LogStatement[] {
   return found;
 }
 
-/** Statements without a declared code, codes with two meanings, and malformed or unused codes. */
+/** Reports statements without a declared code, codes used inconsistently, and malformed or unused codes. */
 export function eventViolations(statements: readonly LogStatement[], declared: readonly string[]): string[] {
   const found: string[] = [];
   const firstUse = new Map<string, LogStatement>();
@@ -72,11 +75,11 @@ function fromCall(call: Node): Parts | null {
   if (name === 'report' && LEVELS.has(stringOf(args[0]))) return partsOf(stringOf(args[0]), args.slice(1));
   if (callee?.type !== 'MemberExpression' || nameOf(child(callee, 'object')) === 'console') return null;
   if (callee['computed'] === true) {
-    // Without a literal code, this forwards a line that was written elsewhere.
+    // A call without a literal code only forwards a line that is defined elsewhere.
     const parts = partsOf(null, args);
     return parts.event === null ? null : parts;
   }
-  // `logger.warn(line.message, line.fields)` forwards too.
+  // `logger.warn(line.message, line.fields)` also forwards a line.
   const isForwarded = args.map((arg) => nameOf(child(arg, 'property'))).join() === 'message,fields';
   return LEVELS.has(name) && !isForwarded ? partsOf(name, args) : null;
 }

@@ -1,6 +1,6 @@
-// Runs before npm scripts, on whatever Node npm found: checks that Node, builds the addon if its source
-// changed and, with --bundle, the bundled output; with --release also what only a package needs. Plain
-// JavaScript without dependencies at the top, so that it can also speak on an old Node.
+// Runs before the npm scripts. Checks the Node version and rebuilds the addon if its sources changed.
+// --bundle also rebuilds dist/, and --release adds the artifacts that only a package needs. This is plain
+// JavaScript with no static imports of dependencies, so that it can print an error on an old Node.
 import { existsSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -33,7 +33,7 @@ if (process.argv.includes('--bundle')) {
   linkCommand();
 }
 
-/** Makes "npx odradek" work in a checkout: npm links the commands of dependencies only. */
+/** Makes "npx odradek" work in a checkout. npm links only the executables of dependencies. */
 function linkCommand() {
   const link = join(root, 'node_modules/.bin/odradek');
   if (existsSync(link) || process.platform === 'win32') return;

@@ -1,10 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { runTranscript } from '../src/raft/transcript-runner.test.ts';
 
-/**
- * Writes into the transcripts of `testdata/raft/` what the machine answers now; the difference is to be read
- * before it is committed.
- */
+/** Regenerates the expected output in the `testdata/raft/` transcripts. Review the diff before committing. */
 const FOLDER = new URL('../testdata/raft/', import.meta.url);
 
 for (const file of readdirSync(FOLDER)) {

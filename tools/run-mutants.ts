@@ -1,8 +1,10 @@
-// Proves that the simulator can find errors: applies each patch of sim/mutants/ to a copy of the sources,
-// runs the simulator there and expects it to fail with the invariant the patch names, from outside alone
-// (what the broker asserts of itself would be found by its own tests). `--search N` looks for a seed among
-// the first N instead of replaying the pinned one, `--pin` writes a newly found seed into the patch, and
-// `--only TEXT`, which may be repeated, selects mutants by name.
+// Verifies that the simulator detects bugs. Applies each patch in sim/mutants/ to a copy of the sources, runs
+// the simulator, and expects a violation of the invariant that the patch names. Only externally visible
+// invariants are used, since the broker's internal assertions are covered by unit tests.
+//
+// `--search N` tries the first N seeds instead of replaying the pinned one.
+// `--pin` writes a newly found seed into the patch.
+// `--only TEXT` selects mutants by name and may be repeated.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,20 +14,20 @@ import { list } from './tidy/source.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 const RUN_TIMEOUT_MS = 600_000;
-/** Seeds among which an error is looked for when its pinned seed no longer finds it. */
+/** Number of seeds to search when the pinned seed no longer detects a mutant. */
 const SEARCHED_SEEDS = '1000';
 const SEARCHED_RAFT_SEEDS = '1000';
 
-/** A planted error, as the text above its patch describes it. */
+/** A deliberately injected bug, described by the header of its patch. */
 interface Mutant {
   readonly path: string;
-  /** Invariant that must catch it, as the simulator prints it. */
+  /** The invariant that must detect it, as printed by the simulator. */
   readonly invariant: string;
-  /** Seed known to catch it. */
+  /** A seed known to detect it. */
   readonly seed: number;
-  /** Scenario it needs; null when the seed picks one. */
+  /** The required scenario, or null if the seed selects one. */
   readonly scenario: string | null;
-  /** What is run: the simulator of brokers, or with `Simulator: raft` that of the quorum. */
+  /** The broker simulator, or the quorum simulator if the header has `Simulator: raft`. */
   readonly command: readonly string[];
 }
 
@@ -33,7 +35,7 @@ const { values } = parseArgs({
   options: { search: { type: 'string' }, only: { type: 'string', multiple: true }, pin: { type: 'boolean' } },
 });
 
-/** Reads `Invariant:`, `Seed:` and, where they stand, `Scenario:` and `Simulator:` above the diff. */
+/** Parses the patch header: `Invariant:` and `Seed:` are required, `Scenario:` and `Simulator:` optional. */
 function readMutant(path: string): Mutant {
   const head = readFileSync(join(ROOT, path), 'utf8').split(/^(?:diff --git|---) /m)[0] ?? '';
   const invariant = /^Invariant: (.+)$/m.exec(head)?.[1];
@@ -46,7 +48,7 @@ function readMutant(path: string): Mutant {
   return { path, invariant, seed: Number(seed), scenario, command };
 }
 
-/** A copy of what the simulator runs, with one error planted. */
+/** Copies the sources to a temporary directory, applies the patch, and returns the directory. */
 function plant(mutant: Mutant): string {
   const copy = mkdtempSync(join(tmpdir(), 'odradek-mutant-'));
   for (const part of ['src', 'sim', 'package.json'])
@@ -62,8 +64,8 @@ function plant(mutant: Mutant): string {
 }
 
 /**
- * True when the simulator in `copy` fails with the expected invariant. A seed that other changes have robbed
- * of its luck is looked for anew.
+ * Whether the simulator in `copy` fails with the expected invariant. Falls back to a seed search, because
+ * unrelated changes can invalidate the pinned seed.
  */
 function isFound(mutant: Mutant, copy: string): boolean {
   const isRaft = mutant.command[0] === 'sim/cli/raft.ts';

@@ -1,6 +1,6 @@
-// Runs a suite of `test-suites.ts` with Node's test runner: `unit` by default, another with its name as a
-// flag. Further arguments select the files whose path contains one of them; without a flag they are looked
-// up in `unit` and `system`. `--shard=I/N` runs every N-th file. A failed test is never repeated.
+// Runs a suite from `test-suites.ts` with Node's test runner. The default is `unit`; a flag such as
+// `--system` selects another. Positional arguments filter files by path substring, and search both `unit` and
+// `system` if no suite is given. `--shard=I/N` runs every Nth file. Failed tests are never retried.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';

@@ -1,4 +1,4 @@
-/** Builds the addon with AddressSanitizer and UndefinedBehaviorSanitizer. Needs GCC on Linux. */
+/** Builds the addon with AddressSanitizer and UndefinedBehaviorSanitizer. Requires GCC on Linux. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ export function sanitizerEnvironment(): Record<string, string> {
   });
   const env = {
     ODRADEK_ADDON: addon,
-    // Node itself is not instrumented, so the runtime has to be loaded before it.
+    // Node itself is not instrumented, so the sanitizer runtime must be preloaded.
     LD_PRELOAD: execFileSync('gcc', ['-print-file-name=libasan.so'], { encoding: 'utf8' }).trim(),
     // Node does not free its memory at exit.
     ASAN_OPTIONS: 'detect_leaks=0:abort_on_error=1',

@@ -1,4 +1,4 @@
-// Stands in for `fast-check` in test processes, so that no property test draws a seed of its own.
+// Replaces `fast-check` in test processes so that all property tests use the same fixed seed.
 import fc from 'fast-check';
 import { SEED } from '../test/harness/rounds.ts';
 
@@ -6,5 +6,4 @@ fc.configureGlobal({ seed: SEED });
 
 export * from 'fast-check';
 /* oxlint-disable import/no-default-export -- the library has one */
-/** The library, with the seed set. */
 export default fc;

@@ -1,4 +1,4 @@
-// Given to `node --import` with `--test`: what every test process needs before its file is loaded.
+// Loaded with `node --import` under `--test`. Sets up each test process before its file is loaded.
 import { registerHooks } from 'node:module';
 import process from 'node:process';
 import './direct-imports.mjs';
@@ -6,7 +6,7 @@ import './end-of-tests.mjs';
 
 const seeded = new URL('./seeded-fast-check.ts', import.meta.url).href;
 
-// The process that spawns the test processes has no tests.
+// Skip the parent process of the test runner, which has no tests.
 if (process.env.NODE_TEST_CONTEXT !== undefined) {
   registerHooks({
     resolve: (specifier, context, nextResolve) =>

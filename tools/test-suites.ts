@@ -1,4 +1,4 @@
-/** Which test files belong to which suite. Every test file is in `unit`, `system`, `interop` or `foreign`. */
+/** Assigns test files to suites. Every test file is in `unit`, `system`, `interop` or `foreign`. */
 import { globSync } from 'node:fs';
 import { sep } from 'node:path';
 import { ROOT } from './tidy/source.ts';
@@ -7,12 +7,12 @@ import { ROOT } from './tidy/source.ts';
 export interface Suite {
   readonly patterns: readonly string[];
   readonly exclude?: readonly string[];
-  /** Files that run concurrently. */
+  /** Number of files to run concurrently. */
   readonly concurrency: number;
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests that start processes or whole clusters, open released data, or replay many simulations. */
+/** Tests that start processes or clusters, open data from released versions, or replay many simulations. */
 const SYSTEM = [
   'test/{cli,cluster,damage,released}/**/*.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
@@ -21,7 +21,7 @@ const SYSTEM = [
 ];
 const INTEROP = ['test/interop/**/*.test.ts'];
 
-/** Interop tests that also make sense against three nodes; the others inspect or compare single processes. */
+/** Interop tests that can also run against three nodes. The others inspect or compare single processes. */
 const ON_CLUSTER = [
   'clients',
   'codecs',
@@ -36,14 +36,14 @@ const ON_CLUSTER = [
   'rolling-migration',
 ];
 
-/** The suites by the flag that selects them. */
+/** The suites, keyed by the flag that selects them. */
 export const SUITES = {
   unit: {
     patterns: ['{src,sim,tools,bench,test}/**/*.test.ts'],
     exclude: [...SYSTEM, ...INTEROP],
     concurrency: 3,
   },
-  // These mostly wait for timeouts.
+  // These tests mostly wait for timeouts, so more of them can run concurrently.
   system: { patterns: SYSTEM, concurrency: 4 },
   interop: { patterns: INTEROP, concurrency: 2 },
   cluster: {
@@ -62,7 +62,7 @@ export const SUITES = {
   },
 } as const satisfies Record<string, Suite>;
 
-/** The files of a suite, relative to the checkout and with `/`. */
+/** Returns the files of a suite as `/`-separated paths relative to the repository root. */
 export function filesOf({ patterns, exclude = [] }: Suite): string[] {
   const excluded = new Set(globSync([...exclude], { cwd: ROOT }));
   return globSync([...patterns], { cwd: ROOT })

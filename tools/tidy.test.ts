@@ -1,4 +1,4 @@
-// Holds the house rules of CONTRIBUTING.md against the sources; the table itself is tools/tidy/rooms.ts.
+// Enforces the rules in CONTRIBUTING.md. The module table is in tools/tidy/modules.ts.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,11 +1,11 @@
 /**
- * Builds the released version that stands for a format, and writes `testdata/released/format-N/` with it:
+ * Builds the release that defines a data format and uses it to write `testdata/released/format-N/`.
  *
- *     node tools/write-released.ts 2
+ * Usage: node tools/write-released.ts 2
  *
- * takes the commit of format 2 from `testdata/released/formats.json`, where its line is added first. Programs
- * written against it are put into `programs/` there by hand, among them its examples. What is kept of a
- * format is never changed afterwards. `ODRADEK_CHECKOUT` names an existing build of that commit.
+ * First add the format and its commit to `testdata/released/formats.json`. Copy programs written against that
+ * release, including its examples, into `programs/` manually. The fixtures of a format must never change
+ * afterwards. `ODRADEK_CHECKOUT` can point to an existing build of the commit.
  */
 import { join } from 'node:path';
 import process from 'node:process';

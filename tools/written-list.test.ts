@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-/** What a generator says of its page. */
+/** Asserts that a generator reports its page as up to date. */
 function check(generator: string): void {
   const run = spawnSync(process.execPath, [join(import.meta.dirname, generator), '--check'], {
     encoding: 'utf8',

@@ -1,4 +1,4 @@
-// Parts of pages that a program writes, between two comments of the page.
+// Updates a generated section of a page, delimited by two marker comments.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import process from 'node:process';
@@ -7,9 +7,9 @@ import { ROOT } from './tidy/source.ts';
 const END = '<!-- end of what is written -->\n';
 
 /**
- * Puts `list` into a page between the comments that name the running program. With `--check` on the command
- * line it only says whether it stands there, and the process fails if not.
- * @param page its path below the checkout
+ * Writes `content` between the markers that name the running script. With `--check` on the command line it
+ * only compares, and sets a failing exit code if the section is out of date.
+ * @param page path relative to the repository root
  */
 export function writeList(page: string, list: string): void {
   const program = `tools/${basename(process.argv[1] ?? '')}`;

@@ -1,4 +1,4 @@
-// `npm run soak`: runs the stages that have not yet passed on this version of the code.
+// `npm run soak`: runs the stages that have not yet passed on the current version of the code.
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash, randomInt } from 'node:crypto';
 import { join } from 'node:path';
@@ -29,7 +29,7 @@ const { values, positionals } = parseArgs({
   },
 });
 
-/** Changes with every commit and every edit of a tracked file. */
+/** Returns a hash of the tracked files, including uncommitted changes. */
 function codeVersion(): string {
   const git = (...args: string[]): Buffer => execFileSync('git', args, { cwd: ROOT, maxBuffer: 1 << 28 });
   return createHash('sha256')

@@ -1,15 +1,15 @@
-/** Which stages of a soak have passed, kept in a file so that an interrupted soak resumes. */
+/** Persists which soak stages have passed, so that an interrupted run can resume. */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** A soak of one version of the code with one seed. */
+/** The progress of a soak run for one code version and seed. */
 export interface Progress {
   readonly version: string;
   readonly seed: number;
   readonly passed: readonly string[];
 }
 
-/** The saved progress if it is of this version and, where one is given, of this seed. */
+/** Returns the saved progress if it matches the version and, if given, the seed. */
 export function loadProgress(path: string, version: string, seed: number | undefined): Progress | null {
   if (!existsSync(path)) return null;
   const saved = JSON.parse(readFileSync(path, 'utf8')) as Progress;

@@ -1,14 +1,14 @@
-/** What `npm run soak` runs: everything that is too long or too random for `.ci/run`. */
+/** The stages of `npm run soak`: all tests that are too slow or too random for `.ci/run`. */
 
-/** One resumable step. */
+/** A unit of work that is skipped on resume once it has passed. */
 export interface Stage {
   readonly name: string;
-  /** Arguments of `node`. */
+  /** Arguments to `node`. */
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Seeds of each scenario of the simulator; `any` lets the seed pick a single-broker scenario. */
+/** Number of seeds per simulator scenario. `any` lets the seed select a single-broker scenario. */
 const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   any: 1000,
   groups: 500,
@@ -21,19 +21,22 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   availability: 500,
   'default-timeouts': 250,
 };
-/** Bounds the work that an interruption loses. */
+/** Limits the work lost when a run is interrupted. */
 const SEEDS_PER_STAGE = 250;
 const INTEROP_SHARDS = 4;
 const DAMAGE_PARTS = 20;
 
-/** All stages, the cheap ones first. @param seed first seed of the simulations, and seed of all else */
+/**
+ * Returns all stages, cheapest first.
+ * @param seed the first simulation seed, also used for all other stages
+ */
 export function soakStages(seed: number): Stage[] {
   const seeded = ['--seed', String(seed)];
   const random = { ODRADEK_ROUNDS: 'full', ODRADEK_SEED: String(seed), ODRADEK_QUORUM_SEED: String(seed) };
   const tests = (name: string, args: readonly string[], env = {}): Stage => ({
     name,
     args: ['tools/run-tests.ts', ...args],
-    // A missing third-party program fails the stage instead of skipping its tests.
+    // With CI set, a missing third-party program fails the stage instead of skipping its tests.
     env: { CI: 'true', ...env },
   });
   return [

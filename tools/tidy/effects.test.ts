@@ -1,5 +1,5 @@
-// `src/config/effects.ts` says which settings do nothing. The sources say whether that is so: what acts is
-// read somewhere.
+// Checks the list of no-effect settings in `src/config/effects.ts` against the sources: a setting has an
+// effect only if some code reads it.
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,10 +11,7 @@ import { topicConfigs } from '../../src/config/tables/topic.ts';
 
 const ROOT = join(import.meta.dirname, '../../src');
 
-/**
- * Files that name settings without acting on them: definitions, defaults, and checks of one against the
- * other.
- */
+/** Files that mention settings without using them: definitions, defaults and cross-setting validation. */
 const NO_READERS = [
   'config/tables/',
   'config/config-synonyms.ts',
@@ -27,12 +24,12 @@ const NO_READERS = [
   'config/relations.ts',
 ];
 
-/** Settings that are parsed in one place for whoever reads the other. */
+/** Maps a setting to another one that it is parsed and read together with. */
 const READ_WITH: ReadonlyMap<string, string> = new Map([
   ['max.connections.per.ip.overrides', 'max.connections.per.ip'],
 ]);
 
-/** Settings that are checked where others are read, and do nothing. */
+/** Settings that are validated alongside others but have no effect. */
 const ONLY_CHECKED: ReadonlySet<string> = new Set(['group.share.assignors']);
 
 const sources = globSync('**/*.ts', { cwd: ROOT })
@@ -40,7 +37,7 @@ const sources = globSync('**/*.ts', { cwd: ROOT })
   .map((file) => readFileSync(join(ROOT, file), 'utf8'))
   .join('\n');
 
-/** Broker settings that act as the default or as a bound of a config of topics or groups that acts. */
+/** Broker settings that supply the default or a bound for an effective topic or group config. */
 const readByOthers = new Set<string | null>([
   ...Object.entries(topicConfigs)
     .filter(([name]) => whyIneffective('topic', name) === null)

@@ -1,11 +1,8 @@
-/**
- * The house rules as data: who may import whom, what is banned where, and the exceptions that may only
- * shrink.
- */
+/** The code rules as data: allowed imports, banned APIs, size limits and their exceptions. */
 
 /**
- * What each room under `src/` may import besides itself and `base`. A room is a folder; those of `broker/`
- * are rooms of their own.
+ * The modules that each module may import in addition to `base`. A module is a folder directly under `src/`,
+ * except that each subfolder of `broker/` is a separate module.
  */
 export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   base: [],
@@ -102,16 +99,16 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
   cli: ['config', 'io', 'protocol', 'records', 'log', 'metadata', 'security', 'client', 'node'],
 };
 
-/** Rooms whose code is pure: no async, no clock, no I/O. */
+/** Modules that must not use async, clocks or I/O. */
 export const PURE_ROOMS: readonly string[] = ['raft', 'controller', 'coordinator'];
 
-/** The one folder that may touch the system. */
+/** The only folder that may call operating system APIs. */
 export const SYSTEM_FOLDER = 'src/io/node/';
 
-/** Rooms that choose an implementation of the ports: what a user starts. */
+/** The entry point modules, which select the port implementations. */
 export const PORT_CHOOSERS: ReadonlySet<string> = new Set(['cli', 'embedded']);
 
-/** Node modules that only the system folder imports. */
+/** Node modules that only `SYSTEM_FOLDER` may import. */
 export const BANNED_MODULES: ReadonlySet<string> = new Set(
   [
     'child_process',
@@ -136,7 +133,7 @@ export const BANNED_MODULES: ReadonlySet<string> = new Set(
   ].map((name) => `node:${name}`),
 );
 
-/** Globals, or members of globals, that only the system folder uses. */
+/** Globals and their members that only `SYSTEM_FOLDER` may use. */
 export const BANNED_GLOBALS: ReadonlySet<string> = new Set([
   'Date.now',
   'Math.random',
@@ -150,12 +147,11 @@ export const BANNED_GLOBALS: ReadonlySet<string> = new Set([
   'fetch',
 ]);
 
-/** Longest file and function, in lines. */
 export const MAX_FILE_LINES = 600;
 export const MAX_FUNCTION_LINES = 70;
 
-/** Files over the limit and the size they may have at most; a row is removed when its file fits. */
+/** Files that exceed `MAX_FILE_LINES`, with their individual limits. Remove an entry once its file fits. */
 export const LONG_FILES: Readonly<Record<string, number>> = {};
 
-/** Functions over the limit as `file#name`, and the size they may have at most. */
+/** Functions that exceed `MAX_FUNCTION_LINES`, keyed by `file#name`, with their individual limits. */
 export const LONG_FUNCTIONS: Readonly<Record<string, number>> = {};

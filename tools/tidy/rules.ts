@@ -1,6 +1,4 @@
-/**
- * The rules of the tidy test: each takes parsed sources and returns one line for every place that breaks it.
- */
+/** The rules of the tidy test. Each takes parsed sources and returns one message per violation. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
@@ -17,14 +15,14 @@ import {
 } from './rooms.ts';
 import { isNode, isTestPath, type Node, ROOT, resolveImport, type Source, walk } from './source.ts';
 
-/** The room of a path under `src/`, null for the package entry and for all else. */
+/** Returns the module of a path under `src/`, or null for the package entry point and any other path. */
 function roomOf(path: string): string | null {
   return /^src\/(broker\/[^/]+|[^/]+)\//.exec(path)?.[1] ?? null;
 }
 
 /**
- * True where the ban on clocks, randomness, timers and I/O holds: the broker and the simulator, not their
- * tests.
+ * Whether clocks, randomness, timers and I/O are banned in a file. This covers the broker and the simulator,
+ * but not their tests.
  */
 function isDeterministic(source: Source): boolean {
   if (source.isTest || source.path.startsWith(SYSTEM_FOLDER)) return false;
@@ -33,8 +31,8 @@ function isDeterministic(source: Source): boolean {
 }
 
 /**
- * A room imports only what its row names; nothing under `src/` imports what lies beside it; only the
- * composition roots reach into `io/node`.
+ * Checks that a module imports only what `MODULES` allows, that nothing in `src/` imports from outside it,
+ * and that only the composition roots import `io/node`.
  */
 export function roomViolations(sources: readonly Source[]): string[] {
   const found: string[] = [];
@@ -67,7 +65,9 @@ export function roomViolations(sources: readonly Source[]): string[] {
   return found;
 }
 
-/** Outside their tests, `src/` and `sim/` import no test file, no test helper and nothing from `test/`. */
+/**
+ * Checks that non-test code in `src/` and `sim/` imports no test file, test helper or anything in `test/`.
+ */
 export function testImportViolations(sources: readonly Source[]): string[] {
   return sources
     .filter(({ path, isTest }) => !isTest && /^(src|sim)\//.test(path))
@@ -80,7 +80,7 @@ export function testImportViolations(sources: readonly Source[]): string[] {
     );
 }
 
-/** Every relative import names an existing file with its `.ts` (or `.mjs`) ending. */
+/** Checks that every relative import has a file extension and refers to an existing file. */
 export function importPathViolations(sources: readonly Source[]): string[] {
   const found: string[] = [];
   for (const source of sources) {
@@ -94,7 +94,7 @@ export function importPathViolations(sources: readonly Source[]): string[] {
   return found;
 }
 
-/** Import cycles, each as the chain of its files. */
+/** Reports each import cycle as a chain of files. */
 export function importCycles(sources: readonly Source[]): string[] {
   const edges = new Map<string, string[]>();
   for (const source of sources) {
@@ -120,7 +120,7 @@ export function importCycles(sources: readonly Source[]): string[] {
   return found;
 }
 
-/** Clocks, randomness, timers and I/O outside `io/node`, and `async` in pure rooms. */
+/** Reports clocks, randomness, timers and I/O outside `io/node`, and `async` in pure modules. */
 export function determinismViolations(sources: readonly Source[]): string[] {
   const found: string[] = [];
   for (const source of sources.filter(isDeterministic)) {
@@ -147,7 +147,7 @@ export function determinismViolations(sources: readonly Source[]): string[] {
   return found;
 }
 
-/** `Date.now` or `setTimeout` for a node that reads such a global, else null. */
+/** Returns the global that a node may refer to, such as `Date.now` or `setTimeout`, or null. */
 function globalName(node: Node, parent: Node | null): string | null {
   if (node.type === 'MemberExpression' && node['computed'] === false) {
     const object = identifier(node['object']);
@@ -173,8 +173,8 @@ function identifier(node: unknown): string | null {
 }
 
 /**
- * Files and functions over their limit, and exceptions that are no longer needed. `files` maps a path to its
- * number of lines.
+ * Reports files and functions over their size limit, and exceptions that are no longer needed.
+ * @param files line count by path
  */
 export function sizeViolations(sources: readonly Source[], files: ReadonlyMap<string, number>): string[] {
   const found: string[] = [];
@@ -203,8 +203,8 @@ export function sizeViolations(sources: readonly Source[], files: ReadonlyMap<st
 }
 
 /**
- * Name and length of every function. Callbacks of `suite` and `describe` only hold tests and are not counted;
- * a subtest counts by itself and not within its test.
+ * Returns the name and length of every function. `suite` and `describe` callbacks are skipped because they
+ * only group tests. A subtest is measured separately from its parent test.
  */
 function functionSizes(source: Source): { name: string; lines: number; line: number }[] {
   const sizes: { name: string; lines: number; line: number }[] = [];
@@ -225,7 +225,7 @@ function functionSizes(source: Source): { name: string; lines: number; line: num
   return sizes;
 }
 
-/** Lines of the calls of `t.test` within a function. */
+/** Returns the number of lines in a function that belong to `t.test` calls. */
 function subtestLines(source: Source, within: Node): number {
   let lines = 0;
   walk(within, (node) => {
@@ -243,7 +243,7 @@ function subtestLines(source: Source, within: Node): number {
   return lines;
 }
 
-/** Default exports, which let importers give one thing several names. */
+/** Reports default exports, which let importers use different names for the same thing. */
 export function defaultExports(sources: readonly Source[]): string[] {
   return sources
     .filter(({ path }) => /^(src|sim|bench|test)\//.test(path))

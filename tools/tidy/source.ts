@@ -1,12 +1,12 @@
-/** Reads the checkout's sources once, as text and as syntax trees, for the tidy test. */
+/** Reads and parses the repository's sources for the tidy test. */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { parseSync } from 'oxc-parser';
 
-/** The checkout. */
+/** Root of the repository. */
 export const ROOT = resolve(import.meta.dirname, '../..');
 
-/** A node of the syntax tree (ESTree with TypeScript), as far as the rules look into it. */
+/** The parts of a syntax tree node (ESTree with TypeScript) that the rules use. */
 export interface Node {
   readonly type: string;
   readonly start: number;
@@ -14,39 +14,42 @@ export interface Node {
   readonly [key: string]: unknown;
 }
 
-/** One TypeScript file. */
+/** A parsed TypeScript file. */
 export interface Source {
-  /** Path below the checkout, with `/`. */
+  /** `/`-separated path relative to the repository root. */
   readonly path: string;
   readonly text: string;
   readonly program: Node;
   readonly isTest: boolean;
   /** Every module specifier that is imported or re-exported, as written. */
   readonly imports: readonly string[];
-  /** Number of the line (from 1) that holds position `at`. */
+  /** Returns the 1-based line number of a character position. */
   lineOf(at: number): number;
 }
 
-/** True for a test file and for the test helpers in a `testing/` folder under `src/`. */
+/** Whether a path is a test file or a helper in a `testing/` folder under `src/`. */
 export function isTestPath(path: string): boolean {
   return path.endsWith('.test.ts') || /^src\/(.+\/)?testing\//.test(path);
 }
 
-/** Paths of all files that match, below the checkout, sorted. */
+/** Returns the sorted paths that match the glob patterns, relative to the repository root. */
 export function list(...patterns: string[]): string[] {
   return globSync(patterns, { cwd: ROOT })
     .map((path) => path.replaceAll('\\', '/'))
     .sort();
 }
 
-/** Parses every TypeScript file of the checkout. @throws Error when one does not parse. */
+/**
+ * Parses every TypeScript file in the repository.
+ * @throws Error on a syntax error
+ */
 export function readSources(): Source[] {
   return list('{src,sim,bench,test,tools,examples}/**/*.ts')
     .filter((path) => !path.includes('testdata/'))
     .map((path) => readSource(path));
 }
 
-/** Parses one file; `text` stands in for its content where it is given. */
+/** Parses one file. If `text` is given, it is used instead of the file's contents. */
 export function readSource(path: string, text: string = readFileSync(join(ROOT, path), 'utf8')): Source {
   const parsed = parseSync(path, text, { lang: 'ts', sourceType: 'module' });
   if (parsed.errors.length > 0) throw new Error(`${path} does not parse: ${parsed.errors[0]?.message}`);
@@ -72,12 +75,14 @@ export function readSource(path: string, text: string = readFileSync(join(ROOT, 
   };
 }
 
-/** Path (below the checkout) of a relative import. */
+/** Resolves a relative import to a path relative to the repository root. */
 export function resolveImport(from: string, specifier: string): string {
   return relative(ROOT, resolve(ROOT, dirname(from), specifier)).replaceAll('\\', '/');
 }
 
-/** Calls `visit` for every node below (and with) `node`, parents first; false from it skips what is below. */
+/**
+ * Visits `node` and its descendants in pre-order. If `visit` returns false, the node's children are skipped.
+ */
 export function walk(
   node: Node,
   visit: (node: Node, parent: Node | null) => boolean | undefined,
@@ -92,7 +97,6 @@ export function walk(
   }
 }
 
-/** True for a syntax tree node. */
 export function isNode(value: unknown): value is Node {
   return typeof value === 'object' && value !== null && typeof (value as Node).type === 'string';
 }
