@@ -41,7 +41,7 @@ function readMutant(path: string): Mutant {
   const invariant = /^Invariant: (.+)$/m.exec(head)?.[1];
   const seed = /^Seed: (\d+)$/m.exec(head)?.[1];
   if (invariant === undefined || seed === undefined)
-    throw new Error(`${path} does not name its Invariant: and Seed:`);
+    throw new Error(`${path} is missing an Invariant: or Seed: header`);
   const scenario = /^Scenario: ([\w-]+)$/m.exec(head)?.[1] ?? null;
   const isRaft = /^Simulator: raft$/m.test(head);
   const command = isRaft ? ['sim/cli/raft.ts'] : ['sim/main.ts', '--outside'];
@@ -59,7 +59,8 @@ function plant(mutant: Mutant): string {
     encoding: 'utf8',
     env: { ...process.env, GIT_CEILING_DIRECTORIES: tmpdir() },
   });
-  if (apply.status !== 0) throw new Error(`${mutant.path} no longer applies; make it anew.\n${apply.stderr}`);
+  if (apply.status !== 0)
+    throw new Error(`${mutant.path} no longer applies; regenerate it.\n${apply.stderr}`);
   return copy;
 }
 
@@ -75,7 +76,8 @@ function isFound(mutant: Mutant, copy: string): boolean {
   if (isFoundBy(mutant, copy, ['--seed', String(mutant.seed)])) return true;
   const count = isRaft ? SEARCHED_RAFT_SEEDS : SEARCHED_SEEDS;
   console.log(
-    `       not by its pinned seed ${mutant.seed} any more: looking among ${count}, pin what is found`,
+    `       pinned seed ${mutant.seed} no longer detects it; searching ${count} seeds (use --pin to ` +
+      'save the result)',
   );
   return isFoundBy(mutant, copy, search(count));
 }
@@ -114,5 +116,5 @@ for (const mutant of mutants) {
     rmSync(copy, { recursive: true, force: true });
   }
 }
-console.log(`${mutants.length - missed} of ${mutants.length} planted errors were found`);
+console.log(`${mutants.length - missed} of ${mutants.length} mutants were detected`);
 process.exit(missed === 0 ? 0 : 1);

@@ -17,11 +17,11 @@ import { list, ROOT, readSource, readSources } from './tidy/source.ts';
 
 const sources = readSources();
 
-test('the tree has sources to look at', () => {
+test('the source files are found', () => {
   assert.ok(sources.length > 20, `only ${sources.length} files were found`);
 });
 
-test('a room imports only what the table allows', () => {
+test('a module imports only what the module table allows', () => {
   assert.deepEqual(roomViolations(sources), []);
 });
 
@@ -29,7 +29,7 @@ test('the product and the simulator import no test code', () => {
   assert.deepEqual(testImportViolations(sources), []);
 });
 
-test('test code is a test file, a testing folder under src/, or test/', () => {
+test('test files, testing folders under src/ and everything in test/ are treated as test code', () => {
   const count = (path: string, specifier: string) =>
     testImportViolations([readSource(path, `import '${specifier}';`)]).length;
   assert.equal(count('src/log/x.ts', './y.test.ts'), 1);
@@ -42,7 +42,7 @@ test('test code is a test file, a testing folder under src/, or test/', () => {
   assert.equal(count('src/log/testing/x.ts', '../../../test/harness/y.ts'), 0);
 });
 
-test('every relative import names an existing file with its ending', () => {
+test('every relative import has an extension and refers to an existing file', () => {
   assert.deepEqual(importPathViolations(sources), []);
 });
 
@@ -50,11 +50,11 @@ test('there is no import cycle', () => {
   assert.deepEqual(importCycles(sources), []);
 });
 
-test('nothing outside io/node touches clocks, randomness, timers or the system', () => {
+test('only io/node uses clocks, randomness, timers or system APIs', () => {
   assert.deepEqual(determinismViolations(sources), []);
 });
 
-test('files and functions fit their limits', () => {
+test('files and functions are within their size limits', () => {
   const files = new Map<string, number>();
   for (const path of list(
     '{src,sim,bench,test,tools,examples}/**/*.{ts,mjs}',
@@ -75,10 +75,10 @@ test('every mutant still applies', () => {
     const { status } = spawnSync('git', ['apply', '--check', path], { cwd: ROOT });
     return status !== 0;
   });
-  assert.deepEqual(broken, [], 'make these patches anew, on the code as it is');
+  assert.deepEqual(broken, [], 'regenerate these patches against the current code');
 });
 
-test('the rules find what they are for', () => {
+test('the source rules detect violations', () => {
   const bad = (path: string, text: string) => [readSource(path, text)];
   assert.equal(roomViolations(bad('src/log/x.ts', "import { a } from '../broker/y.ts';")).length, 1);
   assert.equal(roomViolations(bad('src/raft/x.ts', "import { a } from '../io/node/clock.ts';")).length, 1);

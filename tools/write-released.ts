@@ -21,7 +21,7 @@ const ENDINGS: readonly Ending[] = ['stopped', 'killed'];
 
 const found = FORMATS.find(({ format }) => String(format) === process.argv[2]);
 if (found === undefined) {
-  console.error(`give one of the formats ${FORMATS.map(({ format }) => format).join(', ')}`);
+  console.error(`specify one of these formats: ${FORMATS.map(({ format }) => format).join(', ')}`);
   process.exit(2);
 }
 console.log(`building ${found.commit}`);
@@ -29,12 +29,12 @@ const directory = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(found.commit).d
 keep(found.format, 'surface.json', await readSurface(directory));
 await keepCommands(found.format, directory);
 for (const ending of ENDINGS) {
-  console.log(`writing directories of a broker that is ${ending}`);
+  console.log(`writing the data directories of a ${ending} broker`);
   const { path, remove } = temporaryDirectory('released');
   keepDirectories(found.format, ending, path, await writeDirectories(directory, path, ending));
   remove();
 }
-console.log('writing directories of a cluster');
+console.log('writing the data directories of a cluster');
 const root = temporaryDirectory('released');
 keepDirectories(found.format, 'cluster', root.path, await writeCluster(directory, root.path));
 root.remove();

@@ -11,6 +11,7 @@ function check(generator: string): void {
   assert.equal(run.status, 0, run.stdout + run.stderr);
 }
 
-test('docs/compatibility.md says what the broker advertises', () => check('generate-compatibility.ts'));
+test('docs/compatibility.md lists the APIs that the broker advertises', () =>
+  check('generate-compatibility.ts'));
 
 test('docs/operations.md lists the metrics', () => check('generate-metrics.ts'));

@@ -18,7 +18,8 @@ export function writeList(page: string, list: string): void {
   const opening = `<!-- written by ${program} -->\n`;
   const start = before.indexOf(opening) + opening.length;
   const end = before.indexOf(END, start);
-  if (start < opening.length || end < start) throw new Error(`${page} lacks the comments around the list`);
+  if (start < opening.length || end < start)
+    throw new Error(`${page} is missing the markers of the generated section`);
   const text = `${before.slice(0, start)}\n${list}\n${before.slice(end)}`;
   if (!process.argv.includes('--check')) writeFileSync(path, text);
   else if (text === before) console.log(`${page} is up to date`);

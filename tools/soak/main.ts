@@ -69,7 +69,7 @@ function main(): number {
     ({ name }) => positionals.length === 0 || positionals.some((prefix) => name.startsWith(prefix)),
   );
   if (stages.length === 0) {
-    console.error(`no stage starts with ${positionals.join(' or ')}; --list shows them`);
+    console.error(`no stage name starts with ${positionals.join(' or ')}; use --list to see the stages`);
     return 2;
   }
   const hasPassed = ({ name }: Stage): boolean => progress.passed.includes(name);

@@ -14,22 +14,25 @@ import { ROOMS } from './rooms.ts';
 
 const pages = readPages();
 
-test('decision records have at most 25 lines, and lines of text at most 110 columns', () => {
+test('ADRs have at most 25 lines, and prose lines at most 110 columns', () => {
   assert.ok(pages.length > 10, `only ${pages.length} pages were found`);
   assert.deepEqual(lengthViolations(pages), []);
 });
 
-test('comments have lines of at most 110 columns', () => {
+test('comment lines have at most 110 columns', () => {
   assert.deepEqual(commentViolations(readCode()), []);
 });
 
-test('links and paths in the pages name files that exist', () => {
+test('links and paths in the docs refer to existing files', () => {
   assert.deepEqual(linkViolations(pages), []);
 });
 
-test('comments refer to sections that docs/formats.md has', () => {
+test('comments refer only to existing sections of docs/formats.md', () => {
   const code = readCode();
-  assert.ok(code.filter(({ text }) => /formats §\d/.test(text)).length > 30, 'the code refers to formats');
+  assert.ok(
+    code.filter(({ text }) => /formats §\d/.test(text)).length > 30,
+    'too few references to docs/formats.md were found',
+  );
   assert.deepEqual(formatsViolations(code, pages), []);
 });
 
@@ -37,7 +40,7 @@ test('ARCHITECTURE.md lists the folders with their allowed imports', () => {
   assert.deepEqual(folderTableViolations(pages), []);
 });
 
-test('the rules for pages find what they are for', () => {
+test('the documentation rules detect violations', () => {
   const adr = (text: string) => [{ path: 'docs/adr/0001-x.md', text }];
   assert.equal(lengthViolations(adr('a\n'.repeat(MAX_ADR_LINES))).length, 0);
   assert.equal(lengthViolations(adr('a\n'.repeat(MAX_ADR_LINES + 1))).length, 1);

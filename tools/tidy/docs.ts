@@ -39,7 +39,7 @@ export function lengthViolations(pages: readonly Page[]): string[] {
   for (const page of pages) {
     const lines = page.text.trimEnd().split('\n');
     if (page.path.startsWith('docs/adr/') && lines.length > MAX_ADR_LINES)
-      found.push(`${page.path} has ${lines.length} lines, at most ${MAX_ADR_LINES} are allowed`);
+      found.push(`${page.path} has ${lines.length} lines (limit: ${MAX_ADR_LINES})`);
     if (page.path === GENERATED_PAGE) continue;
     for (const { line, text } of proseOf(page)) {
       if (text.length > MAX_DOC_COLUMNS)
@@ -75,7 +75,7 @@ export function linkViolations(pages: readonly Page[]): string[] {
     for (const [, target = ''] of text.matchAll(
       /`((?:src|sim|test|tools|bench|native|testdata|docs|examples)\/[\w./-]*)`/g,
     )) {
-      if (!existsSync(join(ROOT, target))) found.push(`${path} names ${target}: no such file`);
+      if (!existsSync(join(ROOT, target))) found.push(`${path} refers to ${target}: no such file`);
     }
   }
   return found;

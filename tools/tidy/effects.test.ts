@@ -52,7 +52,7 @@ function isRead(name: string): boolean {
   return sources.includes(`'${READ_WITH.get(name) ?? name}'`) || readByOthers.has(name);
 }
 
-test('a setting that acts is read in the sources, and one that is said to have no effect is not', () => {
+test('a setting is read in the sources if and only if it is not listed as having no effect', () => {
   const wrong: string[] = [];
   const kinds: readonly (readonly [ConfigKind, Iterable<string>])[] = [
     ['broker', brokerConfigNames()],
@@ -62,11 +62,11 @@ test('a setting that acts is read in the sources, and one that is said to have n
   for (const [kind, names] of kinds) {
     for (const name of names) {
       const acts = whyIneffective(kind, name) === null;
-      if (acts && !isRead(name)) wrong.push(`${kind} config ${name} is read nowhere: add it to effects.ts`);
+      if (acts && !isRead(name)) wrong.push(`${kind} config ${name} is never read: add it to effects.ts`);
       if (!acts && isRead(name)) wrong.push(`${kind} config ${name} is read: remove it from effects.ts`);
     }
   }
-  assert.deepEqual(wrong, [], 'then run node tools/generate-config-docs.ts');
+  assert.deepEqual(wrong, [], 'after fixing these, run node tools/generate-config-docs.ts');
 });
 
 test('a dynamic config is read from the effective configuration', () => {

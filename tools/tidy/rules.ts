@@ -41,7 +41,7 @@ export function roomViolations(sources: readonly Source[]): string[] {
     if (room === null || source.isTest) continue;
     const allowed = ROOMS[room];
     if (allowed === undefined) {
-      found.push(`${source.path}: room ${room} has no row in the table`);
+      found.push(`${source.path}: module ${room} is missing from MODULES`);
       continue;
     }
     for (const specifier of source.imports.filter((name) => name.startsWith('.'))) {
@@ -49,7 +49,8 @@ export function roomViolations(sources: readonly Source[]): string[] {
       const other = roomOf(target);
       if (other === null || !(other === room || other === 'base' || allowed.includes(other))) {
         found.push(
-          `${source.path} imports ${target}: room ${room} may import ${['base', ...allowed].join(', ')}`,
+          `${source.path} imports ${target}: module ${room} may import only ` +
+            `${['base', ...allowed].join(', ')}`,
         );
       } else if (
         target.startsWith(SYSTEM_FOLDER) &&
@@ -57,7 +58,8 @@ export function roomViolations(sources: readonly Source[]): string[] {
         !PORT_CHOOSERS.has(room)
       ) {
         found.push(
-          `${source.path} imports ${target}: only ${[...PORT_CHOOSERS].join(' and ')} choose an implementation of the ports`,
+          `${source.path} imports ${target}: only ${[...PORT_CHOOSERS].join(' and ')} may import port ` +
+            'implementations',
         );
       }
     }
@@ -125,22 +127,23 @@ export function determinismViolations(sources: readonly Source[]): string[] {
   const found: string[] = [];
   for (const source of sources.filter(isDeterministic)) {
     for (const name of source.imports)
-      if (BANNED_MODULES.has(name)) found.push(`${source.path} imports ${name}: only ${SYSTEM_FOLDER} may`);
+      if (BANNED_MODULES.has(name))
+        found.push(`${source.path} imports ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
     const pure = PURE_ROOMS.includes(roomOf(source.path) ?? '');
     walk(source.program, (node, parent) => {
       const name = globalName(node, parent);
       const at = `${source.path}:${source.lineOf(node.start)}`;
       if (name !== null && BANNED_GLOBALS.has(name))
-        found.push(`${at} uses ${name}: only ${SYSTEM_FOLDER} may`);
+        found.push(`${at} uses ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
       if (
         node.type === 'NewExpression' &&
         identifier(node['callee']) === 'Date' &&
         (node['arguments'] as Node[]).length === 0
       ) {
-        found.push(`${at} uses new Date(): only ${SYSTEM_FOLDER} may`);
+        found.push(`${at} uses new Date(), which is allowed only in ${SYSTEM_FOLDER}`);
       }
       if (pure && (node['async'] === true || node.type === 'AwaitExpression'))
-        found.push(`${at} is async: room ${roomOf(source.path)} is pure`);
+        found.push(`${at} is async, but module ${roomOf(source.path)} must be pure`);
       return undefined;
     });
   }
@@ -180,12 +183,12 @@ export function sizeViolations(sources: readonly Source[], files: ReadonlyMap<st
   const found: string[] = [];
   for (const [path, lines] of files) {
     const most = LONG_FILES[path] ?? MAX_FILE_LINES;
-    if (lines > most) found.push(`${path} has ${lines} lines, at most ${most} are allowed`);
+    if (lines > most) found.push(`${path} has ${lines} lines (limit: ${most})`);
     if (path in LONG_FILES && lines <= MAX_FILE_LINES)
-      found.push(`${path} fits now: remove its row from LONG_FILES`);
+      found.push(`${path} is within the limit: remove it from LONG_FILES`);
   }
   for (const path of Object.keys(LONG_FILES))
-    if (!files.has(path)) found.push(`${path} is gone: remove its row from LONG_FILES`);
+    if (!files.has(path)) found.push(`${path} no longer exists: remove it from LONG_FILES`);
   const seen = new Set<string>();
   for (const source of sources) {
     for (const { name, lines, line } of functionSizes(source)) {
@@ -193,12 +196,12 @@ export function sizeViolations(sources: readonly Source[], files: ReadonlyMap<st
       if (lines <= MAX_FUNCTION_LINES) continue;
       seen.add(key);
       const most = LONG_FUNCTIONS[key] ?? MAX_FUNCTION_LINES;
-      if (lines > most)
-        found.push(`${source.path}:${line} ${name} has ${lines} lines, at most ${most} are allowed`);
+      if (lines > most) found.push(`${source.path}:${line} ${name} has ${lines} lines (limit: ${most})`);
     }
   }
   for (const key of Object.keys(LONG_FUNCTIONS))
-    if (!seen.has(key)) found.push(`${key} fits now or is gone: remove its row from LONG_FUNCTIONS`);
+    if (!seen.has(key))
+      found.push(`${key} is within the limit or no longer exists: remove it from LONG_FUNCTIONS`);
   return found;
 }
 

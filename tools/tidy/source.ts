@@ -52,7 +52,7 @@ export function readSources(): Source[] {
 /** Parses one file. If `text` is given, it is used instead of the file's contents. */
 export function readSource(path: string, text: string = readFileSync(join(ROOT, path), 'utf8')): Source {
   const parsed = parseSync(path, text, { lang: 'ts', sourceType: 'module' });
-  if (parsed.errors.length > 0) throw new Error(`${path} does not parse: ${parsed.errors[0]?.message}`);
+  if (parsed.errors.length > 0) throw new Error(`cannot parse ${path}: ${parsed.errors[0]?.message}`);
   const program: Node = { ...parsed.program };
   const lineStarts = [0];
   for (let i = 0; i < text.length; i++) if (text.charCodeAt(i) === 10) lineStarts.push(i + 1);
