@@ -10,8 +10,8 @@ const [major, minor] = process.versions.node.split('.').map(Number);
 
 if (major < 22 || (major === 22 && minor < 18)) {
   console.error(
-    `odradek needs Node 22.18 or newer to run; this is ${process.version} (${process.execPath}).\n` +
-      'On Linux x64, "npm ci" in this checkout brings Node 24 along and the npm scripts use it. ' +
+    `odradek requires Node 22.18 or newer, but this is ${process.version} (${process.execPath}).\n` +
+      'On Linux x64, "npm ci" in this checkout installs Node 24 for the npm scripts. ' +
       'Elsewhere, install Node 22.18 or newer and try again.',
   );
   process.exit(1);
@@ -24,9 +24,9 @@ if (!existsSync(join(root, 'node_modules'))) {
 const { buildAddon, crossCompilers } = await import('./build-addon.mjs');
 const log = (line) => console.error(line);
 const release = process.argv.includes('--release');
-const others = release ? Object.keys(crossCompilers).filter((arch) => arch !== process.arch) : [];
+const crossArchs = release ? Object.keys(crossCompilers).filter((arch) => arch !== process.arch) : [];
 const built = [];
-for (const arch of [process.arch, ...others]) built.push(await buildAddon({ root, arch, log }));
+for (const arch of [process.arch, ...crossArchs]) built.push(await buildAddon({ root, arch, log }));
 if (process.argv.includes('--bundle')) {
   const { bundle } = await import('./bundle.mjs');
   await bundle({ root, release, addons: built.flatMap(({ path }) => path ?? []), log });

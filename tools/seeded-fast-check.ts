@@ -5,5 +5,5 @@ import { SEED } from '../test/harness/rounds.ts';
 fc.configureGlobal({ seed: SEED });
 
 export * from 'fast-check';
-/* oxlint-disable import/no-default-export -- the library has one */
+/* oxlint-disable import/no-default-export -- mirrors the default export of fast-check */
 export default fc;

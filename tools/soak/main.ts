@@ -10,10 +10,10 @@ import { soakStages, type Stage } from './stages.ts';
 
 const HELP = `npm run soak -- [options] [NAME...]
 
-Runs the stages whose name starts with a NAME, or all. A stage that has passed on the same code is skipped.
+Runs the stages whose names start with NAME (default: all). Stages that already passed on this code are skipped.
 
   --list      show the stages, their state and their commands
-  --restart   forget which stages have passed, and draw a new seed
+  --restart   discard the saved progress and choose a new seed
   --seed N    use this seed instead of a random one
 `;
 const PROGRESS_FILE = join(ROOT, '.build', 'soak.json');
