@@ -23,17 +23,17 @@ const INTEROP = ['test/interop/**/*.test.ts'];
 
 /** Interop tests that can also run against three nodes. The others inspect or compare single processes. */
 const ON_CLUSTER = [
-  'clients',
-  'codecs',
-  'consumer-groups',
-  'consumer-groups-migrate',
-  'consumer-protocol-command',
-  'crash',
-  'group-churn',
-  'groups',
-  'numbered-file',
-  'rebalance-crash',
-  'rolling-migration',
+  'test/interop/clients.test.ts',
+  'test/interop/codecs.test.ts',
+  'test/interop/consumer-groups.test.ts',
+  'test/interop/consumer-groups-migrate.test.ts',
+  'test/interop/consumer-protocol-command.test.ts',
+  'test/interop/crash.test.ts',
+  'test/interop/group-churn.test.ts',
+  'test/interop/groups.test.ts',
+  'test/interop/numbered-file.test.ts',
+  'test/interop/rebalance-crash.test.ts',
+  'test/interop/rolling-migration.test.ts',
 ];
 
 /** The suites, keyed by the flag that selects them. */
@@ -47,7 +47,7 @@ export const SUITES = {
   system: { patterns: SYSTEM, concurrency: 4 },
   interop: { patterns: INTEROP, concurrency: 2 },
   cluster: {
-    patterns: ON_CLUSTER.map((name) => `test/interop/${name}.test.ts`),
+    patterns: ON_CLUSTER,
     concurrency: 2,
     env: { ODRADEK_CLUSTER: '3' },
   },

@@ -8,20 +8,21 @@ import { brokerConfigByName, brokerConfigNames } from '../../src/config/broker-c
 import { type ConfigKind, FIXED_WHILE_RUNNING, whyIneffective } from '../../src/config/effects.ts';
 import { dynamicGroupConfigs } from '../../src/config/tables/group.ts';
 import { topicConfigs } from '../../src/config/tables/topic.ts';
+import { configInForce } from '../../src/metadata/config-in-force.ts';
 
 const ROOT = join(import.meta.dirname, '../../src');
 
 /** Files that mention settings without using them: definitions, defaults and cross-setting validation. */
 const NO_READERS = [
-  'config/tables/',
-  'config/config-synonyms.ts',
-  'config/development.ts',
-  'config/dynamic-broker-configs.ts',
-  'config/effects.ts',
-  'config/mistakes.ts',
-  'config/plugins.ts',
-  'config/read-settings.ts',
-  'config/relations.ts',
+  'src/config/tables/',
+  'src/config/config-synonyms.ts',
+  'src/config/development.ts',
+  'src/config/dynamic-broker-configs.ts',
+  'src/config/effects.ts',
+  'src/config/mistakes.ts',
+  'src/config/plugins.ts',
+  'src/config/read-settings.ts',
+  'src/config/relations.ts',
 ];
 
 /** Maps a setting to another one that it is parsed and read together with. */
@@ -33,7 +34,9 @@ const READ_WITH: ReadonlyMap<string, string> = new Map([
 const ONLY_CHECKED: ReadonlySet<string> = new Set(['group.share.assignors']);
 
 const sources = globSync('**/*.ts', { cwd: ROOT })
-  .filter((file) => !file.endsWith('.test.ts') && !NO_READERS.some((start) => file.startsWith(start)))
+  .filter(
+    (file) => !file.endsWith('.test.ts') && !NO_READERS.some((prefix) => `src/${file}`.startsWith(prefix)),
+  )
   .map((file) => readFileSync(join(ROOT, file), 'utf8'))
   .join('\n');
 
@@ -62,8 +65,10 @@ test('a setting is read in the sources if and only if it is not listed as having
   for (const [kind, names] of kinds) {
     for (const name of names) {
       const acts = whyIneffective(kind, name) === null;
-      if (acts && !isRead(name)) wrong.push(`${kind} config ${name} is never read: add it to effects.ts`);
-      if (!acts && isRead(name)) wrong.push(`${kind} config ${name} is read: remove it from effects.ts`);
+      if (acts && !isRead(name))
+        wrong.push(`${kind} config ${name} is never read: add it to src/config/effects.ts`);
+      if (!acts && isRead(name))
+        wrong.push(`${kind} config ${name} is read: remove it from src/config/effects.ts`);
     }
   }
   assert.deepEqual(wrong, [], 'after fixing these, run node tools/generate-config-docs.ts');
@@ -74,11 +79,11 @@ test('a dynamic config is read from the effective configuration', () => {
   for (const file of globSync('**/*.ts', { cwd: ROOT })) {
     if (file.endsWith('.test.ts') || file.startsWith('config/')) continue;
     const text = readFileSync(join(ROOT, file), 'utf8');
-    if (text.includes('configInForce(')) continue;
+    if (text.includes(`${configInForce.name}(`)) continue;
     for (const [, name = ''] of text.matchAll(/config\.get(?:ForListener)?\((?:\w+, )?'([\w.]+)'\)/g)) {
       const isDynamic =
         brokerConfigByName(name)?.updateMode !== 'read-only' && !FIXED_WHILE_RUNNING.has(name);
-      if (isDynamic) wrong.push(`${file} reads ${name} only at startup: use configInForce`);
+      if (isDynamic) wrong.push(`${file} reads ${name} only at startup: use ${configInForce.name}`);
     }
   }
   assert.deepEqual(wrong, []);
