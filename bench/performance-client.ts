@@ -68,16 +68,17 @@ export class PerformanceClient {
    * Measures CPU time and throughput of both brokers.
    * @param title row label, such as `records of 1 KB written`
    */
-  async rows(what: keyof typeof LOADS, title: string): Promise<Row[]> {
+  async rows(workload: keyof typeof LOADS, title: string): Promise<Row[]> {
     const { brokers, warmUpTurns, maxCost = Number.POSITIVE_INFINITY } = this.#options;
     for (let turn = 0; turn < warmUpTurns; turn++)
-      for (const broker of brokers) await this.#load(broker, SMALL_LOADS[what], this.#options.smallRecords);
+      for (const broker of brokers)
+        await this.#load(broker, SMALL_LOADS[workload], this.#options.smallRecords);
     for (let turn = 0; turn < warmUpTurns; turn++)
-      for (const broker of brokers) await this.#load(broker, LOADS[what]);
+      for (const broker of brokers) await this.#load(broker, LOADS[workload]);
     const turns: (readonly [own: Figures, other: Figures])[] = [];
     for (let turn = 0; turn < TURNS; turn++) {
-      const own = await this.#load(brokers[0], LOADS[what]);
-      turns.push([own, await this.#load(brokers[1], LOADS[what])]);
+      const own = await this.#load(brokers[0], LOADS[workload]);
+      turns.push([own, await this.#load(brokers[1], LOADS[workload])]);
     }
     const row = (read: (figures: Figures) => number, name: string, unit: string, digits: number): Row => {
       const [own, other] = [0, 1].map((side) => median(turns.map((turn) => read(turn[side] as Figures))));

@@ -170,7 +170,7 @@ export class Arena {
   }
 
   /** Wraps a program so that it runs in the node's network namespace. */
-  place(program: NodeProgram, id: number): NodeProgram {
+  onNode(program: NodeProgram, id: number): NodeProgram {
     return placed(program, this.network, id);
   }
 

@@ -49,7 +49,7 @@ export async function replaceOneByOne(
     const { code, signal } = await node.process.stop(STOP_TIMEOUT_MS);
     if (!CODES_OF_STOPPED.includes(code))
       history.report('nodes shut down cleanly', `node ${node.id} exited with ${signal ?? `code ${code}`}`);
-    node.changeProgram(arena.place(program, node.id));
+    node.changeProgram(arena.onNode(program, node.id));
     await node.process.start();
     await arena.untilInSync(IN_SYNC_TIMEOUT_MS);
     await work();

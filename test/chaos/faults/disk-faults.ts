@@ -106,7 +106,7 @@ function replicationObstacle({ plan }: Arena): string | null {
 function traced(
   disk: 'data' | 'metadata',
   calls: string,
-  what: string,
+  action: string,
 ): Pick<Fault, 'obstacle' | 'inject' | 'needsBroker'> {
   return {
     ...(disk === 'data' ? { needsBroker: true } : {}),
@@ -117,12 +117,12 @@ function traced(
       const paths = globSync('*/*.log', { cwd: directory }).map((name) => join(directory, name));
       // Without a path filter, strace would inject the fault into every file and socket.
       if (paths.length === 0) return () => undefined;
-      const fault = { calls, what, paths };
+      const fault = { calls, what: action, paths };
       const injection = await FaultInjection.attach(findTool('strace') ?? '', process.pid, fault);
       return async () => {
         await injection.lift();
         // After EIO the on-disk state is unknown until the node restarts and recovers.
-        if (what === 'error=EIO') await process.kill();
+        if (action === 'error=EIO') await process.kill();
       };
     },
   };
