@@ -78,8 +78,8 @@ function writeLicenses(root, dist, built) {
 }
 
 /**
- * Returns code that throws on import if Node is older than `minVersion` (such as `22.18`), rather than failing
- * later on a missing API.
+ * Returns code that throws on import if Node is older than `minVersion` (such as `22.18`), rather than
+ * failing later on a missing API.
  */
 function nodeVersionGuard(minVersion) {
   const [major, minor] = minVersion.split('.').map(Number);

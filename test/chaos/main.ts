@@ -1,8 +1,8 @@
 // Injects faults into a real cluster under load, and checks its availability, its logs and the client
 // history.
 //
-// npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--replicas 3] [--seed N]
-// [--faults kill,pause,…] [--sasl] [--default-timeouts] [--target odradek|kafka]
+//     npm run chaos -- [--minutes 5] [--nodes 3] [--controllers 0] [--replicas 3] [--seed N]
+//                      [--faults kill,pause,…] [--sasl] [--default-timeouts] [--target odradek|kafka]
 //
 // --controllers adds dedicated controllers to the --nodes brokers. With --from COMMIT the nodes start on that
 // commit and get a rolling upgrade instead of faults; ODRADEK_CHECKOUT can point to an existing build of it.
