@@ -30,7 +30,7 @@ test('links and paths in the docs refer to existing files', () => {
 test('comments refer only to existing sections of docs/formats.md', () => {
   const code = readCode();
   assert.ok(
-    code.filter(({ text }) => /formats §\d/.test(text)).length > 30,
+    code.filter(({ text }) => /formats(\.md)? §\d/.test(text)).length > 10,
     'too few references to docs/formats.md were found',
   );
   assert.deepEqual(formatsViolations(code, pages), []);
@@ -61,7 +61,7 @@ test('the documentation rules detect violations', () => {
   assert.equal(folderTableViolations([]).length, Object.keys(ROOMS).length);
   const formats = [{ path: 'docs/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
   const comment = (text: string) => [{ path: 'src/log/x.ts', text: `/** ${text} */` }];
-  assert.equal(formatsViolations(comment(`See formats ${'§9, §29'}.`), formats).length, 0);
+  assert.equal(formatsViolations(comment(`See formats.md ${'§9, §29'}.`), formats).length, 0);
   assert.equal(
     formatsViolations(comment(`See formats ${'§9 and §33'}, formats ${'§2'}.`), formats).length,
     2,

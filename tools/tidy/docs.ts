@@ -81,13 +81,13 @@ export function linkViolations(pages: readonly Page[]): string[] {
   return found;
 }
 
-/** Reports references such as `formats §9, §29` to sections that do not exist in docs/formats.md. */
+/** Reports references such as `formats.md §9, §29` to sections that do not exist in docs/formats.md. */
 export function formatsViolations(code: readonly Page[], pages: readonly Page[]): string[] {
   const text = pages.find(({ path }) => path === FORMATS_PAGE)?.text ?? '';
   const sections = new Set([...text.matchAll(/^## (\d+)\. /gm)].map(([, number]) => number));
   const found: string[] = [];
   for (const source of code) {
-    for (const match of source.text.matchAll(/formats (§\d+(?:(?:,| and) §\d+)*)/g)) {
+    for (const match of source.text.matchAll(/formats(?:\.md)? (§\d+(?:(?:,| and) §\d+)*)/g)) {
       for (const [, number = ''] of (match[1] ?? '').matchAll(/§(\d+)/g)) {
         if (!sections.has(number))
           found.push(`${source.path} refers to formats §${number}: ${FORMATS_PAGE} has no such section`);
