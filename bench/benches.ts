@@ -34,7 +34,7 @@ export interface Bench {
   /** Set if the benchmark can compare against the broker of another commit. */
   readonly comparesCommits?: true;
   /** @param baseline path of the built checkout to compare against */
-  run(former?: string): Promise<Row[]>;
+  run(baseline?: string): Promise<Row[]>;
 }
 
 export const BENCHES: readonly Bench[] = [

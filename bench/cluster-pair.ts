@@ -5,7 +5,7 @@ import type { ClusterNode } from '../test/harness/cluster/cluster-node.ts';
 import { leaderOf } from '../test/harness/cluster/elections.ts';
 import { NodeCluster } from '../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../test/harness/cluster/node-program.ts';
-import { FULL_FLAGS } from '../test/harness/kafka-broker.ts';
+import { PRODUCTION_JVM_FLAGS } from '../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../test/harness/kafka-tools.ts';
 import { realPorts } from '../test/harness/own-client.ts';
 import { eventually } from '../test/harness/wait.ts';
@@ -18,7 +18,7 @@ const SETTINGS = {
   // Avoid segment rolls: the fsync of a rolled segment would disturb the measurement.
   'log.segment.bytes': '2147483647',
 };
-const IN_TIME = { timeoutMs: 60_000, intervalMs: 100 };
+const WAIT_OPTIONS = { timeoutMs: 60_000, intervalMs: 100 };
 
 /** A three-node Odradek or Kafka cluster, with the client ports needed to connect to it. */
 export class BenchCluster {
@@ -50,13 +50,13 @@ export class BenchCluster {
   async createTopic(topic: NewTopic): Promise<void> {
     const admin = new Admin(this.ports, { bootstrap: this.bootstrap });
     try {
-      const [made] = await admin.createTopics([topic]);
-      if (made === undefined || made.error !== null)
-        throw made?.error ?? new Error('the CreateTopics response does not include the topic');
+      const [result] = await admin.createTopics([topic]);
+      if (result === undefined || result.error !== null)
+        throw result?.error ?? new Error('the CreateTopics response does not include the topic');
     } finally {
       admin.close();
     }
-    await eventually(`${topic.name} is in sync`, async () => await this.#isInSync(topic.name), IN_TIME);
+    await eventually(`${topic.name} is in sync`, async () => await this.#isInSync(topic.name), WAIT_OPTIONS);
   }
 
   /** Returns the topic's partitions, grouped by leader. */
@@ -92,11 +92,11 @@ export class BenchCluster {
 
 /** Starts both clusters, runs `use`, then shuts them down. */
 export async function withClusters<T>(
-  use: (own: BenchCluster, other: BenchCluster) => Promise<T>,
+  use: (odradek: BenchCluster, kafka: BenchCluster) => Promise<T>,
 ): Promise<T> {
   const tools = await KafkaTools.provide();
-  return await withCluster(ODRADEK_NODE, async (own) =>
-    withCluster(kafkaProgram(tools, FULL_FLAGS), async (other) => await use(own, other)),
+  return await withCluster(ODRADEK_NODE, async (odradek) =>
+    withCluster(kafkaProgram(tools, PRODUCTION_JVM_FLAGS), async (kafka) => await use(odradek, kafka)),
   );
 }
 
@@ -105,7 +105,7 @@ export async function withCluster<T>(
   program: NodeProgram,
   use: (cluster: BenchCluster) => Promise<T>,
 ): Promise<T> {
-  const ends: (() => Promise<void>)[] = [];
+  const cleanups: (() => Promise<void>)[] = [];
   const { ports, close } = realPorts();
   try {
     const nodes = Array.from({ length: NODES }, (_, i) => ({
@@ -114,10 +114,10 @@ export async function withCluster<T>(
       program,
     }));
     const plan = { voters: 'configured', settings: SETTINGS, nodes } as const;
-    const cluster = await NodeCluster.start({ after: (end) => void ends.push(end) }, plan);
+    const cluster = await NodeCluster.start({ after: (cleanup) => void cleanups.push(cleanup) }, plan);
     return await use(new BenchCluster(program.name, cluster, ports));
   } finally {
     await close();
-    for (const end of ends) await end();
+    for (const cleanup of cleanups) await cleanup();
   }
 }

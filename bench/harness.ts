@@ -27,11 +27,11 @@ export const ROOT = resolve(import.meta.dirname, '..');
 
 /** A row of a result table. */
 export interface Row {
-  readonly what: string;
+  readonly label: string;
   /** The measured value, with its unit. */
   readonly measured: string;
   /** The reference value measured in the same run, or the target limit. */
-  readonly beside: string;
+  readonly reference: string;
   /** The ratio to the reference value, or whether the limit was met. */
   readonly ratio: string;
   /** Longest event loop stall of the broker, if it was monitored. */
@@ -50,7 +50,7 @@ export interface Server {
   readonly pid: number;
   readonly port: number;
   /** Time from process start to the first response; 0 if not measured. */
-  readonly firstAnswerMs: number;
+  readonly firstResponseMs: number;
   /** Returns event loop statistics since the previous call. Requires `watchLoop`. */
   loop(): Promise<LoopReport>;
   stop(): Promise<void>;
@@ -70,7 +70,7 @@ export function cpuSeconds(pid: number): number {
 }
 
 /** Returns the CPU steal time of this virtual machine since boot. Linux only. */
-export function stolenSeconds(): number {
+export function stealSeconds(): number {
   const [, , , , , , , , stolen] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 9);
   return Number(stolen) / 100;
 }
@@ -81,17 +81,17 @@ export function residentBytes(pid: number): number {
 }
 
 /** Sources that a bare program needs in addition to its own file and `frames.h`. */
-const MORE_SOURCES: Readonly<Record<string, readonly string[]>> = {
+const EXTRA_SOURCES: Readonly<Record<string, readonly string[]>> = {
   ingest: ['native/checksum.c'],
   recover: ['native/checksum.c'],
 };
 
 /** Compiles a program in `bench/limits/` if it is out of date, and returns the path of the binary. */
 export function bareProgram(name: string): string {
-  const sources = [`bench/limits/${name}.c`, ...(MORE_SOURCES[name] ?? [])].map((path) => join(ROOT, path));
+  const sources = [`bench/limits/${name}.c`, ...(EXTRA_SOURCES[name] ?? [])].map((path) => join(ROOT, path));
   const binary = join(ROOT, '.build/bench', name);
-  const changedMs = [...sources, join(ROOT, 'bench/limits/frames.h')].map((path) => statSync(path).mtimeMs);
-  if (!existsSync(binary) || statSync(binary).mtimeMs < Math.max(...changedMs)) {
+  const modifiedMs = [...sources, join(ROOT, 'bench/limits/frames.h')].map((path) => statSync(path).mtimeMs);
+  if (!existsSync(binary) || statSync(binary).mtimeMs < Math.max(...modifiedMs)) {
     mkdirSync(join(ROOT, '.build/bench'), { recursive: true });
     const flags = ['-std=c11', '-D_GNU_SOURCE', '-O2', '-Wall', '-Wextra'];
     execFileSync('cc', [...flags, '-o', binary, ...sources, '-pthread'], { stdio: 'inherit' });
@@ -169,23 +169,23 @@ export async function startBroker(
   });
   brokers.add(child);
   child.once('exit', () => brokers.delete(child));
-  await firstAnswer(port, child);
-  const firstAnswerMs = performance.now() - started;
+  await awaitFirstResponse(port, child);
+  const firstResponseMs = performance.now() - started;
   recordNative(child.pid as number);
-  return server(child, port, firstAnswerMs);
+  return server(child, port, firstResponseMs);
 }
 
 /** Starts the broker of another checkout on a temporary directory that is removed at shutdown. */
-export async function startFormer(checkout: string): Promise<Server> {
+export async function startBaseline(checkout: string): Promise<Server> {
   const directory = mkdtempSync(join(tmpdir(), 'odradek-bench-'));
   const remove = () => rmSync(directory, { recursive: true, force: true });
   process.once('exit', remove);
-  const former = await startBroker(directory, { checkout });
+  const baseline = await startBroker(directory, { checkout });
   const stop = async () => {
-    await former.stop();
+    await baseline.stop();
     remove();
   };
-  return { ...former, stop };
+  return { ...baseline, stop };
 }
 
 /** Starts a bare server and reads its port from stdout. */
@@ -236,7 +236,7 @@ export interface LoadReport {
 const warnings = new Set<string>();
 
 /** Runs the load generator against a port in a child process. */
-export async function loadBeside(port: number, options: LoadOptions): Promise<LoadReport> {
+export async function runLoad(port: number, options: LoadOptions): Promise<LoadReport> {
   const { frames, seconds, ...rest } = options;
   return await withDirectory(async (directory) => {
     const path = join(directory, 'frames');
@@ -259,12 +259,12 @@ export async function loadBeside(port: number, options: LoadOptions): Promise<Lo
 }
 
 /** A set of connections held open by a child process. */
-export interface Held {
+export interface HeldConnections {
   /**
    * Waits for the next response on every connection. Returns the arrival times of the first and last, in
    * microseconds on the monotonic clock.
    */
-  answered(): Promise<{ readonly firstUs: number; readonly lastUs: number }>;
+  awaitResponses(): Promise<{ readonly firstUs: number; readonly lastUs: number }>;
   end(): Promise<void>;
 }
 
@@ -272,11 +272,15 @@ export interface Held {
  * Opens connections and sends one frame on each.
  * @param expectResponses true to wait for the responses; false if the server is expected to delay them
  */
-export async function hold(
+export async function holdConnections(
   port: number,
-  options: { readonly connections: number; readonly frames: readonly Buffer[]; readonly answered: boolean },
-): Promise<Held> {
-  const { connections, frames, answered } = options;
+  options: {
+    readonly connections: number;
+    readonly frames: readonly Buffer[];
+    readonly expectResponses: boolean;
+  },
+): Promise<HeldConnections> {
+  const { connections, frames, expectResponses } = options;
   return await withDirectory(async (directory) => {
     const path = join(directory, 'frames');
     writeFileSync(path, Buffer.concat(frames));
@@ -284,7 +288,7 @@ export async function hold(
       `port=${port}`,
       `connections=${connections}`,
       `frames=${path}`,
-      `answers=${answered ? 1 : 0}`,
+      `answers=${expectResponses ? 1 : 0}`,
     ];
     const child = spawn(bareProgram('hold'), args, { stdio: ['pipe', 'pipe', 'inherit'] });
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
@@ -295,11 +299,11 @@ export async function hold(
     };
     if ((await line()) !== 'held') throw new Error('failed to open the connections');
     return {
-      answered: async () => JSON.parse(await line()) as { firstUs: number; lastUs: number },
+      awaitResponses: async () => JSON.parse(await line()) as { firstUs: number; lastUs: number },
       end: async () => {
-        const gone = new Promise((done) => child.once('exit', done));
+        const exited = new Promise((done) => child.once('exit', done));
         child.kill('SIGKILL');
-        await gone;
+        await exited;
       },
     };
   });
@@ -311,17 +315,17 @@ export async function measureLoad(
   options: LoadOptions,
 ): Promise<LoadReport & { readonly cpuSeconds: number }> {
   const before = cpuSeconds(target.pid);
-  const report = await loadBeside(target.port, options);
+  const report = await runLoad(target.port, options);
   return { ...report, cpuSeconds: cpuSeconds(target.pid) - before };
 }
 
-export function median(figures: readonly number[]): number {
-  const sorted = [...figures].sort((a, b) => a - b);
+export function median(values: readonly number[]): number {
+  const sorted = [...values].sort((a, b) => a - b);
   return sorted[sorted.length >> 1] ?? Number.NaN;
 }
 
 /** Runs `use` while keeping all CPUs from halting. See `limits/awake.c` for the rationale. */
-export async function withProcessorsAwake<T>(use: () => Promise<T>): Promise<T> {
+export async function withCpusAwake<T>(use: () => Promise<T>): Promise<T> {
   const child = spawn(bareProgram('awake'), { stdio: ['pipe', 'ignore', 'inherit'] });
   try {
     return await use();
@@ -341,10 +345,10 @@ export function evictFiles(paths: readonly string[]): void {
  * process runs first. Call this right before measuring: the host reclaims memory that stays free for a few
  * seconds.
  */
-export function touchMemory(bytes: number, directory = tmpdir()): void {
+export function prefaultMemory(bytes: number, directory = tmpdir()): void {
   const path = join(directory, `odradek-touched-${process.pid}`);
-  const piece = Buffer.alloc(8 << 20, 1);
-  for (let written = 0; written < bytes; written += piece.length) appendFileSync(path, piece);
+  const chunk = Buffer.alloc(8 << 20, 1);
+  for (let written = 0; written < bytes; written += chunk.length) appendFileSync(path, chunk);
   rmSync(path);
 }
 
@@ -369,17 +373,17 @@ export function logBytes(directory: string, topicPartition: string): number {
  * @throws Error if the exit code is not 0
  */
 export function output(program: string, args: readonly string[]): string {
-  const run = spawnSync(program, args, { encoding: 'utf8' });
-  if (run.status !== 0) throw new Error(`${program} failed: ${run.stderr}`);
-  return run.stdout;
+  const result = spawnSync(program, args, { encoding: 'utf8' });
+  if (result.status !== 0) throw new Error(`${program} failed: ${result.stderr}`);
+  return result.stdout;
 }
 
-function server(child: ChildProcess, port: number, firstAnswerMs: number): Server {
-  const gone = new Promise<void>((done) => child.once('exit', () => done()));
+function server(child: ChildProcess, port: number, firstResponseMs: number): Server {
+  const exited = new Promise<void>((done) => child.once('exit', () => done()));
   return {
     pid: child.pid as number,
     port,
-    firstAnswerMs,
+    firstResponseMs,
     loop: () =>
       new Promise((done) => {
         child.once('message', (report) => done(report as LoopReport));
@@ -387,20 +391,20 @@ function server(child: ChildProcess, port: number, firstAnswerMs: number): Serve
       }),
     stop: async () => {
       child.kill('SIGTERM');
-      const patience = setTimeout(() => child.kill('SIGKILL'), 20_000);
-      await gone;
-      clearTimeout(patience);
+      const killTimer = setTimeout(() => child.kill('SIGKILL'), 20_000);
+      await exited;
+      clearTimeout(killTimer);
     },
   };
 }
 
 /** Polls with ApiVersions every millisecond until the broker responds. */
-async function firstAnswer(port: number, child: ChildProcess): Promise<void> {
+async function awaitFirstResponse(port: number, child: ChildProcess): Promise<void> {
   const deadline = performance.now() + 30_000;
   while (performance.now() < deadline) {
     if (child.exitCode !== null)
       throw new Error(`the broker exited with code ${child.exitCode} before responding`);
-    if ((await ask(port, framed(apiVersionsFrame()))) !== null) return;
+    if ((await sendRequest(port, framed(apiVersionsFrame()))) !== null) return;
     await new Promise((done) => setTimeout(done, 1));
   }
   throw new Error('the broker did not respond within 30 s');
@@ -409,12 +413,12 @@ async function firstAnswer(port: number, child: ChildProcess): Promise<void> {
 /**
  * Sends one request on a new connection. Returns the first chunk of the response, or null if there is none.
  */
-export function ask(port: number, request: Buffer): Promise<Buffer | null> {
+export function sendRequest(port: number, request: Buffer): Promise<Buffer | null> {
   return new Promise((done) => {
     const socket = net.connect(port, '127.0.0.1', () => socket.write(request));
-    const end = (answer: Buffer | null) => {
+    const end = (response: Buffer | null) => {
       socket.destroy();
-      done(answer);
+      done(response);
     };
     socket.once('data', end);
     socket.once('error', () => end(null));

@@ -16,7 +16,7 @@ import { nullLogger } from '../src/base/logger.ts';
 import { Random } from '../src/base/random.ts';
 import { randomUuid, type Uuid } from '../src/base/uuid.ts';
 import { Broker } from '../src/node/broker.ts';
-import { readSnapshot, snapshotBatches } from '../src/quorum/snapshot-format.ts';
+import { readSnapshot, encodeSnapshotBatches } from '../src/quorum/snapshot-format.ts';
 import { bootstrapRecords } from '../src/controller/activation.ts';
 import { ConfigRules } from '../src/controller/config-rules.ts';
 import { Controller } from '../src/controller/controller.ts';
@@ -28,7 +28,7 @@ import { type MetadataRecord, metadataRecord } from '../src/metadata/metadata-re
 
 const [path = '', topicText = '', partitionText = ''] = process.argv.slice(2);
 const TOPICS = Number(topicText);
-const PARTITIONS_A_TOPIC = Number(partitionText);
+const PARTITIONS_PER_TOPIC = Number(partitionText);
 const BROKERS = 300;
 /** End offset recorded in the snapshot. */
 const END_OFFSET = 10_000_001;
@@ -38,11 +38,11 @@ export interface ReplayReport {
   readonly partitions: number;
   readonly fileBytes: number;
   /** Cost of loading only the controller state. */
-  readonly loaded: Strain;
+  readonly loaded: WorkCost;
   readonly longestStepMs: number;
   readonly snapshotMs: number;
   /** Cost of starting a node until it serves requests. */
-  readonly started: Strain;
+  readonly started: WorkCost;
 }
 
 function* records(random: Random): IterableIterator<MetadataRecord> {
@@ -51,7 +51,7 @@ function* records(random: Random): IterableIterator<MetadataRecord> {
   for (let topic = 0; topic < TOPICS; topic++) {
     const topicId = randomUuid(random);
     yield metadataRecord('TopicRecord', { name: `topic-${topic}`, topicId });
-    for (let partitionId = 0; partitionId < PARTITIONS_A_TOPIC; partitionId++) {
+    for (let partitionId = 0; partitionId < PARTITIONS_PER_TOPIC; partitionId++) {
       const first = random.below(BROKERS);
       const replicas = [first, (first + 1) % BROKERS, (first + 2) % BROKERS];
       yield metadataRecord(
@@ -85,13 +85,13 @@ const stamp = { epoch: 1, nowMs: 0 };
 function write(source: Iterable<MetadataRecord>): number {
   const started = performance.now();
   const file = openSync(path, 'w');
-  for (const batch of snapshotBatches(preamble, source, stamp, compute)) writeSync(file, batch);
+  for (const batch of encodeSnapshotBatches(preamble, source, stamp, compute)) writeSync(file, batch);
   closeSync(file);
   return performance.now() - started;
 }
 
 /** Duration, event loop impact and heap growth of a piece of work. */
-interface Strain {
+interface WorkCost {
   readonly ms: number;
   /** Longest event loop delay, including GC pauses. */
   readonly longestTurnMs: number;
@@ -101,7 +101,7 @@ interface Strain {
   readonly heapBytes: number;
 }
 
-async function strainOf(work: () => Promise<void>): Promise<Strain> {
+async function measureCost(work: () => Promise<void>): Promise<WorkCost> {
   globalThis.gc?.();
   const heapBefore = process.memoryUsage().heapUsed;
   let longestPauseMs = 0;
@@ -133,7 +133,7 @@ const config = developmentConfig(
 let longestStepMs = 0;
 
 /** Wraps `steps` and records the duration of the longest step. */
-function* measured(steps: Steps<void>): Steps<void> {
+function* timedSteps(steps: Steps<void>): Steps<void> {
   for (;;) {
     const before = performance.now();
     const step = steps.next();
@@ -153,7 +153,7 @@ function* load(controller: Controller): Steps<void> {
       readSync(file, target, 0, lengthBytes, position),
   };
   yield* readSnapshot(source, compute, (record, offset) => controller.replay(record, offset));
-  yield* controller.completeBatches({ offset: END_OFFSET - 1, epoch: 1, timestampMs: 0 });
+  yield* controller.completeBatchInSteps({ offset: END_OFFSET - 1, epoch: 1, timestampMs: 0 });
   closeSync(file);
 }
 
@@ -166,10 +166,10 @@ const controllers = [
     colocatedBrokerId: null,
   }),
 ];
-const loaded = await strainOf(
+const loaded = await measureCost(
   () =>
     new Promise<void>((resolve, reject) => {
-      runSteps(clock, measured(load(controllers[0] as Controller)), (error) =>
+      runSteps(clock, timedSteps(load(controllers[0] as Controller)), (error) =>
         error === null ? resolve() : reject(error as Error),
       );
     }),
@@ -188,11 +188,11 @@ const identity = {
 };
 writeFileSync(`${path}-node/meta.properties`, formatMetaProperties(identity));
 const nodes: Broker[] = [];
-const started = await strainOf(async () => {
+const started = await measureCost(async () => {
   nodes.push(await Broker.start({ config, ports, logger: nullLogger }));
 });
 const report: ReplayReport = {
-  partitions: TOPICS * PARTITIONS_A_TOPIC,
+  partitions: TOPICS * PARTITIONS_PER_TOPIC,
   fileBytes: fstatSync(openSync(path, 'r')).size,
   loaded,
   longestStepMs,

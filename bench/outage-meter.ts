@@ -37,11 +37,11 @@ export class OutageMeter {
   }
 
   /** Returns the longest gap between two acknowledgments of any partition while `action` runs, in ms. */
-  async measure(act: () => Promise<void>): Promise<number> {
-    await this.untilWritable();
+  async measure(action: () => Promise<void>): Promise<number> {
+    await this.waitUntilWritable();
     this.#longestMs = 0;
-    await act();
-    await this.untilWritable();
+    await action();
+    await this.waitUntilWritable();
     return this.#longestMs;
   }
 
@@ -49,7 +49,7 @@ export class OutageMeter {
    * Waits for a new acknowledgment from every partition.
    * @throws Error if the producer has lost a record
    */
-  async untilWritable(): Promise<void> {
+  async waitUntilWritable(): Promise<void> {
     const sinceMs = Date.now();
     const isDone = (): boolean => this.#failure !== null || this.#acknowledgedMs.every((ms) => ms > sinceMs);
     await eventually('every partition acknowledges a write', isDone, WAIT);

@@ -5,7 +5,7 @@
 import { type LoadOptions, type LoadReport, measureLoad, median, type Server } from './harness.ts';
 
 /** Results of one side. `cost` is CPU seconds per unit of work. */
-export interface Side {
+export interface SideResult {
   readonly cost: number;
   readonly p50Us: number;
   readonly p99Us: number;
@@ -15,8 +15,8 @@ export interface Side {
 
 /** The medians of both sides, and the median of the per-round cost ratios. */
 export interface Comparison {
-  readonly broker: Side;
-  readonly other: Side;
+  readonly broker: SideResult;
+  readonly other: SideResult;
   readonly ratio: number;
 }
 
@@ -29,28 +29,28 @@ export interface Contender {
 }
 
 /** Rounds per side. Override with `npm run bench -- --turns=15`. */
-const TURNS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
+const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const WARM_UP_SECONDS = 1;
 
 /** Measures both sides once per round, alternating which one runs first. */
 export async function compare(broker: Contender, other: Contender): Promise<Comparison> {
   for (const { server, load } of [broker, other])
     await measureLoad(server, { ...load, seconds: WARM_UP_SECONDS });
-  const ours: Side[] = [];
-  const theirs: Side[] = [];
+  const brokerResults: SideResult[] = [];
+  const otherResults: SideResult[] = [];
   const ratios: number[] = [];
-  for (let turn = 0; turn < TURNS; turn++) {
-    const early = turn % 2 === 0 ? null : await side(other);
-    const mine = await side(broker);
-    const their = early ?? (await side(other));
-    ours.push(mine);
-    theirs.push(their);
-    ratios.push(mine.cost / their.cost);
+  for (let round = 0; round < ROUNDS; round++) {
+    const otherResultIfFirst = round % 2 === 0 ? null : await measureSide(other);
+    const brokerResult = await measureSide(broker);
+    const otherResult = otherResultIfFirst ?? (await measureSide(other));
+    brokerResults.push(brokerResult);
+    otherResults.push(otherResult);
+    ratios.push(brokerResult.cost / otherResult.cost);
   }
-  return { broker: middle(ours), other: middle(theirs), ratio: median(ratios) };
+  return { broker: medians(brokerResults), other: medians(otherResults), ratio: median(ratios) };
 }
 
-async function side({ server, load, units }: Contender): Promise<Side> {
+async function measureSide({ server, load, units }: Contender): Promise<SideResult> {
   const report = await measureLoad(server, load);
   const count = units(report);
   return {
@@ -61,7 +61,7 @@ async function side({ server, load, units }: Contender): Promise<Side> {
   };
 }
 
-function middle(sides: readonly Side[]): Side {
+function medians(sides: readonly SideResult[]): SideResult {
   return {
     cost: median(sides.map(({ cost }) => cost)),
     p50Us: median(sides.map(({ p50Us }) => p50Us)),

@@ -1,8 +1,8 @@
 /** Runs librdkafka's performance client against Odradek and Apache Kafka in alternating rounds. */
 import { run } from '../test/harness/run.ts';
-import { cpuSeconds, median, type Row, touchMemory } from './harness.ts';
+import { cpuSeconds, median, type Row, prefaultMemory } from './harness.ts';
 
-const TURNS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
+const ROUNDS = Number(process.env['ODRADEK_BENCH_TURNS'] ?? 5);
 const RECORD_BYTES = 1024;
 
 const WRITE = ['-P', '-p', '0', '-s', String(RECORD_BYTES), '-t'] as const;
@@ -21,7 +21,7 @@ const SMALL_LOADS = {
   consume: [...READ, 'small', '-X', 'fetch.message.max.bytes=16384'],
 } as const;
 
-interface Figures {
+interface RoundResult {
   /** Broker CPU seconds per GB. */
   readonly cost: number;
   /** MB/s, as reported by the client. */
@@ -29,7 +29,7 @@ interface Figures {
 }
 
 /** A running broker and its bootstrap address. */
-export interface LoadedBroker {
+export interface TargetBroker {
   readonly pid: number;
   readonly bootstrap: string;
 }
@@ -38,7 +38,7 @@ export interface PerformanceClientOptions {
   /** Path of the client binary; see `performanceClient` in the test harness. */
   readonly program: string;
   /** Odradek first, then Apache Kafka. */
-  readonly brokers: readonly [own: LoadedBroker, other: LoadedBroker];
+  readonly brokers: readonly [odradek: TargetBroker, kafka: TargetBroker];
   /** Client settings, such as `security.protocol=ssl`. */
   readonly settings?: readonly string[];
   /** Records produced or consumed per round. */
@@ -46,7 +46,7 @@ export interface PerformanceClientOptions {
   /** Records per small-request warm-up round. Defaults to `records`. */
   readonly smallRecords?: number;
   /** Unmeasured rounds that let the JIT compilers warm up. */
-  readonly warmUpTurns: number;
+  readonly warmUpRounds: number;
   /** Maximum ratio of Odradek's CPU time to Apache Kafka's. Not checked if omitted. */
   readonly maxCost?: number;
 }
@@ -69,52 +69,56 @@ export class PerformanceClient {
    * @param title row label, such as `records of 1 KB written`
    */
   async rows(workload: keyof typeof LOADS, title: string): Promise<Row[]> {
-    const { brokers, warmUpTurns, maxCost = Number.POSITIVE_INFINITY } = this.#options;
-    for (let turn = 0; turn < warmUpTurns; turn++)
+    const { brokers, warmUpRounds, maxCost = Number.POSITIVE_INFINITY } = this.#options;
+    for (let round = 0; round < warmUpRounds; round++)
       for (const broker of brokers)
         await this.#load(broker, SMALL_LOADS[workload], this.#options.smallRecords);
-    for (let turn = 0; turn < warmUpTurns; turn++)
+    for (let round = 0; round < warmUpRounds; round++)
       for (const broker of brokers) await this.#load(broker, LOADS[workload]);
-    const turns: (readonly [own: Figures, other: Figures])[] = [];
-    for (let turn = 0; turn < TURNS; turn++) {
-      const own = await this.#load(brokers[0], LOADS[workload]);
-      turns.push([own, await this.#load(brokers[1], LOADS[workload])]);
+    const rounds: (readonly [odradek: RoundResult, kafka: RoundResult])[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      const odradek = await this.#load(brokers[0], LOADS[workload]);
+      rounds.push([odradek, await this.#load(brokers[1], LOADS[workload])]);
     }
-    const row = (read: (figures: Figures) => number, name: string, unit: string, digits: number): Row => {
-      const [own, other] = [0, 1].map((side) => median(turns.map((turn) => read(turn[side] as Figures))));
-      const ratios = turns.map(([mine, others]) => read(mine) / read(others)).sort((a, b) => a - b);
-      const [least = Number.NaN, most = Number.NaN] = [ratios[0], ratios.at(-1)];
+    const row = (read: (result: RoundResult) => number, name: string, unit: string, digits: number): Row => {
+      const [odradek, kafka] = [0, 1].map((side) =>
+        median(rounds.map((round) => read(round[side] as RoundResult))),
+      );
+      const ratios = rounds
+        .map(([odradekResult, kafkaResult]) => read(odradekResult) / read(kafkaResult))
+        .sort((a, b) => a - b);
+      const [min = Number.NaN, max = Number.NaN] = [ratios[0], ratios.at(-1)];
       const isMissed = name === 'CPU' && median(ratios) > maxCost;
       return {
-        what: `${title}: ${name}`,
-        measured: `${own?.toFixed(digits)} ${unit}`,
-        beside: `Apache Kafka ${other?.toFixed(digits)} ${unit}`,
-        ratio: `${median(ratios).toFixed(2)}× (${least.toFixed(2)} to ${most.toFixed(2)})${isMissed ? ' MISSED' : ''}`,
+        label: `${title}: ${name}`,
+        measured: `${odradek?.toFixed(digits)} ${unit}`,
+        reference: `Apache Kafka ${kafka?.toFixed(digits)} ${unit}`,
+        ratio: `${median(ratios).toFixed(2)}× (${min.toFixed(2)} to ${max.toFixed(2)})${isMissed ? ' MISSED' : ''}`,
       };
     };
     return [row(({ cost }) => cost, 'CPU', 'cpu-s/GB', 2), row(({ rate }) => rate, 'rate', 'MB/s', 0)];
   }
 
   async #load(
-    broker: LoadedBroker,
+    broker: TargetBroker,
     args: readonly string[],
     records = this.#options.records,
-  ): Promise<Figures> {
+  ): Promise<RoundResult> {
     const { program, settings = [] } = this.#options;
     // Pre-fault 1.5 times the bytes that one round writes.
-    if (args.includes('-P')) touchMemory(records * RECORD_BYTES * 1.5);
+    if (args.includes('-P')) prefaultMemory(records * RECORD_BYTES * 1.5);
     const before = cpuSeconds(broker.pid);
-    const more = settings.flatMap((setting) => ['-X', setting]);
-    const all = [...args, ...more, '-b', broker.bootstrap, '-c', String(records), '-q'];
-    const { stdout, stderr } = await run(program, all, { timeoutMs: 120_000, expectCodes: 'any' });
-    const found = /% (\d+) messages .* in (\d+)ms/.exec(stdout + stderr);
+    const settingArgs = settings.flatMap((setting) => ['-X', setting]);
+    const allArgs = [...args, ...settingArgs, '-b', broker.bootstrap, '-c', String(records), '-q'];
+    const { stdout, stderr } = await run(program, allArgs, { timeoutMs: 120_000, expectCodes: 'any' });
+    const match = /% (\d+) messages .* in (\d+)ms/.exec(stdout + stderr);
     // The client may miss the last record in its count, or include extra records that it had prefetched.
-    const count = Number(found?.[1] ?? 0);
+    const count = Number(match?.[1] ?? 0);
     if (count < records - 1) throw new Error(`the client transferred too few records: ${stdout}${stderr}`);
     const gigabytes = (count * RECORD_BYTES) / 1e9;
     return {
       cost: (cpuSeconds(broker.pid) - before) / gigabytes,
-      rate: (gigabytes * 1e6) / Number(found?.[2]),
+      rate: (gigabytes * 1e6) / Number(match?.[2]),
     };
   }
 }

@@ -66,7 +66,7 @@ export function topFunctions(folder: string, count: number): string[] {
 
 /** Returns the top symbols recorded by `perf`, or nothing if it did not run. */
 export async function topSymbols(folder: string, count: number): Promise<string[]> {
-  await Promise.all(recorders.map((recorder) => stopped(recorder)));
+  await Promise.all(recorders.map((recorder) => stopRecorder(recorder)));
   const lines: string[] = [];
   for (const name of existsSync(folder)
     ? readdirSync(folder).filter((file) => file.startsWith('perf-'))
@@ -89,13 +89,13 @@ export async function topSymbols(folder: string, count: number): Promise<string[
   return lines;
 }
 
-async function stopped(recorder: ChildProcess): Promise<void> {
+async function stopRecorder(recorder: ChildProcess): Promise<void> {
   if (recorder.exitCode !== null || recorder.signalCode !== null) return;
-  const gone = new Promise((done) => recorder.once('exit', done));
+  const exited = new Promise((done) => recorder.once('exit', done));
   recorder.kill('SIGINT');
-  await gone;
+  await exited;
 }
 
-function percent(part: number): string {
-  return `${(part * 100).toFixed(1)} %`.padStart(7);
+function percent(fraction: number): string {
+  return `${(fraction * 100).toFixed(1)} %`.padStart(7);
 }

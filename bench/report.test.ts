@@ -3,8 +3,8 @@ import test from 'node:test';
 import { formatTable, markdownTable, withSection } from './report.ts';
 
 const rows = [
-  { what: 'a', measured: '1', beside: '2', ratio: '0.5×' },
-  { what: 'b', measured: '10', beside: '', ratio: '', stall: '3 ms' },
+  { label: 'a', measured: '1', reference: '2', ratio: '0.5×' },
+  { label: 'b', measured: '10', reference: '', ratio: '', stall: '3 ms' },
 ];
 
 test('a table has a stall column only if at least one row reports a stall', () => {
@@ -19,6 +19,6 @@ test('withSection replaces the section of the same name and leaves the rest of t
     first,
     '# Page\n\ntext\n\n<!-- bench one -->\nfirst\n<!-- /bench one -->\n\n<!-- bench two -->\nsecond\n<!-- /bench two -->\n',
   );
-  const again = withSection(first, 'one', 'newer');
-  assert.equal(again, first.replace('first', 'newer'));
+  const updated = withSection(first, 'one', 'newer');
+  assert.equal(updated, first.replace('first', 'newer'));
 });

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { ROOT, type Row } from './harness.ts';
 
 const PAGE = join(ROOT, 'docs/performance.md');
-const HEADS: Required<Row> = {
-  what: 'what',
+const HEADERS: Required<Row> = {
+  label: 'what',
   measured: 'Odradek',
-  beside: 'beside',
+  reference: 'beside',
   ratio: 'ratio',
   stall: 'longest stall',
 };
@@ -21,8 +21,8 @@ export function environmentLine(): string {
   const changed =
     git('status', '--porcelain', '--', 'src', 'native') === '' ? '' : ' with uncommitted changes';
   const memory = `${Math.round(totalmem() / 2 ** 30)} GB`;
-  const processor = `${cpus().length} × ${cpus()[0]?.model.trim()}`;
-  return `commit ${git('rev-parse', '--short', 'HEAD')}${changed} · Node ${process.versions.node} · Linux ${release()} · ${processor} · ${memory}`;
+  const cpu = `${cpus().length} × ${cpus()[0]?.model.trim()}`;
+  return `commit ${git('rev-parse', '--short', 'HEAD')}${changed} · Node ${process.versions.node} · Linux ${release()} · ${cpu} · ${memory}`;
 }
 
 /** Formats rows as space-aligned columns. */
@@ -42,8 +42,8 @@ export function formatTable(rows: readonly Row[]): string {
 }
 
 export function markdownTable(rows: readonly Row[]): string {
-  const [head = [], ...body] = tableCells(rows);
-  return [head, head.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
+  const [header = [], ...body] = tableCells(rows);
+  return [header, header.map(() => '---'), ...body].map((row) => `| ${row.join(' | ')} |`).join('\n');
 }
 
 /** A benchmark and its results. */
@@ -74,7 +74,7 @@ function section(bench: Table['bench'], rows: readonly Row[]): string {
 }
 
 function tableCells(rows: readonly Row[]): string[][] {
-  const columns: (keyof Row)[] = ['what', 'measured', 'beside', 'ratio'];
+  const columns: (keyof Row)[] = ['label', 'measured', 'reference', 'ratio'];
   if (rows.some((row) => row.stall !== undefined)) columns.push('stall');
-  return [HEADS, ...rows].map((row) => columns.map((column) => row[column] ?? ''));
+  return [HEADERS, ...rows].map((row) => columns.map((column) => row[column] ?? ''));
 }

@@ -44,8 +44,12 @@ export function batchOfSize(sizeBytes: number, recordBytes: number): { batch: Bu
     }));
     return buildBatch({ records }, compute);
   };
-  const least = build(0).length;
-  for (let valueBytes = Math.max(0, sizeBytes - least - 8); valueBytes <= sizeBytes - least; valueBytes++) {
+  const minBytes = build(0).length;
+  for (
+    let valueBytes = Math.max(0, sizeBytes - minBytes - 8);
+    valueBytes <= sizeBytes - minBytes;
+    valueBytes++
+  ) {
     const batch = build(valueBytes);
     if (batch.length === sizeBytes) return { batch, records: count };
   }
@@ -65,10 +69,10 @@ export function produceFrame(topic: string, partition: number, batch: Buffer, ac
 }
 
 /** Returns the error code in a size-prefixed Produce response for a single partition. */
-export function produceErrorCode(answer: Buffer): number {
+export function produceErrorCode(response: Buffer): number {
   const api = { response: ProduceResponse };
-  const start = responseBodyStart(api, PRODUCE_VERSION, answer, 4, answer.length);
-  const body = codecOf(ProduceResponse, PRODUCE_VERSION).decode(answer, start, answer.length);
+  const start = responseBodyStart(api, PRODUCE_VERSION, response, 4, response.length);
+  const body = codecOf(ProduceResponse, PRODUCE_VERSION).decode(response, start, response.length);
   return body.responses[0]?.partitionResponses[0]?.errorCode ?? -1;
 }
 

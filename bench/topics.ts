@@ -2,7 +2,7 @@
 import { Admin } from '../src/client/admin.ts';
 import { createPorts } from '../src/io/node/ports.ts';
 import type { Uuid } from '../src/base/uuid.ts';
-import { loadBeside, type Server } from './harness.ts';
+import { runLoad, type Server } from './harness.ts';
 import { batchOfSize, produceFrame } from './requests.ts';
 
 /** Creates a topic and returns its id. */
@@ -37,7 +37,7 @@ export async function fillTopic(
 ): Promise<number> {
   const { batch, records } = batchOfSize(batchBytes, 1024);
   const answers = Math.ceil(totalBytes / batchBytes);
-  const report = await loadBeside(broker.port, {
+  const report = await runLoad(broker.port, {
     frames: [produceFrame(topic, 0, batch)],
     connections: 1,
     depth: 4,

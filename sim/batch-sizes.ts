@@ -7,7 +7,7 @@ import { LOOKUP_READ_BYTES } from '../src/log/offset-lookup.ts';
  * single lookup read, the inline work limit, the recovery scan buffer, the chunk size for searches, copies
  * and replays, the network and cleaner buffers, and the default maximum batch size.
  */
-export const BATCH_SIZE_LIMITS: readonly number[] = [
+export const BATCH_SIZE_THRESHOLDS: readonly number[] = [
   4_096,
   LOOKUP_READ_BYTES,
   65_536,
@@ -27,10 +27,10 @@ const PATTERN_BYTES = 1_021;
  * exceeding `maxBatchBytes`.
  */
 export function drawLargeValueBytes(random: Random, maxBatchBytes: number): number {
-  const limits = BATCH_SIZE_LIMITS.filter((limit) => limit <= maxBatchBytes);
-  const limit = limits.length === 0 ? maxBatchBytes : random.pick(limits);
-  const most = Math.min(limit, maxBatchBytes - OVERHEAD_BYTES);
-  return Math.max(0, most - random.below(OVERHEAD_BYTES));
+  const thresholds = BATCH_SIZE_THRESHOLDS.filter((threshold) => threshold <= maxBatchBytes);
+  const threshold = thresholds.length === 0 ? maxBatchBytes : random.pick(thresholds);
+  const maxValueBytes = Math.min(threshold, maxBatchBytes - OVERHEAD_BYTES);
+  return Math.max(0, maxValueBytes - random.below(OVERHEAD_BYTES));
 }
 
 /** Returns a distinct value that is cheap to generate because it repeats a short random pattern. */

@@ -1,39 +1,39 @@
 import type { Random } from '../src/base/random.ts';
 import { AdminActor } from './actors/admin.ts';
 import { AuditActor } from './actors/audit.ts';
-import type { FoundRecord } from './actors/batches.ts';
-import type { PeerPorts } from './actors/peer.ts';
+import type { FetchedRecord } from './actors/batches.ts';
+import type { ActorPorts } from './actors/peer.ts';
 import { Violation } from './checkers/checker.ts';
 import type { CrashKind } from './machine-disk.ts';
 import { MachineDown } from './virtual/machine-down.ts';
 import { BROKER_ADDRESS, SimulatedNode, type StopKind } from './node.ts';
 import type { Scenario } from './scenario.ts';
-import { TopicRun } from './topic-run.ts';
-import { liftTroubles, troubleDisk, troubleNetwork } from './trouble.ts';
+import { SimulatedTopic } from './topic-run.ts';
+import { clearFaults, injectDiskFault, injectNetworkFault } from './trouble.ts';
 import { VirtualCompute } from './virtual/compute.ts';
 import { VirtualInternet } from './virtual/network.ts';
 import type { World } from './world.ts';
 
-const DOWN_MS = 60;
+const MAX_DOWNTIME_MS = 60;
 /** Maximum time a broker keeps running after a permanent disk failure before it is restarted. */
-const LIMP_MS = 300;
+const MAX_DEGRADED_MS = 300;
 /** A crash at a disk operation hits one of the next this many operations. */
-const OPERATIONS_AHEAD = 40;
+const CRASH_WINDOW_OPERATIONS = 40;
 /** Approximate number of disk operations needed to recreate a small topic and write its first records. */
-const OPERATIONS_AFTER_REMAKING = 80;
-const QUIET_BEFORE_REMAKING_MS = 100;
+const RECREATE_OPERATIONS = 80;
+const MAX_RECREATE_DELAY_MS = 100;
 /**
  * Approximate number of disk operations needed to replace the files that wait for a topic's first records.
  */
-const OPERATIONS_AFTER_ACKNOWLEDGING = 4;
+const FIRST_ACK_OPERATIONS = 4;
 /** Probability of a power loss right after a clean shutdown. */
-const DARK_WHILE_DOWN = 0.3;
+const POWER_LOSS_WHILE_DOWN_PROBABILITY = 0.3;
 /** Fraction of runs in which faults begin only after all topics exist. */
-const CALM_BEGINNING = 0.75;
+const FAULT_FREE_START_PROBABILITY = 0.75;
 /** Probability that a scheduled stop is skipped if the broker is not up. */
-const SPARED = 0.7;
+const SKIP_STOP_PROBABILITY = 0.7;
 /** Virtual time within which all clients must finish after the faults are healed. */
-const HEAL_LIMIT_MS = 120_000;
+const HEAL_TIMEOUT_MS = 120_000;
 
 export interface CrashPoint {
   /** One-based index among the operations that modify the disk. */
@@ -53,12 +53,12 @@ export class BrokerRun {
   readonly #internet: VirtualInternet;
   readonly #node: SimulatedNode;
   readonly #admin: AdminActor;
-  readonly #topics: TopicRun[];
+  readonly #topics: SimulatedTopic[];
   /** True while end offsets are collected after a power loss. Only the admin client may send requests. */
-  #surveying = false;
+  #isCollectingEndOffsets = false;
   #healing = false;
   /** Incremented to invalidate a collection in progress. */
-  #survey = 0;
+  #collectionEpoch = 0;
 
   /** @param crashAt see `SimulationOptions.crashAt` */
   constructor(world: World, scenario: Scenario, crashAt?: CrashPoint | null) {
@@ -75,7 +75,10 @@ export class BrokerRun {
     });
     this.#node = new SimulatedNode(world, this.#internet, scenario, world.random.fork());
     this.#topics = scenario.topics.map(
-      (plan) => new TopicRun(plan, world, scenario, (host) => this.#portsFor(host, () => this.#surveying)),
+      (plan) =>
+        new SimulatedTopic(plan, world, scenario, (host) =>
+          this.#portsFor(host, () => this.#isCollectingEndOffsets),
+        ),
     );
     this.#admin = new AdminActor(
       world,
@@ -89,12 +92,12 @@ export class BrokerRun {
     const crashAt = this.#crashAt;
     if (crashAt) this.#node.disk.faults.arm(crashAt.operation, crashAt.kind);
     this.#startNode();
-    for (const topic of this.#topics) this.#make(topic);
+    for (const topic of this.#topics) this.#createTopic(topic);
     // Most runs delay faults until there is data to lose. Runs with a crash point always do, and count events
     // from there.
-    if (crashAt !== undefined || this.#random.chance(CALM_BEGINNING))
+    if (crashAt !== undefined || this.#random.chance(FAULT_FREE_START_PROBABILITY))
       await this.#drive(() => this.#topics.every(({ state }) => state === 'active'));
-    this.#planFaults();
+    this.#scheduleFaults();
     const end = clock.eventsRun + events;
     await this.#drive(() => clock.eventsRun >= end);
     if (!this.#failed) await this.#heal();
@@ -110,7 +113,7 @@ export class BrokerRun {
     return this.#world.failure !== null;
   }
 
-  #portsFor(host: string, paused: () => boolean): PeerPorts {
+  #portsFor(host: string, paused: () => boolean): ActorPorts {
     const clock = this.#world.clock.forHost();
     return {
       host,
@@ -129,100 +132,103 @@ export class BrokerRun {
    */
   async #drive(condition: () => boolean): Promise<boolean> {
     const { clock } = this.#world;
-    const endMs = clock.monotonicMs() + HEAL_LIMIT_MS;
-    const look = (): boolean => {
-      this.#lookAfter();
+    const endMs = clock.monotonicMs() + HEAL_TIMEOUT_MS;
+    const isDone = (): boolean => {
+      this.#afterEvent();
       return this.#failed || condition();
     };
     for (;;) {
       try {
-        return await clock.driveUntilTrue(look, endMs - clock.monotonicMs());
+        return await clock.driveUntilTrue(isDone, endMs - clock.monotonicMs());
       } catch (error) {
         if (!(error instanceof MachineDown)) throw error;
       }
     }
   }
 
-  #lookAfter(): void {
-    const kind = this.#node.fell;
+  #afterEvent(): void {
+    const kind = this.#node.pendingCrash;
     if (kind !== null) this.#crash(kind);
-    else this.#world.inside(() => this.#node.broker?.checkInvariants());
+    else this.#world.checkInternal(() => this.#node.broker?.checkInvariants());
   }
 
   // Topic lifecycle.
 
-  #make(topic: TopicRun): void {
-    this.#admin.createTopic(topic.plan, (topicId) => topic.made(topicId));
+  #createTopic(topic: SimulatedTopic): void {
+    this.#admin.createTopic(topic.plan, (topicId) => topic.onCreated(topicId));
   }
 
-  #remakeTopic(): void {
+  #recreateTopic(): void {
     const topic = this.#random.pick(this.#topics);
-    if (topic.state !== 'active' || this.#surveying) return;
+    if (topic.state !== 'active' || this.#isCollectingEndOffsets) return;
     topic.state = 'deleting';
     this.#world.note(`deleting ${topic.plan.name}`);
     const { clock } = this.#world;
     const remove = (): void => {
       this.#admin.deleteTopic(topic.plan.name, () => {
-        topic.gone();
+        topic.onDeleted();
         const atMs = clock.monotonicMs() + this.#random.below(this.#random.pick([1, 20, 300]));
         clock.schedule(atMs, () => {
-          this.#make(topic);
-          this.#crashSoon(topic);
+          this.#createTopic(topic);
+          this.#armRecreationCrash(topic);
         });
       });
     };
-    if (this.#scenario.faults.remakeCrashShare === 0) return remove();
+    if (this.#scenario.faults.recreateCrashShare === 0) return remove();
     // Stop DeleteRecords first: one that completes after the topic's deletion would remove the topic from the
     // log start offset checkpoint.
     topic.stopDeleting();
-    clock.schedule(clock.monotonicMs() + this.#random.below(QUIET_BEFORE_REMAKING_MS), remove);
+    clock.schedule(clock.monotonicMs() + this.#random.below(MAX_RECREATE_DELAY_MS), remove);
   }
 
   /**
    * Arms a crash during topic recreation, while changes for both the old and the new topic are unflushed, or
    * shortly after the new topic's first record is acknowledged.
    */
-  #crashSoon(topic: TopicRun): void {
-    const { remakeCrashShare, powerShare } = this.#scenario.faults;
+  #armRecreationCrash(topic: SimulatedTopic): void {
+    const { recreateCrashShare, powerShare } = this.#scenario.faults;
     const random = this.#random;
-    if (remakeCrashShare === 0 || this.#healing || !random.chance(remakeCrashShare)) return;
+    if (recreateCrashShare === 0 || this.#healing || !random.chance(recreateCrashShare)) return;
     const { faults } = this.#node.disk;
     if (random.chance(0.3)) {
-      faults.arm(random.between(1, OPERATIONS_AFTER_REMAKING), random.chance(powerShare) ? 'power' : 'kill');
+      faults.arm(random.between(1, RECREATE_OPERATIONS), random.chance(powerShare) ? 'power' : 'kill');
       return;
     }
     const prefix = `${topic.label}-`;
     this.#world.onAcknowledged = (partition) => {
       if (!partition.startsWith(prefix)) return;
       this.#world.onAcknowledged = null;
-      if (!this.#healing) faults.arm(random.between(1, OPERATIONS_AFTER_ACKNOWLEDGING), 'kill');
+      if (!this.#healing) faults.arm(random.between(1, FIRST_ACK_OPERATIONS), 'kill');
     };
   }
 
   // Fault injection.
 
-  #every(meanMs: number, step: () => void): void {
+  #repeat(meanMs: number, action: () => void): void {
     if (meanMs === 0) return;
     const { clock } = this.#world;
     clock.schedule(clock.monotonicMs() + 1 + this.#random.below(2 * meanMs), () => {
       if (this.#healing) return;
-      step();
-      this.#every(meanMs, step);
+      action();
+      this.#repeat(meanMs, action);
     });
   }
 
-  #planFaults(): void {
+  #scheduleFaults(): void {
     const { faults } = this.#scenario;
     const random = this.#random;
-    this.#every(faults.stopEveryMs, () => this.#stopNode());
-    this.#every(faults.remakeTopicEveryMs, () => this.#remakeTopic());
-    this.#every(faults.diskTroubleEveryMs, () => {
-      if (troubleDisk(this.#world, this.#node, faults.diskTroubles, random)) this.#restartSoon();
+    this.#repeat(faults.stopEveryMs, () => this.#stopNode());
+    this.#repeat(faults.recreateTopicEveryMs, () => this.#recreateTopic());
+    this.#repeat(faults.diskFaultEveryMs, () => {
+      if (injectDiskFault(this.#world, this.#node, faults.diskFaultKinds, random))
+        this.#scheduleOperatorRestart();
     });
-    this.#every(faults.dropConnectionEveryMs, () => random.pick([...this.#actors(), null])?.dropConnection());
-    this.#every(faults.networkTroubleEveryMs, () => {
+    this.#repeat(faults.dropConnectionEveryMs, () =>
+      random.pick([...this.#actors(), null])?.dropConnection(),
+    );
+    this.#repeat(faults.networkFaultEveryMs, () => {
       const hosts = this.#actors().map(({ host }) => host);
-      troubleNetwork(this.#world, this.#internet, hosts, random);
+      injectNetworkFault(this.#world, this.#internet, hosts, random);
     });
   }
 
@@ -237,13 +243,13 @@ export class BrokerRun {
   #stopNode(): void {
     const { faults } = this.#scenario;
     const random = this.#random;
-    if (this.#node.state !== 'up' && random.chance(SPARED)) return undefined;
-    const dice = random.below(1000) / 1000;
+    if (this.#node.state !== 'up' && random.chance(SKIP_STOP_PROBABILITY)) return undefined;
+    const roll = random.below(1000) / 1000;
     const kind: StopKind =
-      dice < faults.powerShare ? 'power' : dice < faults.powerShare + faults.killShare ? 'kill' : 'clean';
+      roll < faults.powerShare ? 'power' : roll < faults.powerShare + faults.killShare ? 'kill' : 'clean';
     if (kind === 'clean') return this.#stopCleanly();
     if (random.chance(faults.atOperationShare)) {
-      this.#node.disk.faults.arm(random.between(1, OPERATIONS_AHEAD), kind);
+      this.#node.disk.faults.arm(random.between(1, CRASH_WINDOW_OPERATIONS), kind);
       return undefined;
     }
     // A crash may also hit a broker that is starting up or shutting down.
@@ -254,15 +260,15 @@ export class BrokerRun {
   #stopCleanly(): void {
     if (this.#node.state !== 'up') return;
     this.#node.stop(() => {
-      if (this.#random.chance(DARK_WHILE_DOWN)) this.#crash('power');
-      else this.#restartLater();
+      if (this.#random.chance(POWER_LOSS_WHILE_DOWN_PROBABILITY)) this.#crash('power');
+      else this.#scheduleStartup();
     });
   }
 
   /** Models an operator who notices a partly offline broker and restarts it, cleanly or not. */
-  #restartSoon(): void {
+  #scheduleOperatorRestart(): void {
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + this.#random.below(LIMP_MS), () => {
+    clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DEGRADED_MS), () => {
       if (this.#healing) return;
       if (this.#node.state === 'up' && this.#random.chance(0.5)) this.#stopCleanly();
       else if (this.#node.state !== 'down') this.#crash(this.#random.chance(0.3) ? 'power' : 'kill');
@@ -270,28 +276,28 @@ export class BrokerRun {
   }
 
   #crash(kind: CrashKind): void {
-    const wasClean = this.#node.state === 'down' && this.#node.leftClean;
+    const wasClean = this.#node.state === 'down' && this.#node.wasCleanShutdown;
     this.#node.crash(kind);
     // A clean shutdown flushes everything, so a later power loss must not lose records.
     if (kind === 'power' && !wasClean) {
-      this.#surveying = true;
-      this.#survey++;
+      this.#isCollectingEndOffsets = true;
+      this.#collectionEpoch++;
     }
-    this.#restartLater();
+    this.#scheduleStartup();
   }
 
-  #restartLater(): void {
+  #scheduleStartup(): void {
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + this.#random.below(DOWN_MS), () => this.#startNode());
+    clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DOWNTIME_MS), () => this.#startNode());
   }
 
   #startNode(): void {
     const node = this.#node;
     if (node.state !== 'down') return;
-    node.spoiled = node.disk.faults.inForce || node.disk.capacityBytes === 0;
+    node.hadDiskFault = node.disk.faults.hasActiveFaults || node.disk.capacityBytes === 0;
     node.start((error) => {
-      if (error !== null) this.#restartLater();
-      else if (this.#surveying) this.#surveyAll();
+      if (error !== null) this.#scheduleStartup();
+      else if (this.#isCollectingEndOffsets) this.#collectEndOffsets();
     });
   }
 
@@ -299,24 +305,24 @@ export class BrokerRun {
    * Collects each partition's end offset after a power loss, reports it to the checkers and resumes the
    * actors. Starts over after another power loss.
    */
-  #surveyAll(): void {
-    const survey = ++this.#survey;
+  #collectEndOffsets(): void {
+    const epoch = ++this.#collectionEpoch;
     // Topics that were being deleted are no longer checked.
-    for (const topic of this.#topics) if (topic.state === 'deleting') topic.leave();
-    const left = this.#topics
+    for (const topic of this.#topics) if (topic.state === 'deleting') topic.stopActors();
+    const remaining = this.#topics
       .filter(({ state }) => state === 'active')
       .flatMap((topic) =>
         Array.from({ length: topic.plan.partitions }, (_, partition) => ({ topic, partition })),
       );
     const next = (): void => {
-      const at = left.pop();
-      if (at === undefined) {
-        this.#surveying = false;
+      const target = remaining.pop();
+      if (target === undefined) {
+        this.#isCollectingEndOffsets = false;
         return;
       }
-      const { topic, partition } = at;
+      const { topic, partition } = target;
       this.#admin.endOffset(topic.plan.name, partition, (end) => {
-        if (survey !== this.#survey) return;
+        if (epoch !== this.#collectionEpoch) return;
         this.#world.emit({
           kind: 'truncated',
           partition: `${topic.label}-${partition}`,
@@ -335,25 +341,28 @@ export class BrokerRun {
   async #heal(): Promise<void> {
     this.#healing = true;
     this.#world.note('heal');
-    liftTroubles(this.#node, this.#internet);
+    clearFaults(this.#node, this.#internet);
     for (const topic of this.#topics) topic.drain();
     if (this.#node.state === 'down') this.#startNode();
     // A permanent disk failure is only cleared by a restart.
-    else if (this.#node.spoiled) this.#crash('kill');
+    else if (this.#node.hadDiskFault) this.#crash('kill');
     const done = await this.#drive(
-      () => this.#node.state === 'up' && !this.#surveying && this.#topics.every((topic) => topic.drained),
+      () =>
+        this.#node.state === 'up' &&
+        !this.#isCollectingEndOffsets &&
+        this.#topics.every((topic) => topic.drained),
     );
     if (!done)
       this.#world.fail(
         new Violation('a healed broker serves all clients', 'producers or topic operations did not finish'),
       );
-    for (const topic of this.#topics) topic.leave();
+    for (const topic of this.#topics) topic.stopActors();
   }
 
   async #audit(): Promise<void> {
     for (const topic of this.#topics) {
       for (let partition = 0; partition < topic.plan.partitions; partition++) {
-        let found: readonly FoundRecord[] | null = null;
+        let fetched: readonly FetchedRecord[] | null = null;
         let start = 0;
         const label = `${topic.label}-${partition}`;
         const auditor = new AuditActor(
@@ -361,20 +370,20 @@ export class BrokerRun {
           this.#portsFor('auditor', () => false),
           { topic: topic.plan.name, partition, label },
           (records, from) => {
-            found = records;
+            fetched = records;
             start = from;
           },
         );
-        const done = await this.#drive(() => found !== null);
+        const done = await this.#drive(() => fetched !== null);
         auditor.stop();
         if (this.#failed) return;
-        if (!done || found === null) {
+        if (!done || fetched === null) {
           this.#world.fail(
             new Violation('a healed broker serves all clients', `${label} could not be read to the end`),
           );
           return;
         }
-        this.#world.emit({ kind: 'audit', partition: label, start, records: found });
+        this.#world.emit({ kind: 'audit', partition: label, start, records: fetched });
       }
     }
   }

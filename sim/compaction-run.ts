@@ -19,8 +19,8 @@ import { BatchView } from '../src/records/batch.ts';
 import { buildCompressedBatch, type RecordInput } from '../src/records/builder.ts';
 import { buildControlBatch } from '../src/records/control-records.ts';
 import { openRecords } from '../src/records/reader.ts';
-import { CompactionHistory, type FoundRecord } from './actors/compaction-history.ts';
-import { dropBareEnds } from './actors/foreign-cleaner.ts';
+import { CompactionHistory, type ReadRecord } from './actors/compaction-history.ts';
+import { dropTrailingEmptyBatches } from './actors/foreign-cleaner.ts';
 import { drawLargeValueBytes, largeValue } from './batch-sizes.ts';
 import { Violation } from './checkers/checker.ts';
 import { MachineDisk } from './machine-disk.ts';
@@ -32,21 +32,21 @@ import { LogCheck } from './log-check.ts';
 import type { World } from './world.ts';
 
 const TOPIC = 'compacted';
-const KEYS = 15;
+const KEY_COUNT = 15;
 /** Producer ID for non-transactional batches. Transactional producers use lower IDs. */
-const IDEMPOTENT = 9;
-const TRANSACTIONAL = 3;
-const OPERATIONS_AHEAD = 90;
+const IDEMPOTENT_PRODUCER_ID = 9;
+const TRANSACTIONAL_PRODUCER_COUNT = 3;
+const CRASH_WINDOW_OPERATIONS = 90;
 const LIMIT_MS = 600_000;
-const AT_REST_MS = 3_000;
+const SETTLE_MS = 3_000;
 const DELETE_RETENTION_MS = 400;
 /** Maximum timestamp spread within a batch. */
-const TIMES_APART_MS = 30;
+const TIMESTAMP_SPREAD_MS = 30;
 const LARGE_RUN_SHARE = 0.2;
 /** Fraction of batches that are large, in runs that have large batches. */
 const LARGE_BATCH_SHARE = 0.1;
 /** Large values use separate keys so that they outlive the surrounding records. */
-const LARGE_KEYS = 4;
+const LARGE_KEY_COUNT = 4;
 /** Larger than the recovery scan buffer. */
 const MAX_LARGE_BATCH_BYTES = 300_000;
 /** Runs with large batches roll segments by time, because the small batches would never fill a segment. */
@@ -65,19 +65,19 @@ export class CompactionRun {
   readonly #topicId: Uuid;
   readonly #history = new CompactionHistory();
   readonly #sequences = new Map<number, number>();
-  #host: HostClock;
+  #hostClock: HostClock;
   #log: PartitionLog | null = null;
   /** Incremented on each restart so that callbacks from an earlier process are ignored. */
-  #starts = 0;
+  #restarts = 0;
   #busy = false;
   /** The highest high watermark so far. */
-  #replicated = 0;
-  #deleted = 0;
+  #replicatedOffset = 0;
+  #deletedOffset = 0;
   /** In-flight flushes that will advance the high watermark. */
-  #raises = 0;
-  #calm = false;
+  #pendingFlushes = 0;
+  #isSettling = false;
   #checks = 0;
-  #cleaned = 0;
+  #cleanedOffset = 0;
 
   constructor(world: World) {
     const random = world.random.fork();
@@ -86,7 +86,7 @@ export class CompactionRun {
     this.#compute = new VirtualCompute(world.clock);
     const latency = random.chance(0.7) ? SSD_LATENCY : 'inline';
     this.#disk = new MachineDisk({ clock: world.clock, random: random.fork(), latency });
-    this.#host = world.clock.forHost();
+    this.#hostClock = world.clock.forHost();
     this.#topicId = randomUuid(random);
     this.#hasLargeBatches = world.random.fork().chance(LARGE_RUN_SHARE);
     this.#config = {
@@ -127,28 +127,28 @@ export class CompactionRun {
   async run(events: number): Promise<void> {
     const { clock } = this.#world;
     this.#open();
-    await this.#until(() => clock.eventsRun >= events * 4);
-    this.#calm = true;
+    await this.#runUntil(() => clock.eventsRun >= events * 4);
+    this.#isSettling = true;
     this.#disk.faults.disarm();
-    const endMs = clock.monotonicMs() + AT_REST_MS;
-    await this.#until(() => clock.monotonicMs() >= endMs && this.#log !== null);
+    const endMs = clock.monotonicMs() + SETTLE_MS;
+    await this.#runUntil(() => clock.monotonicMs() >= endMs && this.#log !== null);
     this.#world.guard(() => this.#check());
-    if (this.#world.failure === null) await this.#leaveGaps();
+    if (this.#world.failure === null) await this.#reopenAsKafkaLog();
     this.#world.note(
-      `${this.#starts} restarts, ${this.#checks} checks, cleaned up to offset ${this.#cleaned}`,
+      `${this.#restarts} restarts, ${this.#checks} checks, cleaned up to offset ${this.#cleanedOffset}`,
     );
   }
 
-  async #until(condition: () => boolean): Promise<void> {
+  async #runUntil(condition: () => boolean): Promise<void> {
     const { clock } = this.#world;
-    const look = (): boolean => {
-      if (this.#disk.faults.down !== null) this.#fall();
-      this.#world.inside(() => this.#log?.checkInvariants());
+    const isDone = (): boolean => {
+      if (this.#disk.faults.pendingCrash !== null) this.#crashAndRestart();
+      this.#world.checkInternal(() => this.#log?.checkInvariants());
       return this.#world.failure !== null || condition();
     };
     for (;;) {
       try {
-        assert(await clock.driveUntilTrue(look, LIMIT_MS), 'the run did not finish within the time limit');
+        assert(await clock.driveUntilTrue(isDone, LIMIT_MS), 'the run did not finish within the time limit');
         return;
       } catch (error) {
         if (!(error instanceof MachineDown)) throw error;
@@ -156,49 +156,49 @@ export class CompactionRun {
     }
   }
 
-  #fall(): void {
+  #crashAndRestart(): void {
     const { faults } = this.#disk;
-    const kind = faults.down === 'power' ? 'power' : 'process';
+    const kind = faults.pendingCrash === 'power' ? 'power' : 'process';
     this.#world.note(`machine crashed: ${kind}`);
-    this.#host.stop();
-    this.#host = this.#world.clock.forHost();
+    this.#hostClock.stop();
+    this.#hostClock = this.#world.clock.forHost();
     this.#log = null;
     this.#disk.crash(kind);
-    faults.revive();
-    this.#starts++;
-    this.#host.defer(() => this.#open());
+    faults.clearCrash();
+    this.#restarts++;
+    this.#hostClock.defer(() => this.#open());
   }
 
   /**
    * Checks that a log compacted by Apache Kafka is fully readable. Kills the process, introduces Kafka's
    * offset gaps, removes the checkpoints, and reopens the log with `cleanup.policy=delete`.
    */
-  async #leaveGaps(): Promise<void> {
-    this.#host.stop();
-    this.#host = this.#world.clock.forHost();
+  async #reopenAsKafkaLog(): Promise<void> {
+    this.#hostClock.stop();
+    this.#hostClock = this.#world.clock.forHost();
     this.#log = null;
     this.#disk.crash('process');
-    this.#starts++;
-    const cut = dropBareEnds(this.#disk, `/data/${TOPIC}-0`);
+    this.#restarts++;
+    const truncatedCount = dropTrailingEmptyBatches(this.#disk, `/data/${TOPIC}-0`);
     for (const name of [RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE])
       if (this.#disk.exists(`/data/${name}`)) this.#disk.remove(`/data/${name}`);
-    this.#world.note(`${cut} segments now end with an offset gap`);
+    this.#world.note(`${truncatedCount} segments now end with an offset gap`);
     this.#policy = ['delete'];
-    this.#host.defer(() => this.#open());
-    await this.#until(() => this.#log !== null);
+    this.#hostClock.defer(() => this.#open());
+    await this.#runUntil(() => this.#log !== null);
   }
 
   #open(): void {
     const environment = {
-      clock: this.#host,
+      clock: this.#hostClock,
       disk: this.#disk,
       compute: this.#compute,
-      logger: new LogCheck(this.#world, 'log').logger(() => this.#disk.faults.down === null),
+      logger: new LogCheck(this.#world, 'log').logger(() => this.#disk.faults.pendingCrash === null),
       random: this.#random.fork(),
     };
     this.#busy = false;
-    this.#raises = 0;
-    if (!this.#calm && this.#starts > 0 && this.#random.chance(0.3)) this.#arm(30);
+    this.#pendingFlushes = 0;
+    if (!this.#isSettling && this.#restarts > 0 && this.#random.chance(0.3)) this.#armCrash(30);
     openLogDirectories(
       environment,
       { paths: ['/data'], nodeId: 1, clusterId: null, formatBlank: true },
@@ -211,65 +211,65 @@ export class CompactionRun {
         };
         return LogManager.open(environment, options, (cause, manager) => {
           if (cause !== null || manager === null) return this.#world.fail(cause as Error);
-          return this.#opened(manager);
+          return this.#onOpened(manager);
         });
       },
     );
   }
 
-  #opened(manager: LogManager): void {
+  #onOpened(manager: LogManager): void {
     const log = manager.get(TOPIC, 0) ?? manager.create(TOPIC, 0, this.#topicId);
     this.#log = log;
     this.#world.guard(() => {
-      if (log.logEndOffset < this.#replicated)
+      if (log.logEndOffset < this.#replicatedOffset)
         throw new Violation(
           'replicated records are not lost',
-          `the log ends at ${log.logEndOffset}, below the high watermark ${this.#replicated}`,
+          `the log ends at ${log.logEndOffset}, below the high watermark ${this.#replicatedOffset}`,
         );
-      this.#learnEnd(log);
+      this.#syncWithLog(log);
       this.#check();
     });
     this.#world.note(
       `log opened with end offset ${log.logEndOffset}, cleaned up to offset ${log.offsets.cleaned}`,
     );
-    this.#next();
+    this.#scheduleNextAction();
   }
 
-  #learnEnd(log: PartitionLog): void {
-    this.#history.cut(log.logEndOffset);
+  #syncWithLog(log: PartitionLog): void {
+    this.#history.truncateTo(log.logEndOffset);
     this.#sequences.clear();
     for (const producer of log.producers()) {
       if (producer.lastBatch !== null) this.#sequences.set(producer.producerId, producer.lastSequence + 1);
     }
   }
 
-  #next(): void {
+  #scheduleNextAction(): void {
     const delayMs = this.#random.pick([0, 0, 1, 1, 2, 5, 30]);
-    this.#host.schedule(this.#host.monotonicMs() + delayMs, () => {
-      this.#act();
-      if (this.#world.failure === null) this.#next();
+    this.#hostClock.schedule(this.#hostClock.monotonicMs() + delayMs, () => {
+      this.#runRandomAction();
+      if (this.#world.failure === null) this.#scheduleNextAction();
     });
   }
 
-  #act(): void {
+  #runRandomAction(): void {
     const log = this.#log;
     if (log === null || this.#busy) return;
-    if (this.#calm) return this.#raise(log);
+    if (this.#isSettling) return this.#advanceHighWatermark(log);
     const roll = this.#random.below(100);
     if (roll < 45) this.#produce(log, false);
     else if (roll < 58) this.#produce(log, true);
     else if (roll < 68) this.#endTransaction(log);
-    else if (roll < 86) this.#raise(log);
-    else if (roll < 91) this.#arm(OPERATIONS_AHEAD);
+    else if (roll < 86) this.#advanceHighWatermark(log);
+    else if (roll < 91) this.#armCrash(CRASH_WINDOW_OPERATIONS);
     else if (roll < 93) this.#truncate(log);
-    else if (roll < 94) this.#advance(log);
+    else if (roll < 94) this.#advanceLogStart(log);
     else if (roll < 96) this.#disk.evict();
     else this.#world.guard(() => this.#check());
   }
 
-  #arm(ahead: number): void {
+  #armCrash(windowOperations: number): void {
     this.#disk.faults.arm(
-      1 + this.#random.below(ahead),
+      1 + this.#random.below(windowOperations),
       this.#random.pick(['power', 'power', 'kill'] as const),
     );
   }
@@ -278,7 +278,11 @@ export class CompactionRun {
     const random = this.#random;
     const isLarge = this.#hasLargeBatches && random.chance(LARGE_BATCH_SHARE);
     const records = isLarge ? [this.#largeRecord()] : this.#smallRecords();
-    const producerId = transactional ? 1 + random.below(TRANSACTIONAL) : random.chance(0.3) ? IDEMPOTENT : -1;
+    const producerId = transactional
+      ? 1 + random.below(TRANSACTIONAL_PRODUCER_COUNT)
+      : random.chance(0.3)
+        ? IDEMPOTENT_PRODUCER_ID
+        : -1;
     const sequence = producerId < 0 ? -1 : (this.#sequences.get(producerId) ?? 0);
     // `collectRecords` decodes synchronously, which is not possible for a large compressed batch.
     const codec = isLarge ? 0 : random.pick([0, 0, 0, 1, 2, 3, 4] as CompressionCodec[]);
@@ -289,10 +293,10 @@ export class CompactionRun {
       producerEpoch: producerId < 0 ? -1 : 0,
       baseSequence: sequence,
     };
-    const start = this.#starts;
+    const start = this.#restarts;
     this.#busy = true;
     buildCompressedBatch(input, { codec, level: null }, this.#compute, (_error, batch) => {
-      if (start !== this.#starts || batch === null || this.#log !== log) return;
+      if (start !== this.#restarts || batch === null || this.#log !== log) return;
       const baseOffset = log.logEndOffset;
       if (producerId >= 0) this.#sequences.set(producerId, sequence + records.length);
       const written = records.map((record, i) => ({
@@ -310,18 +314,18 @@ export class CompactionRun {
   #smallRecords(): RecordInput[] {
     const random = this.#random;
     return Array.from({ length: random.between(1, 5) }, () => ({
-      key: Buffer.from(`k${random.below(KEYS)}`),
+      key: Buffer.from(`k${random.below(KEY_COUNT)}`),
       value: random.chance(0.25) ? null : random.bytes(random.between(1, 60)),
-      timestampMs: this.#host.wallMs() - random.below(TIMES_APART_MS),
+      timestampMs: this.#hostClock.wallMs() - random.below(TIMESTAMP_SPREAD_MS),
     }));
   }
 
   #largeRecord(): RecordInput {
     const random = this.#random;
     return {
-      key: Buffer.from(`large${random.below(LARGE_KEYS)}`),
+      key: Buffer.from(`large${random.below(LARGE_KEY_COUNT)}`),
       value: largeValue(random, drawLargeValueBytes(random, MAX_LARGE_BATCH_BYTES)),
-      timestampMs: this.#host.wallMs(),
+      timestampMs: this.#hostClock.wallMs(),
     };
   }
 
@@ -332,13 +336,13 @@ export class CompactionRun {
     const marker = buildControlBatch(
       {
         records: [{ type: aborted ? 'ABORT' : 'COMMIT', coordinatorEpoch: 0 }],
-        timestampMs: this.#host.wallMs(),
+        timestampMs: this.#hostClock.wallMs(),
         producerId,
         producerEpoch: 0,
       },
       this.#compute,
     );
-    this.#history.end(producerId, log.logEndOffset, aborted);
+    this.#history.endTransaction(producerId, log.logEndOffset, aborted);
     this.#append(log, marker, { origin: 'coordinator', transactionVersion: 0 });
   }
 
@@ -348,12 +352,12 @@ export class CompactionRun {
   #append(
     log: PartitionLog,
     batch: Buffer,
-    rest: Pick<AppendRequest, 'origin' | 'transactionVersion'>,
+    overrides: Pick<AppendRequest, 'origin' | 'transactionVersion'>,
   ): void {
-    const start = this.#starts;
+    const start = this.#restarts;
     this.#busy = true;
     const { length } = batch;
-    const nowMs = this.#host.wallMs();
+    const nowMs = this.#hostClock.wallMs();
     const request = {
       buffer: batch,
       start: 0,
@@ -361,10 +365,10 @@ export class CompactionRun {
       leaderEpoch: 1,
       produceVersion: 13,
       nowMs,
-      ...rest,
+      ...overrides,
     };
     log.append(request, (outcome) => {
-      if (start !== this.#starts) return;
+      if (start !== this.#restarts) return;
       this.#busy = false;
       if (outcome.errorCode !== ErrorCode.NONE)
         this.#world.fail(new Error(`append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`));
@@ -372,40 +376,40 @@ export class CompactionRun {
   }
 
   /** Flushes the log and treats all flushed records as replicated. */
-  #raise(log: PartitionLog): void {
-    const start = this.#starts;
-    this.#raises++;
+  #advanceHighWatermark(log: PartitionLog): void {
+    const start = this.#restarts;
+    this.#pendingFlushes++;
     log.flush((error) => {
-      if (start === this.#starts) this.#raises--;
-      if (error !== null || start !== this.#starts || this.#log !== log) return;
+      if (start === this.#restarts) this.#pendingFlushes--;
+      if (error !== null || start !== this.#restarts || this.#log !== log) return;
       log.highWatermark = Math.max(log.highWatermark, log.flushedEndOffset);
-      this.#replicated = Math.max(this.#replicated, log.highWatermark);
+      this.#replicatedOffset = Math.max(this.#replicatedOffset, log.highWatermark);
     });
   }
 
   #truncate(log: PartitionLog): void {
-    const bases = this.#history.basesFrom(this.#replicated);
-    if (bases.length === 0 || this.#raises > 0) return;
-    const start = this.#starts;
+    const baseOffsets = this.#history.baseOffsetsFrom(this.#replicatedOffset);
+    if (baseOffsets.length === 0 || this.#pendingFlushes > 0) return;
+    const start = this.#restarts;
     this.#busy = true;
     // A crash before the next flush could restore the truncated records, which the history does not model.
     this.#disk.faults.disarm();
-    log.truncateTo(this.#random.pick(bases), (error) => {
+    log.truncateTo(this.#random.pick(baseOffsets), (error) => {
       if (error !== null) return this.#world.fail(error);
-      this.#learnEnd(log);
+      this.#syncWithLog(log);
       return log.flush((flushError) => {
         if (flushError !== null) this.#world.fail(flushError);
-        if (start === this.#starts) this.#busy = false;
+        if (start === this.#restarts) this.#busy = false;
       });
     });
   }
 
-  #advance(log: PartitionLog): void {
+  #advanceLogStart(log: PartitionLog): void {
     const { logStartOffset, highWatermark } = log;
     if (highWatermark <= logStartOffset) return;
     const offset = logStartOffset + this.#random.below(Math.ceil((highWatermark - logStartOffset) / 3));
     log.advanceLogStart(offset);
-    this.#deleted = Math.max(this.#deleted, offset);
+    this.#deletedOffset = Math.max(this.#deletedOffset, offset);
   }
 
   /** @throws Violation */
@@ -415,17 +419,17 @@ export class CompactionRun {
     this.#disk.faults.disarm();
     const cleanedOffset = log.offsets.cleaned;
     const { logStartOffset, logEndOffset } = log;
-    const found = readAll(log, this.#compute);
-    checkActiveSegment(log, found, this.#config.maxCompactionLagMs);
-    this.#history.check(found, {
+    const records = readAll(log, this.#compute);
+    checkActiveSegment(log, records, this.#config.maxCompactionLagMs);
+    this.#history.check(records, {
       logStartOffset,
       logEndOffset,
       cleanedOffset,
-      replicatedOffset: this.#replicated,
-      deletedOffset: this.#deleted,
+      replicatedOffset: this.#replicatedOffset,
+      deletedOffset: this.#deletedOffset,
     });
     this.#checks++;
-    this.#cleaned = cleanedOffset;
+    this.#cleanedOffset = cleanedOffset;
   }
 }
 
@@ -433,13 +437,15 @@ export class CompactionRun {
  * Only sealed segments are compacted, so the active segment must roll in time.
  * @throws Violation if it spans more than `max.compaction.lag.ms`
  */
-function checkActiveSegment(log: PartitionLog, found: readonly FoundRecord[], lagMs: number): void {
+function checkActiveSegment(log: PartitionLog, records: readonly ReadRecord[], lagMs: number): void {
   const { baseOffset } = log.segments.at(-1) ?? { baseOffset: 0 };
   // After a truncation, the active segment may be a cleaned segment that was merged from several.
   if (baseOffset < log.offsets.cleaned) return;
-  const times = found.filter(({ offset }) => offset >= baseOffset).map(({ timestampMs }) => timestampMs);
-  const spanMs = Math.max(...times) - Math.min(...times);
-  if (spanMs > lagMs + TIMES_APART_MS)
+  const timestamps = records
+    .filter(({ offset }) => offset >= baseOffset)
+    .map(({ timestampMs }) => timestampMs);
+  const spanMs = Math.max(...timestamps) - Math.min(...timestamps);
+  if (spanMs > lagMs + TIMESTAMP_SPREAD_MS)
     throw new Violation(
       'the active segment rolls within max.compaction.lag.ms',
       `it spans ${spanMs} ms, but the limit is ${lagMs} ms`,
@@ -447,8 +453,8 @@ function checkActiveSegment(log: PartitionLog, found: readonly FoundRecord[], la
 }
 
 /** @throws Violation if the log cannot be read from start to end */
-function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
-  const found: FoundRecord[] = [];
+function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
+  const result: ReadRecord[] = [];
   const end = log.logEndOffset;
   for (let next = log.logStartOffset; next < end; ) {
     const read = log.read(next, { maxBytes: 3_000, upperBoundOffset: end, minOneBatch: true });
@@ -457,9 +463,12 @@ function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
     read.range?.release();
     // The last segment may be empty and follow an offset gap.
     if (read.range === null && log.segments.at(-1)?.sizeBytes === 0) break;
-    const before = next;
-    for (let at = 0; at + 12 <= bytes.length && at + bytes.readInt32BE(at + 8) + 12 <= bytes.length; ) {
-      const view = new BatchView().at(bytes, at);
+    const fetchOffset = next;
+    for (
+      let position = 0;
+      position + 12 <= bytes.length && position + bytes.readInt32BE(position + 8) + 12 <= bytes.length;
+    ) {
+      const view = new BatchView().at(bytes, position);
       if (view.endOffset <= next)
         throw new Violation(
           'batches are in offset order',
@@ -467,27 +476,28 @@ function readAll(log: PartitionLog, compute: VirtualCompute): FoundRecord[] {
         );
       const from = Math.max(next, log.logStartOffset);
       next = view.endOffset;
-      if (!view.isControl) collect(bytes.subarray(at, at + view.sizeBytes), from, compute, found);
-      at += view.sizeBytes;
+      if (!view.isControl)
+        collectRecords(bytes.subarray(position, position + view.sizeBytes), from, compute, result);
+      position += view.sizeBytes;
     }
-    if (next === before)
+    if (next === fetchOffset)
       throw new Violation(
         'the log is readable to its end',
         `error ${read.errorCode} at offset ${next}; the log ends at ${end}`,
       );
   }
-  return found;
+  return result;
 }
 
-function collect(batch: Buffer, from: number, compute: VirtualCompute, found: FoundRecord[]): void {
-  let isOpen = false;
+function collectRecords(batch: Buffer, from: number, compute: VirtualCompute, result: ReadRecord[]): void {
+  let isDecoded = false;
   openRecords(batch, 0, compute, (error, records) => {
     if (error !== null) throw new Violation('fetched batches are valid', error.message);
-    isOpen = true;
+    isDecoded = true;
     for (const { offset, key, value, timestampMs } of records ?? []) {
       if (offset < from) continue;
-      found.push({ offset, key: String(key), value: value?.toString('hex') ?? null, timestampMs });
+      result.push({ offset, key: String(key), value: value?.toString('hex') ?? null, timestampMs });
     }
   });
-  assert(isOpen, 'small batches must be decoded synchronously');
+  assert(isDecoded, 'small batches must be decoded synchronously');
 }

@@ -10,7 +10,7 @@ import { SCENARIOS } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /** Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. */
-const PARTS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
+const SUBSET_SCENARIOS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,
   ...GROUP_SCENARIOS.slice(1),
@@ -18,29 +18,29 @@ const scenarios: AnyScenarioName[] = [
   REPLICATION_SCENARIO,
   TRANSACTION_SCENARIO,
   AVAILABILITY_SCENARIO,
-].filter((scenario) => IS_FULL || !PARTS.test(scenario));
+].filter((scenario) => IS_FULL || !SUBSET_SCENARIOS.test(scenario));
 
 suite('simulation determinism', () => {
   for (const scenario of scenarios) {
     test(`scenario ${scenario} produces an identical trace for the same seed`, async () => {
-      const lines: string[][] = [[], []];
-      for (const kept of lines) {
+      const traces: string[][] = [[], []];
+      for (const trace of traces) {
         const { failure } = await simulate({
           seed: 12,
           scenario,
           events: 1_000,
-          print: (line) => kept.push(line),
+          print: (line) => trace.push(line),
         });
         assert.equal(failure, null);
       }
-      assert.deepEqual(lines[0], lines[1]);
-      assert.ok((lines[0]?.length ?? 0) > 20, 'the trace is unexpectedly short');
+      assert.deepEqual(traces[0], traces[1]);
+      assert.ok((traces[0]?.length ?? 0) > 20, 'the trace is unexpectedly short');
     });
   }
 
   test('different seeds produce different traces', async () => {
-    const one = await simulate({ seed: 1, scenario: 'kill', events: 300 });
-    const other = await simulate({ seed: 2, scenario: 'kill', events: 300 });
-    assert.notEqual(one.hash, other.hash);
+    const first = await simulate({ seed: 1, scenario: 'kill', events: 300 });
+    const second = await simulate({ seed: 2, scenario: 'kill', events: 300 });
+    assert.notEqual(first.hash, second.hash);
   });
 });

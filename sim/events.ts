@@ -74,8 +74,8 @@ export type SimulationEvent =
       readonly kind: 'log-start';
       readonly partition: PartitionName;
       readonly start: number;
-      readonly ends: number | null;
-      readonly askedMs: number;
+      readonly highWatermark: number | null;
+      readonly requestedMs: number;
     }
   /** The partition's full contents, as read by a new consumer after all faults were healed. */
   | {

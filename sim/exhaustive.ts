@@ -2,7 +2,7 @@ import type { Task } from './report.ts';
 import { simulate } from './run.ts';
 
 /** Summary of the disk operations of a run without crashes. */
-export interface Operations {
+export interface OperationSummary {
   readonly count: number;
   /** Count per kind of operation, most frequent first. */
   readonly kinds: readonly (readonly [string, number])[];
@@ -12,7 +12,7 @@ export interface Operations {
  * Runs a seed without crashes and counts its disk operations.
  * @throws the run's failure, if any
  */
-export async function operationsOf(task: Task): Promise<Operations> {
+export async function countOperations(task: Task): Promise<OperationSummary> {
   const { failure, operations } = await simulate({ ...task, crashAt: null });
   if (failure !== null) throw failure;
   const kinds = new Map<string, number>();
@@ -21,17 +21,17 @@ export async function operationsOf(task: Task): Promise<Operations> {
 }
 
 /** Selects every `count`-th operation, starting with the one-based `index`. */
-export interface Part {
+export interface Shard {
   readonly index: number;
-  readonly of: number;
+  readonly count: number;
 }
 
 /**
  * Yields two tasks per operation in the shard: one kills the process at that operation, the other cuts the
  * power.
  */
-export function* crashesAtEach(task: Task, count: number, part: Part): Generator<Task> {
-  for (let operation = part.index; operation <= count; operation += part.of) {
+export function* crashTasks(task: Task, operationCount: number, shard: Shard): Generator<Task> {
+  for (let operation = shard.index; operation <= operationCount; operation += shard.count) {
     for (const kind of ['kill', 'power'] as const) yield { ...task, crashAt: { operation, kind } };
   }
 }

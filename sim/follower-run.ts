@@ -23,7 +23,7 @@ import type { World } from './world.ts';
 
 const TOPIC = 'followed';
 const ADDRESS = { host: 'follower', port: 9092 } as const;
-const READERS = 4;
+const READER_COUNT = 4;
 const MAX_FRAME_BYTES = 1 << 20;
 /** A request is an int64 fetch offset. A response is the int32 log generation followed by batches. */
 const REQUEST_BYTES = 8;
@@ -40,10 +40,10 @@ export class FollowerRun {
   readonly #compute: VirtualCompute;
   readonly #generations: Generation[] = [new Map()];
   #log: PartitionLog | null = null;
-  #batchStarts: number[] = [];
+  #baseOffsets: number[] = [];
   #nextNumber = 0;
   #leaderEpoch = 1;
-  #answersChecked = 0;
+  #responsesChecked = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -61,15 +61,15 @@ export class FollowerRun {
     const opened = await clock.driveUntilTrue(() => this.#log !== null || this.#failed, LIMIT_MS);
     assert(opened, 'failed to open a log on an empty disk');
     this.#serve();
-    for (let i = 0; i < READERS; i++) this.#read(i);
+    for (let i = 0; i < READER_COUNT; i++) this.#startReader(i);
     this.#write();
-    const look = (): boolean => {
-      this.#world.inside(() => this.#log?.checkInvariants());
+    const isDone = (): boolean => {
+      this.#world.checkInternal(() => this.#log?.checkInvariants());
       return this.#failed || clock.eventsRun >= events;
     };
-    await clock.driveUntilTrue(look, LIMIT_MS);
+    await clock.driveUntilTrue(isDone, LIMIT_MS);
     this.#world.note(
-      `${this.#generations.length - 1} truncations, ${this.#answersChecked} responses checked`,
+      `${this.#generations.length - 1} truncations, ${this.#responsesChecked} responses checked`,
     );
   }
 
@@ -152,23 +152,23 @@ export class FollowerRun {
         ),
       );
       identities.forEach((identity, i) => this.#content.set(baseOffset + i, identity));
-      this.#batchStarts.push(baseOffset);
+      this.#baseOffsets.push(baseOffset);
       done();
     });
   }
 
   #truncate(log: PartitionLog, done: () => void): void {
     // A leader's truncation offset is always a batch boundary.
-    const starts = this.#batchStarts.filter((start) => start >= log.logStartOffset);
-    if (starts.length === 0) return done();
-    const asked = this.#random.pick(starts);
-    this.#batchStarts = starts.filter((start) => start < asked);
-    log.truncateTo(asked, (error) => {
+    const baseOffsets = this.#baseOffsets.filter((start) => start >= log.logStartOffset);
+    if (baseOffsets.length === 0) return done();
+    const targetOffset = this.#random.pick(baseOffsets);
+    this.#baseOffsets = baseOffsets.filter((start) => start < targetOffset);
+    log.truncateTo(targetOffset, (error) => {
       const end = log.logEndOffset;
-      this.#world.note(`truncated to ${asked}, log end offset ${end}`);
+      this.#world.note(`truncated to ${targetOffset}, log end offset ${end}`);
       this.#world.guard(() =>
         assert(
-          error === null && end <= asked,
+          error === null && end <= targetOffset,
           `truncation failed or ended above the target offset: ${error?.message ?? end}`,
         ),
       );
@@ -186,7 +186,7 @@ export class FollowerRun {
       handler: {
         onOpen: (connection) => network.setCredits(connection, 1),
         onFrames: (frames) => {
-          for (let i = 0; i < frames.count; i++) this.#world.guard(() => this.#answer(network, frames, i));
+          for (let i = 0; i < frames.count; i++) this.#world.guard(() => this.#respond(network, frames, i));
         },
         onClose: () => undefined,
         onDrain: () => undefined,
@@ -194,7 +194,7 @@ export class FollowerRun {
     });
   }
 
-  #answer(network: Network, frames: FrameTable, i: number): void {
+  #respond(network: Network, frames: FrameTable, i: number): void {
     const log = this.#log as PartitionLog;
     const connection = frames.connection(i);
     const offset = Number(frames.buffer(i).readBigInt64BE(frames.start(i)));
@@ -203,15 +203,15 @@ export class FollowerRun {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    const head = Buffer.alloc(8);
-    head.writeInt32BE(4 + read.lengthBytes);
-    head.writeInt32BE(this.#generations.length - 1, 4);
-    network.send(connection, read.range === null ? [head] : [head, read.range]);
+    const header = Buffer.alloc(8);
+    header.writeInt32BE(4 + read.lengthBytes);
+    header.writeInt32BE(this.#generations.length - 1, 4);
+    network.send(connection, read.range === null ? [header] : [header, read.range]);
     network.setCredits(connection, 1);
   }
 
   /** Starts a reader that reads the log in a loop and reconnects when disconnected. */
-  #read(reader: number): void {
+  #startReader(reader: number): void {
     const { clock } = this.#world;
     const network = this.#host(`reader-${reader}`);
     let offset = 0;
@@ -220,14 +220,14 @@ export class FollowerRun {
         ...ADDRESS,
         limits: limits(),
         handler: {
-          onOpen: (connection) => ask(network, connection, offset),
+          onOpen: (connection) => sendFetch(network, connection, offset),
           onFrames: (frames) => {
             this.#world.guard(() => {
-              offset = this.#check(reader, frames.retain(0), offset);
+              offset = this.#checkResponse(reader, frames.retain(0), offset);
             });
             const connection = frames.connection(0);
             clock.schedule(clock.monotonicMs() + this.#random.below(6), () =>
-              ask(network, connection, offset),
+              sendFetch(network, connection, offset),
             );
           },
           onClose: (_connection, reason) => {
@@ -242,26 +242,28 @@ export class FollowerRun {
   }
 
   /** @returns the next offset to fetch */
-  #check(reader: number, frame: Buffer, askedOffset: number): number {
+  #checkResponse(reader: number, frame: Buffer, fetchOffset: number): number {
     const generation = frame.readInt32BE(0);
-    const held = this.#generations[generation] as Generation;
-    const fromOffset = Math.min(askedOffset, endOf(held));
-    const unsound = (detail: string): void =>
+    const contents = this.#generations[generation] as Generation;
+    const fromOffset = Math.min(fetchOffset, endOffsetOf(contents));
+    const reportInvalid = (detail: string): void =>
       this.#world.emit({ kind: 'unsound', partition: `${TOPIC}-0`, detail: `reader ${reader}: ${detail}` });
     const parsed = parseBatches(frame.subarray(4), fromOffset, this.#compute);
-    if (parsed.problem !== null) unsound(parsed.problem);
+    if (parsed.problem !== null) reportInvalid(parsed.problem);
     for (const { offset, record } of parsed.records) {
-      const expected = held.get(offset);
+      const expected = contents.get(offset);
       if (expected === undefined || recordKey(expected) !== recordKey(record)) {
-        unsound(
+        reportInvalid(
           `offset ${offset} contains ${recordKey(record)}, but the log had ` +
             `${expected === undefined ? 'nothing' : recordKey(expected)} at the time of the read`,
         );
       }
     }
-    this.#answersChecked++;
+    this.#responsesChecked++;
     this.#world.note(`reader ${reader} received ${parsed.records.length} records at offset ${fromOffset}`);
-    return parsed.records.length === 0 ? this.#random.between(0, endOf(this.#content)) : parsed.nextOffset;
+    return parsed.records.length === 0
+      ? this.#random.between(0, endOffsetOf(this.#content))
+      : parsed.nextOffset;
   }
 
   #host(name: string): Network {
@@ -269,7 +271,7 @@ export class FollowerRun {
   }
 }
 
-function ask(network: Network, connection: ConnectionId, offset: number): void {
+function sendFetch(network: Network, connection: ConnectionId, offset: number): void {
   const request = Buffer.alloc(4 + REQUEST_BYTES);
   request.writeInt32BE(REQUEST_BYTES);
   request.writeBigInt64BE(BigInt(offset), 4);
@@ -277,7 +279,7 @@ function ask(network: Network, connection: ConnectionId, offset: number): void {
   network.send(connection, [request]);
 }
 
-function endOf(generation: Generation): number {
+function endOffsetOf(generation: Generation): number {
   return Math.max(0, ...[...generation.keys()].map((offset) => offset + 1));
 }
 

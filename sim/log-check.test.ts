@@ -10,7 +10,7 @@ import { World } from './world.ts';
 const EIO = { error: new DiskError('EIO', '/data/t-0', 'append') };
 
 function newWorld(): World {
-  const facts = { print: null, isIdempotent: () => false, isRetained: () => false, looksInside: true };
+  const facts = { print: null, isIdempotent: () => false, hasRetention: () => false, checkInternals: true };
   return new World(new Random(1), facts);
 }
 
@@ -34,7 +34,7 @@ suite('LogCheck', () => {
 
   test('a run fails on a logged programming error, regardless of injected faults', () => {
     const failure = failureAfter((check) => {
-      check.injected('storage');
+      check.recordFault('storage');
       check.logger().warn('Disk write failed', { error: new TypeError('not a function') });
     });
     assert.match(failure, /^no assertion fails/);
@@ -44,7 +44,7 @@ suite('LogCheck', () => {
     const error = new Error('unexpected state');
     error.stack = 'Error: unexpected state\n    at complete (sim/virtual/disk.ts:1:1)';
     const failure = failureAfter((check) => {
-      check.injected('storage');
+      check.recordFault('storage');
       check.logger().error('A request handler failed', { error });
     });
     assert.match(failure, /explained by an injected fault/);
@@ -57,7 +57,7 @@ suite('LogCheck', () => {
         check.logger().error('Write failed', EIO);
       });
     assert.equal(
-      logAfter((check) => check.injected('storage')),
+      logAfter((check) => check.recordFault('storage')),
       'none',
     );
     assert.match(
@@ -65,7 +65,7 @@ suite('LogCheck', () => {
       /explained by an injected fault/,
     );
     assert.match(
-      logAfter((check) => check.injected('corruption')),
+      logAfter((check) => check.recordFault('corruption')),
       /explained by an injected fault/,
     );
   });
@@ -73,7 +73,7 @@ suite('LogCheck', () => {
   test('an error is matched by its event code, not by its message', () => {
     const failureOf = (message: string, event: string): string =>
       failureAfter((check) => {
-        check.injected('corruption');
+        check.recordFault('corruption');
         check.logger().error(message, { event });
       });
     assert.equal(failureOf('Any text', 'replica.unrepairable'), 'none');
@@ -82,7 +82,7 @@ suite('LogCheck', () => {
 
   test('a storage fault does not explain errors after a restart on a healthy disk', () => {
     const failure = failureAfter((check) => {
-      check.injected('storage');
+      check.recordFault('storage');
       check.restart(false);
       check.logger().error('Write failed', EIO);
     });

@@ -2,7 +2,7 @@ import type { LogEvent } from '../src/base/log-events.ts';
 import { createLogger, type Logger } from '../src/base/logger.ts';
 import { describeError, isOperatingError } from '../src/base/printable.ts';
 import { Violation } from './checkers/checker.ts';
-import { NO_BUG, type World } from './world.ts';
+import { NO_ASSERTION_FAILS, type World } from './world.ts';
 
 const NO_UNEXPLAINED_ERROR = 'every logged error is explained by an injected fault';
 
@@ -50,7 +50,7 @@ const EXPLAINED_DETAILS: Readonly<Record<ErrorCause, readonly RegExp[]>> = {
 };
 
 /** Matches a logged exception that indicates a programming error. */
-const BUG = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
+const PROGRAMMING_ERROR = /\b(AssertionFailure|TypeError|RangeError|ReferenceError): /;
 
 /**
  * Matches the message, event code and stack traces of a JSON log line, which are excluded from pattern
@@ -81,7 +81,7 @@ export class LogCheck {
    * Records an injected fault. A storage fault explains errors until the process restarts; other faults do so
    * for the rest of the run.
    */
-  injected(cause: ErrorCause): void {
+  recordFault(cause: ErrorCause): void {
     this.#causes.add(cause);
   }
 
@@ -95,15 +95,15 @@ export class LogCheck {
   check(line: string): void {
     // Skip summaries of repeated lines; the original has already been checked.
     if (line.includes('"suppressed":')) return;
-    if (BUG.test(line)) this.#fail(NO_BUG, line);
+    if (PROGRAMMING_ERROR.test(line)) this.#fail(NO_ASSERTION_FAILS, line);
     else if (line.includes('"level":"error"') && !this.#isExplained(line))
       this.#fail(NO_UNEXPLAINED_ERROR, line);
   }
 
   /** Checks the fatal error that the process would print on exit. */
-  exited(error: Error): void {
+  checkFatalError(error: Error): void {
     const text = describeError(error);
-    if (BUG.test(text)) this.#fail(NO_BUG, error.stack ?? text);
+    if (PROGRAMMING_ERROR.test(text)) this.#fail(NO_ASSERTION_FAILS, error.stack ?? text);
     else if (!isOperatingError(error) || !this.#isExplained(text)) this.#fail(NO_UNEXPLAINED_ERROR, text);
   }
 
@@ -128,7 +128,7 @@ export class LogCheck {
   }
 
   #fail(invariant: string, text: string): void {
-    this.#world.failInside(new Violation(invariant, `${this.#host}: ${text}`));
+    this.#world.failInternal(new Violation(invariant, `${this.#host}: ${text}`));
   }
 }
 

@@ -8,7 +8,7 @@ import { MachineDown } from './virtual/machine-down.ts';
 export type CrashKind = 'kill' | 'power';
 
 /** Operations that modify the disk. These are the only points at which a crash yields a distinct state. */
-const CHANGING: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
+const MODIFYING_OPERATIONS: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
   'open',
   'append',
   'cut',
@@ -25,11 +25,11 @@ const CHANGING: ReadonlySet<DiskOperation> = new Set<DiskOperation>([
  * A virtual disk that can crash the machine at the n-th operation from now, interrupting the broker mid-task.
  */
 export class MachineDisk extends VirtualDisk {
-  override readonly faults: CountingFaults;
+  override readonly faults: CrashInjector;
 
   constructor(options: VirtualDiskOptions & { readonly random: Random }) {
     super(options);
-    this.faults = new CountingFaults(options.random.fork());
+    this.faults = new CrashInjector(options.random.fork());
   }
 
   /**
@@ -50,37 +50,37 @@ export class MachineDisk extends VirtualDisk {
 
   /** Whether operations may currently fail, including for lack of space. */
   get isFaulty(): boolean {
-    return this.faults.inForce || this.capacityBytes === 0 || this.isFull !== null;
+    return this.faults.hasActiveFaults || this.capacityBytes === 0 || this.isFull !== null;
   }
 }
 
 /** Adds crash injection to `DiskFaults`. */
-class CountingFaults extends DiskFaults {
-  #armed: { left: number; readonly kind: CrashKind } | null = null;
+class CrashInjector extends DiskFaults {
+  #armed: { remaining: number; readonly kind: CrashKind } | null = null;
   /** Set when an armed crash fires. Every later operation throws until `clearCrash`. */
-  down: CrashKind | null = null;
-  #inForce = 0;
+  pendingCrash: CrashKind | null = null;
+  #activeCount = 0;
   /** The modifying operations so far, in order, formatted as `operation file-kind`. */
   readonly operations: string[] = [];
 
-  get inForce(): boolean {
-    return this.#inForce > 0;
+  get hasActiveFaults(): boolean {
+    return this.#activeCount > 0;
   }
 
   override add(fault: DiskFault): () => void {
-    const lift = super.add(fault);
-    let lifted = false;
-    this.#inForce++;
+    const remove = super.add(fault);
+    let removed = false;
+    this.#activeCount++;
     return () => {
-      if (!lifted) this.#inForce--;
-      lifted = true;
-      lift();
+      if (!removed) this.#activeCount--;
+      removed = true;
+      remove();
     };
   }
 
   /** Schedules a crash at the n-th modifying operation from now, replacing any armed crash. */
   arm(n: number, kind: CrashKind): void {
-    this.#armed = { left: n, kind };
+    this.#armed = { remaining: n, kind };
   }
 
   disarm(): void {
@@ -88,20 +88,20 @@ class CountingFaults extends DiskFaults {
   }
 
   /** Called when the machine is back up. */
-  revive(): void {
-    this.down = null;
+  clearCrash(): void {
+    this.pendingCrash = null;
   }
 
-  override strike(operation: DiskOperation, path: string): string | null {
+  override trigger(operation: DiskOperation, path: string): string | null {
     const armed = this.#armed;
-    const changes = CHANGING.has(operation);
-    if (changes && this.down === null) this.operations.push(`${operation} ${kindOf(path)}`);
-    if (armed !== null && changes && --armed.left <= 0) {
+    const isModifying = MODIFYING_OPERATIONS.has(operation);
+    if (isModifying && this.pendingCrash === null) this.operations.push(`${operation} ${fileKindOf(path)}`);
+    if (armed !== null && isModifying && --armed.remaining <= 0) {
       this.#armed = null;
-      this.down = armed.kind;
+      this.pendingCrash = armed.kind;
     }
-    if (this.down !== null) throw new MachineDown(`the machine is down: ${operation} ${path}`);
-    return super.strike(operation, path);
+    if (this.pendingCrash !== null) throw new MachineDown(`the machine is down: ${operation} ${path}`);
+    return super.trigger(operation, path);
   }
 }
 
@@ -109,7 +109,7 @@ class CountingFaults extends DiskFaults {
  * Strips topic names and numbers from a path, giving for example `topic/.log`, `topic-delete/` or
  * `recovery-point-offset-checkpoint.tmp`.
  */
-function kindOf(path: string): string {
+function fileKindOf(path: string): string {
   return path
     .replace(/^\/data\/?/, '')
     .replace(/topic-\d+-\d+\.[0-9a-f]+-(\w+)/, 'topic-$1')

@@ -5,14 +5,14 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
-import { crashesAtEach, operationsOf, type Part } from './exhaustive.ts';
+import { crashTasks, countOperations, type Shard } from './exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
-import { describe, type RunReport, reportOf, type Task } from './report.ts';
+import { formatReport, type RunReport, toReport, type Task } from './report.ts';
 import { type AnyScenarioName, simulate } from './run.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import {
-  DAMAGE_SCENARIO,
+  CORRUPTION_SCENARIO,
   DIRECTORY_SCENARIO,
   REASSIGNMENT_SCENARIO,
   REPLICATION_FACTOR,
@@ -33,7 +33,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${REPLICATION_SCENARIO}: producers and consumers on replicated partitions;
                   ${REASSIGNMENT_SCENARIO}: replication with partition reassignments;
                   ${DIRECTORY_SCENARIO}: replication with two log directories per broker, one of which may fail;
-                  ${DAMAGE_SCENARIO}: replication with on-disk record corruption;
+                  ${CORRUPTION_SCENARIO}: replication with on-disk record corruption;
                   ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults
@@ -52,7 +52,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
 `;
 
 /** Scenarios whose nodes are brokers with replicated partitions. */
-const REPLICATED = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
+const SCENARIOS_WITH_REPLICATION = [...REPLICATED_SCENARIOS, TRANSACTION_SCENARIO] as const;
 const MAX_NODES = 30;
 const EXHAUSTIVE_EVENTS = 400;
 /**
@@ -83,25 +83,30 @@ const { values } = parseArgs({
   },
 });
 
-function wholeNumber(name: string, text: string): number {
+function parseNonNegativeInt(name: string, text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 0)
     fail(`--${name} must be a non-negative integer, not "${text}"`);
   return value;
 }
 
-function nodeCount(text: string): number {
-  const count = wholeNumber('nodes', text);
+function parseNodeCount(text: string): number {
+  const count = parseNonNegativeInt('nodes', text);
   if (count < 1 || count > MAX_NODES) fail(`--nodes must be between 1 and ${MAX_NODES}, not ${count}`);
   return count;
 }
 
-function scenarioNamed(text: string | undefined): AnyScenarioName | undefined {
-  const all = [...SCENARIOS, ...GROUP_SCENARIOS, ...CLUSTER_SCENARIOS, ...REPLICATED] as const;
-  const known = all.find((name) => name === text);
-  if (text !== undefined && known === undefined)
+function parseScenario(text: string | undefined): AnyScenarioName | undefined {
+  const all = [
+    ...SCENARIOS,
+    ...GROUP_SCENARIOS,
+    ...CLUSTER_SCENARIOS,
+    ...SCENARIOS_WITH_REPLICATION,
+  ] as const;
+  const scenario = all.find((name) => name === text);
+  if (text !== undefined && scenario === undefined)
     fail(`unknown scenario "${text}"; expected one of ${all.join(', ')}`);
-  return known;
+  return scenario;
 }
 
 function fail(message: string): never {
@@ -109,15 +114,15 @@ function fail(message: string): never {
   process.exit(2);
 }
 
-function partOf(text: string): Part {
-  const [index, of] = text.split('/').map((number) => wholeNumber('part', number));
-  if (index === undefined || of === undefined || index < 1 || index > of)
+function parseShard(text: string): Shard {
+  const [index, shardCount] = text.split('/').map((number) => parseNonNegativeInt('part', number));
+  if (index === undefined || shardCount === undefined || index < 1 || index > shardCount)
     fail('--part must have the form I/N with 1 <= I <= N, for example 2/4');
-  return { index, of };
+  return { index, count: shardCount };
 }
 
 function checkNodes(scenario: AnyScenarioName | undefined, nodes: number | undefined): void {
-  const isReplicated = REPLICATED.some((name) => name === scenario);
+  const isReplicated = SCENARIOS_WITH_REPLICATION.some((name) => name === scenario);
   if (isReplicated && nodes !== undefined && nodes < REPLICATION_FACTOR)
     fail(`--nodes must be at least ${REPLICATION_FACTOR} for ${scenario}, not ${nodes}`);
 }
@@ -126,22 +131,24 @@ function checkNodes(scenario: AnyScenarioName | undefined, nodes: number | undef
 function commonTask(): Task {
   const { 'crash-at': crashAt, 'crash-kind': kind } = values;
   if (kind !== 'kill' && kind !== 'power') fail('--crash-kind must be kill or power');
-  const first = values.fresh ? randomInt(1, 2 ** 31) : wholeNumber('seed', values.seed);
-  const scenario = scenarioNamed(values.scenario);
-  const nodes = values.nodes === undefined ? undefined : nodeCount(values.nodes);
+  const firstSeed = values.fresh ? randomInt(1, 2 ** 31) : parseNonNegativeInt('seed', values.seed);
+  const scenario = parseScenario(values.scenario);
+  const nodes = values.nodes === undefined ? undefined : parseNodeCount(values.nodes);
   checkNodes(scenario, nodes);
-  const events = values.events === undefined ? undefined : wholeNumber('events', values.events);
+  const events = values.events === undefined ? undefined : parseNonNegativeInt('events', values.events);
   return {
-    seed: first,
+    seed: firstSeed,
     scenario,
     ...(nodes === undefined ? {} : { nodes }),
     events: events ?? (values.exhaustive ? EXHAUSTIVE_EVENTS : undefined),
-    looksInside: !values.outside,
-    ...(crashAt === undefined ? {} : { crashAt: { operation: wholeNumber('crash-at', crashAt), kind } }),
+    checkInternals: !values.outside,
+    ...(crashAt === undefined
+      ? {}
+      : { crashAt: { operation: parseNonNegativeInt('crash-at', crashAt), kind } }),
   };
 }
 
-class Tally {
+class Totals {
   runs = 0;
   failed = 0;
   events = 0;
@@ -166,18 +173,18 @@ class Tally {
   }
 }
 
-async function runAll(tasks: Iterable<Task>, tally: Tally): Promise<void> {
-  await runTasks(tasks, wholeNumber('jobs', values.jobs), (report) => {
-    tally.add(report);
-    if (report.failure !== null || !values.quiet) console.log(describe(report));
-    const wanted = values.until !== undefined && report.failure?.includes(values.until) === true;
-    return wanted || (values.bail && report.failure !== null) ? 'stop' : 'continue';
+async function runAll(tasks: Iterable<Task>, totals: Totals): Promise<void> {
+  await runTasks(tasks, parseNonNegativeInt('jobs', values.jobs), (report) => {
+    totals.add(report);
+    if (report.failure !== null || !values.quiet) console.log(formatReport(report));
+    const isMatch = values.until !== undefined && report.failure?.includes(values.until) === true;
+    return isMatch || (values.bail && report.failure !== null) ? 'stop' : 'continue';
   });
 }
 
 async function trace(task: Task): Promise<void> {
-  const report = reportOf(task, await simulate({ ...task, print: (line) => console.log(line) }));
-  console.log(describe({ ...report, lastLines: [] }));
+  const report = toReport(task, await simulate({ ...task, print: (line) => console.log(line) }));
+  console.log(formatReport({ ...report, lastLines: [] }));
   process.exit(report.failure === null ? 0 : 1);
 }
 
@@ -186,20 +193,20 @@ if (values.help) {
   process.exit(0);
 }
 const common = commonTask();
-const count = wholeNumber('seeds', values.seeds);
+const count = parseNonNegativeInt('seeds', values.seeds);
 if (values.trace) await trace(common);
-const tally = new Tally();
+const totals = new Totals();
 const seeds = Array.from({ length: count }, (_, i) => ({ ...common, seed: common.seed + i }));
 if (values.exhaustive) {
   const scenarios = common.scenario === undefined ? EXHAUSTIVE_SCENARIOS : [common.scenario];
   for (const task of seeds.flatMap((seed) => scenarios.map((scenario) => ({ ...seed, scenario })))) {
-    const operations = await operationsOf(task);
-    const kinds = operations.kinds.map(([kind, times]) => `${times} ${kind}`).join(', ');
+    const operations = await countOperations(task);
+    const kinds = operations.kinds.map(([kind, occurrences]) => `${occurrences} ${kind}`).join(', ');
     console.log(`seed ${task.seed} ${task.scenario}: ${operations.count} operations: ${kinds}`);
-    await runAll(crashesAtEach(task, operations.count, partOf(values.part)), tally);
+    await runAll(crashTasks(task, operations.count, parseShard(values.part)), totals);
   }
 } else {
-  await runAll(seeds, tally);
+  await runAll(seeds, totals);
 }
-if (tally.runs > 1) console.log(`from seed ${common.seed}: ${String(tally)}`);
-process.exit(tally.failed === 0 ? 0 : 1);
+if (totals.runs > 1) console.log(`from seed ${common.seed}: ${String(totals)}`);
+process.exit(totals.failed === 0 ? 0 : 1);

@@ -8,7 +8,7 @@ import { developmentConfig } from '../src/config/development.ts';
 import { Violation } from './checkers/checker.ts';
 import { hasEvent, LogCheck } from './log-check.ts';
 import { type CrashKind, MachineDisk } from './machine-disk.ts';
-import type { ChoresPlan, DiskPace, FaultPlan } from './scenario.ts';
+import type { TaskIntervals, DiskSpeed, FaultPlan } from './scenario.ts';
 import type { HostClock } from './virtual/clock.ts';
 import { VirtualCompute } from './virtual/compute.ts';
 import { type DiskLatency, SSD_LATENCY } from './virtual/disk.ts';
@@ -26,7 +26,7 @@ export const DATA_DIRECTORY = '/data';
 /** Used only by brokers with two log directories. */
 export const SECOND_DIRECTORY = '/more';
 
-const LATENCY: Readonly<Record<DiskPace, DiskLatency>> = {
+const LATENCY: Readonly<Record<DiskSpeed, DiskLatency>> = {
   fast: SSD_LATENCY,
   busy: { appendMs: [0.1, 5], flushMs: [3, 50], flushDirectoryMs: [1, 20], inlineAppends: 0.5 },
   slow: { appendMs: [1, 60], flushMs: [5, 400], flushDirectoryMs: [1, 100], inlineAppends: 0.1 },
@@ -41,14 +41,14 @@ export interface NodePlan {
   /** Defaults to the host of `BROKER_ADDRESS`. */
   readonly host?: string;
   readonly faults: Pick<FaultPlan, 'disk' | 'shortWrites'>;
-  readonly chores: ChoresPlan;
+  readonly taskIntervals: TaskIntervals;
   readonly settings?: Readonly<Record<string, string>>;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork?: number | undefined;
   /** Called with each metadata image that the broker receives. */
   readonly onImage?: (image: MetadataImage) => void;
   /** Called with each line of the broker's log, in JSON format. */
-  readonly onLine?: (line: string) => void;
+  readonly onLogLine?: (line: string) => void;
   /** See `BrokerOptions`. */
   readonly onStorageLost?: (error: BrokerError) => void;
 }
@@ -73,15 +73,15 @@ export class SimulatedNode {
    * Whether the current process has seen a disk fault, so it may be partly offline and its shutdown may be
    * unclean. Set by the scenario.
    */
-  spoiled = false;
+  hadDiskFault = false;
   /**
    * True after a clean shutdown. All acknowledged records are flushed, and the next startup has nothing to
    * recover.
    */
-  leftClean = false;
+  wasCleanShutdown = false;
 
   constructor(world: World, internet: VirtualInternet, plan: NodePlan, random: Random) {
-    const { faults, chores } = plan;
+    const { faults, taskIntervals } = plan;
     this.host = plan.host ?? BROKER_ADDRESS.host;
     this.#plan = plan;
     this.logCheck = new LogCheck(world, this.host);
@@ -92,11 +92,11 @@ export class SimulatedNode {
     this.#settings = {
       listeners: `PLAINTEXT://${this.host}:${BROKER_ADDRESS.port}`,
       'log.dir': DATA_DIRECTORY,
-      'log.initial.task.delay.ms': String(Math.min(chores.checkpointMs, chores.retentionMs)),
-      'log.flush.offset.checkpoint.interval.ms': String(chores.checkpointMs),
-      'log.flush.start.offset.checkpoint.interval.ms': String(chores.checkpointMs),
-      'replica.high.watermark.checkpoint.interval.ms': String(chores.highWatermarkMs),
-      'log.retention.check.interval.ms': String(chores.retentionMs),
+      'log.initial.task.delay.ms': String(Math.min(taskIntervals.checkpointMs, taskIntervals.retentionMs)),
+      'log.flush.offset.checkpoint.interval.ms': String(taskIntervals.checkpointMs),
+      'log.flush.start.offset.checkpoint.interval.ms': String(taskIntervals.checkpointMs),
+      'replica.high.watermark.checkpoint.interval.ms': String(taskIntervals.highWatermarkMs),
+      'log.retention.check.interval.ms': String(taskIntervals.retentionMs),
       ...plan.settings,
     };
     this.disk = new MachineDisk({
@@ -105,7 +105,7 @@ export class SimulatedNode {
       latency: LATENCY[faults.disk],
       shortWrites: faults.shortWrites,
     });
-    world.ignoreAssertionsWhile(() => this.fell !== null);
+    world.ignoreAssertionsWhile(() => this.pendingCrash !== null);
   }
 
   get config(): BrokerConfig {
@@ -128,7 +128,7 @@ export class SimulatedNode {
     this.#network = this.#internet.host(this.host, { clock: this.#machineClock });
     this.logCheck.restart(this.disk.isFaulty);
     const random = this.#random.fork();
-    const starting = Broker.start({
+    const startup = Broker.start({
       config: this.config,
       ports: {
         clock,
@@ -146,19 +146,19 @@ export class SimulatedNode {
         onMetadata: (_delta, image) => this.#plan.onImage?.(image),
       },
     });
-    starting.then(
+    startup.then(
       (broker) =>
         this.#ifCurrent(clock, () => {
           this.#broker = broker;
           this.state = 'up';
-          this.leftClean = false;
+          this.wasCleanShutdown = false;
           this.#world.note(`${this.host} started`);
           done(null);
         }),
       (error: Error) =>
         this.#ifCurrent(clock, () => {
           this.#world.note(`${this.host} failed to start: ${error.message}`);
-          this.logCheck.exited(error);
+          this.logCheck.checkFatalError(error);
           this.crash('kill');
           done(error);
         }),
@@ -172,9 +172,9 @@ export class SimulatedNode {
   crash(kind: CrashKind): void {
     this.#world.note(`${this.state === 'down' ? this.#machineName : this.host} crashed: ${kind}`);
     // Startup removes the clean shutdown marker when it opens the directory.
-    if (this.state !== 'down') this.leftClean = false;
-    if (kind === 'power') this.logCheck.injected('lost-writes');
-    this.#end(kind);
+    if (this.state !== 'down') this.wasCleanShutdown = false;
+    if (kind === 'power') this.logCheck.recordFault('lost-writes');
+    this.#terminate(kind);
   }
 
   /** Shuts the broker down cleanly. */
@@ -188,8 +188,8 @@ export class SimulatedNode {
       () =>
         this.#ifCurrent(clock, () => {
           this.#world.note(`${this.host} shut down`);
-          this.#end('kill');
-          this.leftClean = !this.spoiled && !this.logCheck.hasStorageFault;
+          this.#terminate('kill');
+          this.wasCleanShutdown = !this.hadDiskFault && !this.logCheck.hasStorageFault;
           done();
         }),
       (error: Error) =>
@@ -214,15 +214,15 @@ export class SimulatedNode {
   }
 
   /** The kind of crash that fired at a disk operation and has not yet been completed by `crash`, or null. */
-  get fell(): CrashKind | null {
-    return this.disk.faults.down;
+  get pendingCrash(): CrashKind | null {
+    return this.disk.faults.pendingCrash;
   }
 
   get #machineName(): string {
     return this.host === BROKER_ADDRESS.host ? 'machine' : `machine ${this.host}`;
   }
 
-  #end(kind: CrashKind): void {
+  #terminate(kind: CrashKind): void {
     this.thaw();
     this.#clock?.stop();
     this.#clock = null;
@@ -230,23 +230,23 @@ export class SimulatedNode {
     this.state = 'down';
     this.#network?.crash(kind === 'power' ? 'power' : 'process');
     this.#network = null;
-    this.disk.faults.revive();
+    this.disk.faults.clearCrash();
     this.disk.crash(kind === 'power' ? 'power' : 'process');
   }
 
   /** Ignores promise callbacks that belong to a crashed or replaced process. */
-  #ifCurrent(clock: HostClock, step: () => void): void {
-    if (this.#clock === clock && this.fell === null) this.#world.guard(step);
+  #ifCurrent(clock: HostClock, callback: () => void): void {
+    if (this.#clock === clock && this.pendingCrash === null) this.#world.guard(callback);
   }
 
   #logger(clock: HostClock): Logger {
     return createLogger({
       sink: (line) => {
         this.#world.note(`${this.host}: ${line}`);
-        this.#plan.onLine?.(line);
+        this.#plan.onLogLine?.(line);
         // Ignore lines caused by `MachineDown`: a real process would have died before logging them.
-        if (this.fell === null) this.logCheck.check(line);
-        if (this.leftClean && this.state === 'transitioning' && isRecovery(line))
+        if (this.pendingCrash === null) this.logCheck.check(line);
+        if (this.wasCleanShutdown && this.state === 'transitioning' && isRecovery(line))
           this.#world.fail(new Violation('no recovery is needed after a clean shutdown', line));
       },
       wallMs: () => clock.wallMs(),

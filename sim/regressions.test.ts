@@ -8,7 +8,7 @@ import { SCENARIOS } from './scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /** Seeds that exposed bugs for which there is no mutant. */
-const SEEDS: readonly { title: string; seed: number; scenario?: SimulationOptions['scenario'] }[] = [
+const BROKER_SEEDS: readonly { title: string; seed: number; scenario?: SimulationOptions['scenario'] }[] = [
   {
     title: 'a segment that recovery truncated to zero bytes is flushed by the next clean shutdown',
     seed: 1079,
@@ -96,7 +96,7 @@ const CLUSTER_SEEDS = [
  * Bugs found by the simulator that are also kept as mutants. `tools/run-mutants.ts` verifies that the seed
  * detects the mutant; these tests verify that the same seed passes without it.
  */
-const REGRESSIONS = [
+const MUTANT_REGRESSIONS = [
   {
     title: 'recovered records are flushed so that the high watermark can pass them',
     mutant: 'recovered-tail-is-not-flushed',
@@ -124,7 +124,7 @@ const REGRESSIONS = [
 ] as const;
 
 suite('simulator regressions', () => {
-  for (const { title, mutant } of REGRESSIONS) {
+  for (const { title, mutant } of MUTANT_REGRESSIONS) {
     test(title, async () => {
       const patch = readFileSync(join(import.meta.dirname, 'mutants', `${mutant}.patch`), 'utf8');
       const seed = /^Seed: (\d+)$/m.exec(patch)?.[1];
@@ -136,7 +136,7 @@ suite('simulator regressions', () => {
       assert.equal(failure, null);
     });
   }
-  for (const { title, seed, scenario = 'segments' } of SEEDS) {
+  for (const { title, seed, scenario = 'segments' } of BROKER_SEEDS) {
     test(title, async () => {
       const { failure } = await simulate({ seed, scenario });
       assert.equal(failure, null);

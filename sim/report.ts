@@ -13,7 +13,7 @@ export type RunReport = Omit<SimulationResult, 'failure' | 'operations'> & {
   readonly operations: number;
 };
 
-export function reportOf(task: Task, result: SimulationResult): RunReport {
+export function toReport(task: Task, result: SimulationResult): RunReport {
   const { failure, operations, ...rest } = result;
   const text = failure instanceof Violation ? failure.message : (failure?.stack ?? String(failure));
   return { ...rest, task, failure: failure === null ? null : text, operations: operations.length };
@@ -23,21 +23,21 @@ export function reportOf(task: Task, result: SimulationResult): RunReport {
  * Formats a one-line summary. For a failed run, adds the end of the trace, the violation and a replay
  * command.
  */
-export function describe(report: RunReport): string {
+export function formatReport(report: RunReport): string {
   const { seed, scenario, events, virtualMs, acknowledged, observed, hash, failure, task } = report;
-  const at = task.crashAt === undefined || task.crashAt === null ? null : task.crashAt;
-  const crash = at === null ? '' : `, ${at.kind} at operation ${at.operation}`;
-  const facts = `seed ${seed} ${scenario}${crash}: ${events} events, ${(virtualMs / 1000).toFixed(1)} virtual s, ${acknowledged} acknowledged, ${observed} read, hash ${hash}`;
-  if (failure === null) return `ok     ${facts}`;
-  const more = [
-    at === null ? '' : ` --crash-at ${at.operation} --crash-kind ${at.kind}`,
+  const crashPoint = task.crashAt === undefined || task.crashAt === null ? null : task.crashAt;
+  const crash = crashPoint === null ? '' : `, ${crashPoint.kind} at operation ${crashPoint.operation}`;
+  const summary = `seed ${seed} ${scenario}${crash}: ${events} events, ${(virtualMs / 1000).toFixed(1)} virtual s, ${acknowledged} acknowledged, ${observed} read, hash ${hash}`;
+  if (failure === null) return `ok     ${summary}`;
+  const extraFlags = [
+    crashPoint === null ? '' : ` --crash-at ${crashPoint.operation} --crash-kind ${crashPoint.kind}`,
     task.nodes === undefined ? '' : ` --nodes ${task.nodes}`,
     task.events === undefined ? '' : ` --events ${task.events}`,
   ].join('');
   return [
     ...report.lastLines,
-    `FAILED ${facts}`,
+    `FAILED ${summary}`,
     `       ${failure}`,
-    `       replay: npm run sim -- --seed ${seed} --scenario ${scenario}${more} --trace`,
+    `       replay: npm run sim -- --seed ${seed} --scenario ${scenario}${extraFlags} --trace`,
   ].join('\n');
 }

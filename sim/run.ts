@@ -5,19 +5,19 @@ import { clusterCheckers } from './checkers/cluster-checkers.ts';
 import { ClusterRun } from './cluster/cluster-run.ts';
 import {
   type ClusterScenarioName,
-  DEFAULT_NODES,
+  DEFAULT_NODE_COUNT,
   drawClusterScenario,
   isClusterScenario,
 } from './cluster/cluster-scenario.ts';
 import { withNodeFaults } from './cluster/node-fault-plan.ts';
-import { HealthyBrokersStayUnfenced } from './checkers/healthy-brokers-stay-unfenced.ts';
+import { SpuriousFencingChecker } from './checkers/healthy-brokers-stay-unfenced.ts';
 import { replicationCheckers } from './checkers/replication-checkers.ts';
 import { transactionCheckers } from './checkers/transaction-checkers.ts';
-import { WritesStayAvailable } from './checkers/writes-stay-available.ts';
+import { WriteAvailabilityChecker } from './checkers/writes-stay-available.ts';
 import { FollowerRun } from './follower-run.ts';
 import { GroupRun } from './groups/group-run.ts';
 import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from './groups/group-scenario.ts';
-import { isPromised, promisedTopics, topicOf } from './replication/replication-scenario.ts';
+import { guaranteesDurability, durableTopicsOf, topicOf } from './replication/replication-scenario.ts';
 import { withVariants } from './replication/cluster-variants.ts';
 import {
   drawReplicatedScenario,
@@ -28,15 +28,15 @@ import {
 import { ReplicationRun } from './replication/replication-run.ts';
 import {
   drawScenario,
-  NAMED_SCENARIOS,
-  NO_TROUBLE,
+  OPT_IN_SCENARIOS,
+  CRASH_POINT_OVERRIDES,
   type Scenario,
   SCENARIOS,
   type ScenarioName,
 } from './scenario.ts';
 import { TransactionRun } from './transactions/transaction-run.ts';
 import { drawTransactionScenario, TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
-import { PRODUCERS_BETWEEN_INCARNATIONS } from './topic-run.ts';
+import { PRODUCERS_PER_INCARNATION } from './topic-run.ts';
 import { World } from './world.ts';
 
 export type AnyScenarioName =
@@ -62,7 +62,7 @@ export interface SimulationOptions {
    * Whether to check the broker's internal invariants, caught assertions and error log; true by default. If
    * false, only externally observable violations are detected.
    */
-  readonly looksInside?: boolean | undefined;
+  readonly checkInternals?: boolean | undefined;
   /**
    * Crashes the machine at this disk operation and injects no other faults. Runs of the same seed are
    * identical up to their crash points. Null disables the crash as well. If omitted, the scenario's own
@@ -94,12 +94,12 @@ const DEFAULT_EVENTS = 2_000;
 const DEFAULT_CLUSTER_EVENTS = 12_000;
 const DEFAULT_REPLICATION_EVENTS = 8_000;
 const DEFAULT_LONG_EVENTS = 25_000;
-const KEPT_LINES = 60;
+const REPORTED_TRACE_LINES = 60;
 
 /** Runs one seed to completion. Failures of the simulated system are returned in `failure`, never thrown. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const random = new Random(options.seed);
-  const drawn = random.pick(SCENARIOS.filter((one) => !NAMED_SCENARIOS.includes(one)));
+  const drawn = random.pick(SCENARIOS.filter((candidate) => !OPT_IN_SCENARIOS.includes(candidate)));
   const name = options.scenario ?? drawn;
   if (isGroupScenario(name)) return simulateGroups(options, name, random);
   if (isClusterScenario(name)) return simulateCluster(options, name, random);
@@ -108,10 +108,9 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const scenario = scenarioOf(options, name, random.fork());
   const world = new World(random, {
     print: options.print ?? null,
-    isIdempotent: (producer) =>
-      scenario.producers[producer % PRODUCERS_BETWEEN_INCARNATIONS]?.idempotent ?? false,
-    isRetained: (partition) => isRetained(scenario, partition),
-    looksInside: options.looksInside ?? true,
+    isIdempotent: (producer) => scenario.producers[producer % PRODUCERS_PER_INCARNATION]?.idempotent ?? false,
+    hasRetention: (partition) => hasRetention(scenario, partition),
+    checkInternals: options.checkInternals ?? true,
   });
   const events = options.events ?? DEFAULT_EVENTS;
   let operations: readonly string[] = [];
@@ -128,14 +127,14 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     }
   });
   return {
-    ...outcomeOf(world, options.seed, name),
+    ...commonResult(world, options.seed, name),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('observed') ?? 0,
     operations,
   };
 }
 
-function outcomeOf(world: World, seed: number, scenario: SimulationResult['scenario']) {
+function commonResult(world: World, seed: number, scenario: SimulationResult['scenario']) {
   return {
     seed,
     scenario,
@@ -143,7 +142,7 @@ function outcomeOf(world: World, seed: number, scenario: SimulationResult['scena
     hash: world.trace.hash,
     events: world.clock.eventsRun,
     virtualMs: world.clock.monotonicMs(),
-    lastLines: world.trace.last(KEPT_LINES),
+    lastLines: world.trace.last(REPORTED_TRACE_LINES),
   };
 }
 
@@ -159,8 +158,8 @@ async function simulateGroups(
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => false,
-    isRetained: () => false,
-    looksInside: options.looksInside ?? true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
     groups: {
       retentionMs: scenario.retentionMs,
       onAccepted: (api) => {
@@ -170,7 +169,7 @@ async function simulateGroups(
     },
   });
   await world.run(() => new GroupRun(world, scenario).run(options.events ?? DEFAULT_EVENTS));
-  return { ...outcomeOf(world, options.seed, scenario.name), acknowledged, observed, operations: [] };
+  return { ...commonResult(world, options.seed, scenario.name), acknowledged, observed, operations: [] };
 }
 
 /** In the result, `acknowledged` counts metadata changes and `observed` counts images. */
@@ -179,17 +178,17 @@ async function simulateCluster(
   name: ClusterScenarioName,
   random: Random,
 ): Promise<SimulationResult> {
-  const scenario = drawClusterScenario(name, options.nodes ?? DEFAULT_NODES, random.fork());
+  const scenario = drawClusterScenario(name, options.nodes ?? DEFAULT_NODE_COUNT, random.fork());
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => false,
-    isRetained: () => false,
-    looksInside: options.looksInside ?? true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
     checkers: clusterCheckers(scenario),
   });
   await world.run(() => new ClusterRun(world, scenario).run(options.events ?? DEFAULT_CLUSTER_EVENTS));
   return {
-    ...outcomeOf(world, options.seed, scenario.name),
+    ...commonResult(world, options.seed, scenario.name),
     acknowledged: world.counts.get('change-acknowledged') ?? 0,
     observed: world.counts.get('image') ?? 0,
     operations: [],
@@ -203,22 +202,22 @@ async function simulateReplication(
 ): Promise<SimulationResult> {
   const scenario = drawReplicatedScenario(name, options, random.fork());
   const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
-  const promised = promisedTopics(scenario);
+  const losslessTopicNames = durableTopicsOf(scenario);
   const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent,
-    isRetained: () => false,
-    looksInside: options.looksInside ?? true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
     checkers: [
       ...replicationCheckers({
         isIdempotent,
-        isPromised: (partition) => promised.has(topicOf(partition)),
-        areOffsetsPromised: isPromised(scenario, { hasUncleanElections: false }),
+        isLossless: (partition) => losslessTopicNames.has(topicOf(partition)),
+        areOffsetsLossless: guaranteesDurability(scenario, { hasUncleanElections: false }),
         hasElr: scenario.hasElr,
       }),
       ...(scenario.episodes !== undefined
-        ? [new HealthyBrokersStayUnfenced(brokers), new WritesStayAvailable()]
+        ? [new SpuriousFencingChecker(brokers), new WriteAvailabilityChecker()]
         : []),
     ],
   });
@@ -229,7 +228,7 @@ async function simulateReplication(
     await new ReplicationRun(world, scenario).run(options.events ?? events);
   });
   return {
-    ...outcomeOf(world, options.seed, name),
+    ...commonResult(world, options.seed, name),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('observed') ?? 0,
     operations: [],
@@ -243,15 +242,15 @@ async function simulateTransactions(options: SimulationOptions, random: Random):
   const world = new World(random, {
     print: options.print ?? null,
     isIdempotent: () => true,
-    isRetained: () => false,
-    looksInside: options.looksInside ?? true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
     checkers: transactionCheckers(),
   });
   await world.run(() =>
     new TransactionRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS),
   );
   return {
-    ...outcomeOf(world, options.seed, TRANSACTION_SCENARIO),
+    ...commonResult(world, options.seed, TRANSACTION_SCENARIO),
     acknowledged: world.counts.get('acknowledged') ?? 0,
     observed: world.counts.get('observed') ?? 0,
     operations: [],
@@ -261,14 +260,14 @@ async function simulateTransactions(options: SimulationOptions, random: Random):
 function scenarioOf(options: SimulationOptions, name: ScenarioName, random: Random): Scenario {
   const scenario = drawScenario(name, random);
   if (options.crashAt === undefined) return scenario;
-  return { ...scenario, faults: { ...scenario.faults, ...NO_TROUBLE } };
+  return { ...scenario, faults: { ...scenario.faults, ...CRASH_POINT_OVERRIDES } };
 }
 
 /**
  * Whether time or size retention applies to a partition. Events name partitions `topic-partition`, or
  * `topic#incarnation-partition` for a recreated topic.
  */
-function isRetained({ topics }: Scenario, partition: string): boolean {
+function hasRetention({ topics }: Scenario, partition: string): boolean {
   const name = partition.replace(/(#\d+)?-\d+$/, '');
   const plan = topics.find((topic) => topic.name === name);
   return plan !== undefined && (plan.retentionBytes >= 0 || plan.retentionMs >= 0);

@@ -58,16 +58,16 @@ export interface FaultPlan {
   /** Fraction of crashes that happen at a disk operation, interrupting the broker mid-task. */
   readonly atOperationShare: number;
   readonly shortWrites: number;
-  readonly diskTroubleEveryMs: number;
-  readonly diskTroubles: readonly DiskTrouble[];
+  readonly diskFaultEveryMs: number;
+  readonly diskFaultKinds: readonly DiskFaultKind[];
   readonly dropConnectionEveryMs: number;
   /** Mean interval between network partitions, connection resets or latency spikes. */
-  readonly networkTroubleEveryMs: number;
+  readonly networkFaultEveryMs: number;
   /** Mean interval at which a topic is deleted and recreated with the same name. */
-  readonly remakeTopicEveryMs: number;
+  readonly recreateTopicEveryMs: number;
   /** Fraction of topic recreations that are followed by a crash a few disk operations later. */
-  readonly remakeCrashShare: number;
-  readonly disk: DiskPace;
+  readonly recreateCrashShare: number;
+  readonly disk: DiskSpeed;
   /** TCP window size. With a small window, responses hold their file leases for longer. */
   readonly windowBytes: number;
 }
@@ -75,10 +75,10 @@ export interface FaultPlan {
 /**
  * Disk latency profile. A slow disk makes little progress per run; a fast one produces little concurrency.
  */
-export type DiskPace = 'fast' | 'busy' | 'slow';
+export type DiskSpeed = 'fast' | 'busy' | 'slow';
 
 /** Intervals of the broker's periodic background tasks. */
-export interface ChoresPlan {
+export interface TaskIntervals {
   readonly checkpointMs: number;
   readonly highWatermarkMs: number;
   readonly retentionMs: number;
@@ -88,23 +88,23 @@ export interface ChoresPlan {
  * Kinds of temporary disk faults. After one of `FATAL_DISK_FAULTS`, the broker may stay partly offline until
  * it restarts.
  */
-export type DiskTrouble = (typeof SHORTAGES)[number] | (typeof BREAKING)[number];
+export type DiskFaultKind = (typeof RECOVERABLE_DISK_FAULTS)[number] | (typeof FATAL_DISK_FAULTS)[number];
 
 /** Out-of-space errors and failed appends, which the broker rolls back. */
-export const SHORTAGES = ['full', 'no-space', 'quota', 'append'] as const;
+export const RECOVERABLE_DISK_FAULTS = ['full', 'no-space', 'quota', 'append'] as const;
 
 /** Failures that cannot be rolled back or that leave the disk state unknown. */
-export const BREAKING = ['flush', 'rollback', 'files', 'file-replace', 'metadata', 'reads'] as const;
+export const FATAL_DISK_FAULTS = ['flush', 'rollback', 'files', 'file-replace', 'metadata', 'reads'] as const;
 
 /** Overrides for runs with an explicit crash point. Only clean shutdowns and topic recreation remain. */
-export const NO_TROUBLE: Partial<FaultPlan> = {
+export const CRASH_POINT_OVERRIDES: Partial<FaultPlan> = {
   powerShare: 0,
   killShare: 0,
   shortWrites: 0,
-  diskTroubleEveryMs: 0,
+  diskFaultEveryMs: 0,
   dropConnectionEveryMs: 0,
-  networkTroubleEveryMs: 0,
-  remakeCrashShare: 0,
+  networkFaultEveryMs: 0,
+  recreateCrashShare: 0,
 };
 
 /** All parameters of a run that are chosen before it starts. */
@@ -114,7 +114,7 @@ export interface Scenario {
   readonly producers: readonly ProducerPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly faults: FaultPlan;
-  readonly chores: ChoresPlan;
+  readonly taskIntervals: TaskIntervals;
 }
 
 /**
@@ -148,7 +148,7 @@ export const SCENARIOS = [
 /**
  * Scenarios that a seed never selects, because including them would change the scenario of existing seeds.
  */
-export const NAMED_SCENARIOS: readonly string[] = ['compaction', 'sizes'];
+export const OPT_IN_SCENARIOS: readonly string[] = ['compaction', 'sizes'];
 
 export type ScenarioName = (typeof SCENARIOS)[number];
 
@@ -167,13 +167,20 @@ export function drawScenario(name: ScenarioName, random: Random): Scenario {
         readers.push(drawReader(readers.length, topic, partition, random));
     }
   }
-  const drawn = drawFaults(name, random);
-  const chores = drawChores(name, random);
-  const sized = producers.map((producer) => withSizes(producer, topics, name, random));
-  const isLarge = sized.some(({ largeShare }) => largeShare > 0);
+  const faults = drawFaults(name, random);
+  const taskIntervals = drawTaskIntervals(name, random);
+  const sizedProducers = producers.map((producer) => withBatchSizes(producer, topics, name, random));
+  const isLarge = sizedProducers.some(({ largeShare }) => largeShare > 0);
   // With a tiny window, transferring one large batch would use up the run's events.
-  const windowBytes = isLarge ? Math.max(drawn.windowBytes, LARGE_WINDOW_BYTES) : drawn.windowBytes;
-  return { name, topics, producers: sized, readers, faults: { ...drawn, windowBytes }, chores };
+  const windowBytes = isLarge ? Math.max(faults.windowBytes, LARGE_WINDOW_BYTES) : faults.windowBytes;
+  return {
+    name,
+    topics,
+    producers: sizedProducers,
+    readers,
+    faults: { ...faults, windowBytes },
+    taskIntervals,
+  };
 }
 
 const LARGE_WINDOW_BYTES = 128_000;
@@ -183,7 +190,7 @@ const LARGE_SEGMENT_BYTES = 100_000;
 const MAX_BATCH_BYTES = 1_048_588;
 
 /** Chooses the producer's batch sizes. Called last so that it does not affect the other random choices. */
-function withSizes(
+function withBatchSizes(
   producer: ProducerPlan,
   topics: readonly TopicPlan[],
   scenario: ScenarioName,
@@ -204,17 +211,19 @@ function withSizes(
 const MIN_SEGMENT_BYTES = 700;
 
 function drawTopic(name: string, scenario: ScenarioName, random: Random): TopicPlan {
-  const small = scenario === 'segments';
-  const remade = scenario === 'topics';
-  const deletes =
-    small || (scenario === 'everything' && random.chance(0.5)) || (remade && random.chance(0.85));
-  const retained = deletes && !remade && random.chance(0.4);
+  const hasSmallSegments = scenario === 'segments';
+  const isRecreated = scenario === 'topics';
+  const deletesRecords =
+    hasSmallSegments ||
+    (scenario === 'everything' && random.chance(0.5)) ||
+    (isRecreated && random.chance(0.85));
+  const hasRetention = deletesRecords && !isRecreated && random.chance(0.4);
   return {
     name,
-    partitions: remade ? random.pick([1, 2, 3]) : random.between(1, 2),
+    partitions: isRecreated ? random.pick([1, 2, 3]) : random.between(1, 2),
     durable: random.chance(0.5),
     segmentBytes: random.pick(
-      small
+      hasSmallSegments
         ? [MIN_SEGMENT_BYTES, 1_500, 6_000]
         : scenario === 'sizes'
           ? [1_100_000, 4_000_000]
@@ -223,16 +232,18 @@ function drawTopic(name: string, scenario: ScenarioName, random: Random): TopicP
     indexIntervalBytes: random.pick([0, 100, 4096]),
     appendTime: random.chance(0.25),
     compressionType: random.chance(0.25) ? random.pick(['lz4', 'snappy', 'uncompressed']) : 'producer',
-    retentionBytes: retained ? random.pick([-1, 2_000, 20_000]) : -1,
-    retentionMs: retained ? random.pick([-1, 200, 2_000]) : -1,
-    fileDeleteDelayMs: random.pick(deletes ? [0, 20, 500] : [20, 60_000]),
+    retentionBytes: hasRetention ? random.pick([-1, 2_000, 20_000]) : -1,
+    retentionMs: hasRetention ? random.pick([-1, 200, 2_000]) : -1,
+    fileDeleteDelayMs: random.pick(deletesRecords ? [0, 20, 500] : [20, 60_000]),
     deleteRecordsEveryMs:
-      deletes && (remade || random.chance(0.75)) ? random.pick(remade ? [10, 40, 150] : [10, 60, 300]) : 0,
+      deletesRecords && (isRecreated || random.chance(0.75))
+        ? random.pick(isRecreated ? [10, 40, 150] : [10, 60, 300])
+        : 0,
   };
 }
 
 function drawProducer(id: number, topic: TopicPlan, partition: number, random: Random): ProducerPlan {
-  const small = topic.segmentBytes < 8_000;
+  const hasSmallSegments = topic.segmentBytes < 8_000;
   const idempotent = random.chance(0.6);
   const codec = topic.segmentBytes > 1_000_000 ? 0 : random.pick([0, 0, 0, 1, 2, 3, 4] as const);
   return {
@@ -242,8 +253,8 @@ function drawProducer(id: number, topic: TopicPlan, partition: number, random: R
     acks: idempotent ? -1 : random.pick([-1, 1, 0] as const),
     idempotent,
     maxInFlight: idempotent ? random.between(1, 5) : 1,
-    batchRecords: random.between(1, small ? 3 : 6),
-    valueBytes: random.pick(small ? [0, 10, 100] : [0, 10, 100, 900]),
+    batchRecords: random.between(1, hasSmallSegments ? 3 : 6),
+    valueBytes: random.pick(hasSmallSegments ? [0, 10, 100] : [0, 10, 100, 900]),
     codec,
     pauseMs: random.pick([1, 5, 40]),
     produceVersion: random.between(codec === 4 ? 7 : 3, 13),
@@ -265,21 +276,21 @@ function drawReader(id: number, topic: TopicPlan, partition: number, random: Ran
   };
 }
 
-function drawChores(name: ScenarioName, random: Random): ChoresPlan {
-  const often = name === 'segments' || random.chance(0.3);
+function drawTaskIntervals(name: ScenarioName, random: Random): TaskIntervals {
+  const isFrequent = name === 'segments' || random.chance(0.3);
   return {
-    checkpointMs: random.pick(often ? [20, 100, 500] : [60_000]),
-    highWatermarkMs: random.pick(often ? [20, 100, 500] : [5_000]),
-    retentionMs: random.pick(often ? [15, 80, 400] : [1_000]),
+    checkpointMs: random.pick(isFrequent ? [20, 100, 500] : [60_000]),
+    highWatermarkMs: random.pick(isFrequent ? [20, 100, 500] : [5_000]),
+    retentionMs: random.pick(isFrequent ? [15, 80, 400] : [1_000]),
   };
 }
 
 function drawFaults(name: ScenarioName, random: Random): FaultPlan {
   const all = name === 'everything';
-  const small = name === 'segments';
-  const both = name === 'topics' || name === 'sizes' || small || all;
-  const kill = name === 'kill' || both;
-  const power = name === 'power' || both;
+  const hasSmallSegments = name === 'segments';
+  const hasBothCrashKinds = name === 'topics' || name === 'sizes' || hasSmallSegments || all;
+  const kill = name === 'kill' || hasBothCrashKinds;
+  const power = name === 'power' || hasBothCrashKinds;
   const broken = name === 'broken' || (all && random.chance(0.3));
   const disk = name === 'disk' || broken || all;
   const network = name === 'network' || all;
@@ -288,27 +299,27 @@ function drawFaults(name: ScenarioName, random: Random): FaultPlan {
       kill || power ? random.pick(name === 'topics' ? [0, 300, 2_000] : [80, 300, 1_000, 3_000]) : 0,
     powerShare: power ? (kill ? 0.4 : 0.8) : 0,
     killShare: kill ? (power ? 0.4 : 0.8) : 0,
-    atOperationShare: random.pick(small ? [0.9, 1] : [0, 0.5, 1]),
+    atOperationShare: random.pick(hasSmallSegments ? [0.9, 1] : [0, 0.5, 1]),
     shortWrites: disk ? random.pick([0, 0.05, 0.3]) : 0,
-    diskTroubleEveryMs: broken ? random.pick([150, 500, 1_500]) : disk ? random.pick([20, 80, 400]) : 0,
-    diskTroubles: broken ? [...SHORTAGES, ...BREAKING] : SHORTAGES,
+    diskFaultEveryMs: broken ? random.pick([150, 500, 1_500]) : disk ? random.pick([20, 80, 400]) : 0,
+    diskFaultKinds: broken ? [...RECOVERABLE_DISK_FAULTS, ...FATAL_DISK_FAULTS] : RECOVERABLE_DISK_FAULTS,
     dropConnectionEveryMs: network ? random.pick([50, 300]) : 0,
-    networkTroubleEveryMs: network ? random.pick([0, 500, 3_000]) : 0,
-    remakeTopicEveryMs:
+    networkFaultEveryMs: network ? random.pick([0, 500, 3_000]) : 0,
+    recreateTopicEveryMs:
       name === 'topics'
         ? random.pick([20, 100, 400])
-        : small
+        : hasSmallSegments
           ? random.pick([0, 0, 300])
           : all
             ? random.pick([0, 500])
             : 0,
-    remakeCrashShare: name === 'topics' ? random.pick([0, 0.5, 1]) : 0,
-    disk: drawPace(name, disk, random),
+    recreateCrashShare: name === 'topics' ? random.pick([0, 0.5, 1]) : 0,
+    disk: drawDiskSpeed(name, disk, random),
     windowBytes: random.pick([600, 8_000, 128_000]),
   };
 }
 
-function drawPace(name: ScenarioName, hasDiskTrouble: boolean, random: Random): DiskPace {
+function drawDiskSpeed(name: ScenarioName, hasDiskFaults: boolean, random: Random): DiskSpeed {
   if (name === 'topics') return random.pick(['fast', 'busy', 'busy', 'slow']);
-  return random.chance(hasDiskTrouble ? 0.6 : 0.3) ? 'slow' : 'fast';
+  return random.chance(hasDiskFaults ? 0.6 : 0.3) ? 'slow' : 'fast';
 }

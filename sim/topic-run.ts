@@ -1,13 +1,13 @@
 import { DeleterActor } from './actors/deleter.ts';
-import type { PeerPorts } from './actors/peer.ts';
+import type { ActorPorts } from './actors/peer.ts';
 import { ProducerActor } from './actors/producer.ts';
 import { ReaderActor } from './actors/reader.ts';
-import type { TopicFacts } from './actors/topic-facts.ts';
+import type { TopicInfo } from './actors/topic-facts.ts';
 import type { Scenario, TopicPlan } from './scenario.ts';
 import type { World } from './world.ts';
 
 /** Producer numbers reserved per topic incarnation; more than any scenario uses. */
-export const PRODUCERS_BETWEEN_INCARNATIONS = 1_000;
+export const PRODUCERS_PER_INCARNATION = 1_000;
 
 /**
  * A topic and the actors that use it. The topic may be deleted and recreated with the same name and new
@@ -15,7 +15,7 @@ export const PRODUCERS_BETWEEN_INCARNATIONS = 1_000;
  *
  * State transitions: creating ──ID known──▶ active ──deletion requested──▶ deleting ──deleted──▶ creating
  */
-export class TopicRun {
+export class SimulatedTopic {
   readonly plan: TopicPlan;
   state: 'creating' | 'active' | 'deleting' = 'creating';
   producers: ProducerActor[] = [];
@@ -23,11 +23,11 @@ export class TopicRun {
   deleters: DeleterActor[] = [];
   readonly #world: World;
   readonly #scenario: Scenario;
-  readonly #portsFor: (host: string) => PeerPorts;
+  readonly #portsFor: (host: string) => ActorPorts;
   #incarnation = 0;
   #draining = false;
 
-  constructor(plan: TopicPlan, world: World, scenario: Scenario, portsFor: (host: string) => PeerPorts) {
+  constructor(plan: TopicPlan, world: World, scenario: Scenario, portsFor: (host: string) => ActorPorts) {
     this.plan = plan;
     this.#world = world;
     this.#scenario = scenario;
@@ -45,32 +45,32 @@ export class TopicRun {
   }
 
   /** Starts the actors once the topic exists. */
-  made(topicId: string): void {
+  onCreated(topicId: string): void {
     this.state = 'active';
     const { name, durable } = this.plan;
-    const facts = { durable, topicId, label: this.label };
-    const before = this.#incarnation * PRODUCERS_BETWEEN_INCARNATIONS;
+    const info = { durable, topicId, label: this.label };
+    const baseId = this.#incarnation * PRODUCERS_PER_INCARNATION;
     for (const plan of this.#scenario.producers.filter((producer) => producer.topic === name)) {
-      const id = before + plan.id;
+      const id = baseId + plan.id;
       const ports = this.#portsFor(`producer-${id}`);
-      this.producers.push(new ProducerActor({ ...plan, id }, this.#world, ports, facts));
+      this.producers.push(new ProducerActor({ ...plan, id }, this.#world, ports, info));
     }
     for (const plan of this.#scenario.readers.filter((reader) => reader.topic === name)) {
-      const ports = this.#portsFor(`reader-${before + plan.id}`);
-      this.readers.push(new ReaderActor(plan, this.#world, ports, facts));
+      const ports = this.#portsFor(`reader-${baseId + plan.id}`);
+      this.readers.push(new ReaderActor(plan, this.#world, ports, info));
     }
     if (this.#draining) this.drain();
-    else this.#makeDeleters(facts);
+    else this.#createDeleters(info);
     for (const actor of this.#actors) actor.start();
   }
 
-  #makeDeleters(facts: TopicFacts): void {
+  #createDeleters(info: TopicInfo): void {
     const { name, partitions, deleteRecordsEveryMs } = this.plan;
     if (deleteRecordsEveryMs === 0) return;
     for (let partition = 0; partition < partitions; partition++) {
-      const ports = this.#portsFor(`deleter-${facts.label}-${partition}`);
-      const plan = { topic: name, partition, everyMs: deleteRecordsEveryMs };
-      this.deleters.push(new DeleterActor(plan, this.#world, ports, facts));
+      const ports = this.#portsFor(`deleter-${info.label}-${partition}`);
+      const plan = { topic: name, partition, intervalMs: deleteRecordsEveryMs };
+      this.deleters.push(new DeleterActor(plan, this.#world, ports, info));
     }
   }
 
@@ -79,8 +79,8 @@ export class TopicRun {
   }
 
   /** Stops the actors. The next `onCreated` call starts a new incarnation. */
-  gone(): void {
-    this.leave();
+  onDeleted(): void {
+    this.stopActors();
     this.state = 'creating';
     this.#incarnation++;
     this.#world.note(`${this.plan.name} deleted`);
@@ -99,7 +99,7 @@ export class TopicRun {
   }
 
   /** Stops all actors without waiting for their pending requests. */
-  leave(): void {
+  stopActors(): void {
     for (const actor of this.#actors) actor.stop();
     this.producers = [];
     this.readers = [];

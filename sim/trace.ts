@@ -1,11 +1,11 @@
-const KEPT_LINES = 200;
+const MAX_RETAINED_LINES = 200;
 
 /**
  * The event log of a run. Keeps a running hash of all lines, which must match between runs of the same seed,
  * and the most recent lines for diagnosing failures.
  */
 export class Trace {
-  readonly #last: string[] = [];
+  readonly #recentLines: string[] = [];
   readonly #print: ((line: string) => void) | null;
   #low = 0x811c9dc5;
   #high = 0xcbf29ce4;
@@ -26,18 +26,18 @@ export class Trace {
     return (this.#high >>> 0).toString(16).padStart(8, '0') + (this.#low >>> 0).toString(16).padStart(8, '0');
   }
 
-  add(nowMs: number, what: string): void {
-    const line = `${nowMs.toFixed(3).padStart(12)}  ${what}`;
+  add(nowMs: number, message: string): void {
+    const line = `${nowMs.toFixed(3).padStart(12)}  ${message}`;
     this.#lines++;
     this.#mix(line);
-    this.#last.push(line);
-    if (this.#last.length > KEPT_LINES) this.#last.shift();
+    this.#recentLines.push(line);
+    if (this.#recentLines.length > MAX_RETAINED_LINES) this.#recentLines.shift();
     this.#print?.(line);
   }
 
   /** Returns the last `count` lines, oldest first. At most 200 are retained. */
   last(count: number): readonly string[] {
-    return this.#last.slice(-count);
+    return this.#recentLines.slice(-count);
   }
 
   /** Two FNV-1a lanes with different primes, which is enough to distinguish runs. */

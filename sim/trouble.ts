@@ -1,31 +1,35 @@
 import type { Random } from '../src/base/random.ts';
 import { BROKER_ADDRESS, DATA_DIRECTORY, type SimulatedNode } from './node.ts';
-import { BREAKING, type DiskTrouble } from './scenario.ts';
+import { FATAL_DISK_FAULTS, type DiskFaultKind } from './scenario.ts';
 import type { DiskFault } from './virtual/disk-faults.ts';
 import type { VirtualInternet } from './virtual/network.ts';
 import type { World } from './world.ts';
 
-const DISK_TROUBLE_MS = [10, 40, 300] as const;
-const NETWORK_TROUBLE_MS = 1_500;
-const USUAL_LATENCY_MS = [0.05, 1.5] as const;
+const DISK_FAULT_DURATIONS_MS = [10, 40, 300] as const;
+const MAX_NETWORK_FAULT_MS = 1_500;
+const NORMAL_LATENCY_MS = [0.05, 1.5] as const;
 const SLOW_LATENCY_MS = [1, 400] as const;
 
-const TOPICS = `${DATA_DIRECTORY}/topic-`;
+const TOPIC_PATH_PREFIX = `${DATA_DIRECTORY}/topic-`;
 
 /**
  * The operations that fail for each kind of fault. `full` is simulated through the disk's capacity instead.
  */
-const FAULTS: Record<Exclude<DiskTrouble, 'full'>, readonly DiskFault[]> = {
-  'no-space': [{ operation: 'append', pathPrefix: TOPICS, code: 'ENOSPC' }],
-  quota: [{ operation: 'append', pathPrefix: TOPICS, code: 'EDQUOT', probability: 0.3 }],
-  append: [{ operation: 'append', pathPrefix: TOPICS, probability: 0.5 }],
-  flush: [{ operation: 'flush', pathPrefix: TOPICS, probability: 0.5, times: 1 }],
+const FAULTS: Record<Exclude<DiskFaultKind, 'full'>, readonly DiskFault[]> = {
+  'no-space': [{ operation: 'append', pathPrefix: TOPIC_PATH_PREFIX, code: 'ENOSPC' }],
+  quota: [{ operation: 'append', pathPrefix: TOPIC_PATH_PREFIX, code: 'EDQUOT', probability: 0.3 }],
+  append: [{ operation: 'append', pathPrefix: TOPIC_PATH_PREFIX, probability: 0.5 }],
+  flush: [{ operation: 'flush', pathPrefix: TOPIC_PATH_PREFIX, probability: 0.5, times: 1 }],
   rollback: [
-    { operation: 'append', pathPrefix: TOPICS, probability: 0.3 },
-    { operation: 'cut', pathPrefix: TOPICS },
+    { operation: 'append', pathPrefix: TOPIC_PATH_PREFIX, probability: 0.3 },
+    { operation: 'cut', pathPrefix: TOPIC_PATH_PREFIX },
   ],
   files: [
-    { operation: ['open', 'rename', 'remove', 'truncate', 'write'], pathPrefix: TOPICS, probability: 0.3 },
+    {
+      operation: ['open', 'rename', 'remove', 'truncate', 'write'],
+      pathPrefix: TOPIC_PATH_PREFIX,
+      probability: 0.3,
+    },
   ],
   'file-replace': [{ operation: ['rename', 'flushDirectory'], pathPrefix: DATA_DIRECTORY, probability: 0.3 }],
   metadata: [
@@ -36,54 +40,54 @@ const FAULTS: Record<Exclude<DiskTrouble, 'full'>, readonly DiskFault[]> = {
       times: 1,
     },
   ],
-  reads: [{ operation: 'read', pathPrefix: TOPICS, probability: 0.3 }],
+  reads: [{ operation: 'read', pathPrefix: TOPIC_PATH_PREFIX, probability: 0.3 }],
 };
 
 /**
  * Injects a temporary disk fault.
  * @returns whether the broker may stay partly offline afterward
  */
-export function troubleDisk(
+export function injectDiskFault(
   world: World,
   node: SimulatedNode,
-  kinds: readonly DiskTrouble[],
+  kinds: readonly DiskFaultKind[],
   random: Random,
 ): boolean {
   const { disk } = node;
   const kind = random.pick(kinds);
-  const isBreaking = BREAKING.some((breaking) => breaking === kind);
+  const isFatal = FATAL_DISK_FAULTS.some((fatal) => fatal === kind);
   world.note(`disk fault: ${kind}`);
-  node.spoiled = true;
-  node.logCheck.injected('storage');
-  if (kind === 'reads') node.logCheck.injected('corruption');
-  const lifts: (() => void)[] = [];
+  node.hadDiskFault = true;
+  node.logCheck.recordFault('storage');
+  if (kind === 'reads') node.logCheck.recordFault('corruption');
+  const cleanups: (() => void)[] = [];
   if (kind === 'full') {
     disk.capacityBytes = 0;
-    lifts.push(() => {
+    cleanups.push(() => {
       disk.capacityBytes = Number.MAX_SAFE_INTEGER;
     });
   } else {
-    for (const fault of FAULTS[kind]) lifts.push(disk.faults.add(fault));
+    for (const fault of FAULTS[kind]) cleanups.push(disk.faults.add(fault));
   }
   const { clock } = world;
-  clock.schedule(clock.monotonicMs() + random.below(random.pick(DISK_TROUBLE_MS)), () => {
-    for (const lift of lifts) lift();
+  clock.schedule(clock.monotonicMs() + random.below(random.pick(DISK_FAULT_DURATIONS_MS)), () => {
+    for (const cleanup of cleanups) cleanup();
   });
-  return isBreaking;
+  return isFatal;
 }
 
 /**
  * Temporarily partitions one client from the broker in one or both directions, resets its connections, or
  * slows down all links.
  */
-export function troubleNetwork(
+export function injectNetworkFault(
   world: World,
   internet: VirtualInternet,
   hosts: readonly string[],
   random: Random,
 ): void {
   const { clock } = world;
-  const endMs = clock.monotonicMs() + random.below(NETWORK_TROUBLE_MS);
+  const endMs = clock.monotonicMs() + random.below(MAX_NETWORK_FAULT_MS);
   const kind = random.pick(['slow', 'block-requests', 'block-responses', 'partition', 'reset'] as const);
   const { host: broker } = BROKER_ADDRESS;
   const host = hosts.length === 0 ? null : random.pick(hosts);
@@ -91,7 +95,7 @@ export function troubleNetwork(
   if (kind === 'slow') {
     internet.latencyMs = SLOW_LATENCY_MS;
     clock.schedule(endMs, () => {
-      internet.latencyMs = USUAL_LATENCY_MS;
+      internet.latencyMs = NORMAL_LATENCY_MS;
     });
     return;
   }
@@ -106,10 +110,10 @@ export function troubleNetwork(
   clock.schedule(endMs, () => internet.heal(host, broker));
 }
 
-export function liftTroubles(node: SimulatedNode, internet: VirtualInternet): void {
+export function clearFaults(node: SimulatedNode, internet: VirtualInternet): void {
   node.disk.faults.clear();
   node.disk.faults.disarm();
   node.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   internet.heal();
-  internet.latencyMs = USUAL_LATENCY_MS;
+  internet.latencyMs = NORMAL_LATENCY_MS;
 }

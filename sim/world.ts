@@ -1,16 +1,16 @@
 import type { Random } from '../src/base/random.ts';
 import { watchAssertions } from './assertion-watch.ts';
 import { describeAvailabilityEvent } from './availability/availability-events.ts';
-import { AcknowledgedIsKept } from './checkers/acknowledged-is-kept.ts';
+import { AcknowledgedRecordsChecker } from './checkers/acknowledged-is-kept.ts';
 import { type Checker, Violation } from './checkers/checker.ts';
-import { groupCheckers, type GroupFacts } from './checkers/group-checkers.ts';
-import { LogStartIsKept } from './checkers/log-start-is-kept.ts';
-import { NoDuplicates } from './checkers/no-duplicates.ts';
-import { ObservedIsKept } from './checkers/observed-is-kept.ts';
-import { OneValuePerOffset } from './checkers/one-value-per-offset.ts';
-import { ProducerOrder } from './checkers/producer-order.ts';
-import { SoundReads } from './checkers/sound-reads.ts';
-import { StaysInItsTopic } from './checkers/stays-in-its-topic.ts';
+import { groupCheckers, type GroupCheckerOptions } from './checkers/group-checkers.ts';
+import { LogStartOffsetChecker } from './checkers/log-start-is-kept.ts';
+import { IdempotenceChecker } from './checkers/no-duplicates.ts';
+import { ConsumedRecordsChecker } from './checkers/observed-is-kept.ts';
+import { OffsetConsistencyChecker } from './checkers/one-value-per-offset.ts';
+import { ProducerOrderChecker } from './checkers/producer-order.ts';
+import { ValidReadsChecker } from './checkers/sound-reads.ts';
+import { PartitionIsolationChecker } from './checkers/stays-in-its-topic.ts';
 import { describeClusterEvent } from './cluster/cluster-events.ts';
 import { recordKey, type SimulationEvent } from './events.ts';
 import { describeGroupEvent } from './groups/group-events.ts';
@@ -20,7 +20,7 @@ import { describeTransactionEvent } from './transactions/transaction-events.ts';
 import { VirtualClock } from './virtual/clock.ts';
 
 /** The invariant violated by a failed assertion or any other programming error. */
-export const NO_BUG = 'no assertion fails';
+export const NO_ASSERTION_FAILS = 'no assertion fails';
 
 /** The state shared by all parts of a run: the clock, the random generator, the trace and the checkers. */
 export class World {
@@ -36,8 +36,8 @@ export class World {
   /** Called with the partition name of each acknowledged record. */
   onAcknowledged: ((partition: string) => void) | null = null;
 
-  readonly #looksInside: boolean;
-  readonly #isUnwinding: (() => boolean)[] = [];
+  readonly #checkInternals: boolean;
+  readonly #unwindingPredicates: (() => boolean)[] = [];
 
   /**
    * @param options `isIdempotent` and `hasRetention` configure the default record checkers, `groups` adds the
@@ -48,45 +48,45 @@ export class World {
     options: {
       readonly print: ((line: string) => void) | null;
       readonly isIdempotent: (producer: number) => boolean;
-      readonly isRetained: (partition: string) => boolean;
-      readonly looksInside: boolean;
-      readonly groups?: GroupFacts;
+      readonly hasRetention: (partition: string) => boolean;
+      readonly checkInternals: boolean;
+      readonly groups?: GroupCheckerOptions;
       readonly checkers?: readonly Checker[];
     },
   ) {
-    const { isIdempotent, isRetained } = options;
+    const { isIdempotent, hasRetention } = options;
     this.random = random;
-    this.#looksInside = options.looksInside;
+    this.#checkInternals = options.checkInternals;
     this.trace = new Trace(options.print);
     this.#checkers = options.checkers ?? [
-      new AcknowledgedIsKept(),
-      new ObservedIsKept(),
-      new OneValuePerOffset(),
-      new LogStartIsKept(isRetained),
-      new ProducerOrder(),
-      new NoDuplicates(isIdempotent),
-      new SoundReads(),
-      new StaysInItsTopic(),
+      new AcknowledgedRecordsChecker(),
+      new ConsumedRecordsChecker(),
+      new OffsetConsistencyChecker(),
+      new LogStartOffsetChecker(hasRetention),
+      new ProducerOrderChecker(),
+      new IdempotenceChecker(isIdempotent),
+      new ValidReadsChecker(),
+      new PartitionIsolationChecker(),
       ...(options.groups === undefined ? [] : groupCheckers(options.groups)),
     ];
   }
 
   /** Adds a line to the trace without notifying the checkers. */
-  note(what: string): void {
-    this.trace.add(this.clock.monotonicMs(), what);
+  note(message: string): void {
+    this.trace.add(this.clock.monotonicMs(), message);
   }
 
   /** Traces an event and passes it to every checker. The first violation ends the run. */
   emit(event: SimulationEvent): void {
-    this.note(describe(event));
+    this.note(describeEvent(event));
     this.counts.set(event.kind, (this.counts.get(event.kind) ?? 0) + 1);
     for (const checker of this.#checkers) this.guard(() => checker.on(event));
     if (event.kind === 'acknowledged') this.onAcknowledged?.(event.partition);
   }
 
   /** Runs a check of the simulated system's internal invariants, unless `checkInternals` is off. */
-  inside(check: () => void): void {
-    if (!this.#looksInside) return;
+  checkInternal(check: () => void): void {
+    if (!this.#checkInternals) return;
     try {
       check();
     } catch (error) {
@@ -95,8 +95,8 @@ export class World {
   }
 
   /** Like `fail`, for errors that the simulated system reports itself. Ignored if `checkInternals` is off. */
-  failInside(error: Error): void {
-    if (this.#looksInside) this.fail(error);
+  failInternal(error: Error): void {
+    if (this.#checkInternals) this.fail(error);
   }
 
   /**
@@ -104,13 +104,14 @@ export class World {
    * bugs.
    */
   ignoreAssertionsWhile(isUnwinding: () => boolean): void {
-    this.#isUnwinding.push(isUnwinding);
+    this.#unwindingPredicates.push(isUnwinding);
   }
 
   /** Runs a scenario. Any exception or failed assertion, even a caught one, is stored in `failure`. */
   async run(scenario: () => Promise<void>): Promise<void> {
     const onAssertion = ({ stack = '' }: Error): void => {
-      if (!this.#isUnwinding.some((is) => is())) this.failInside(new Violation(NO_BUG, stack));
+      if (!this.#unwindingPredicates.some((predicate) => predicate()))
+        this.failInternal(new Violation(NO_ASSERTION_FAILS, stack));
     };
     try {
       await watchAssertions(onAssertion, scenario);
@@ -134,7 +135,7 @@ export class World {
   }
 }
 
-function describe(event: SimulationEvent): string {
+function describeEvent(event: SimulationEvent): string {
   switch (event.kind) {
     case 'group-asked':
     case 'group-told':

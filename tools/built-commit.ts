@@ -40,10 +40,10 @@ export function buildCommit(revision: string): BuiltCommit {
     maxBuffer: MAX_ARCHIVE_BYTES,
   });
   execFileSync('tar', ['-xf', '-'], { cwd: directory, input: tree });
-  for (const words of [
+  for (const args of [
     ['ci', '--no-audit', '--no-fund', '--loglevel=error'],
     ['run', 'build', '--silent'],
   ])
-    execFileSync('npm', words, { cwd: directory, stdio: ['ignore', process.stderr, process.stderr] });
+    execFileSync('npm', args, { cwd: directory, stdio: ['ignore', process.stderr, process.stderr] });
   return { commit, directory, remove };
 }

@@ -29,20 +29,20 @@ function differences(
   theirs: ReadonlyMap<string, Row>,
   ours: ReadonlyMap<string, Row>,
 ): string[] {
-  const found: string[] = [];
+  const lines: string[] = [];
   for (const [key, row] of theirs) {
     const own = ours.get(key);
     if (own === undefined) {
-      found.push(`${file}: ${key} is missing from Odradek`);
+      lines.push(`${file}: ${key} is missing from Odradek`);
       continue;
     }
     for (const [column, value] of Object.entries(row)) {
       if (IGNORED_COLUMNS.has(column) || own[column] === value) continue;
-      found.push(`${file}: ${key}: ${column} is "${value}" in Kafka but "${own[column] ?? ''}" in Odradek`);
+      lines.push(`${file}: ${key}: ${column} is "${value}" in Kafka but "${own[column] ?? ''}" in Odradek`);
     }
   }
-  for (const key of ours.keys()) if (!theirs.has(key)) found.push(`${file}: ${key} exists only in Odradek`);
-  return found;
+  for (const key of ours.keys()) if (!theirs.has(key)) lines.push(`${file}: ${key} exists only in Odradek`);
+  return lines;
 }
 
 function readRows(path: string): Map<string, Row> {
@@ -76,10 +76,10 @@ function ownRow(name: string, definition: ConfigDefinition): Record<string, stri
 
 function ownRows<D extends ConfigDefinition>(
   table: Readonly<Record<string, D>>,
-  more: (definition: D) => Row = () => ({}),
+  extraColumns: (definition: D) => Row = () => ({}),
 ): [string, Row][] {
   return Object.entries(table).map(([name, definition]) => {
-    const row = { ...ownRow(name, definition), ...more(definition) };
+    const row = { ...ownRow(name, definition), ...extraColumns(definition) };
     return [keyOf(row), row];
   });
 }
@@ -112,7 +112,7 @@ const tables: Record<string, [string, Row][]> = {
 };
 
 const directory = process.argv[2] ?? join(import.meta.dirname, '../../shared/protocol');
-const found: string[] = [];
+const allDifferences: string[] = [];
 let compared = 0;
 for (const [file, own] of Object.entries(tables)) {
   let theirs: Map<string, Row>;
@@ -123,8 +123,8 @@ for (const [file, own] of Object.entries(tables)) {
     process.exit(2);
   }
   compared += theirs.size;
-  found.push(...differences(file, theirs, new Map(own)));
+  allDifferences.push(...differences(file, theirs, new Map(own)));
 }
-for (const line of found) console.error(line);
-console.log(`${compared} configs compared, ${found.length} differences`);
-process.exit(found.length === 0 ? 0 : 1);
+for (const line of allDifferences) console.error(line);
+console.log(`${compared} configs compared, ${allDifferences.length} differences`);
+process.exit(allDifferences.length === 0 ? 0 : 1);

@@ -39,9 +39,9 @@ interface KafkaMessage {
 
 const differences: string[] = [];
 
-function expectEqual(where: string, what: string, ours: unknown, theirs: unknown): void {
+function expectEqual(location: string, property: string, ours: unknown, theirs: unknown): void {
   const [a, b] = [JSON.stringify(ours), JSON.stringify(theirs)];
-  if (a !== b) differences.push(`${where}: ${what} is ${a ?? 'missing'}, Kafka has ${b ?? 'none'}`);
+  if (a !== b) differences.push(`${location}: ${property} is ${a ?? 'missing'}, Kafka has ${b ?? 'none'}`);
 }
 
 /** Loads all of the project's schemas, keyed by name. */
@@ -111,12 +111,12 @@ class FieldComparison {
     this.#message = message;
   }
 
-  struct(where: string, kafka: readonly KafkaField[], own: Readonly<Record<string, FieldSpec>>): void {
+  struct(location: string, kafka: readonly KafkaField[], own: Readonly<Record<string, FieldSpec>>): void {
     const theirs = kafka.map((field) => field.name.charAt(0).toLowerCase() + field.name.slice(1));
-    expectEqual(where, 'field order', Object.keys(own), theirs);
+    expectEqual(location, 'field order', Object.keys(own), theirs);
     for (const [index, field] of kafka.entries()) {
       const spec = own[theirs[index] as string];
-      if (spec !== undefined) this.#field(`${where}.${field.name}`, field, spec);
+      if (spec !== undefined) this.#field(`${location}.${field.name}`, field, spec);
     }
   }
 
@@ -127,39 +127,39 @@ class FieldComparison {
     }
   }
 
-  #field(where: string, kafka: KafkaField, own: FieldSpec): void {
+  #field(location: string, kafka: KafkaField, own: FieldSpec): void {
     this.fields++;
     for (const key of Object.keys(kafka)) {
-      if (!KNOWN_KEYS.has(key)) differences.push(`${where}: property ${key} is not compared`);
+      if (!KNOWN_KEYS.has(key)) differences.push(`${location}: property ${key} is not compared`);
     }
     const { options } = own;
-    expectEqual(where, 'type', typeName(own), kafka.type);
-    expectEqual(where, 'versions', own.versions, kafka.versions);
-    expectEqual(where, 'nullable', options.nullable, kafka['nullableVersions']);
+    expectEqual(location, 'type', typeName(own), kafka.type);
+    expectEqual(location, 'versions', own.versions, kafka.versions);
+    expectEqual(location, 'nullable', options.nullable, kafka['nullableVersions']);
     expectEqual(
-      where,
+      location,
       'taggedVersions',
       options.tag === undefined ? undefined : own.versions,
       kafka['taggedVersions'],
     );
-    expectEqual(where, 'default', defaultText(options.default), kafka['default']);
-    expectEqual(where, 'flexible', options.flexible, kafka['flexibleVersions']);
-    for (const option of SAME_OPTIONS) expectEqual(where, option, options[option], kafka[option]);
-    if (own.element !== null && typeof own.element !== 'string') this.#element(where, kafka, own.element);
+    expectEqual(location, 'default', defaultText(options.default), kafka['default']);
+    expectEqual(location, 'flexible', options.flexible, kafka['flexibleVersions']);
+    for (const option of SAME_OPTIONS) expectEqual(location, option, options[option], kafka[option]);
+    if (own.element !== null && typeof own.element !== 'string') this.#element(location, kafka, own.element);
   }
 
-  #element(where: string, kafka: KafkaField, own: StructSpec): void {
+  #element(location: string, kafka: KafkaField, own: StructSpec): void {
     if (kafka.fields !== undefined) {
-      expectEqual(where, 'struct versions', own.versions, null);
-      this.struct(where, kafka.fields, own.fields);
+      expectEqual(location, 'struct versions', own.versions, null);
+      this.struct(location, kafka.fields, own.fields);
       return;
     }
     const common = this.#message.commonStructs?.find((struct) => struct.name === own.name);
     if (common === undefined) {
-      differences.push(`${where}: Kafka has no common struct ${own.name}`);
+      differences.push(`${location}: Kafka has no common struct ${own.name}`);
       return;
     }
-    expectEqual(where, 'struct versions', own.versions, common.versions);
+    expectEqual(location, 'struct versions', own.versions, common.versions);
     if (this.#used.has(own.name)) return;
     this.#used.add(own.name);
     this.struct(`${this.#message.name}.${own.name}`, common.fields, own.fields);
@@ -184,8 +184,8 @@ function defaultText(value: unknown): string | undefined {
 
 /** Reads a TSV file that has a header line. */
 function readTable(path: string): Record<string, string>[] {
-  const [head = '', ...lines] = readFileSync(path, 'utf8').trimEnd().split('\n');
-  const names = head.split('\t');
+  const [header = '', ...lines] = readFileSync(path, 'utf8').trimEnd().split('\n');
+  const names = header.split('\t');
   return lines.map((line) => {
     const cells = line.split('\t');
     return Object.fromEntries(names.map((name, index) => [name, cells[index] ?? '']));
@@ -208,16 +208,16 @@ function compareApis(rows: readonly Record<string, string>[]): void {
   for (const row of live) {
     const api = API_KEYS.find(({ key }) => String(key) === row['apiKey']);
     if (api === undefined) continue;
-    const where = `API ${api.key}`;
+    const location = `API ${api.key}`;
     const flexible = api.flexibleFrom > api.maxVersion ? '-' : String(api.flexibleFrom);
-    expectEqual(where, 'name', api.name, row['name']);
-    expectEqual(where, 'versions', versionText(api.minVersion, api.maxVersion), row['validVersions']);
-    expectEqual(where, 'first flexible version', flexible, row['flexibleFrom']);
-    expectEqual(where, 'listeners', api.listeners.join(','), row['listeners']);
-    expectEqual(where, 'unstable latest version', yesNo(api.latestVersionUnstable), row['latestUnstable']);
-    expectEqual(where, 'cluster action', yesNo(api.clusterAction), row['clusterAction']);
-    expectEqual(where, 'forwardable', yesNo(api.forwardable), row['forwardable']);
-    expectEqual(where, 'response', api.response.name, `${row['name']}Response`);
+    expectEqual(location, 'name', api.name, row['name']);
+    expectEqual(location, 'versions', versionText(api.minVersion, api.maxVersion), row['validVersions']);
+    expectEqual(location, 'first flexible version', flexible, row['flexibleFrom']);
+    expectEqual(location, 'listeners', api.listeners.join(','), row['listeners']);
+    expectEqual(location, 'unstable latest version', yesNo(api.latestVersionUnstable), row['latestUnstable']);
+    expectEqual(location, 'cluster action', yesNo(api.clusterAction), row['clusterAction']);
+    expectEqual(location, 'forwardable', yesNo(api.forwardable), row['forwardable']);
+    expectEqual(location, 'response', api.response.name, `${row['name']}Response`);
   }
 }
 

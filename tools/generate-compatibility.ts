@@ -16,13 +16,13 @@ import { VirtualDisk } from '../sim/virtual/disk.ts';
 import { VirtualHttpServer } from '../sim/virtual/http.ts';
 import { VirtualInternet } from '../sim/virtual/network.ts';
 import { MAX_DOC_COLUMNS } from './tidy/docs.ts';
-import { list, ROOT } from './tidy/source.ts';
-import { writeList } from './written-list.ts';
+import { listFiles, ROOT } from './tidy/source.ts';
+import { writeGeneratedSection } from './written-list.ts';
 
 const BROKER = { host: 'broker', port: 9092 } as const;
 
 /** Returns the version ranges in a new broker's ApiVersions response, by API key. */
-async function advertised(): Promise<Map<number, { min: number; max: number }>> {
+async function advertisedVersions(): Promise<Map<number, { min: number; max: number }>> {
   const clock = new VirtualClock();
   const random = new Random(1);
   const internet = new VirtualInternet({ clock, random });
@@ -43,7 +43,7 @@ async function advertised(): Promise<Map<number, { min: number; max: number }>> 
     logger: nullLogger,
   });
   await clock.drive(broker);
-  const answer = new Promise<Map<number, { min: number; max: number }>>((resolve, reject) => {
+  const response = new Promise<Map<number, { min: number; max: number }>>((resolve, reject) => {
     const connection = new Connection(
       {
         network: internet.host('client'),
@@ -69,15 +69,15 @@ async function advertised(): Promise<Map<number, { min: number; max: number }>> 
       },
     );
   });
-  return await clock.drive(answer);
+  return await clock.drive(response);
 }
 
 /** Returns the `Omitted:` paragraph of each handler's header comment, by file name. */
 function omissions(): Map<string, string> {
-  const found = new Map<string, string>();
-  for (const path of list('src/{server,broker}/api/**/*.ts')) {
-    const head = /^\/\*\*([\s\S]*?)\*\//.exec(readFileSync(join(ROOT, path), 'utf8'))?.[1] ?? '';
-    const lines = head.split('\n').map((line) => line.replace(/^ \* ?/, ''));
+  const omittedByFile = new Map<string, string>();
+  for (const path of listFiles('src/{server,broker}/api/**/*.ts')) {
+    const header = /^\/\*\*([\s\S]*?)\*\//.exec(readFileSync(join(ROOT, path), 'utf8'))?.[1] ?? '';
+    const lines = header.split('\n').map((line) => line.replace(/^ \* ?/, ''));
     const first = lines.findIndex((line) => line.startsWith('Omitted: '));
     if (first < 0) continue;
     const end = lines.findIndex((line, i) => i > first && line.trim() === '');
@@ -87,9 +87,12 @@ function omissions(): Map<string, string> {
       .replace('Omitted: ', '')
       .replace(/\s+/g, ' ')
       .trim();
-    found.set(path.replace(/^.*\//, '').replace('.ts', ''), text.charAt(0).toUpperCase() + text.slice(1));
+    omittedByFile.set(
+      path.replace(/^.*\//, '').replace('.ts', ''),
+      text.charAt(0).toUpperCase() + text.slice(1),
+    );
   }
-  return found;
+  return omittedByFile;
 }
 
 function kebab(name: string): string {
@@ -106,16 +109,16 @@ function stableRange(api: ApiDescription): string {
 
 /** Renders the table of supported APIs and the list of unsupported ones. */
 async function apiList(): Promise<string> {
-  const served = await advertised();
-  const left = omissions();
+  const served = await advertisedVersions();
+  const omittedByApi = omissions();
   const rows: string[] = [];
   const missing: string[] = [];
   for (const api of API_KEYS.filter(({ listeners }) => listeners.includes('broker'))) {
-    const here = served.get(api.key);
-    if (here === undefined) missing.push(api.name);
+    const supported = served.get(api.key);
+    if (supported === undefined) missing.push(api.name);
     else {
-      const omitted = left.get(kebab(api.name)) ?? '';
-      rows.push(`| ${api.key} | ${api.name} | ${range(here)} | ${stableRange(api)} | ${omitted} |`);
+      const omitted = omittedByApi.get(kebab(api.name)) ?? '';
+      rows.push(`| ${api.key} | ${api.name} | ${range(supported)} | ${stableRange(api)} | ${omitted} |`);
     }
   }
   return `| key | API | versions | Kafka versions | not supported |
@@ -123,14 +126,14 @@ async function apiList(): Promise<string> {
 ${rows.join('\n')}
 
 These APIs are not implemented and not advertised:
-${wrapped(missing.join(', '))}.
+${wrap(missing.join(', '))}.
 `;
 }
 
 /** Wraps text to the line limit of the docs. */
-function wrapped(text: string): string {
+function wrap(text: string): string {
   return text.replaceAll(new RegExp(`(.{1,${MAX_DOC_COLUMNS - 1}})(?: |$)`, 'g'), '$1\n').trimEnd();
 }
 
-writeList('docs/compatibility.md', await apiList());
+writeGeneratedSection('docs/compatibility.md', await apiList());
 process.exit();

@@ -7,12 +7,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigDefinition } from '../src/config/definition.ts';
 import { DEVELOPMENT_PROFILE } from '../src/config/development.ts';
-import { type ConfigKind, FIXED_WHILE_RUNNING, whyIneffective } from '../src/config/effects.ts';
+import { type ConfigKind, RESTART_REQUIRED_CONFIGS, ignoredReason } from '../src/config/effects.ts';
 import { IGNORED_VARIABLES, IGNORED_VARIABLE_PREFIXES } from '../src/config/environment.ts';
 import { clientMetricsConfigs } from '../src/config/tables/client-metrics.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../src/config/tables/client-quota.ts';
 import { dynamicGroupConfigs } from '../src/config/tables/group.ts';
-import { groupConfigs } from '../src/config/tables/groups.ts';
+import { groupCoordinatorConfigs } from '../src/config/tables/groups.ts';
 import { kraftConfigs } from '../src/config/tables/kraft.ts';
 import { logConfigs } from '../src/config/tables/log.ts';
 import { networkConfigs } from '../src/config/tables/network.ts';
@@ -38,7 +38,7 @@ const brokerSections: readonly (readonly [string, Table])[] = [
   ['Logs, retention and compaction', logConfigs],
   ['Roles, quorum and metadata log', kraftConfigs],
   ['Replication and quotas', replicationConfigs],
-  ['Groups and committed offsets', groupConfigs],
+  ['Groups and committed offsets', groupCoordinatorConfigs],
   ['Share groups', shareGroupConfigs],
   ['Transactions and idempotent producers', transactionConfigs],
   ['TLS, SASL and tokens', securityConfigs],
@@ -52,7 +52,7 @@ export function configurationPage(): string {
     INTRODUCTION,
     '## Development profile',
     DEVELOPMENT,
-    list(developmentRows()),
+    settingValueTable(developmentRows()),
     ENVIRONMENT,
     VARIABLES,
   ];
@@ -176,33 +176,33 @@ function developmentRows(): string[][] {
   return Object.entries(DEVELOPMENT_PROFILE).map(([name, value]) => [code(name), code(value)]);
 }
 
-function list(rows: string[][]): string {
-  return markdown(['setting', 'value'], rows);
+function settingValueTable(rows: string[][]): string {
+  return markdownTable(['setting', 'value'], rows);
 }
 
 function settingsTable(table: Table, kind: ConfigKind = 'broker'): string {
   const mutable = Object.values(table).some(({ updateMode }) => updateMode !== 'read-only');
   const rows = Object.entries(table).map(([name, definition]) => {
-    const row = [code(name), ...facts(definition, whyIneffective(kind, name))];
+    const row = [code(name), ...definitionCells(definition, ignoredReason(kind, name))];
     if (mutable) row.push(isFixed(name, definition) ? '' : definition.updateMode);
     return row;
   });
-  return markdown(
+  return markdownTable(
     ['setting', 'description', 'type', 'default', 'allowed', ...(mutable ? ['update'] : [])],
     rows,
   );
 }
 
 function isFixed(name: string, { updateMode }: ConfigDefinition): boolean {
-  return updateMode === 'read-only' || FIXED_WHILE_RUNNING.has(name);
+  return updateMode === 'read-only' || RESTART_REQUIRED_CONFIGS.has(name);
 }
 
 function topicTable(): string {
   const rows = Object.entries(topicConfigs).map(([name, definition]) => {
     const broker = (definition.serverDefaults as readonly string[]).map(code).join(', ');
-    return [code(name), ...facts(definition, whyIneffective('topic', name)), broker];
+    return [code(name), ...definitionCells(definition, ignoredReason('topic', name)), broker];
   });
-  return markdown(['config', 'description', 'type', 'default', 'allowed', 'broker setting'], rows);
+  return markdownTable(['config', 'description', 'type', 'default', 'allowed', 'broker setting'], rows);
 }
 
 function groupTable(): string {
@@ -210,11 +210,11 @@ function groupTable(): string {
     const broker = [definition.serverDefault, definition.serverMin, definition.serverMax];
     return [
       code(name),
-      ...facts(definition, whyIneffective('group', name)),
+      ...definitionCells(definition, ignoredReason('group', name)),
       ...broker.map((setting) => (setting === null ? '' : code(setting))),
     ];
   });
-  return markdown(
+  return markdownTable(
     ['config', 'description', 'type', 'default', 'allowed', 'broker setting', 'minimum', 'maximum'],
     rows,
   );
@@ -224,10 +224,10 @@ function groupTable(): string {
  * Returns the description, type, default and allowed values cells. The description explains why a setting has
  * no effect, if so.
  */
-function facts(definition: ConfigDefinition, ineffective: string | null): string[] {
+function definitionCells(definition: ConfigDefinition, noEffectReason: string | null): string[] {
   const { defaultText, doc, internal, rule, type } = definition;
   return [
-    `${doc}${internal ? ' (internal)' : ''}${ineffective === null ? '' : ` **No effect**: ${ineffective}.`}`,
+    `${doc}${internal ? ' (internal)' : ''}${noEffectReason === null ? '' : ` **No effect**: ${noEffectReason}.`}`,
     type.toLowerCase(),
     defaultText === undefined ? '*required*' : defaultText === null ? '' : code(defaultText),
     rule?.allowed ?? '',
@@ -238,7 +238,7 @@ function code(text: string): string {
   return text === '' ? '(empty)' : `\`${text}\``;
 }
 
-function markdown(header: readonly string[], rows: readonly (readonly string[])[]): string {
+function markdownTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
   return [line(header), line(header.map(() => '---')), ...rows.map(line)].join('\n');
 }

@@ -1,5 +1,5 @@
 /** Finds the log statements in src/ and checks them against the codes in src/base/log-events.ts. */
-import { isNode, list, type Node, readSource, type Source, walk } from './tidy/source.ts';
+import { isNode, listFiles, type Node, readSource, type Source, walk } from './tidy/source.ts';
 
 const CODES_FILE = 'src/base/log-events.ts';
 const CODE_FORMAT = /^[a-z]+(_[a-z]+)*\.[a-z]+(_[a-z]+)*$/;
@@ -19,7 +19,7 @@ export interface LogStatement {
 
 /** Returns all log statements in src/, excluding tests. */
 export function readLogStatements(): LogStatement[] {
-  return list('src/**/*.ts')
+  return listFiles('src/**/*.ts')
     .filter((path) => !path.endsWith('.test.ts'))
     .flatMap((path) => logStatementsOf(readSource(path)));
 }
@@ -34,36 +34,38 @@ export function readDeclaredEvents(): string[] {
  * `report(level, message, { event })`, and table entries of the form `event: { level, message }`.
  */
 export function logStatementsOf(source: Source): LogStatement[] {
-  const found: LogStatement[] = [];
+  const statements: LogStatement[] = [];
   walk(source.program, (node) => {
     const parts = node.type === 'CallExpression' ? fromCall(node) : fromTableEntry(node);
-    if (parts !== null) found.push({ location: `${source.path}:${source.lineOf(node.start)}`, ...parts });
+    if (parts !== null)
+      statements.push({ location: `${source.path}:${source.lineOf(node.start)}`, ...parts });
     return undefined;
   });
-  return found;
+  return statements;
 }
 
 /** Reports statements without a declared code, codes used inconsistently, and malformed or unused codes. */
 export function eventViolations(statements: readonly LogStatement[], declared: readonly string[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   const firstUse = new Map<string, LogStatement>();
   for (const statement of statements) {
     const { location, event, level, message } = statement;
     if (event === null) {
-      found.push(`${location}: the fields need a literal \`event\` code`);
+      violations.push(`${location}: the fields need a literal \`event\` code`);
       continue;
     }
-    if (!declared.includes(event)) found.push(`${location}: ${event} is not declared in ${CODES_FILE}`);
+    if (!declared.includes(event)) violations.push(`${location}: ${event} is not declared in ${CODES_FILE}`);
     const first = firstUse.get(event) ?? statement;
     firstUse.set(event, first);
     if (first.level !== level || first.message !== message)
-      found.push(`${location}: ${event} has a different level or message at ${first.location}`);
+      violations.push(`${location}: ${event} has a different level or message at ${first.location}`);
   }
   for (const event of declared) {
-    if (!CODE_FORMAT.test(event)) found.push(`${CODES_FILE}: ${event} is not of the form area.snake_case`);
-    if (!firstUse.has(event)) found.push(`${CODES_FILE}: ${event} is never logged`);
+    if (!CODE_FORMAT.test(event))
+      violations.push(`${CODES_FILE}: ${event} is not of the form area.snake_case`);
+    if (!firstUse.has(event)) violations.push(`${CODES_FILE}: ${event} is never logged`);
   }
-  return found;
+  return violations;
 }
 
 type Parts = Omit<LogStatement, 'location'>;
@@ -98,7 +100,9 @@ function fromTableEntry(node: Node): Parts | null {
 }
 
 function stringProperty(object: Node | undefined, name: string): string | null {
-  const property = children(object, 'properties').find((one) => nameOf(child(one, 'key')) === name);
+  const property = children(object, 'properties').find(
+    (candidate) => nameOf(child(candidate, 'key')) === name,
+  );
   return stringOf(child(property, 'value'));
 }
 

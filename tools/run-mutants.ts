@@ -10,13 +10,13 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { list } from './tidy/source.ts';
+import { listFiles } from './tidy/source.ts';
 
 const ROOT = resolve(import.meta.dirname, '..');
 const RUN_TIMEOUT_MS = 600_000;
 /** Number of seeds to search when the pinned seed no longer detects a mutant. */
-const SEARCHED_SEEDS = '1000';
-const SEARCHED_RAFT_SEEDS = '1000';
+const SEARCH_SEEDS = '1000';
+const RAFT_SEARCH_SEEDS = '1000';
 
 /** A deliberately injected bug, described by the header of its patch. */
 interface Mutant {
@@ -37,19 +37,19 @@ const { values } = parseArgs({
 
 /** Parses the patch header: `Invariant:` and `Seed:` are required, `Scenario:` and `Simulator:` optional. */
 function readMutant(path: string): Mutant {
-  const head = readFileSync(join(ROOT, path), 'utf8').split(/^(?:diff --git|---) /m)[0] ?? '';
-  const invariant = /^Invariant: (.+)$/m.exec(head)?.[1];
-  const seed = /^Seed: (\d+)$/m.exec(head)?.[1];
+  const header = readFileSync(join(ROOT, path), 'utf8').split(/^(?:diff --git|---) /m)[0] ?? '';
+  const invariant = /^Invariant: (.+)$/m.exec(header)?.[1];
+  const seed = /^Seed: (\d+)$/m.exec(header)?.[1];
   if (invariant === undefined || seed === undefined)
     throw new Error(`${path} is missing an Invariant: or Seed: header`);
-  const scenario = /^Scenario: ([\w-]+)$/m.exec(head)?.[1] ?? null;
-  const isRaft = /^Simulator: raft$/m.test(head);
+  const scenario = /^Scenario: ([\w-]+)$/m.exec(header)?.[1] ?? null;
+  const isRaft = /^Simulator: raft$/m.test(header);
   const command = isRaft ? ['sim/cli/raft.ts'] : ['sim/main.ts', '--outside'];
   return { path, invariant, seed: Number(seed), scenario, command };
 }
 
 /** Copies the sources to a temporary directory, applies the patch, and returns the directory. */
-function plant(mutant: Mutant): string {
+function applyMutant(mutant: Mutant): string {
   const copy = mkdtempSync(join(tmpdir(), 'odradek-mutant-'));
   for (const part of ['src', 'sim', 'package.json'])
     cpSync(join(ROOT, part), join(copy, part), { recursive: true });
@@ -68,21 +68,21 @@ function plant(mutant: Mutant): string {
  * Whether the simulator in `copy` fails with the expected invariant. Falls back to a seed search, because
  * unrelated changes can invalidate the pinned seed.
  */
-function isFound(mutant: Mutant, copy: string): boolean {
+function isDetected(mutant: Mutant, copy: string): boolean {
   const isRaft = mutant.command[0] === 'sim/cli/raft.ts';
   const rest = ['--until', mutant.invariant, ...(isRaft ? [] : ['--jobs', '2', '--quiet'])];
   const search = (count: string): string[] => ['--seed', '1', '--seeds', count, ...rest];
-  if (values.search !== undefined) return isFoundBy(mutant, copy, search(values.search));
-  if (isFoundBy(mutant, copy, ['--seed', String(mutant.seed)])) return true;
-  const count = isRaft ? SEARCHED_RAFT_SEEDS : SEARCHED_SEEDS;
+  if (values.search !== undefined) return isDetectedBy(mutant, copy, search(values.search));
+  if (isDetectedBy(mutant, copy, ['--seed', String(mutant.seed)])) return true;
+  const count = isRaft ? RAFT_SEARCH_SEEDS : SEARCH_SEEDS;
   console.log(
     `       pinned seed ${mutant.seed} no longer detects it; searching ${count} seeds (use --pin to ` +
       'save the result)',
   );
-  return isFoundBy(mutant, copy, search(count));
+  return isDetectedBy(mutant, copy, search(count));
 }
 
-function isFoundBy(mutant: Mutant, copy: string, seeds: readonly string[]): boolean {
+function isDetectedBy(mutant: Mutant, copy: string, seeds: readonly string[]): boolean {
   const scenario = mutant.scenario === null ? [] : ['--scenario', mutant.scenario];
   const run = spawnSync(process.execPath, [...mutant.command, ...seeds, ...scenario], {
     cwd: copy,
@@ -90,28 +90,28 @@ function isFoundBy(mutant: Mutant, copy: string, seeds: readonly string[]): bool
     timeout: RUN_TIMEOUT_MS,
     maxBuffer: 1 << 26,
   });
-  const found = run.status === 1 && run.stdout.includes(mutant.invariant);
+  const detected = run.status === 1 && run.stdout.includes(mutant.invariant);
   const failures = run.stdout.match(/^FAILED .*\n.*$/gm) ?? [];
   const failed =
     failures.find((text) => text.includes(mutant.invariant)) ?? failures[0] ?? `exit code ${run.status}`;
-  console.log(`${found ? 'found ' : 'MISSED'} ${mutant.path}: ${failed}`);
+  console.log(`${detected ? 'found ' : 'MISSED'} ${mutant.path}: ${failed}`);
   const seed = /seed (\d+)/.exec(failed)?.[1];
-  if (found && values.pin === true && seed !== undefined) {
+  if (detected && values.pin === true && seed !== undefined) {
     const path = join(ROOT, mutant.path);
     writeFileSync(path, readFileSync(path, 'utf8').replace(/^Seed: \d+$/m, `Seed: ${seed}`));
   }
-  return found;
+  return detected;
 }
 
-const mutants = list('sim/mutants/*.patch')
+const mutants = listFiles('sim/mutants/*.patch')
   .filter((path) => values.only?.some((text) => path.includes(text)) ?? true)
   .map(readMutant);
 if (mutants.length === 0) throw new Error('no mutants were found');
 let missed = 0;
 for (const mutant of mutants) {
-  const copy = plant(mutant);
+  const copy = applyMutant(mutant);
   try {
-    if (!isFound(mutant, copy)) missed++;
+    if (!isDetected(mutant, copy)) missed++;
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }

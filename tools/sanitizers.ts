@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { list, ROOT } from './tidy/source.ts';
+import { listFiles, ROOT } from './tidy/source.ts';
 
 const FLAGS = [
   '-std=c11',
@@ -27,7 +27,7 @@ export function sanitizerEnvironment(): Record<string, string> {
   const addon = join(ROOT, '.build', 'odradek-sanitized.node');
   mkdirSync(join(ROOT, '.build'), { recursive: true });
   const headers = 'node_modules/node-api-headers/include';
-  execFileSync('gcc', [...FLAGS, '-I', headers, ...list('native/*.c'), '-o', addon], {
+  execFileSync('gcc', [...FLAGS, '-I', headers, ...listFiles('native/*.c'), '-o', addon], {
     cwd: ROOT,
     stdio: 'inherit',
   });

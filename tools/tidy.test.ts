@@ -9,11 +9,11 @@ import {
   determinismViolations,
   importCycles,
   importPathViolations,
-  roomViolations,
+  moduleViolations,
   sizeViolations,
   testImportViolations,
 } from './tidy/rules.ts';
-import { list, ROOT, readSource, readSources } from './tidy/source.ts';
+import { listFiles, ROOT, readSource, readSources } from './tidy/source.ts';
 
 const sources = readSources();
 
@@ -22,7 +22,7 @@ test('the source files are found', () => {
 });
 
 test('a module imports only what the module table allows', () => {
-  assert.deepEqual(roomViolations(sources), []);
+  assert.deepEqual(moduleViolations(sources), []);
 });
 
 test('the product and the simulator import no test code', () => {
@@ -56,7 +56,7 @@ test('only io/node uses clocks, randomness, timers or system APIs', () => {
 
 test('files and functions are within their size limits', () => {
   const files = new Map<string, number>();
-  for (const path of list(
+  for (const path of listFiles(
     '{src,sim,bench,test,tools,examples}/**/*.{ts,mjs}',
     'native/**/*.{c,h}',
     'bench/**/*.c',
@@ -71,7 +71,7 @@ test('no file has a default export', () => {
 });
 
 test('every mutant still applies', () => {
-  const broken = list('sim/mutants/*.patch').filter((path) => {
+  const broken = listFiles('sim/mutants/*.patch').filter((path) => {
     const { status } = spawnSync('git', ['apply', '--check', path], { cwd: ROOT });
     return status !== 0;
   });
@@ -80,9 +80,9 @@ test('every mutant still applies', () => {
 
 test('the source rules detect violations', () => {
   const bad = (path: string, text: string) => [readSource(path, text)];
-  assert.equal(roomViolations(bad('src/log/x.ts', "import { a } from '../broker/y.ts';")).length, 1);
-  assert.equal(roomViolations(bad('src/raft/x.ts', "import { a } from '../io/node/clock.ts';")).length, 1);
-  assert.equal(roomViolations(bad('src/log/x.ts', "import { a } from '../../sim/y.ts';")).length, 1);
+  assert.equal(moduleViolations(bad('src/log/x.ts', "import { a } from '../broker/y.ts';")).length, 1);
+  assert.equal(moduleViolations(bad('src/raft/x.ts', "import { a } from '../io/node/clock.ts';")).length, 1);
+  assert.equal(moduleViolations(bad('src/log/x.ts', "import { a } from '../../sim/y.ts';")).length, 1);
   assert.equal(importPathViolations(bad('src/log/x.ts', "import { a } from './no-such-file.js';")).length, 1);
   assert.equal(determinismViolations(bad('src/log/x.ts', "import fs from 'node:fs';")).length, 1);
   assert.equal(determinismViolations(bad('src/log/x.ts', 'const t = Date.now();')).length, 1);

@@ -11,41 +11,41 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { temporaryDirectory } from '../test/harness/temporary.ts';
 import { writeCluster } from '../test/released/cluster-writing.ts';
-import { FORMATS, keep, keepDirectories } from '../test/released/fixtures.ts';
-import { STEPS, TOUR_SETTINGS, takeSteps } from '../test/released/steps.ts';
+import { FORMATS, writeFixture, archiveDirectories } from '../test/released/fixtures.ts';
+import { STEPS, STEP_BROKER_SETTINGS, runSteps } from '../test/released/steps.ts';
 import { readSurface } from '../test/released/surface.ts';
-import { brokerOn, type Ending, writeDirectories } from '../test/released/writing.ts';
+import { prepareBroker, type ExitMode, writeDirectories } from '../test/released/writing.ts';
 import { buildCommit } from './built-commit.ts';
 
-const ENDINGS: readonly Ending[] = ['stopped', 'killed'];
+const ENDINGS: readonly ExitMode[] = ['stopped', 'killed'];
 
-const found = FORMATS.find(({ format }) => String(format) === process.argv[2]);
-if (found === undefined) {
+const release = FORMATS.find(({ format }) => String(format) === process.argv[2]);
+if (release === undefined) {
   console.error(`specify one of these formats: ${FORMATS.map(({ format }) => format).join(', ')}`);
   process.exit(2);
 }
-console.log(`building ${found.commit}`);
-const directory = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(found.commit).directory;
-keep(found.format, 'surface.json', await readSurface(directory));
-await keepCommands(found.format, directory);
+console.log(`building ${release.commit}`);
+const directory = process.env['ODRADEK_CHECKOUT'] ?? buildCommit(release.commit).directory;
+writeFixture(release.format, 'surface.json', await readSurface(directory));
+await saveCommands(release.format, directory);
 for (const ending of ENDINGS) {
   console.log(`writing the data directories of a ${ending} broker`);
   const { path, remove } = temporaryDirectory('released');
-  keepDirectories(found.format, ending, path, await writeDirectories(directory, path, ending));
+  archiveDirectories(release.format, ending, path, await writeDirectories(directory, path, ending));
   remove();
 }
 console.log('writing the data directories of a cluster');
 const root = temporaryDirectory('released');
-keepDirectories(found.format, 'cluster', root.path, await writeCluster(directory, root.path));
+archiveDirectories(release.format, 'cluster', root.path, await writeCluster(directory, root.path));
 root.remove();
 process.exit(0);
 
-async function keepCommands(format: number, checkout: string): Promise<void> {
+async function saveCommands(format: number, checkout: string): Promise<void> {
   const { path, remove } = temporaryDirectory('released');
-  const broker = await brokerOn(checkout, join(path, 'data'), TOUR_SETTINGS);
+  const broker = await prepareBroker(checkout, join(path, 'data'), STEP_BROKER_SETTINGS);
   await broker.start();
-  const place = { bootstrap: broker.bootstrap, directory: path };
-  keep(format, 'commands.json', await takeSteps(STEPS, checkout, place));
+  const target = { bootstrap: broker.bootstrap, directory: path };
+  writeFixture(format, 'commands.json', await runSteps(STEPS, checkout, target));
   await broker.stop();
   remove();
 }

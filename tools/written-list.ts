@@ -11,7 +11,7 @@ const END = '<!-- end of what is written -->\n';
  * only compares, and sets a failing exit code if the section is out of date.
  * @param page path relative to the repository root
  */
-export function writeList(page: string, list: string): void {
+export function writeGeneratedSection(page: string, content: string): void {
   const program = `tools/${basename(process.argv[1] ?? '')}`;
   const path = join(ROOT, page);
   const before = readFileSync(path, 'utf8');
@@ -20,7 +20,7 @@ export function writeList(page: string, list: string): void {
   const end = before.indexOf(END, start);
   if (start < opening.length || end < start)
     throw new Error(`${page} is missing the markers of the generated section`);
-  const text = `${before.slice(0, start)}\n${list}\n${before.slice(end)}`;
+  const text = `${before.slice(0, start)}\n${content}\n${before.slice(end)}`;
   if (!process.argv.includes('--check')) writeFileSync(path, text);
   else if (text === before) console.log(`${page} is up to date`);
   else {

@@ -8,7 +8,7 @@ import type { Roles } from '../../test/harness/cluster/cluster-node.ts';
 import { NodeCluster } from '../../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
-import { createTopics, latest, withClient } from '../../test/harness/node-content.ts';
+import { createTopics, callLatest, withClient } from '../../test/harness/node-content.ts';
 import { eventually } from '../../test/harness/wait.ts';
 import { median, type Row } from '../harness.ts';
 
@@ -17,7 +17,7 @@ const PARTITIONS = 100;
 const DEFAULT_KILLS = 10;
 const WAIT = { timeoutMs: 300_000, intervalMs: 20 };
 
-interface Figures {
+interface Timings {
   readonly createdMs: number;
   readonly restartMs: number;
   readonly gapMs: number;
@@ -26,37 +26,37 @@ interface Figures {
 
 /** Measures partition creation, node restart, and the time without an active controller after a kill. */
 export async function clusterRows(): Promise<Row[]> {
-  const own = await figuresOf(ODRADEK_NODE);
-  const other = await figuresOf(kafkaProgram(await KafkaTools.provide()));
-  const row = (what: string, read: (figures: Figures) => number): Row => ({
-    what,
-    measured: `${(read(own) / 1000).toFixed(2)} s`,
-    beside: `Apache Kafka ${(read(other) / 1000).toFixed(2)} s`,
-    ratio: `${(read(own) / read(other)).toFixed(2)}×`,
+  const odradek = await measureTimings(ODRADEK_NODE);
+  const kafka = await measureTimings(kafkaProgram(await KafkaTools.provide()));
+  const row = (label: string, read: (timings: Timings) => number): Row => ({
+    label,
+    measured: `${(read(odradek) / 1000).toFixed(2)} s`,
+    reference: `Apache Kafka ${(read(kafka) / 1000).toFixed(2)} s`,
+    ratio: `${(read(odradek) / read(kafka)).toFixed(2)}×`,
   });
   const partitions = (TOPICS * PARTITIONS).toLocaleString('en');
   return [
     row(`${partitions} partitions created over three nodes`, ({ createdMs }) => createdMs),
     row('restart of one of them, until it serves clients', ({ restartMs }) => restartMs),
     row(
-      `no active controller after a kill, median of ${own.kills}, all acknowledged topics kept`,
+      `no active controller after a kill, median of ${odradek.kills}, all acknowledged topics kept`,
       ({ gapMs }) => gapMs,
     ),
   ];
 }
 
-async function figuresOf(program: NodeProgram): Promise<Figures> {
-  const partitions = await withCluster(program, Array(3).fill('broker,controller'), manyPartitions);
+async function measureTimings(program: NodeProgram): Promise<Timings> {
+  const partitions = await withCluster(program, Array(3).fill('broker,controller'), timeCreateAndRestart);
   const kills = Number(process.env['ODRADEK_BENCH_TURNS'] ?? DEFAULT_KILLS);
   const roles: readonly Roles[] = ['controller', 'controller', 'controller', 'broker'];
   const { gapsMs } = await withCluster(program, roles, (cluster) => killControllers(cluster, kills));
   return { ...partitions, gapMs: median(gapsMs), kills };
 }
 
-async function manyPartitions(cluster: NodeCluster) {
+async function timeCreateAndRestart(cluster: NodeCluster) {
   const [first, , last] = cluster.nodes;
   if (first === undefined || last === undefined) throw new Error('expected a cluster of three nodes');
-  return await withClient(first.place.port ?? 0, async (client) => {
+  return await withClient(first.spec.port ?? 0, async (client) => {
     const startedMs = performance.now();
     const names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
     for (const name of names) await createTopics(client, [name], {}, PARTITIONS);
@@ -70,12 +70,12 @@ async function manyPartitions(cluster: NodeCluster) {
     await last.process.stop(60_000);
     const restartedMs = performance.now();
     await last.process.start();
-    const isBack = async (): Promise<boolean> => {
+    const hasRejoined = async (): Promise<boolean> => {
       const request = { topics: [], allowAutoTopicCreation: false };
-      const { brokers } = await latest(client, MetadataRequest, MetadataResponse, request);
+      const { brokers } = await callLatest(client, MetadataRequest, MetadataResponse, request);
       return brokers.some(({ nodeId }) => nodeId === last.id);
     };
-    await eventually('the node serves clients again', isBack, WAIT);
+    await eventually('the node serves clients again', hasRejoined, WAIT);
     return { createdMs, restartMs: performance.now() - restartedMs };
   });
 }
@@ -85,12 +85,12 @@ async function withCluster<T>(
   roles: readonly Roles[],
   use: (cluster: NodeCluster) => Promise<T>,
 ): Promise<T> {
-  const ends: (() => unknown)[] = [];
-  const context = { after: (end: () => unknown) => void ends.push(end) } as TestContext;
+  const cleanups: (() => unknown)[] = [];
+  const context = { after: (cleanup: () => unknown) => void cleanups.push(cleanup) } as TestContext;
   try {
     const nodes = roles.map((role, i) => ({ id: i + 1, roles: role, program }));
     return await use(await NodeCluster.start(context, { voters: 'configured', nodes }));
   } finally {
-    for (const end of ends) await end();
+    for (const cleanup of cleanups) await cleanup();
   }
 }

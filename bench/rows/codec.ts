@@ -9,58 +9,61 @@ const RUNS = 9;
 const CODECS: readonly {
   readonly id: CompressionCodec;
   readonly name: string;
-  readonly alone: {
+  readonly library: {
     readonly compress: (input: Buffer) => Buffer;
     readonly decompress: (input: Buffer) => Buffer;
   } | null;
 }[] = [
-  { id: 1, name: 'gzip', alone: { compress: zlib.gzipSync, decompress: zlib.gunzipSync } },
-  { id: 2, name: 'snappy', alone: null },
-  { id: 3, name: 'lz4', alone: null },
-  { id: 4, name: 'zstd', alone: { compress: zlib.zstdCompressSync, decompress: zlib.zstdDecompressSync } },
+  { id: 1, name: 'gzip', library: { compress: zlib.gzipSync, decompress: zlib.gunzipSync } },
+  { id: 2, name: 'snappy', library: null },
+  { id: 3, name: 'lz4', library: null },
+  { id: 4, name: 'zstd', library: { compress: zlib.zstdCompressSync, decompress: zlib.zstdDecompressSync } },
 ];
 
 /** Measures compression and decompression of 1 MB of text-like records with each codec. */
 export async function codecRows(): Promise<Row[]> {
   const compute = new PortableCompute();
-  const block = textLike(BLOCK_BYTES);
+  const block = generateLogLines(BLOCK_BYTES);
   const rows: Row[] = [];
-  for (const { id, name, alone } of CODECS) {
-    const compressed = await once((done) => compute.compress(id, block, null, done));
+  for (const { id, name, library } of CODECS) {
+    const compressed = await toPromise((done) => compute.compress(id, block, null, done));
     const size = `${((compressed.length / block.length) * 100).toFixed(0)} % of its size`;
-    const packing = await timed(() => once((done) => compute.compress(id, block, null, done)));
-    const unpacking = await timed(() =>
-      once((done) => compute.decompress(id, compressed, 0, compressed.length, 2 * BLOCK_BYTES, done)),
+    const compressMs = await medianMs(() => toPromise((done) => compute.compress(id, block, null, done)));
+    const decompressMs = await medianMs(() =>
+      toPromise((done) => compute.decompress(id, compressed, 0, compressed.length, 2 * BLOCK_BYTES, done)),
     );
-    const packingAlone = alone === null ? null : await timed(() => alone.compress(block));
-    const unpackingAlone = alone === null ? null : await timed(() => alone.decompress(compressed));
-    rows.push(row(`compress ${name} (${size})`, packing, packingAlone));
-    rows.push(row(`decompress ${name}`, unpacking, unpackingAlone));
+    const libraryCompressMs = library === null ? null : await medianMs(() => library.compress(block));
+    const libraryDecompressMs =
+      library === null ? null : await medianMs(() => library.decompress(compressed));
+    rows.push(row(`compress ${name} (${size})`, compressMs, libraryCompressMs));
+    rows.push(row(`decompress ${name}`, decompressMs, libraryDecompressMs));
   }
   return rows;
 }
 
-function row(what: string, ms: number, aloneMs: number | null): Row {
-  const rate = (took: number): string => `${(BLOCK_BYTES / 1e3 / took).toFixed(0)} MB/s`;
+function row(label: string, ms: number, libraryMs: number | null): Row {
+  const rate = (elapsedMs: number): string => `${(BLOCK_BYTES / 1e3 / elapsedMs).toFixed(0)} MB/s`;
   return {
-    what,
+    label,
     measured: rate(ms),
-    beside: aloneMs === null ? '' : `direct library call ${rate(aloneMs)}`,
-    ratio: aloneMs === null ? '' : `${(ms / aloneMs).toFixed(2)}×`,
+    reference: libraryMs === null ? '' : `direct library call ${rate(libraryMs)}`,
+    ratio: libraryMs === null ? '' : `${(ms / libraryMs).toFixed(2)}×`,
   };
 }
 
-async function timed(work: () => unknown): Promise<number> {
-  const took: number[] = [];
+async function medianMs(work: () => unknown): Promise<number> {
+  const samplesMs: number[] = [];
   for (let run = 0; run < RUNS; run++) {
     const started = performance.now();
     await work();
-    took.push(performance.now() - started);
+    samplesMs.push(performance.now() - started);
   }
-  return median(took);
+  return median(samplesMs);
 }
 
-function once(work: (done: (error: Error | null, output: Buffer | null) => void) => void): Promise<Buffer> {
+function toPromise(
+  work: (done: (error: Error | null, output: Buffer | null) => void) => void,
+): Promise<Buffer> {
   return new Promise((resolve, reject) =>
     work((error, output) => {
       if (output === null) reject(error ?? new Error('no output'));
@@ -70,11 +73,11 @@ function once(work: (done: (error: Error | null, output: Buffer | null) => void)
 }
 
 /** Generates deterministic JSON lines that are about as repetitive as application logs. */
-function textLike(sizeBytes: number): Buffer {
+function generateLogLines(sizeBytes: number): Buffer {
   let seed = 12_345;
-  const next = (below: number): number => {
+  const next = (limit: number): number => {
     seed = (Math.imul(seed, 1_103_515_245) + 12_345) >>> 0;
-    return (seed >>> 8) % below;
+    return (seed >>> 8) % limit;
   };
   let text = '';
   while (text.length < sizeBytes) {

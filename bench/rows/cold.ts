@@ -16,14 +16,14 @@ import {
   evictFiles,
   type LoadOptions,
   type LoadReport,
-  loadBeside,
+  runLoad,
   logFiles,
   median,
   type Row,
   type Server,
   startBare,
   startBroker,
-  stolenSeconds,
+  stealSeconds,
   withDirectory,
 } from '../harness.ts';
 import { bareFetchFrame, batchOfSize, fetchFrame, produceFrame } from '../requests.ts';
@@ -35,20 +35,20 @@ const FETCH_BYTES = 1024 * 1024;
 const DATA_BYTES = 1.875 * 2 ** 30;
 const SEGMENT_BYTES = 2 ** 31 - 1;
 const PACED_BATCH_BYTES = 4096;
-const PER_SECOND = 500;
+const PRODUCES_PER_SECOND = 500;
 /** Fetch rate of the fixed-rate reader. Each fetch reads `FETCH_BYTES`. */
 const READS_PER_SECOND = 400;
 /** Short enough that the reader never wraps around to data that it has already cached. */
 const SECONDS = 1.5;
 const ROUNDS = 11;
-const WARM_SECONDS = 4;
-const WARM_ROUNDS = 2;
+const WARM_UP_SECONDS = 4;
+const WARM_UP_ROUNDS = 2;
 /**
  * A round is retried if steal time exceeds this outside the full-speed phase, up to `MAX_RETRIES` times in
  * total.
  */
-const MAX_STOLEN_SECONDS = 0.03;
-const MAX_AGAIN = 15;
+const MAX_STEAL_SECONDS = 0.03;
+const MAX_RETRIES = 15;
 
 /**
  * Reports the producer's p99 with and without a reader, for the broker and the bare programs, as well as
@@ -65,24 +65,26 @@ export async function coldRows(): Promise<Row[]> {
       const [file] = logFiles(directory, 'old-0') as [string];
       const batches = FETCH_BYTES / BATCH_BYTES;
       const starts = Array.from({ length: DATA_BYTES / FETCH_BYTES }, (_, i) => i);
-      const ours = starts.map((i) =>
+      const brokerFrames = starts.map((i) =>
         fetchFrame({ topicId, partition: 0, offset: i * batches * recordsPerBatch, maxBytes: FETCH_BYTES }),
       );
-      const theirs = starts.map((i) => bareFetchFrame(i * FETCH_BYTES, FETCH_BYTES));
+      const bareFrames = starts.map((i) => bareFetchFrame(i * FETCH_BYTES, FETCH_BYTES));
       const [writer, reader] = [await startBare('ingest', [directory]), await startBare('sendfile', [file])];
       servers.push(writer, reader);
       // Warm up the JIT at full speed. At the measured rate, V8 would keep compiling for the first minute.
-      for (const frames of [[pacedFrame()], ours])
-        await loadBeside(broker.port, { frames, connections: 8, seconds: WARM_SECONDS, discard: 1 });
-      for (let i = 0; i < WARM_ROUNDS; i++)
-        await round({ file, writer: broker, reader: broker, frames: ours });
-      const found: Found = { broker: [], bare: [] };
-      const again = { left: MAX_AGAIN };
+      for (const frames of [[pacedFrame()], brokerFrames])
+        await runLoad(broker.port, { frames, connections: 8, seconds: WARM_UP_SECONDS, discard: 1 });
+      for (let i = 0; i < WARM_UP_ROUNDS; i++)
+        await round({ file, writer: broker, reader: broker, frames: brokerFrames });
+      const results: Results = { broker: [], bare: [] };
+      const retries = { remaining: MAX_RETRIES };
       for (let i = 0; i < ROUNDS; i++) {
-        found.broker.push(await undisturbed(again, { file, writer: broker, reader: broker, frames: ours }));
-        found.bare.push(await undisturbed(again, { file, writer, reader, frames: theirs }));
+        results.broker.push(
+          await roundWithRetries(retries, { file, writer: broker, reader: broker, frames: brokerFrames }),
+        );
+        results.bare.push(await roundWithRetries(retries, { file, writer, reader, frames: bareFrames }));
       }
-      return rowsOf(found);
+      return rowsOf(results);
     } finally {
       for (const server of servers.reverse()) await server.stop();
     }
@@ -98,46 +100,46 @@ interface Side {
 }
 
 /** Results of running the producer and a reader concurrently. */
-interface Beside {
+interface ConcurrentResult {
   readonly producer: LoadReport;
   readonly reader: LoadReport;
   /** Longest event loop stall; 0 for a bare program. */
   readonly stallMs: number;
-  readonly stolenSeconds: number;
+  readonly stealSeconds: number;
 }
 
 interface Round {
   readonly alone: LoadReport;
   readonly aloneStallMs: number;
   /** Results with the fixed-rate reader; `full` has those with the full-speed reader. */
-  readonly paced: Beside;
-  readonly full: Beside;
+  readonly paced: ConcurrentResult;
+  readonly full: ConcurrentResult;
   /** Steal time during the producer-only and fixed-rate phases. */
-  readonly stolenSeconds: number;
+  readonly stealSeconds: number;
 }
 
-interface Found {
+interface Results {
   readonly broker: Round[];
   readonly bare: Round[];
 }
 
 /** Retries a round until its steal time is acceptable or the retries are exhausted. */
-async function undisturbed(again: { left: number }, side: Side): Promise<Round> {
+async function roundWithRetries(retries: { remaining: number }, side: Side): Promise<Round> {
   for (;;) {
-    const found = await round(side);
-    if (found.stolenSeconds <= MAX_STOLEN_SECONDS || again.left === 0) return found;
-    again.left--;
+    const result = await round(side);
+    if (result.stealSeconds <= MAX_STEAL_SECONDS || retries.remaining === 0) return result;
+    retries.remaining--;
   }
 }
 
 async function round(side: Side): Promise<Round> {
-  const stolen = stolenSeconds();
+  const steal = stealSeconds();
   await stallMs(side);
-  const alone = await produceAtPace(side.writer, SECONDS);
+  const alone = await produceAtFixedRate(side.writer, SECONDS);
   const aloneStallMs = await stallMs(side);
-  const paced = await besideReader(side, { rate: READS_PER_SECOND });
-  const found = { alone, aloneStallMs, paced, stolenSeconds: stolenSeconds() - stolen };
-  return { ...found, full: await besideReader(side, { depth: 2 }) };
+  const paced = await runWithReader(side, { rate: READS_PER_SECOND });
+  const partial = { alone, aloneStallMs, paced, stealSeconds: stealSeconds() - steal };
+  return { ...partial, full: await runWithReader(side, { depth: 2 }) };
 }
 
 /** Returns the longest event loop stall since the previous call. */
@@ -145,14 +147,17 @@ async function stallMs({ writer, reader }: Side): Promise<number> {
   return writer === reader ? (await writer.loop()).longestStallMs : 0;
 }
 
-async function besideReader(side: Side, pace: Pick<LoadOptions, 'rate' | 'depth'>): Promise<Beside> {
+async function runWithReader(
+  side: Side,
+  pace: Pick<LoadOptions, 'rate' | 'depth'>,
+): Promise<ConcurrentResult> {
   const { file, frames, writer } = side;
   evictFiles([file]);
   await stallMs(side);
-  const stolen = stolenSeconds();
+  const steal = stealSeconds();
   const [producer, reader] = await Promise.all([
-    produceAtPace(writer, SECONDS),
-    loadBeside(side.reader.port, {
+    produceAtFixedRate(writer, SECONDS),
+    runLoad(side.reader.port, {
       frames,
       connections: 1,
       seconds: SECONDS,
@@ -162,14 +167,14 @@ async function besideReader(side: Side, pace: Pick<LoadOptions, 'rate' | 'depth'
       ...pace,
     }),
   ]);
-  return { producer, reader, stallMs: await stallMs(side), stolenSeconds: stolenSeconds() - stolen };
+  return { producer, reader, stallMs: await stallMs(side), stealSeconds: stealSeconds() - steal };
 }
 
-async function produceAtPace(server: Server, seconds: number): Promise<LoadReport> {
-  return await loadBeside(server.port, {
+async function produceAtFixedRate(server: Server, seconds: number): Promise<LoadReport> {
+  return await runLoad(server.port, {
     frames: [pacedFrame()],
     connections: 4,
-    rate: PER_SECOND,
+    rate: PRODUCES_PER_SECOND,
     seconds,
   });
 }
@@ -178,23 +183,23 @@ function pacedFrame(): Buffer {
   return produceFrame('paced', 0, batchOfSize(PACED_BATCH_BYTES, 1024).batch);
 }
 
-function rowsOf({ broker, bare }: Found): Row[] {
+function rowsOf({ broker, bare }: Results): Row[] {
   const pace = `${((READS_PER_SECOND * FETCH_BYTES) / 1e6).toFixed(0)} MB/s`;
   return [
-    ownRow(broker, 'full', 'at full speed'),
+    brokerRow(broker, 'full', 'at full speed'),
     bareRow(bare, 'full'),
-    ownRow(broker, 'paced', `at ${pace}`),
+    brokerRow(broker, 'paced', `at ${pace}`),
     bareRow(bare, 'paced'),
     {
-      what: 'the cold reader at full speed',
+      label: 'the cold reader at full speed',
       measured: `${rate(broker).toFixed(0)} MB/s`,
-      beside: `bare sendfile ${rate(bare).toFixed(0)} MB/s`,
+      reference: `bare sendfile ${rate(bare).toFixed(0)} MB/s`,
       ratio: '',
     },
     {
-      what: 'time for which the host stopped the processors, at full speed',
-      measured: stoppedText(broker, 'full'),
-      beside: `bare ${stoppedText(bare, 'full')}; at ${pace} ${stoppedText(broker, 'paced')}`,
+      label: 'time for which the host stopped the processors, at full speed',
+      measured: stealText(broker, 'full'),
+      reference: `bare ${stealText(bare, 'full')}; at ${pace} ${stealText(broker, 'paced')}`,
       ratio: '',
     },
   ];
@@ -202,30 +207,30 @@ function rowsOf({ broker, bare }: Found): Row[] {
 
 type Pace = 'paced' | 'full';
 
-function ownRow(rounds: readonly Round[], pace: Pace, how: string): Row {
-  const grown = growth(rounds, pace);
+function brokerRow(rounds: readonly Round[], pace: Pace, paceLabel: string): Row {
+  const factor = p99Increase(rounds, pace);
   const stall = median(rounds.map((round) => round[pace].stallMs));
   const aloneStall = median(rounds.map((round) => round.aloneStallMs));
   return {
-    what: `producer at ${PER_SECOND}/s, p99 beside a cold reader ${how}`,
+    label: `producer at ${PRODUCES_PER_SECOND}/s, p99 beside a cold reader ${paceLabel}`,
     measured: latencyText(rounds.map((round) => round[pace].producer)),
-    beside: `alone ${latencyText(rounds.map((round) => round.alone))}`,
-    ratio: `${grown.toFixed(2)}×`,
+    reference: `alone ${latencyText(rounds.map((round) => round.alone))}`,
+    ratio: `${factor.toFixed(2)}×`,
     stall: `${stall.toFixed(1)} ms (alone ${aloneStall.toFixed(1)} ms)`,
   };
 }
 
 function bareRow(rounds: readonly Round[], pace: Pace): Row {
   return {
-    what: 'the same, two bare programs',
+    label: 'the same, two bare programs',
     measured: latencyText(rounds.map((round) => round[pace].producer)),
-    beside: `alone ${latencyText(rounds.map((round) => round.alone))}`,
-    ratio: `${growth(rounds, pace).toFixed(2)}×`,
+    reference: `alone ${latencyText(rounds.map((round) => round.alone))}`,
+    ratio: `${p99Increase(rounds, pace).toFixed(2)}×`,
   };
 }
 
 /** Returns the median factor by which the reader increases the producer's p99. */
-function growth(rounds: readonly Round[], pace: Pace): number {
+function p99Increase(rounds: readonly Round[], pace: Pace): number {
   return median(rounds.map((round) => round[pace].producer.p99Us / round.alone.p99Us));
 }
 
@@ -240,8 +245,8 @@ function rate(rounds: readonly Round[]): number {
 }
 
 /** Formats steal time as a percentage of total CPU time across all rounds. */
-function stoppedText(rounds: readonly Round[], pace: Pace): string {
-  let stolen = 0;
-  for (const round of rounds) stolen += round[pace].stolenSeconds;
-  return `${((100 * stolen) / (rounds.length * SECONDS * availableParallelism())).toFixed(1)} %`;
+function stealText(rounds: readonly Round[], pace: Pace): string {
+  let steal = 0;
+  for (const round of rounds) steal += round[pace].stealSeconds;
+  return `${((100 * steal) / (rounds.length * SECONDS * availableParallelism())).toFixed(1)} %`;
 }

@@ -13,7 +13,7 @@ import {
 import { OffsetCommitRequest } from '../../src/protocol/messages/offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
 import { withClient } from '../../test/harness/node-content.ts';
-import { loadBeside, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
+import { runLoad, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
 import { createTopic } from '../topics.ts';
 
 const TOPIC = 'committed';
@@ -41,9 +41,9 @@ export async function compactionRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const first = await startBroker(directory, { settings: SETTINGS, watchLoop: true });
     await createTopic(first, TOPIC, KEYS);
-    await fetchable(first);
+    await waitForOffsets(first);
     const started = performance.now();
-    const { answers } = await loadBeside(first.port, {
+    const { answers } = await runLoad(first.port, {
       frames: [commitFrame()],
       connections: 1,
       depth: 4,
@@ -53,9 +53,9 @@ export async function compactionRows(): Promise<Row[]> {
     if (answers !== COMMITS / KEYS) throw new Error(`only ${answers} requests received a response`);
     const commitMs = performance.now() - started;
     await first.loop();
-    const cleaning = performance.now();
-    await cleaned(directory);
-    const cleanMs = performance.now() - cleaning;
+    const cleanStartMs = performance.now();
+    await waitUntilCleaned(directory);
+    const cleanMs = performance.now() - cleanStartMs;
     const { longestStallMs } = await first.loop();
     const bytes = logBytesOf(directory);
     await first.stop();
@@ -75,19 +75,19 @@ export async function compactionRows(): Promise<Row[]> {
           stall: `${longestStallMs.toFixed(1)} ms`,
         },
       ),
-      bound('offsets served after a clean stop', afterStop.ms),
-      bound('offsets served after kill -9', afterKill.ms),
+      restartRow('offsets served after a clean stop', afterStop.ms),
+      restartRow('offsets served after kill -9', afterKill.ms),
     ];
   });
 }
 
-function row(what: string, measured: string, rest: Partial<Row> = {}): Row {
-  return { what, measured, beside: '', ratio: '', ...rest };
+function row(label: string, measured: string, rest: Partial<Row> = {}): Row {
+  return { label, measured, reference: '', ratio: '', ...rest };
 }
 
-function bound(what: string, ms: number): Row {
-  const holds = ms <= RESTART_MS ? 'holds' : 'MISSED';
-  return row(what, `${ms.toFixed(0)} ms`, { beside: `at most ${RESTART_MS} ms`, ratio: holds });
+function restartRow(label: string, ms: number): Row {
+  const status = ms <= RESTART_MS ? 'holds' : 'MISSED';
+  return row(label, `${ms.toFixed(0)} ms`, { reference: `at most ${RESTART_MS} ms`, ratio: status });
 }
 
 function commitFrame(): Buffer {
@@ -106,7 +106,7 @@ function commitFrame(): Buffer {
 async function restart(directory: string): Promise<{ readonly server: Server; readonly ms: number }> {
   const started = performance.now();
   const server = await startBroker(directory, SETTINGS);
-  const offset = await fetchable(server);
+  const offset = await waitForOffsets(server);
   if (offset !== 42) throw new Error(`unexpected committed offset ${offset} after the restart`);
   return { server, ms: performance.now() - started };
 }
@@ -115,15 +115,15 @@ async function restart(directory: string): Promise<{ readonly server: Server; re
  * Polls until the group's offsets can be fetched and returns the offset of the last partition. The initial
  * FindCoordinator request creates `__consumer_offsets`.
  */
-async function fetchable(server: Server): Promise<number> {
+async function waitForOffsets(server: Server): Promise<number> {
   return await withClient(server.port, async (client) => {
     await client.call(FIND, FIND_VERSION, { keyType: 0, coordinatorKeys: [GROUP] });
     for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(5)) {
-      const answer = await client.call(FETCH, FETCH_VERSION, {
+      const response = await client.call(FETCH, FETCH_VERSION, {
         groupId: GROUP,
         topics: [{ name: TOPIC, partitionIndexes: [KEYS - 1] }],
       });
-      if (answer.errorCode === 0) return answer.topics[0]?.partitions[0]?.committedOffset ?? -1;
+      if (response.errorCode === 0) return response.topics[0]?.partitions[0]?.committedOffset ?? -1;
     }
     throw new Error('timed out waiting for the group coordinator');
   });
@@ -141,7 +141,7 @@ function logBytesOf(directory: string): number {
 }
 
 /** Waits until every segment except the active one has been cleaned. */
-async function cleaned(directory: string): Promise<void> {
+async function waitUntilCleaned(directory: string): Promise<void> {
   const path = join(directory, 'cleaner-offset-checkpoint');
   for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
     const lastBase = Math.max(...logsOf(directory).map((log) => Number.parseInt(log.slice(-24), 10)));

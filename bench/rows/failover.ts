@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { Producer } from '../../src/client/producer.ts';
 import { decodeRecord } from '../../src/metadata/metadata-record.ts';
 import { BatchView } from '../../src/records/batch.ts';
-import { recordsOf } from '../../src/records/reader.ts';
+import { iterateRecords } from '../../src/records/reader.ts';
 import type { ClusterNode } from '../../test/harness/cluster/cluster-node.ts';
 import type { BenchCluster } from '../cluster-pair.ts';
 import type { Row } from '../harness.ts';
@@ -14,7 +14,7 @@ const LEADERS = 1_000;
 const METADATA_LOG = '__cluster_metadata-0';
 const FENCED = 1;
 
-interface Figures {
+interface Timings {
   readonly fromFencingMs: number;
   readonly fromKillMs: number;
 }
@@ -23,54 +23,57 @@ interface Figures {
  * Reports the time until every partition accepts writes, measured from the fencing record and from the kill.
  */
 export async function failoverRows(clusters: readonly [BenchCluster, BenchCluster]): Promise<Row[]> {
-  const [own, other] = [await loseLeader(clusters[0]), await loseLeader(clusters[1])];
-  const row = (what: string, read: (figures: Figures) => number): Row => ({
-    what,
-    measured: `${read(own).toFixed(0)} ms`,
-    beside: `Apache Kafka ${read(other).toFixed(0)} ms`,
-    ratio: `${(read(own) / read(other)).toFixed(2)}×`,
+  const [odradek, kafka] = [await killLeader(clusters[0]), await killLeader(clusters[1])];
+  const row = (label: string, read: (timings: Timings) => number): Row => ({
+    label,
+    measured: `${read(odradek).toFixed(0)} ms`,
+    reference: `Apache Kafka ${read(kafka).toFixed(0)} ms`,
+    ratio: `${(read(odradek) / read(kafka)).toFixed(2)}×`,
   });
   const count = LEADERS.toLocaleString('en');
   return [
-    row(`${count} partitions of a killed broker accept writes: from its fencing`, (one) => one.fromFencingMs),
-    row('the same, from the kill', (one) => one.fromKillMs),
+    row(
+      `${count} partitions of a killed broker accept writes: from its fencing`,
+      (item) => item.fromFencingMs,
+    ),
+    row('the same, from the kill', (item) => item.fromKillMs),
   ];
 }
 
 /**
  * Kills a node that leads all partitions. It is not the active controller, so no quorum election is involved.
  */
-async function loseLeader(cluster: BenchCluster): Promise<Figures> {
+async function killLeader(cluster: BenchCluster): Promise<Timings> {
   const { ports, bootstrap, nodes } = cluster;
   const controller = await cluster.controller();
-  const lost = nodes.find((node) => node !== controller) as ClusterNode;
-  const others = nodes.filter(({ id }) => id !== lost.id);
-  const brokerIds = [lost.id, ...others.map(({ id }) => id)];
+  const victim = nodes.find((node) => node !== controller) as ClusterNode;
+  const others = nodes.filter(({ id }) => id !== victim.id);
+  const brokerIds = [victim.id, ...others.map(({ id }) => id)];
   const assignments = Array.from({ length: LEADERS }, (_, partitionIndex) => ({ partitionIndex, brokerIds }));
   await cluster.createTopic({ name: TOPIC, assignments });
   const producer = new Producer(ports, { bootstrap, lingerMs: 0 });
   const writeToAll = async (): Promise<void> => {
     const value = Buffer.alloc(100);
     await Promise.all(
-      assignments.map((one) => producer.send({ topic: TOPIC, partition: one.partitionIndex, value })),
+      assignments.map((item) => producer.send({ topic: TOPIC, partition: item.partitionIndex, value })),
     );
   };
   try {
     await writeToAll();
     const killedMs = Date.now();
-    await lost.process.kill();
+    await victim.process.kill();
     await writeToAll();
     const writtenMs = Date.now();
-    const fencedMs = fencedSince(others[0] as ClusterNode, lost.id, killedMs);
+    const fencedMs = fencingTimeMs(others[0] as ClusterNode, victim.id, killedMs);
     return { fromFencingMs: writtenMs - fencedMs, fromKillMs: writtenMs - killedMs };
   } finally {
     producer.close();
-    await lost.process.start();
+    await victim.process.start();
   }
 }
 
 /** Returns the timestamp of the first metadata record since `sinceMs` that fences the broker. */
-function fencedSince(node: ClusterNode, brokerId: number, sinceMs: number): number {
+function fencingTimeMs(node: ClusterNode, brokerId: number, sinceMs: number): number {
   const directory = join(node.dataDirectory, METADATA_LOG);
   for (const name of readdirSync(directory).filter((file) => file.endsWith('.log'))) {
     const log = readFileSync(join(directory, name));
@@ -78,7 +81,7 @@ function fencedSince(node: ClusterNode, brokerId: number, sinceMs: number): numb
     for (let at = 0; at < log.length; at += batch.sizeBytes) {
       batch.at(log, at);
       if (batch.isControl || batch.maxTimestamp < sinceMs) continue;
-      for (const { value, offset, timestampMs } of recordsOf(log, at)) {
+      for (const { value, offset, timestampMs } of iterateRecords(log, at)) {
         const record = decodeRecord(value as Buffer, offset);
         if (record.type !== 'BrokerRegistrationChangeRecord') continue;
         if (record.value.brokerId === brokerId && record.value.fenced === FENCED) return timestampMs;

@@ -9,7 +9,7 @@ import {
   type Server,
   startBare,
   startBroker,
-  startFormer,
+  startBaseline,
   withDirectory,
 } from '../harness.ts';
 import { compare } from '../pairs.ts';
@@ -29,16 +29,18 @@ const SHAPES = [
 type Shape = (typeof SHAPES)[number];
 const SECONDS = 0.8;
 /** Maximum ratio of the broker's CPU time to the bare server's. */
-const BOUND = 1.5;
+const MAX_CPU_RATIO = 1.5;
 
 /**
  * Returns one row per combination of fetch size and connection count.
  * @param baseline checkout to compare against instead of the bare server
  */
-export async function fetchRows(former?: string): Promise<Row[]> {
+export async function fetchRows(baseline?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
-    const broker = await filled(await startBroker(directory));
-    const other = await (former === undefined ? bareSide(directory) : filled(await startFormer(former)));
+    const broker = await brokerSide(await startBroker(directory));
+    const other = await (baseline === undefined
+      ? bareSide(directory)
+      : brokerSide(await startBaseline(baseline)));
     try {
       const rows: Row[] = [];
       for (const shape of SHAPES) rows.push(await row(broker, other, shape));
@@ -60,7 +62,7 @@ interface Side {
   readonly frame: (batch: number, maxBytes: number) => Buffer;
 }
 
-async function filled(server: Server): Promise<Side> {
+async function brokerSide(server: Server): Promise<Side> {
   const topicId = await createTopic(server, 'warm', 1);
   const recordsPerBatch = await fillTopic(server, 'warm', BATCH_BYTES, DATA_BYTES);
   return {
@@ -87,7 +89,7 @@ async function bareSide(directory: string): Promise<Side> {
  * The limit does not apply to a single connection: both ends sleep and wake on every response, so the cost
  * depends on small timing differences. Even the bare server varies threefold between runs.
  */
-function isBounded({ kilobytes, connections }: Shape): boolean {
+function hasCpuLimit({ kilobytes, connections }: Shape): boolean {
   return kilobytes >= 1024 && connections > 1;
 }
 
@@ -107,11 +109,11 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
     units,
     load: { ...load, frames: batches.map((batch) => frame(batch, maxBytes)) },
   });
-  const found = await compare(contender(broker), contender(other));
+  const result = await compare(contender(broker), contender(other));
   return {
-    what: `fetch ${kilobytes} KB, ${connections} connection${connections === 1 ? '' : 's'}`,
-    measured: `${found.broker.cost.toFixed(3)} cpu-s/GB (${found.broker.rate.toFixed(1)} GB/s)`,
-    beside: `${other.name} ${found.other.cost.toFixed(3)} cpu-s/GB (${found.other.rate.toFixed(1)} GB/s)`,
-    ratio: `${found.ratio.toFixed(2)}×${other.isBare && isBounded(shape) && found.ratio > BOUND ? ' MISSED' : ''}`,
+    label: `fetch ${kilobytes} KB, ${connections} connection${connections === 1 ? '' : 's'}`,
+    measured: `${result.broker.cost.toFixed(3)} cpu-s/GB (${result.broker.rate.toFixed(1)} GB/s)`,
+    reference: `${other.name} ${result.other.cost.toFixed(3)} cpu-s/GB (${result.other.rate.toFixed(1)} GB/s)`,
+    ratio: `${result.ratio.toFixed(2)}×${other.isBare && hasCpuLimit(shape) && result.ratio > MAX_CPU_RATIO ? ' MISSED' : ''}`,
   };
 }

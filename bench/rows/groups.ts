@@ -6,26 +6,28 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { metadataOf } from '../../src/coordinator/group/consumer-metadata.test.ts';
 import { ConsumerGroup } from '../../src/coordinator/group/consumer/consumer-group.ts';
-import type { ConsumerHeartbeatAnswer } from '../../src/coordinator/group/consumer/consumer-heartbeat.ts';
-import { GroupBench } from '../../src/coordinator/group/group-harness.test.ts';
+import type { ConsumerHeartbeatResponseData } from '../../src/coordinator/group/consumer/consumer-heartbeat.ts';
+import { GroupHarness } from '../../src/coordinator/group/group-harness.test.ts';
 import { GROUP_RECORD_TYPES, offsetCommitRecord } from '../../src/coordinator/group/group-records.ts';
 import { encodeCoordinatorRecord } from '../../src/coordinator/runtime/coordinator-record.ts';
 import type { Row } from '../harness.ts';
 
 const MEMBERS = 1_000;
 const TOPICS = 50;
-const PARTITIONS_A_TOPIC = 100;
+const PARTITIONS_PER_TOPIC = 100;
 const GROUPS = 10_000;
 const OFFSET_GROUPS = 1_000;
-const OFFSETS_A_GROUP = 1_000;
+const OFFSETS_PER_GROUP = 1_000;
 /** Target maximum duration of an event loop iteration. */
-const TURN_BOUND_MS = 5;
+const MAX_ITERATION_MS = 5;
 /** Runs are identical, so taking the minimum time of each iteration filters out GC and machine noise. */
 const RUNS = 5;
 /** Event loop iterations simulated after each request, 1 ms apart, so that background work makes progress. */
-const TURNS_A_REQUEST = 2;
+const ITERATIONS_PER_REQUEST = 2;
 
-type Held = NonNullable<NonNullable<ConsumerHeartbeatAnswer['assignment']>['topicPartitions']>;
+type OwnedPartitions = NonNullable<
+  NonNullable<ConsumerHeartbeatResponseData['assignment']>['topicPartitions']
+>;
 
 /**
  * Reports the rebalance cost of a large group, the memory used by groups and offsets, and offset load time.
@@ -38,20 +40,20 @@ export function groupsRows(): Promise<Row[]> {
 interface Member {
   readonly memberId: string;
   epoch: number;
-  held: Held;
+  owned: OwnedPartitions;
 }
 
 /** A simulated consumer group whose members heartbeat in round-robin order, in virtual time. */
 class LargeGroup {
-  readonly bench = new GroupBench();
+  readonly bench = new GroupHarness();
   readonly members: Member[] = [];
   /** Duration of each simulated event loop iteration. */
-  readonly turnsMs: number[] = [];
+  readonly iterationsMs: number[] = [];
   readonly names = Array.from({ length: TOPICS }, (_, i) => `topic-${i}`);
 
   constructor() {
     this.bench.metadata = metadataOf(
-      Object.fromEntries(this.names.map((name) => [name, PARTITIONS_A_TOPIC])),
+      Object.fromEntries(this.names.map((name) => [name, PARTITIONS_PER_TOPIC])),
     );
   }
 
@@ -64,20 +66,20 @@ class LargeGroup {
     const member: Member = {
       memberId: `member-${String(this.members.length).padStart(6, '0')}`,
       epoch: 0,
-      held: [],
+      owned: [],
     };
     this.members.push(member);
-    this.beat(member);
+    this.heartbeat(member);
   }
 
   leave(): void {
     const member = this.members.pop();
     if (member === undefined) return;
     member.epoch = -1;
-    this.beat(member);
+    this.heartbeat(member);
   }
 
-  beat(member: Member): void {
+  heartbeat(member: Member): void {
     const { bench } = this;
     const isJoining = member.epoch === 0;
     const request = {
@@ -92,70 +94,70 @@ class LargeGroup {
       serverAssignor: null,
       topicPartitions: isJoining
         ? []
-        : member.held.map((each) => ({ ...each, partitions: [...each.partitions] })),
+        : member.owned.map((topic) => ({ ...topic, partitions: [...topic.partitions] })),
     };
     const caller = {
       clientId: 'bench',
       clientHost: '127.0.0.1',
       mayDescribe: (topics: readonly string[]) => topics,
     };
-    this.#turn(() =>
+    this.#runIteration(() =>
       bench.shard.write(
         (shard) => shard.consumerHeartbeat(caller, request),
         bench.now,
-        (errorCode, answer) => {
-          if (errorCode !== 0 || answer === null) throw new Error(`error ${errorCode}`);
-          member.epoch = answer.memberEpoch;
-          if (answer.assignment !== null && answer.assignment !== undefined)
-            member.held = answer.assignment.topicPartitions;
+        (errorCode, response) => {
+          if (errorCode !== 0 || response === null) throw new Error(`error ${errorCode}`);
+          member.epoch = response.memberEpoch;
+          if (response.assignment !== null && response.assignment !== undefined)
+            member.owned = response.assignment.topicPartitions;
         },
       ),
     );
-    for (let i = 0; i < TURNS_A_REQUEST; i++) {
+    for (let i = 0; i < ITERATIONS_PER_REQUEST; i++) {
       bench.nowMs++;
-      this.#turn(() => bench.shard.tick(bench.now));
+      this.#runIteration(() => bench.shard.tick(bench.now));
     }
   }
 
   /** Times one event loop iteration, including the commit of the records that it wrote. */
-  #turn(work: () => void): void {
+  #runIteration(work: () => void): void {
     const startMs = performance.now();
     work();
-    settle(this.bench);
-    this.turnsMs.push(performance.now() - startMs);
+    commitPending(this.bench);
+    this.iterationsMs.push(performance.now() - startMs);
   }
 
   /** Sends rounds of heartbeats until the group is stable, and returns the number of rounds. */
-  untilStable(): number {
+  heartbeatUntilStable(): number {
     for (let round = 0; round < 100; round++) {
       if (this.isStable) return round;
-      for (const member of this.members) this.beat(member);
+      for (const member of this.members) this.heartbeat(member);
     }
     throw new Error('the group did not become stable');
   }
 
   /** Returns the iteration durations recorded since the previous call. */
-  takeTurns(): number[] {
-    return this.turnsMs.splice(0);
+  takeIterations(): number[] {
+    return this.iterationsMs.splice(0);
   }
 }
 
 /** Runs the large group scenario once and returns its timings and heartbeat round counts. */
 function largeGroupRun() {
   const group = new LargeGroup();
-  const used = cpuMs();
+  const startCpuMs = cpuMs();
   while (group.members.length < MEMBERS) group.join();
-  const joinedMs = cpuMs() - used;
-  const rounds = group.untilStable();
-  const stableMs = cpuMs() - used;
-  const joinTurns = group.takeTurns();
+  const joinedMs = cpuMs() - startCpuMs;
+  const rounds = group.heartbeatUntilStable();
+  const stableMs = cpuMs() - startCpuMs;
+  const joinIterations = group.takeIterations();
   group.leave();
-  const leavingRounds = group.untilStable();
-  const leaveTurns = group.takeTurns();
+  const leavingRounds = group.heartbeatUntilStable();
+  const leaveIterations = group.takeIterations();
   const idleMs = cpuMs();
-  for (let round = 0; round < 10; round++) for (const member of group.members) group.beat(member);
+  for (let round = 0; round < 10; round++) for (const member of group.members) group.heartbeat(member);
   const idleUs = ((cpuMs() - idleMs) / (10 * group.members.length)) * 1_000;
-  return { joinedMs, rounds, stableMs, joinTurns, leavingRounds, leaveTurns, idleUs };
+  return { joinedMs, rounds, stableMs, joinIterations, leavingRounds, leaveIterations, idleUs };
 }
 
 /** Takes the minimum of each iteration across runs and returns the largest of these. */
@@ -166,24 +168,25 @@ function longestMs(runs: readonly (readonly number[])[]): number {
 
 function largeGroupRows(): Row[] {
   const runs = Array.from({ length: RUNS }, largeGroupRun);
-  const least = (of: (run: ReturnType<typeof largeGroupRun>) => number): number => Math.min(...runs.map(of));
-  const what = `${MEMBERS.toLocaleString('en')} members, ${(TOPICS * PARTITIONS_A_TOPIC).toLocaleString('en')} partitions`;
+  const minOf = (select: (run: ReturnType<typeof largeGroupRun>) => number): number =>
+    Math.min(...runs.map(select));
+  const label = `${MEMBERS.toLocaleString('en')} members, ${(TOPICS * PARTITIONS_PER_TOPIC).toLocaleString('en')} partitions`;
   return [
-    row(`${what}: all join`, `${(least((run) => run.joinedMs) / 1_000).toFixed(1)} s CPU`),
+    row(`${label}: all join`, `${(minOf((run) => run.joinedMs) / 1_000).toFixed(1)} s CPU`),
     row(
-      `${what}: to a stable assignment`,
-      `${least((run) => run.rounds)} rounds of heartbeats`,
-      `${(least((run) => run.stableMs) / 1_000).toFixed(1)} s CPU from the first join`,
+      `${label}: to a stable assignment`,
+      `${minOf((run) => run.rounds)} rounds of heartbeats`,
+      `${(minOf((run) => run.stableMs) / 1_000).toFixed(1)} s CPU from the first join`,
     ),
-    turnRow(`${what}: longest turn`, longestMs(runs.map((run) => run.joinTurns))),
-    row(`${what}: one leaves`, `${least((run) => run.leavingRounds)} rounds of heartbeats`),
-    turnRow(`${what}: longest turn of that`, longestMs(runs.map((run) => run.leaveTurns))),
-    row(`${what}: a heartbeat without news`, `${least((run) => run.idleUs).toFixed(1)} µs CPU`),
+    iterationRow(`${label}: longest turn`, longestMs(runs.map((run) => run.joinIterations))),
+    row(`${label}: one leaves`, `${minOf((run) => run.leavingRounds)} rounds of heartbeats`),
+    iterationRow(`${label}: longest turn of that`, longestMs(runs.map((run) => run.leaveIterations))),
+    row(`${label}: a heartbeat without news`, `${minOf((run) => run.idleUs).toFixed(1)} µs CPU`),
   ];
 }
 
 function manyGroupsRow(): Row {
-  const bench = new GroupBench();
+  const bench = new GroupHarness();
   bench.metadata = metadataOf({ t: 3 });
   const before = heapBytes();
   for (let i = 0; i < GROUPS; i++) {
@@ -209,18 +212,18 @@ function manyGroupsRow(): Row {
       bench.now,
       () => {},
     );
-    if (i % 100 === 99) settle(bench);
+    if (i % 100 === 99) commitPending(bench);
   }
-  settle(bench);
-  const each = (heapBytes() - before) / GROUPS;
+  commitPending(bench);
+  const bytesPerGroup = (heapBytes() - before) / GROUPS;
   return row(
     `${GROUPS.toLocaleString('en')} consumer groups of one member`,
-    `${(each / 1_024).toFixed(1)} KiB per group`,
+    `${(bytesPerGroup / 1_024).toFixed(1)} KiB per group`,
   );
 }
 
 /** Commits all pending batches and discards their contents. */
-function settle({ shard, nowMs, now }: GroupBench): void {
+function commitPending({ shard, nowMs, now }: GroupHarness): void {
   for (;;) {
     const batch = shard.takeBatch(nowMs);
     if (batch === null) return;
@@ -230,13 +233,13 @@ function settle({ shard, nowMs, now }: GroupBench): void {
 }
 
 function offsetRows(): Row[] {
-  const bench = new GroupBench();
+  const bench = new GroupHarness();
   const shard = bench.newLoadingShard();
-  const count = OFFSET_GROUPS * OFFSETS_A_GROUP;
+  const count = OFFSET_GROUPS * OFFSETS_PER_GROUP;
   const before = heapBytes();
   let loadMs = 0;
   for (let group = 0; group < OFFSET_GROUPS; group++) {
-    const encoded = Array.from({ length: OFFSETS_A_GROUP }, (_, partition) =>
+    const encoded = Array.from({ length: OFFSETS_PER_GROUP }, (_, partition) =>
       encodeCoordinatorRecord(
         offsetCommitRecord(
           {
@@ -256,23 +259,23 @@ function offsetRows(): Row[] {
         ),
       ),
     );
-    const used = cpuMs();
+    const startCpuMs = cpuMs();
     encoded.forEach(({ key, value }, i) => {
       const record = GROUP_RECORD_TYPES.decode(key, value);
-      if (record !== null) shard.replay(record, group * OFFSETS_A_GROUP + i, -1);
+      if (record !== null) shard.replay(record, group * OFFSETS_PER_GROUP + i, -1);
     });
-    loadMs += cpuMs() - used;
+    loadMs += cpuMs() - startCpuMs;
   }
   shard.loaded(count, count, bench.now);
   const bytes = heapBytes() - before;
-  const what = `${count.toLocaleString('en')} committed offsets`;
+  const label = `${count.toLocaleString('en')} committed offsets`;
   return [
     row(
-      `${what}: read into a shard`,
+      `${label}: read into a shard`,
       `${(loadMs / 1_000).toFixed(2)} s CPU`,
       `${((loadMs * 1_000) / count).toFixed(2)} µs each`,
     ),
-    row(`${what}: memory`, `${(bytes / count).toFixed(0)} bytes per offset`),
+    row(`${label}: memory`, `${(bytes / count).toFixed(0)} bytes per offset`),
   ];
 }
 
@@ -290,11 +293,16 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-function turnRow(what: string, ms: number): Row {
-  const within = ms <= TURN_BOUND_MS ? 'within' : 'above';
-  return { what, measured: `${ms.toFixed(1)} ms`, beside: `at most ${TURN_BOUND_MS} ms`, ratio: within };
+function iterationRow(label: string, ms: number): Row {
+  const status = ms <= MAX_ITERATION_MS ? 'within' : 'above';
+  return {
+    label,
+    measured: `${ms.toFixed(1)} ms`,
+    reference: `at most ${MAX_ITERATION_MS} ms`,
+    ratio: status,
+  };
 }
 
-function row(what: string, measured: string, beside = ''): Row {
-  return { what, measured, beside, ratio: '' };
+function row(label: string, measured: string, reference = ''): Row {
+  return { label, measured, reference, ratio: '' };
 }

@@ -3,14 +3,14 @@
  * computes the CRC-32C and appends to the page cache.
  */
 import {
-  loadBeside,
+  runLoad,
   logBytes,
   type Row,
   type Server,
   startBare,
   startBroker,
-  startFormer,
-  touchMemory,
+  startBaseline,
+  prefaultMemory,
   withDirectory,
 } from '../harness.ts';
 import { compare } from '../pairs.ts';
@@ -26,20 +26,20 @@ const SHAPES = [
 const RECORD_BYTES = 1024;
 const WARM_UP_BATCH_BYTES = 4096;
 /** Bytes written per side and round. Limited because they become dirty pages. */
-const TURN_BYTES = 128 * 1024 * 1024;
+const ROUND_BYTES = 128 * 1024 * 1024;
 /** Covers all rounds of both sides, with a margin. */
-const TOUCHED_BYTES = 14 * TURN_BYTES;
+const PREFAULT_BYTES = 14 * ROUND_BYTES;
 /** Maximum ratio of the broker's CPU time to the bare server's. */
-const BOUND = 1.5;
+const MAX_CPU_RATIO = 1.5;
 
 /**
  * Returns one row per combination of batch size and producer count. Each producer has its own partition.
  * @param baseline checkout to compare against instead of the bare server
  */
-export async function ingestRows(former?: string): Promise<Row[]> {
+export async function ingestRows(baseline?: string): Promise<Row[]> {
   const rows: Row[] = [];
   for (const shape of SHAPES)
-    rows.push(await withDirectory(async (directory) => await row(directory, shape, former)));
+    rows.push(await withDirectory(async (directory) => await row(directory, shape, baseline)));
   return rows;
 }
 
@@ -52,43 +52,45 @@ async function prepare(broker: Server, partitions: number): Promise<void> {
   const { batch } = batchOfSize(WARM_UP_BATCH_BYTES, RECORD_BYTES);
   await createTopic(broker, 'warm-up', 1);
   const frames = [produceFrame('warm-up', 0, batch)];
-  await loadBeside(broker.port, { frames, connections: 4, depth: 4, seconds: 2 });
+  await runLoad(broker.port, { frames, connections: 4, depth: 4, seconds: 2 });
 }
 
-async function row(directory: string, shape: (typeof SHAPES)[number], former?: string): Promise<Row> {
+async function row(directory: string, shape: (typeof SHAPES)[number], baseline?: string): Promise<Row> {
   const { kilobytes, connections, depth } = shape;
   const batchBytes = kilobytes * 1024;
   const broker = await startBroker(directory);
-  const other = await (former === undefined ? startBare('ingest', [directory]) : startFormer(former));
+  const other = await (baseline === undefined ? startBare('ingest', [directory]) : startBaseline(baseline));
   try {
-    touchMemory(TOUCHED_BYTES, directory);
+    prefaultMemory(PREFAULT_BYTES, directory);
     await prepare(broker, connections);
-    if (former !== undefined) await prepare(other, connections);
+    if (baseline !== undefined) await prepare(other, connections);
     const { batch } = batchOfSize(batchBytes, RECORD_BYTES);
     const frames = Array.from({ length: connections }, (_, partition) =>
       produceFrame('taken', partition, batch),
     );
-    const answers = Math.ceil(TURN_BYTES / batchBytes / connections) * connections;
+    const answers = Math.ceil(ROUND_BYTES / batchBytes / connections) * connections;
     // Both sides receive the same frames the same number of times.
     const load = { frames, connections, depth, seconds: 20, answers };
-    let taken = 0;
+    let acknowledged = 0;
     const units = (report: { answers: number }): number => {
       if (report.answers !== answers)
         throw new Error(`only ${report.answers} of ${answers} batches were acknowledged`);
-      taken += answers;
+      acknowledged += answers;
       return (report.answers * batchBytes) / 1e9;
     };
-    const found = await compare({ server: broker, load, units }, { server: other, load, units });
+    const result = await compare({ server: broker, load, units }, { server: other, load, units });
     let bytes = 0;
     for (let partition = 0; partition < connections; partition++)
       bytes += logBytes(directory, `taken-${partition}`);
-    if (bytes < (taken / 2) * batchBytes)
-      throw new Error(`the logs contain ${bytes} bytes, expected at least ${(taken / 2) * batchBytes}`);
+    if (bytes < (acknowledged / 2) * batchBytes)
+      throw new Error(
+        `the logs contain ${bytes} bytes, expected at least ${(acknowledged / 2) * batchBytes}`,
+      );
     return {
-      what: `produce ${kilobytes} KB batches, ${connections} producer${connections === 1 ? '' : 's'}`,
-      measured: `${found.broker.cost.toFixed(3)} cpu-s/GB (${found.broker.rate.toFixed(2)} GB/s)`,
-      beside: `${former === undefined ? 'bare receive + CRC-32C + append' : 'baseline'} ${found.other.cost.toFixed(3)} cpu-s/GB (${found.other.rate.toFixed(2)} GB/s)`,
-      ratio: `${found.ratio.toFixed(2)}×${former === undefined && kilobytes >= 1000 && found.ratio > BOUND ? ' MISSED' : ''}`,
+      label: `produce ${kilobytes} KB batches, ${connections} producer${connections === 1 ? '' : 's'}`,
+      measured: `${result.broker.cost.toFixed(3)} cpu-s/GB (${result.broker.rate.toFixed(2)} GB/s)`,
+      reference: `${baseline === undefined ? 'bare receive + CRC-32C + append' : 'baseline'} ${result.other.cost.toFixed(3)} cpu-s/GB (${result.other.rate.toFixed(2)} GB/s)`,
+      ratio: `${result.ratio.toFixed(2)}×${baseline === undefined && kilobytes >= 1000 && result.ratio > MAX_CPU_RATIO ? ' MISSED' : ''}`,
     };
   } finally {
     await other.stop();

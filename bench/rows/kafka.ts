@@ -1,6 +1,6 @@
 /** Compares a single node with Apache Kafka under librdkafka's performance client, in alternating rounds. */
 import { join } from 'node:path';
-import { FULL_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
 import { performanceClient } from '../../test/harness/node-rdkafka.ts';
 import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
@@ -9,7 +9,7 @@ import { PerformanceClient } from '../performance-client.ts';
 
 const RECORDS = 300_000;
 /** Enough for the JVM's JIT compiler to warm up. */
-const WARM_UP_TURNS = 4;
+const WARM_UP_ROUNDS = 4;
 /** Avoid segment rolls: the fsync of a rolled segment would disturb the measurement. */
 const SETTINGS = { 'log.segment.bytes': '2147483647' };
 
@@ -17,15 +17,15 @@ const SETTINGS = { 'log.segment.bytes': '2147483647' };
 export async function kafkaRows(): Promise<Row[]> {
   const [tools, program] = [await KafkaTools.provide(), await performanceClient()];
   return await withDirectory(async (directory) => {
-    const own = (await prepareOdradek(join(directory, 'odradek'), SETTINGS)).process;
-    const other = (await prepareKafka(tools, directory, SETTINGS, { flags: FULL_FLAGS })).process;
+    const odradek = (await prepareOdradek(join(directory, 'odradek'), SETTINGS)).process;
+    const kafka = (await prepareKafka(tools, directory, SETTINGS, { flags: PRODUCTION_JVM_FLAGS })).process;
     try {
-      await Promise.all([own, other].map((broker) => broker.start()));
+      await Promise.all([odradek, kafka].map((broker) => broker.start()));
       const client = new PerformanceClient({
         program,
-        brokers: [own, other],
+        brokers: [odradek, kafka],
         records: RECORDS,
-        warmUpTurns: WARM_UP_TURNS,
+        warmUpRounds: WARM_UP_ROUNDS,
       });
       await client.prepare();
       return [
@@ -33,7 +33,7 @@ export async function kafkaRows(): Promise<Row[]> {
         ...(await client.rows('consume', 'records of 1 KB read')),
       ];
     } finally {
-      await Promise.all([own, other].map((broker) => broker.dispose()));
+      await Promise.all([odradek, kafka].map((broker) => broker.dispose()));
     }
   });
 }

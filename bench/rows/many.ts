@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   cpuSeconds,
-  hold,
-  loadBeside,
+  holdConnections,
+  runLoad,
   type Row,
   residentBytes,
   type Server,
@@ -14,7 +14,7 @@ import { apiVersionsFrame, batchOfSize, fetchFrame, framed, produceFrame } from 
 import { createTopic } from '../topics.ts';
 
 const CONNECTIONS = 10_000;
-const IDLE_BYTES = 100e6;
+const MAX_IDLE_BYTES = 100e6;
 const PARTITIONS = 100;
 const SETTLE_MS = 3000;
 const IDLE_MS = 5000;
@@ -31,7 +31,11 @@ async function idleRows(): Promise<Row[]> {
     const broker = await startBroker(directory);
     const before = residentBytes(broker.pid);
     const frames = [framed(apiVersionsFrame())];
-    const held = await hold(broker.port, { connections: CONNECTIONS, frames, answered: true });
+    const held = await holdConnections(broker.port, {
+      connections: CONNECTIONS,
+      frames,
+      expectResponses: true,
+    });
     await sleep(SETTLE_MS);
     const bytes = residentBytes(broker.pid);
     const share = await cpuShare(broker);
@@ -39,12 +43,12 @@ async function idleRows(): Promise<Row[]> {
     await broker.stop();
     return [
       {
-        what: '10,000 idle connections, resident',
+        label: '10,000 idle connections, resident',
         measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
-        beside: `at most ${IDLE_BYTES / 1e6} MB`,
-        ratio: bytes <= IDLE_BYTES ? 'holds' : 'MISSED',
+        reference: `at most ${MAX_IDLE_BYTES / 1e6} MB`,
+        ratio: bytes <= MAX_IDLE_BYTES ? 'holds' : 'MISSED',
       },
-      { what: '10,000 idle connections, CPU', measured: percent(share), beside: '', ratio: '' },
+      { label: '10,000 idle connections, CPU', measured: percent(share), reference: '', ratio: '' },
     ];
   });
 }
@@ -54,9 +58,15 @@ async function waitingRows(): Promise<Row[]> {
     const broker = await startBroker(directory, { watchLoop: true });
     const topicId = await createTopic(broker, 'waited', PARTITIONS);
     const before = residentBytes(broker.pid);
-    const wanted = { topicId, offset: 0, maxBytes: 1 << 20, maxWaitMs: 60_000 };
-    const frames = Array.from({ length: PARTITIONS }, (_, partition) => fetchFrame({ ...wanted, partition }));
-    const held = await hold(broker.port, { connections: CONNECTIONS, frames, answered: false });
+    const fetchOptions = { topicId, offset: 0, maxBytes: 1 << 20, maxWaitMs: 60_000 };
+    const frames = Array.from({ length: PARTITIONS }, (_, partition) =>
+      fetchFrame({ ...fetchOptions, partition }),
+    );
+    const held = await holdConnections(broker.port, {
+      connections: CONNECTIONS,
+      frames,
+      expectResponses: false,
+    });
     await sleep(SETTLE_MS);
     const bytes = residentBytes(broker.pid);
     const share = await cpuShare(broker);
@@ -67,16 +77,16 @@ async function waitingRows(): Promise<Row[]> {
     await broker.stop();
     return [
       {
-        what: '10,000 waiting fetches, resident',
+        label: '10,000 waiting fetches, resident',
         measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
-        beside: '',
+        reference: '',
         ratio: '',
       },
-      { what: '10,000 waiting fetches, CPU', measured: percent(share), beside: '', ratio: '' },
+      { label: '10,000 waiting fetches, CPU', measured: percent(share), reference: '', ratio: '' },
       {
-        what: '10,000 waiting fetches, all woken',
+        label: '10,000 waiting fetches, all woken',
         measured: `${tookMs.toFixed(0)} ms (${((tookMs * 1000) / CONNECTIONS).toFixed(1)} µs each)`,
-        beside: `last at ${(lastUs / 1000).toFixed(0)} ms`,
+        reference: `last at ${(lastUs / 1000).toFixed(0)} ms`,
         ratio: '',
         stall: `${longestStallMs.toFixed(1)} ms`,
       },
@@ -90,15 +100,15 @@ async function waitingRows(): Promise<Row[]> {
  */
 async function wakeAll(
   broker: Server,
-  held: Awaited<ReturnType<typeof hold>>,
+  held: Awaited<ReturnType<typeof holdConnections>>,
 ): Promise<{ readonly tookMs: number; readonly lastUs: number }> {
   const { batch } = batchOfSize(200, 200);
   const frames = Array.from({ length: PARTITIONS }, (_, partition) =>
     produceFrame('waited', partition, batch),
   );
   const startedUs = Number(process.hrtime.bigint()) / 1000;
-  await loadBeside(broker.port, { frames, connections: 1, depth: 64, seconds: 20, answers: PARTITIONS });
-  const { firstUs, lastUs } = await held.answered();
+  await runLoad(broker.port, { frames, connections: 1, depth: 64, seconds: 20, answers: PARTITIONS });
+  const { firstUs, lastUs } = await held.awaitResponses();
   return { tookMs: (lastUs - firstUs) / 1000, lastUs: lastUs - startedUs };
 }
 

@@ -6,8 +6,8 @@ import { ROOT, type Row, withDirectory } from '../harness.ts';
 
 const HEAP_MB = 6000;
 const SHAPES = [
-  { topics: 1_000, partitionsATopic: 100 },
-  { topics: 10_000, partitionsATopic: 100 },
+  { topics: 1_000, partitionsPerTopic: 100 },
+  { topics: 10_000, partitionsPerTopic: 100 },
 ] as const;
 
 /** Uses a 300-broker cluster with 100,000 and 1,000,000 partitions, at replication factor 3. */
@@ -22,9 +22,9 @@ export async function metadataRows(): Promise<Row[]> {
     const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
     const count = partitions.toLocaleString('en');
     rows.push({
-      what: `load ${count} partitions from a snapshot of ${megabytes(fileBytes)}`,
+      label: `load ${count} partitions from a snapshot of ${megabytes(fileBytes)}`,
       measured: `${seconds(loaded.ms)}, ${megabytes(loaded.heapBytes)} of heap`,
-      beside:
+      reference:
         `longest step ${longestStepMs.toFixed(1)} ms, longest GC pause ` +
         `${loaded.longestPauseMs.toFixed(1)} ms (total ${seconds(loaded.pausesMs)}); snapshot write ` +
         `${seconds(snapshotMs)}`,
@@ -32,9 +32,9 @@ export async function metadataRows(): Promise<Row[]> {
       stall: `${loaded.longestTurnMs.toFixed(0)} ms`,
     });
     rows.push({
-      what: `start a node in a cluster of ${count} partitions`,
+      label: `start a node in a cluster of ${count} partitions`,
       measured: `${seconds(started.ms)}, ${megabytes(started.heapBytes)} of heap`,
-      beside: `longest GC pause ${started.longestPauseMs.toFixed(1)} ms (total ${seconds(started.pausesMs)})`,
+      reference: `longest GC pause ${started.longestPauseMs.toFixed(1)} ms (total ${seconds(started.pausesMs)})`,
       ratio: '',
       stall: `${started.longestTurnMs.toFixed(0)} ms`,
     });
@@ -45,7 +45,7 @@ export async function metadataRows(): Promise<Row[]> {
 function replay(path: string, shape: (typeof SHAPES)[number]): ReplayReport {
   const script = join(ROOT, 'bench/metadata-replay.ts');
   const flags = ['--expose-gc', `--max-old-space-size=${HEAP_MB}`];
-  const args = [...flags, script, path, String(shape.topics), String(shape.partitionsATopic)];
+  const args = [...flags, script, path, String(shape.topics), String(shape.partitionsPerTopic)];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, {
     encoding: 'utf8',
     timeout: 300_000,

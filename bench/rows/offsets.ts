@@ -18,7 +18,7 @@ import { OffsetCommitRequest } from '../../src/protocol/messages/offset-commit.t
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
 import { withClient } from '../../test/harness/node-content.ts';
 import type { TestClient } from '../../test/broker/test-client.ts';
-import { loadBeside, residentBytes, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
+import { runLoad, residentBytes, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
 import { createTopic } from '../topics.ts';
 
 const TOPIC = 'committed';
@@ -39,61 +39,61 @@ export async function offsetsRows(): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const first = await startBroker(directory);
     await createTopic(first, TOPIC, PARTITIONS);
-    await served(first, 0);
+    await waitUntilLoaded(first, 0);
     const groups = [...groupIds('large', LARGE_GROUPS), ...groupIds('small', SMALL_GROUPS)];
     await commitAll(first, groups);
     await first.stop();
     const rows: Row[] = [];
-    const clean = await started(directory, groups.length);
-    rows.push(startRow(`${COUNT} offsets served after a clean stop`, clean));
+    const clean = await timeStartup(directory, groups.length);
+    rows.push(startupRow(`${COUNT} offsets served after a clean stop`, clean));
     const resident = `${(residentBytes(clean.server.pid) / 1e6).toFixed(0)} MB resident`;
     process.kill(clean.server.pid, 'SIGKILL');
     await sleep(300);
-    const killed = await started(directory, groups.length);
-    rows.push({ ...startRow(`${COUNT} offsets served after kill -9`, killed), beside: resident });
+    const killed = await timeStartup(directory, groups.length);
+    rows.push({ ...startupRow(`${COUNT} offsets served after kill -9`, killed), reference: resident });
     rows.push(...(await requestRows(killed.server, groups)));
     await killed.server.stop();
     return rows;
   });
 }
 
-interface Start {
+interface StartupResult {
   readonly server: Server;
   readonly ms: number;
   readonly stallMs: number;
 }
 
-function startRow(what: string, { ms, stallMs }: Start): Row {
+function startupRow(label: string, { ms, stallMs }: StartupResult): Row {
   return {
-    what,
+    label,
     measured: `${ms.toFixed(0)} ms`,
-    beside: '',
+    reference: '',
     ratio: '',
     stall: `${stallMs.toFixed(1)} ms`,
   };
 }
 
 /** Starts a broker and measures the time until it lists all groups. */
-async function started(directory: string, groupCount: number): Promise<Start> {
+async function timeStartup(directory: string, groupCount: number): Promise<StartupResult> {
   const startMs = performance.now();
   const server = await startBroker(directory, { watchLoop: true });
-  await served(server, groupCount);
+  await waitUntilLoaded(server, groupCount);
   const ms = performance.now() - startMs;
   return { server, ms, stallMs: (await server.loop()).longestStallMs };
 }
 
-async function served(server: Server, groupCount: number): Promise<void> {
+async function waitUntilLoaded(server: Server, groupCount: number): Promise<void> {
   await withClient(server.port, async (client) => {
     await client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['any'] });
     for (const deadline = performance.now() + DEADLINE_MS; performance.now() < deadline; await sleep(20)) {
       const { errorCode, groups } = await client.call(LIST, 5, {});
-      if (errorCode === 0 && groups.length >= groupCount && (await isCoordinated(client))) return;
+      if (errorCode === 0 && groups.length >= groupCount && (await isCoordinatorReady(client))) return;
     }
     throw new Error('timed out waiting for the groups to load');
   });
 }
 
-async function isCoordinated(client: TestClient): Promise<boolean> {
+async function isCoordinatorReady(client: TestClient): Promise<boolean> {
   const request = { groups: [{ groupId: 'any', topics: null }], requireStable: false };
   return (await client.call(FETCH, 8, request)).groups[0]?.errorCode === 0;
 }
@@ -103,7 +103,7 @@ function groupIds(name: string, count: number): string[] {
 }
 
 async function commitAll(server: Server, groups: readonly string[]): Promise<void> {
-  const { answers } = await loadBeside(server.port, {
+  const { answers } = await runLoad(server.port, {
     frames: groups.map((groupId, i) => commitFrame(groupId, i < LARGE_GROUPS ? PARTITIONS : 1)),
     connections: 1,
     depth: 4,
@@ -143,7 +143,7 @@ async function requestRows(server: Server, groups: readonly string[]): Promise<R
     [`DeleteGroups of ${all}, all offsets`, (client) => client.call(DELETE, 2, { groupsNames: [...groups] })],
   ];
   const rows: Row[] = [];
-  for (const [what, send] of requests) {
+  for (const [label, send] of requests) {
     const { ms, stallMs } = await withClient(server.port, async (client) => {
       await server.loop();
       const startMs = performance.now();
@@ -151,9 +151,9 @@ async function requestRows(server: Server, groups: readonly string[]): Promise<R
       return { ms: performance.now() - startMs, stallMs: (await server.loop()).longestStallMs };
     });
     rows.push({
-      what,
+      label,
       measured: `${ms.toFixed(0)} ms`,
-      beside: '',
+      reference: '',
       ratio: '',
       stall: `${stallMs.toFixed(1)} ms`,
     });

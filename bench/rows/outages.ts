@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { electLeaders } from '../../src/client/elections.ts';
 import { describeQuorum } from '../../src/client/quorum-admin.ts';
-import { Arena } from '../../test/chaos/arena.ts';
+import { Testbed } from '../../test/chaos/arena.ts';
 import { NodeDisk } from '../../test/chaos/node-disk.ts';
 import { DEFAULT_TIMEOUTS, settingsOf } from '../../test/chaos/timeouts.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
-import { FULL_FLAGS } from '../../test/harness/kafka-broker.ts';
+import { PRODUCTION_JVM_FLAGS } from '../../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
 import { temporaryDirectory } from '../../test/harness/temporary.ts';
 import { eventually, sleep } from '../../test/harness/wait.ts';
@@ -32,17 +32,17 @@ const WAIT = { timeoutMs: 60_000, intervalMs: 100 };
 
 /** A cluster under load. */
 interface Subject {
-  readonly arena: Arena;
+  readonly testbed: Testbed;
   readonly meter: OutageMeter;
   /** The data disks by node id; empty without root. */
   readonly disks: ReadonlyMap<number, NodeDisk>;
 }
 
 interface Scenario {
-  readonly what: string;
+  readonly label: string;
   /** The highest ratio to Apache Kafka that meets the target. */
   readonly target: number;
-  readonly turns: number;
+  readonly rounds: number;
   readonly needsRoot?: true;
   /** Returns the longest outage in ms. */
   readonly run: (subject: Subject) => Promise<number>;
@@ -50,10 +50,20 @@ interface Scenario {
 
 /** The full disk comes last, because Apache Kafka's node does not survive it. */
 const SCENARIOS: readonly Scenario[] = [
-  { what: 'rolling restart', target: 0.5, turns: 1, run: restartAll },
-  { what: 'active controller frozen', target: 1, turns: FREEZES, run: (one) => freeze(one, 'controller') },
-  { what: 'partition leader frozen', target: 1, turns: FREEZES, run: (one) => freeze(one, 'other') },
-  { what: 'data disk of a leader full', target: 1, turns: 1, needsRoot: true, run: fillDisk },
+  { label: 'rolling restart', target: 0.5, rounds: 1, run: restartAll },
+  {
+    label: 'active controller frozen',
+    target: 1,
+    rounds: FREEZES,
+    run: (subject) => freeze(subject, 'controller'),
+  },
+  {
+    label: 'partition leader frozen',
+    target: 1,
+    rounds: FREEZES,
+    run: (subject) => freeze(subject, 'other'),
+  },
+  { label: 'data disk of a leader full', target: 1, rounds: 1, needsRoot: true, run: fillDisk },
 ];
 
 /** Returns one row per fault. The two clusters run sequentially. */
@@ -61,15 +71,15 @@ export async function outageRows(): Promise<Row[]> {
   const tools = await KafkaTools.provide();
   const isRoot = process.getuid?.() === 0;
   const scenarios = SCENARIOS.filter(({ needsRoot }) => isRoot || !needsRoot);
-  const own = await measureAll(ODRADEK_NODE, tools, scenarios);
-  const kafka = await measureAll(kafkaProgram(tools, FULL_FLAGS), tools, scenarios);
-  return scenarios.map(({ what, target, turns }, i) => {
-    const [ownMs = 0, kafkaMs = 0] = [own[i], kafka[i]];
-    const ratio = ownMs / kafkaMs;
+  const odradek = await measureAll(ODRADEK_NODE, tools, scenarios);
+  const kafka = await measureAll(kafkaProgram(tools, PRODUCTION_JVM_FLAGS), tools, scenarios);
+  return scenarios.map(({ label, target, rounds }, i) => {
+    const [odradekMs = 0, kafkaMs = 0] = [odradek[i], kafka[i]];
+    const ratio = odradekMs / kafkaMs;
     return {
-      what: turns > 1 ? `${what}, median of ${turns}` : what,
-      measured: `${ownMs.toLocaleString('en')} ms`,
-      beside: `Apache Kafka ${kafkaMs.toLocaleString('en')} ms`,
+      label: rounds > 1 ? `${label}, median of ${rounds}` : label,
+      measured: `${odradekMs.toLocaleString('en')} ms`,
+      reference: `Apache Kafka ${kafkaMs.toLocaleString('en')} ms`,
       ratio: `${ratio.toFixed(2)}×, ${ratio <= target ? 'meets' : 'misses'} the target of ${target.toFixed(1)}×`,
     };
   });
@@ -89,31 +99,31 @@ async function measureAll(
   process.prependOnceListener('exit', removeDisks);
   if (scenarios.some(({ needsRoot }) => needsRoot))
     for (const id of NODE_IDS) disks.set(id, NodeDisk.create(join(directory.path, String(id), 'disk')));
-  const arena = await startArena(program, directory.path);
-  const meter = new OutageMeter(tools, arena.cluster.bootstrap, TOPIC);
+  const testbed = await startTestbed(program, directory.path);
+  const meter = new OutageMeter(tools, testbed.cluster.bootstrap, TOPIC);
   try {
-    await meter.untilWritable();
+    await meter.waitUntilWritable();
     await sleep(WARM_UP_MS);
     const medians: number[] = [];
-    for (const { turns, run } of scenarios) {
+    for (const { rounds, run } of scenarios) {
       const samples: number[] = [];
-      while (samples.length < turns) {
-        await rebalance(arena);
-        samples.push(await run({ arena, meter, disks }));
+      while (samples.length < rounds) {
+        await rebalance(testbed);
+        samples.push(await run({ testbed, meter, disks }));
       }
-      medians.push(samples.sort((a, b) => a - b)[turns >> 1] as number);
+      medians.push(samples.sort((a, b) => a - b)[rounds >> 1] as number);
     }
     return medians;
   } finally {
     meter.close();
-    await arena.close();
+    await testbed.close();
     process.off('exit', removeDisks);
     removeDisks();
   }
 }
 
-async function startArena(program: NodeProgram, directory: string): Promise<Arena> {
-  const arena = await Arena.start({
+async function startTestbed(program: NodeProgram, directory: string): Promise<Testbed> {
+  const testbed = await Testbed.start({
     nodes: NODE_IDS.length,
     target: program === ODRADEK_NODE ? 'odradek' : 'kafka',
     program,
@@ -123,32 +133,32 @@ async function startArena(program: NodeProgram, directory: string): Promise<Aren
     isolated: false,
     settings: settingsOf(DEFAULT_TIMEOUTS),
   });
-  await arena.createTopics([{ name: TOPIC.name, numPartitions: TOPIC.partitions }]);
-  return arena;
+  await testbed.createTopics([{ name: TOPIC.name, numPartitions: TOPIC.partitions }]);
+  return testbed;
 }
 
 /** Waits until all replicas are in sync and every node leads its share of the partitions. */
-async function rebalance(arena: Arena): Promise<void> {
+async function rebalance(testbed: Testbed): Promise<void> {
   const isBalanced = (): Promise<boolean> =>
-    arena.ask(async (admin) => {
+    testbed.withAdmin(async (admin) => {
       await electLeaders(admin, 'preferred', null);
       const [topic] = await admin.describeTopics([TOPIC.name]);
       return topic?.partitions.every(({ leader, replicas }) => leader === replicas[0]) ?? false;
     });
-  await arena.untilInSync(WAIT.timeoutMs);
+  await testbed.waitUntilInSync(WAIT.timeoutMs);
   await eventually('the preferred replicas are the leaders', isBalanced, WAIT);
-  await arena.untilQuorumIsInSync(WAIT.timeoutMs);
+  await testbed.waitUntilQuorumInSync(WAIT.timeoutMs);
 }
 
 /** Restarts the active controller last, so that both systems have exactly one controller failover. */
-async function restartAll({ arena, meter }: Subject): Promise<number> {
-  const { leaderId } = await arena.ask(describeQuorum);
+async function restartAll({ testbed, meter }: Subject): Promise<number> {
+  const { leaderId } = await testbed.withAdmin(describeQuorum);
   return await meter.measure(async () => {
     for (const id of [...NODE_IDS.filter((other) => other !== leaderId), leaderId]) {
-      const { process: node } = arena.cluster.node(id);
+      const { process: node } = testbed.cluster.node(id);
       await node.stop(WAIT.timeoutMs);
       await node.start();
-      await arena.untilInSync(WAIT.timeoutMs);
+      await testbed.waitUntilInSync(WAIT.timeoutMs);
     }
   });
 }
@@ -157,8 +167,8 @@ async function restartAll({ arena, meter }: Subject): Promise<number> {
  * Keeps a node stopped with SIGSTOP until every partition accepts writes again. Each node leads a third of
  * the partitions.
  */
-async function freeze({ arena, meter }: Subject, role: 'controller' | 'other'): Promise<number> {
-  const node = arena.cluster.node(await nodeWith(arena, role)).process;
+async function freeze({ testbed, meter }: Subject, role: 'controller' | 'other'): Promise<number> {
+  const node = testbed.cluster.node(await findNode(testbed, role)).process;
   try {
     return await meter.measure(async () => {
       node.signal('SIGSTOP');
@@ -169,15 +179,15 @@ async function freeze({ arena, meter }: Subject, role: 'controller' | 'other'): 
   }
 }
 
-async function fillDisk({ arena, meter, disks }: Subject): Promise<number> {
-  const disk = disks.get(await nodeWith(arena, 'other'));
+async function fillDisk({ testbed, meter, disks }: Subject): Promise<number> {
+  const disk = disks.get(await findNode(testbed, 'other'));
   return await meter.measure(async () => {
     disk?.fill();
     await sleep(ONSET_MS);
   });
 }
 
-async function nodeWith(arena: Arena, role: 'controller' | 'other'): Promise<number> {
-  const { leaderId } = await arena.ask(describeQuorum);
+async function findNode(testbed: Testbed, role: 'controller' | 'other'): Promise<number> {
+  const { leaderId } = await testbed.withAdmin(describeQuorum);
   return role === 'controller' ? leaderId : (NODE_IDS.find((id) => id !== leaderId) as number);
 }

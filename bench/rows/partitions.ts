@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
-  ask,
+  sendRequest,
   bareProgram,
   cpuSeconds,
   logBytes,
@@ -22,7 +22,7 @@ import { batchOfSize, produceErrorCode, produceFrame } from '../requests.ts';
 import { createTopic, fillTopic } from '../topics.ts';
 
 /** Target time to the first response with 1,000 partitions after a clean shutdown. */
-const FIRST_ANSWER_MS = 300;
+const MAX_FIRST_RESPONSE_MS = 300;
 const PARTITIONS_PER_TOPIC = 1000;
 const RUNS = 3;
 const RECORD_BYTES = 200;
@@ -30,7 +30,7 @@ const LOG_BYTES = 800e6;
 const BATCH_BYTES = 16_384;
 const SETTLE_MS = 300;
 /** The broker is considered idle if it uses less CPU time than this within `SETTLE_MS`. */
-const SETTLED_SECONDS = 0.02;
+const IDLE_CPU_SECONDS = 0.02;
 
 export async function partitionRows(): Promise<Row[]> {
   return [...(await countRows(1000)), ...(await countRows(10_000)), ...(await recoveryRows())];
@@ -46,34 +46,34 @@ async function countRows(partitions: number): Promise<Row[]> {
         await createTopic(first, `topic${i}`, PARTITIONS_PER_TOPIC);
     });
     const { longestStallMs } = await first.loop();
-    await settled(first);
+    await waitUntilIdle(first);
     const bytes = residentBytes(first.pid);
-    const stops = [await timed(() => first.stop())];
-    const clean: number[] = [];
-    const written: number[] = [];
-    const crashed: number[] = [];
+    const shutdownTimesMs = [await timed(() => first.stop())];
+    const cleanStartupsMs: number[] = [];
+    const firstWritesMs: number[] = [];
+    const uncleanStartupsMs: number[] = [];
     for (let run = 0; run < RUNS; run++) {
       const second = await startBroker(directory);
-      clean.push(second.firstAnswerMs);
-      written.push(second.firstAnswerMs + (await timed(() => writeOne(second))));
-      await settled(second);
+      cleanStartupsMs.push(second.firstResponseMs);
+      firstWritesMs.push(second.firstResponseMs + (await timed(() => writeOne(second))));
+      await waitUntilIdle(second);
       await kill(second);
       const third = await startBroker(directory);
-      crashed.push(third.firstAnswerMs);
-      await settled(third);
-      stops.push(await timed(() => third.stop()));
+      uncleanStartupsMs.push(third.firstResponseMs);
+      await waitUntilIdle(third);
+      shutdownTimesMs.push(await timed(() => third.stop()));
     }
-    const bound = partitions === 1000;
+    const hasLimit = partitions === 1000;
     return [
       row(`${name}, made`, `${creation.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
       row(`${name}, resident`, `${(bytes / 1e6).toFixed(0)} MB`),
-      row(`${name}, first answer after a clean stop`, `${median(clean).toFixed(0)} ms`, {
-        beside: bound ? `at most ${FIRST_ANSWER_MS} ms` : '',
-        ratio: !bound ? '' : median(clean) <= FIRST_ANSWER_MS ? 'holds' : 'MISSED',
+      row(`${name}, first answer after a clean stop`, `${median(cleanStartupsMs).toFixed(0)} ms`, {
+        reference: hasLimit ? `at most ${MAX_FIRST_RESPONSE_MS} ms` : '',
+        ratio: !hasLimit ? '' : median(cleanStartupsMs) <= MAX_FIRST_RESPONSE_MS ? 'holds' : 'MISSED',
       }),
-      row(`${name}, first record acknowledged after a clean stop`, `${median(written).toFixed(0)} ms`),
-      row(`${name}, first answer after kill -9`, `${median(crashed).toFixed(0)} ms`),
-      row(`${name}, stop`, `${median(stops).toFixed(0)} ms`),
+      row(`${name}, first record acknowledged after a clean stop`, `${median(firstWritesMs).toFixed(0)} ms`),
+      row(`${name}, first answer after kill -9`, `${median(uncleanStartupsMs).toFixed(0)} ms`),
+      row(`${name}, stop`, `${median(shutdownTimesMs).toFixed(0)} ms`),
     ];
   });
 }
@@ -88,8 +88,8 @@ async function recoveryRows(): Promise<Row[]> {
     await createTopic(first, 'large', 1);
     await fillTopic(first, 'large', BATCH_BYTES, LOG_BYTES);
     await first.stop();
-    const ours: number[] = [];
-    const bare: number[] = [];
+    const brokerRates: number[] = [];
+    const bareRates: number[] = [];
     for (let run = 0; run < RUNS; run++) {
       await kill(await startBroker(directory));
       const bytes = logBytes(directory, 'large-0');
@@ -99,21 +99,21 @@ async function recoveryRows(): Promise<Row[]> {
       const logFile = `${directory}/bench-log`;
       const recovered = await startBroker(directory, { logFile });
       await recovered.stop();
-      const took = /"checkedBytes":(\d+),"tookMs":(\d+)/.exec(readFileSync(logFile, 'utf8'));
-      if (Number(took?.[1]) !== bytes)
-        throw new Error(`recovery checked only ${took?.[1]} of ${bytes} bytes`);
-      ours.push(bytes / (Number(took?.[2]) / 1000));
+      const match = /"checkedBytes":(\d+),"tookMs":(\d+)/.exec(readFileSync(logFile, 'utf8'));
+      if (Number(match?.[1]) !== bytes)
+        throw new Error(`recovery checked only ${match?.[1]} of ${bytes} bytes`);
+      brokerRates.push(bytes / (Number(match?.[2]) / 1000));
       const input = `${logFiles(directory, 'large-0').join('\n')}\n`;
       const check = spawnSync(bareProgram('recover'), { input, encoding: 'utf8' });
       if (check.status !== 0) throw new Error(`recover failed: ${check.stderr}`);
       const { seconds } = JSON.parse(check.stdout) as { readonly seconds: number };
-      bare.push(bytes / seconds);
+      bareRates.push(bytes / seconds);
     }
-    const [mine, other] = [median(ours), median(bare)];
+    const [brokerRate, bareRate] = [median(brokerRates), median(bareRates)];
     return [
-      row('recovery of one log, bytes checked', `${gigabytes(mine)} GB/s`, {
-        beside: `${gigabytes(other)} GB/s`,
-        ratio: `${(other / mine).toFixed(2)} × the time`,
+      row('recovery of one log, bytes checked', `${gigabytes(brokerRate)} GB/s`, {
+        reference: `${gigabytes(bareRate)} GB/s`,
+        ratio: `${(bareRate / brokerRate).toFixed(2)} × the time`,
       }),
     ];
   });
@@ -122,31 +122,31 @@ async function recoveryRows(): Promise<Row[]> {
 /** Produces one record to the last partition of the first topic. */
 async function writeOne({ port }: Server): Promise<void> {
   const { batch } = batchOfSize(RECORD_BYTES, RECORD_BYTES);
-  const answer = await ask(port, produceFrame('topic0', PARTITIONS_PER_TOPIC - 1, batch, -1));
-  const errorCode = answer === null ? -1 : produceErrorCode(answer);
+  const response = await sendRequest(port, produceFrame('topic0', PARTITIONS_PER_TOPIC - 1, batch, -1));
+  const errorCode = response === null ? -1 : produceErrorCode(response);
   if (errorCode !== 0) throw new Error(`the record was rejected with error code ${errorCode}`);
 }
 
-function row(what: string, measured: string, more: Partial<Row> = {}): Row {
-  return { what, measured, beside: '', ratio: '', ...more };
+function row(label: string, measured: string, extra: Partial<Row> = {}): Row {
+  return { label, measured, reference: '', ratio: '', ...extra };
 }
 
 function gigabytes(bytesPerSecond: number): string {
   return (bytesPerSecond / 1e9).toFixed(2);
 }
 
-async function timed(act: () => Promise<unknown>): Promise<number> {
+async function timed(action: () => Promise<unknown>): Promise<number> {
   const started = performance.now();
-  await act();
+  await action();
   return performance.now() - started;
 }
 
 /** Waits until the broker is idle. */
-async function settled(broker: Server): Promise<void> {
+async function waitUntilIdle(broker: Server): Promise<void> {
   for (let before = cpuSeconds(broker.pid); ; ) {
     await sleep(SETTLE_MS);
     const after = cpuSeconds(broker.pid);
-    if (after - before < SETTLED_SECONDS) return;
+    if (after - before < IDLE_CPU_SECONDS) return;
     before = after;
   }
 }

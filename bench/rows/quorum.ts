@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { nullLogger } from '../../src/base/logger.ts';
-import { ANYONE, QuorumOfDrivers } from '../../src/controller-server/quorum-harness.test.ts';
+import { ANONYMOUS, QuorumHarness } from '../../src/controller-server/quorum-harness.test.ts';
 import { QuorumController } from '../../src/controller-server/quorum-controller.ts';
 import { developmentConfig } from '../../src/config/development.ts';
 import type { ControllerApis } from '../../src/metadata/channel/controller-apis.ts';
@@ -13,10 +13,10 @@ import { openLogDirectories } from '../../src/log/open-directories.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { median, type Row, withDirectory } from '../harness.ts';
 
-const ONE_BY_ONE = 300;
-const TOGETHER = 5_000;
+const SEQUENTIAL_REQUESTS = 300;
+const CONCURRENT_REQUESTS = 5_000;
 /** Maximum requests in flight. */
-const WINDOW = 64;
+const MAX_IN_FLIGHT = 64;
 
 /** Reports the latency of sequential requests and the throughput of concurrent ones. */
 export async function quorumRows(): Promise<Row[]> {
@@ -24,8 +24,10 @@ export async function quorumRows(): Promise<Row[]> {
 }
 
 /** Builds a request that commits one record. */
-function change(number: number): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {
-  const configs = [{ name: 'log.retention.ms', configOperation: 0, value: String(1_000_000 + number) }];
+function alterConfigRequest(
+  sequence: number,
+): ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['request'] {
+  const configs = [{ name: 'log.retention.ms', configOperation: 0, value: String(1_000_000 + sequence) }];
   return { resources: [{ resourceType: 4, resourceName: '', configs }], validateOnly: false };
 }
 
@@ -38,19 +40,23 @@ async function singleVoterRows(): Promise<Row[]> {
       const identity = { nodeId: config.nodeId, clusterId: null, formatBlank: true };
       openLogDirectories(environment, { paths: [path], ...identity }, (error, [directory]) => {
         if (directory === undefined) return reject(error ?? new Error('no directory'));
-        return QuorumController.open({ environment, config, directory }, (problem, opened) =>
-          opened === null ? reject(problem) : resolve(opened),
+        return QuorumController.open({ environment, config, directory }, (openError, opened) =>
+          opened === null ? reject(openError) : resolve(opened),
         );
       });
     });
-    const commit = (number: number): Promise<void> =>
+    const commit = (sequence: number): Promise<void> =>
       new Promise((resolve, reject) => {
-        driver.forward(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(number), ANYONE, (errorCode) =>
-          errorCode === 0 ? resolve() : reject(new Error(`error ${errorCode}`)),
+        driver.forward(
+          ApiKey.INCREMENTAL_ALTER_CONFIGS,
+          1,
+          alterConfigRequest(sequence),
+          ANONYMOUS,
+          (errorCode) => (errorCode === 0 ? resolve() : reject(new Error(`error ${errorCode}`))),
         );
       });
     const latencies: number[] = [];
-    for (let i = 0; i < ONE_BY_ONE; i++) {
+    for (let i = 0; i < SEQUENTIAL_REQUESTS; i++) {
       const started = performance.now();
       await commit(i);
       latencies.push(performance.now() - started);
@@ -58,60 +64,66 @@ async function singleVoterRows(): Promise<Row[]> {
     const started = performance.now();
     let next = 0;
     const work = async (): Promise<void> => {
-      while (next < TOGETHER) await commit(next++);
+      while (next < CONCURRENT_REQUESTS) await commit(next++);
     };
-    await Promise.all(Array.from({ length: WINDOW }, work));
-    const perSecond = TOGETHER / ((performance.now() - started) / 1000);
+    await Promise.all(Array.from({ length: MAX_IN_FLIGHT }, work));
+    const perSecond = CONCURRENT_REQUESTS / ((performance.now() - started) / 1000);
     await new Promise<void>((resolve) => driver.close(resolve));
     await new Promise<void>((resolve) => disk.close(resolve));
     return [
       row('one voter, one request after the other', `${median(latencies).toFixed(2)} ms each`),
-      row(`one voter, ${WINDOW} requests under way`, `${perSecond.toFixed(0)} commits/s`),
+      row(`one voter, ${MAX_IN_FLIGHT} requests under way`, `${perSecond.toFixed(0)} commits/s`),
     ];
   });
 }
 
 function simulatedRows(): Row[] {
-  const quorum = new QuorumOfDrivers(1, 3);
-  quorum.join();
+  const quorum = new QuorumHarness(1, 3);
+  quorum.joinBroker();
   const { clock } = quorum;
   const latencies: number[] = [];
-  for (let i = 0; i < ONE_BY_ONE; i++) {
+  for (let i = 0; i < SEQUENTIAL_REQUESTS; i++) {
     const started = clock.monotonicMs();
-    quorum.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(i));
+    quorum.call(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, alterConfigRequest(i));
     latencies.push(clock.monotonicMs() - started);
   }
   const startedMs = clock.monotonicMs();
   const cpu = process.cpuUsage();
   let done = 0;
   let next = 0;
-  const give = (): void => {
-    if (next === TOGETHER) return;
-    quorum.leader?.forward(ApiKey.INCREMENTAL_ALTER_CONFIGS, 1, change(next++), ANYONE, (errorCode) => {
-      if (errorCode !== 0) throw new Error(`error ${errorCode}`);
-      done++;
-      give();
-    });
+  const sendNext = (): void => {
+    if (next === CONCURRENT_REQUESTS) return;
+    quorum.leader?.forward(
+      ApiKey.INCREMENTAL_ALTER_CONFIGS,
+      1,
+      alterConfigRequest(next++),
+      ANONYMOUS,
+      (errorCode) => {
+        if (errorCode !== 0) throw new Error(`error ${errorCode}`);
+        done++;
+        sendNext();
+      },
+    );
   };
-  for (let i = 0; i < WINDOW; i++) give();
-  if (!clock.runUntilTrue(() => done === TOGETHER, 600_000))
+  for (let i = 0; i < MAX_IN_FLIGHT; i++) sendNext();
+  if (!clock.runUntilTrue(() => done === CONCURRENT_REQUESTS, 600_000))
     throw new Error('the quorum stopped making progress');
   const virtualSeconds = (clock.monotonicMs() - startedMs) / 1000;
   const { user, system } = process.cpuUsage(cpu);
-  const each = (user + system) / TOGETHER;
+  const cpuUsPerCommit = (user + system) / CONCURRENT_REQUESTS;
   return [
     row(
       'three simulated voters, one request after the other',
       `${median(latencies).toFixed(1)} virtual ms each`,
     ),
     row(
-      `three simulated voters, ${WINDOW} requests under way`,
-      `${(TOGETHER / virtualSeconds).toFixed(0)} commits per virtual second`,
-      `${each.toFixed(0)} µs CPU per commit across all three nodes`,
+      `three simulated voters, ${MAX_IN_FLIGHT} requests under way`,
+      `${(CONCURRENT_REQUESTS / virtualSeconds).toFixed(0)} commits per virtual second`,
+      `${cpuUsPerCommit.toFixed(0)} µs CPU per commit across all three nodes`,
     ),
   ];
 }
 
-function row(what: string, measured: string, beside = ''): Row {
-  return { what, measured, beside, ratio: '' };
+function row(label: string, measured: string, reference = ''): Row {
+  return { label, measured, reference, ratio: '' };
 }

@@ -10,7 +10,7 @@ import { encodeRequest } from '../../src/protocol/headers.ts';
 import { ProduceRequest } from '../../src/protocol/messages/produce.ts';
 import {
   type LoadReport,
-  loadBeside,
+  runLoad,
   median,
   type Row,
   type Server,
@@ -27,12 +27,12 @@ const QUOTA_BYTES = 10e6;
 const SMALL_BATCH_BYTES = 200;
 const SMALL_RATE = 1000;
 const SMALL_CONNECTIONS = 16;
-const TURNS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
+const ROUNDS = Number(process.env.ODRADEK_BENCH_TURNS ?? 5);
 const SECONDS = 5;
 /**
  * Longer than the quota window (`quota.window.num`), so that the greedy client starts each round unthrottled.
  */
-const REST_MS = 12_000;
+const COOLDOWN_MS = 12_000;
 /** Maximum factor by which the other clients' p99 may increase. */
 const MAX_RATIO = 1.2;
 
@@ -44,25 +44,26 @@ export async function quotasRows(): Promise<Row[]> {
       await createTopic(broker, 'small', 1);
       await createTopic(broker, GREEDY, GREEDY_CONNECTIONS);
       await limitGreedy(broker);
-      await others(broker, 1);
-      const turns: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
-      for (let turn = 0; turn < TURNS; turn++) {
-        const alone = await others(broker, SECONDS);
-        const greedy = takeAll(broker, SECONDS + 2);
+      await runSmallProducers(broker, 1);
+      const rounds: { alone: LoadReport; withGreedy: LoadReport; greedyBytes: number }[] = [];
+      for (let round = 0; round < ROUNDS; round++) {
+        const alone = await runSmallProducers(broker, SECONDS);
+        const greedy = runGreedyProducer(broker, SECONDS + 2);
         await sleep(1000);
-        const withGreedy = await others(broker, SECONDS);
+        const withGreedy = await runSmallProducers(broker, SECONDS);
         const { sentBytes, seconds } = await greedy;
-        turns.push({ alone, withGreedy, greedyBytes: sentBytes / seconds });
-        await sleep(REST_MS);
+        rounds.push({ alone, withGreedy, greedyBytes: sentBytes / seconds });
+        await sleep(COOLDOWN_MS);
       }
-      const ratio = median(turns.map(({ alone, withGreedy }) => withGreedy.p99Us / alone.p99Us));
-      const p99 = (side: 'alone' | 'withGreedy') => median(turns.map((turn) => turn[side].p99Us)).toFixed(0);
-      const greedy = median(turns.map(({ greedyBytes }) => greedyBytes)) / 1e6;
+      const ratio = median(rounds.map(({ alone, withGreedy }) => withGreedy.p99Us / alone.p99Us));
+      const p99 = (side: 'alone' | 'withGreedy') =>
+        median(rounds.map((round) => round[side].p99Us)).toFixed(0);
+      const greedy = median(rounds.map(({ greedyBytes }) => greedyBytes)) / 1e6;
       return [
         {
-          what: `p99 of ${SMALL_RATE} small produces a second beside a client held to ${QUOTA_BYTES / 1e6} MB/s (it got ${greedy.toFixed(0)})`,
+          label: `p99 of ${SMALL_RATE} small produces a second beside a client held to ${QUOTA_BYTES / 1e6} MB/s (it got ${greedy.toFixed(0)})`,
           measured: `${p99('withGreedy')} µs`,
-          beside: `without it ${p99('alone')} µs`,
+          reference: `without it ${p99('alone')} µs`,
           ratio: `${ratio.toFixed(2)}× ${ratio <= MAX_RATIO ? 'holds' : 'MISSED'}`,
         },
       ];
@@ -72,20 +73,20 @@ export async function quotasRows(): Promise<Row[]> {
   });
 }
 
-async function others(broker: Server, seconds: number): Promise<LoadReport> {
+async function runSmallProducers(broker: Server, seconds: number): Promise<LoadReport> {
   const { batch } = batchOfSize(SMALL_BATCH_BYTES, SMALL_BATCH_BYTES);
   const frames = [produceFrame('small', 0, batch)];
-  return await loadBeside(broker.port, { frames, connections: SMALL_CONNECTIONS, rate: SMALL_RATE, seconds });
+  return await runLoad(broker.port, { frames, connections: SMALL_CONNECTIONS, rate: SMALL_RATE, seconds });
 }
 
-async function takeAll(broker: Server, seconds: number): Promise<LoadReport> {
+async function runGreedyProducer(broker: Server, seconds: number): Promise<LoadReport> {
   const { batch } = batchOfSize(GREEDY_BATCH_BYTES, 1024);
   const frames = Array.from({ length: GREEDY_CONNECTIONS }, (_, index) => {
     const topicData = [{ name: GREEDY, partitionData: [{ index, records: batch }] }];
     const body = { transactionalId: null, acks: 1, timeoutMs: 30_000, topicData };
     return Buffer.concat(encodeRequest({ request: ProduceRequest }, 12, 1, GREEDY, body) as Buffer[]);
   });
-  return await loadBeside(broker.port, { frames, connections: GREEDY_CONNECTIONS, seconds });
+  return await runLoad(broker.port, { frames, connections: GREEDY_CONNECTIONS, seconds });
 }
 
 async function limitGreedy(broker: Server): Promise<void> {

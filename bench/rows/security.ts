@@ -6,13 +6,13 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerProcess } from '../../test/harness/broker-process.ts';
 import { findTool } from '../../test/harness/environment.ts';
-import { FULL_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
 import { performanceClient } from '../../test/harness/node-rdkafka.ts';
 import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
-import { takePorts } from '../../test/harness/ports.ts';
+import { reservePorts } from '../../test/harness/ports.ts';
 import { run } from '../../test/harness/run.ts';
-import { authority, certificateFor } from '../../test/harness/tls.ts';
+import { testCa, certificateFor } from '../../test/harness/tls.ts';
 import { AclPattern, createAcls } from '../../src/client/acls.ts';
 import { Admin } from '../../src/client/admin.ts';
 import { alterClientQuotas } from '../../src/client/client-quotas.ts';
@@ -34,10 +34,10 @@ import { createTopic } from '../topics.ts';
 const HOST = '127.0.0.1';
 const RECORDS = 200_000;
 const SMALL_RECORDS = 50_000;
-const WARM_UP_TURNS = 3;
+const WARM_UP_ROUNDS = 3;
 /** Maximum ratio of Odradek's CPU time to Apache Kafka's over TLS. */
 const MAX_TLS_COST = 0.8;
-const HANDSHAKE_TURNS = 3;
+const HANDSHAKE_ROUNDS = 3;
 const HANDSHAKE_SECONDS = 2;
 const HANDSHAKE_CLIENTS = 4;
 /** Pins the client's key exchange groups, because the system OpenSSL config may prefer a slow one. */
@@ -50,31 +50,31 @@ system_default = groups
 Groups = X25519:P-256
 `;
 /** Maximum ratio of CPU time with ACLs and quotas to CPU time without them. */
-const MAX_RULES_COST = 1.05;
+const MAX_OVERHEAD_RATIO = 1.05;
 
 export async function securityRows(): Promise<Row[]> {
-  return [...(await withDirectory(tlsRows)), ...(await withDirectory(rulesRows))];
+  return [...(await withDirectory(tlsRows)), ...(await withDirectory(aclAndQuotaRows))];
 }
 
 /** A broker with one TLS listener that does not require client certificates and one that does. */
-interface Secured {
+interface TlsBroker {
   readonly process: BrokerProcess;
   readonly port: number;
-  readonly certifiedPort: number;
+  readonly mtlsPort: number;
 }
 
 async function tlsRows(directory: string): Promise<Row[]> {
   const [tools, program] = [await KafkaTools.provide(), await performanceClient()];
   const openssl = findTool('openssl') ?? 'openssl';
-  const own = await securedOdradek(directory);
-  const other = await securedKafka(tools, directory);
-  const brokers = [own, other] as const;
+  const odradek = await prepareTlsOdradek(directory);
+  const kafka = await prepareTlsKafka(tools, directory);
+  const brokers = [odradek, kafka] as const;
   try {
     await Promise.all(brokers.map((broker) => broker.process.start()));
-    const loaded = ({ process, port }: Secured) => ({ pid: process.pid, bootstrap: `${HOST}:${port}` });
+    const targetOf = ({ process, port }: TlsBroker) => ({ pid: process.pid, bootstrap: `${HOST}:${port}` });
     const client = new PerformanceClient({
       program,
-      brokers: [loaded(own), loaded(other)],
+      brokers: [targetOf(odradek), targetOf(kafka)],
       settings: [
         'security.protocol=ssl',
         `ssl.ca.location=${join(directory, 'authority.pem')}`,
@@ -83,7 +83,7 @@ async function tlsRows(directory: string): Promise<Row[]> {
       ],
       records: RECORDS,
       smallRecords: SMALL_RECORDS,
-      warmUpTurns: WARM_UP_TURNS,
+      warmUpRounds: WARM_UP_ROUNDS,
       maxCost: MAX_TLS_COST,
     });
     await client.prepare();
@@ -101,7 +101,7 @@ async function tlsRows(directory: string): Promise<Row[]> {
 /** Writes the keys and certificates, and returns the broker settings that refer to them. */
 function tlsSettings(directory: string): Record<string, string> {
   const [node, client] = [certificateFor('node'), certificateFor('client')];
-  writeFileSync(join(directory, 'authority.pem'), authority.certificate);
+  writeFileSync(join(directory, 'authority.pem'), testCa.certificate);
   writeFileSync(join(directory, 'node.pem'), node.key + node.certificate);
   writeFileSync(join(directory, 'client.pem'), client.key + client.certificate);
   writeFileSync(join(directory, 'openssl.cnf'), OPENSSL_SETTINGS);
@@ -117,122 +117,127 @@ function tlsSettings(directory: string): Record<string, string> {
   };
 }
 
-function listeners(plain: number, port: number, certifiedPort: number): string {
-  return `PLAINTEXT://${HOST}:${plain},SSL://${HOST}:${port},CERTIFIED://${HOST}:${certifiedPort}`;
+function listeners(plain: number, port: number, mtlsPort: number): string {
+  return `PLAINTEXT://${HOST}:${plain},SSL://${HOST}:${port},CERTIFIED://${HOST}:${mtlsPort}`;
 }
 
-async function securedOdradek(directory: string): Promise<Secured> {
-  const [plain = 0, port = 0, certifiedPort = 0] = await takePorts(3);
-  const settings = { ...tlsSettings(directory), listeners: listeners(plain, port, certifiedPort) };
+async function prepareTlsOdradek(directory: string): Promise<TlsBroker> {
+  const [plain = 0, port = 0, mtlsPort = 0] = await reservePorts(3);
+  const settings = { ...tlsSettings(directory), listeners: listeners(plain, port, mtlsPort) };
   const { process } = await prepareOdradek(join(directory, 'odradek'), settings, plain);
-  return { process, port, certifiedPort };
+  return { process, port, mtlsPort };
 }
 
-async function securedKafka(tools: KafkaTools, directory: string): Promise<Secured> {
-  const [port = 0, certifiedPort = 0] = await takePorts(2);
+async function prepareTlsKafka(tools: KafkaTools, directory: string): Promise<TlsBroker> {
+  const [port = 0, mtlsPort = 0] = await reservePorts(2);
   const settings = tlsSettings(directory);
-  const kafka = await prepareKafka(tools, directory, settings, { flags: FULL_FLAGS });
-  const all = listeners(kafka.process.port, port, certifiedPort);
+  const kafka = await prepareKafka(tools, directory, settings, { flags: PRODUCTION_JVM_FLAGS });
+  const all = listeners(kafka.process.port, port, mtlsPort);
   // In a properties file the last value of a key wins.
   appendFileSync(
     kafka.propertiesFile,
     `listeners=${all},CONTROLLER://${HOST}:${kafka.controllerPort}\nadvertised.listeners=${all}\n`,
   );
-  return { process: kafka.process, port, certifiedPort };
+  return { process: kafka.process, port, mtlsPort };
 }
 
 /** Measures full handshakes per second with several `openssl s_time` clients. */
 async function handshakeRow(
   openssl: string,
   directory: string,
-  [odradek, kafka]: readonly [Secured, Secured],
-  isCertified: boolean,
+  [odradek, kafka]: readonly [TlsBroker, TlsBroker],
+  isMutualTls: boolean,
 ): Promise<Row> {
-  const measure = async ({ process, port, certifiedPort }: Secured) => {
-    const at = (name: string) => join(directory, name);
-    const client = isCertified ? ['-cert', at('client.pem'), '-key', at('client.pem')] : [];
-    const to = ['-connect', `${HOST}:${isCertified ? certifiedPort : port}`, '-CAfile', at('authority.pem')];
-    const args = ['s_time', '-new', '-time', String(HANDSHAKE_SECONDS), ...to, ...client];
+  const measure = async ({ process, port, mtlsPort }: TlsBroker) => {
+    const pathOf = (name: string) => join(directory, name);
+    const client = isMutualTls ? ['-cert', pathOf('client.pem'), '-key', pathOf('client.pem')] : [];
+    const connectArgs = [
+      '-connect',
+      `${HOST}:${isMutualTls ? mtlsPort : port}`,
+      '-CAfile',
+      pathOf('authority.pem'),
+    ];
+    const args = ['s_time', '-new', '-time', String(HANDSHAKE_SECONDS), ...connectArgs, ...client];
     const [before, startedMs] = [cpuSeconds(process.pid), performance.now()];
     const clients = Array.from({ length: HANDSHAKE_CLIENTS }, () =>
-      run(openssl, args, { timeoutMs: 30_000, env: { OPENSSL_CONF: at('openssl.cnf') } }),
+      run(openssl, args, { timeoutMs: 30_000, env: { OPENSSL_CONF: pathOf('openssl.cnf') } }),
     );
     let count = 0;
     for (const { stdout, stderr } of await Promise.all(clients)) {
-      const found = /^(\d+) connections in \d+ real seconds/m.exec(stdout);
-      if (found === null) throw new Error(`unexpected output from openssl s_time: ${stdout}${stderr}`);
-      count += Number(found[1]);
+      const match = /^(\d+) connections in \d+ real seconds/m.exec(stdout);
+      if (match === null) throw new Error(`unexpected output from openssl s_time: ${stdout}${stderr}`);
+      count += Number(match[1]);
     }
     const seconds = (performance.now() - startedMs) / 1000;
     return { rate: count / seconds, costMs: ((cpuSeconds(process.pid) - before) * 1000) / count };
   };
   for (const broker of [odradek, kafka]) await measure(broker);
-  const turns: Readonly<Record<'odradek' | 'kafka', { rate: number; costMs: number }>>[] = [];
-  for (let turn = 0; turn < HANDSHAKE_TURNS; turn++)
-    turns.push({ odradek: await measure(odradek), kafka: await measure(kafka) });
-  const figures = (side: 'odradek' | 'kafka') => {
+  const rounds: Readonly<Record<'odradek' | 'kafka', { rate: number; costMs: number }>>[] = [];
+  for (let round = 0; round < HANDSHAKE_ROUNDS; round++)
+    rounds.push({ odradek: await measure(odradek), kafka: await measure(kafka) });
+  const summarize = (side: 'odradek' | 'kafka') => {
     const [rate, costMs] = (['rate', 'costMs'] as const).map((name) =>
-      median(turns.map((turn) => turn[side][name])),
+      median(rounds.map((round) => round[side][name])),
     );
     return `${rate?.toFixed(0)} per second (${costMs?.toFixed(2)} ms CPU each)`;
   };
-  const ratio = median(turns.map((turn) => turn.odradek.rate / turn.kafka.rate));
+  const ratio = median(rounds.map((round) => round.odradek.rate / round.kafka.rate));
   return {
-    what: `full TLS handshakes, ${isCertified ? 'both sides show certificates' : 'RSA key of 2048 bits'}`,
-    measured: figures('odradek'),
-    beside: `Apache Kafka ${figures('kafka')}`,
+    label: `full TLS handshakes, ${isMutualTls ? 'both sides show certificates' : 'RSA key of 2048 bits'}`,
+    measured: summarize('odradek'),
+    reference: `Apache Kafka ${summarize('kafka')}`,
     ratio: `${ratio.toFixed(2)}×${ratio < 1 ? ' MISSED' : ''}`,
   };
 }
 
-const RULES = [
+const AUTHORIZER_FLAGS = [
   '--set',
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   '--set',
   'allow.everyone.if.no.acl.found=true',
 ];
 /** Identical nodes can differ by 7%, so the rounds alternate between two nodes of each kind. */
-const RULES_TURNS = 12;
+const OVERHEAD_ROUNDS = 12;
 const SHAPE = { connections: 64, depth: 5 };
 /** Number of unrelated clients that each get an ACL and a quota. */
-const OTHERS = 100;
+const OTHER_CLIENTS = 100;
 
 /** Measures small Produce requests from a client that is subject to an ACL but to no quota. */
-async function rulesRows(directory: string): Promise<Row[]> {
+async function aclAndQuotaRows(directory: string): Promise<Row[]> {
   const start = async (name: string, settings: readonly string[]): Promise<Server> =>
     await startBroker(join(directory, name), settings);
   const plain: Server[] = [];
-  const ruled: Server[] = [];
+  const secured: Server[] = [];
   try {
     for (const name of ['1', '2']) {
       plain.push(await start(`plain-${name}`, []));
-      ruled.push(await start(`ruled-${name}`, RULES));
+      secured.push(await start(`ruled-${name}`, AUTHORIZER_FLAGS));
     }
-    const nodes = [...plain, ...ruled];
+    const nodes = [...plain, ...secured];
     for (const node of nodes) await createTopic(node, 'small', 1);
-    for (const node of nodes) await addRules(node, ruled.includes(node));
+    for (const node of nodes) await addAclsAndQuotas(node, secured.includes(node));
     const { batch } = batchOfSize(200, 200);
     const load = { ...SHAPE, frames: [produceFrame('small', 0, batch)], seconds: 1 };
     const costs = new Map<Server, number[]>(nodes.map((node) => [node, []]));
-    for (let turn = -WARM_UP_TURNS; turn < RULES_TURNS; turn++)
-      for (const node of turn % 2 === 0 ? nodes : nodes.toReversed()) {
+    for (let round = -WARM_UP_ROUNDS; round < OVERHEAD_ROUNDS; round++)
+      for (const node of round % 2 === 0 ? nodes : nodes.toReversed()) {
         const { cpuSeconds: seconds, answers } = await measureLoad(node, load);
-        if (turn >= 0) costs.get(node)?.push((seconds / answers) * 1e6);
+        if (round >= 0) costs.get(node)?.push((seconds / answers) * 1e6);
       }
     const costOf = (side: readonly Server[]): number =>
       side.reduce((sum, node) => sum + median(costs.get(node) ?? []), 0) / side.length;
-    const [withRules, without] = [costOf(ruled), costOf(plain)];
-    const ratio = withRules / without;
+    const [securedCost, plainCost] = [costOf(secured), costOf(plain)];
+    const ratio = securedCost / plainCost;
     return [
       {
-        what: 'produce one record, with access rights and quotas',
-        measured: `${withRules.toFixed(2)} µs CPU`,
-        beside: `without ${without.toFixed(2)} µs CPU`,
-        ratio: `${ratio.toFixed(2)}×${ratio > MAX_RULES_COST ? ' MISSED' : ''}`,
+        label: 'produce one record, with access rights and quotas',
+        measured: `${securedCost.toFixed(2)} µs CPU`,
+        reference: `without ${plainCost.toFixed(2)} µs CPU`,
+        ratio: `${ratio.toFixed(2)}×${ratio > MAX_OVERHEAD_RATIO ? ' MISSED' : ''}`,
       },
     ];
   } finally {
-    for (const node of [...plain, ...ruled]) await node.stop();
+    for (const node of [...plain, ...secured]) await node.stop();
   }
 }
 
@@ -240,23 +245,23 @@ async function rulesRows(directory: string): Promise<Row[]> {
  * Adds ACLs and quotas. If `areKept` is false, the ACLs are rejected and the quotas removed again: V8
  * optimizes both nodes alike only if they have handled the same request types.
  */
-async function addRules(broker: Server, areKept: boolean): Promise<void> {
+async function addAclsAndQuotas(broker: Server, areKept: boolean): Promise<void> {
   const ports = createPorts();
   const admin = new Admin(ports, { bootstrap: [`${HOST}:${broker.port}`] });
-  const right = {
+  const acl = {
     resourceType: ResourceType.TOPIC,
     patternType: AclPattern.LITERAL,
     host: '*',
     operation: AclOperation.WRITE,
     permission: 'allow',
   } as const;
-  const others = Array.from({ length: OTHERS }, (_, i) => `other-${i}`);
+  const others = Array.from({ length: OTHER_CLIENTS }, (_, i) => `other-${i}`);
   try {
-    const problems = await createAcls(admin, [
-      { ...right, resourceName: 'small', principal: 'User:ANONYMOUS' },
-      ...others.map((name) => ({ ...right, resourceName: name, principal: `User:${name}` })),
+    const errors = await createAcls(admin, [
+      { ...acl, resourceName: 'small', principal: 'User:ANONYMOUS' },
+      ...others.map((name) => ({ ...acl, resourceName: name, principal: `User:${name}` })),
     ]);
-    for (const problem of problems) if (problem !== null && areKept) throw problem;
+    for (const error of errors) if (error !== null && areKept) throw error;
     const quotas = { producer_byte_rate: 1e6, request_percentage: 50 };
     const none = { producer_byte_rate: null, request_percentage: null };
     for (const name of others) {

@@ -2,7 +2,7 @@
  * Measures CPU time per small request (ApiVersions and a one-record Produce), compared with a bare echo
  * server or a baseline commit.
  */
-import { type Row, type Server, startBare, startBroker, startFormer, withDirectory } from '../harness.ts';
+import { type Row, type Server, startBare, startBroker, startBaseline, withDirectory } from '../harness.ts';
 import { compare } from '../pairs.ts';
 import { apiVersionsFrame, batchOfSize, framed, produceFrame } from '../requests.ts';
 import { createTopic } from '../topics.ts';
@@ -18,14 +18,14 @@ const SHAPES = [
  * Reports CPU time per request and latency for each request type and load shape.
  * @param baseline checkout to compare against instead of the bare server
  */
-export async function smallRows(former?: string): Promise<Row[]> {
+export async function smallRows(baseline?: string): Promise<Row[]> {
   return await withDirectory(async (directory) => {
     const broker = await startBroker(directory);
-    const other = await (former === undefined ? startBare('echo') : startFormer(former));
-    const servers = { broker, other, name: former === undefined ? 'bare echo' : 'baseline' };
+    const other = await (baseline === undefined ? startBare('echo') : startBaseline(baseline));
+    const servers = { broker, other, name: baseline === undefined ? 'bare echo' : 'baseline' };
     try {
       await createTopic(broker, 'small', 1);
-      if (former !== undefined) await createTopic(other, 'small', 1);
+      if (baseline !== undefined) await createTopic(other, 'small', 1);
       const { batch } = batchOfSize(ONE_RECORD_BYTES, ONE_RECORD_BYTES);
       const rows: Row[] = [];
       for (const shape of SHAPES) {
@@ -49,17 +49,17 @@ interface Servers {
 
 async function row(
   { broker, other, name }: Servers,
-  what: string,
+  label: string,
   frame: Buffer,
   shape: (typeof SHAPES)[number],
 ): Promise<Row> {
   const load = { ...shape, frames: [frame], seconds: SECONDS };
   const units = ({ answers }: { answers: number }): number => answers / 1e6;
-  const found = await compare({ server: broker, load, units }, { server: other, load, units });
+  const result = await compare({ server: broker, load, units }, { server: other, load, units });
   return {
-    what: `${what}, ${shape.connections} connections, depth ${shape.depth}`,
-    measured: `${found.broker.cost.toFixed(2)} µs CPU (p99 ${found.broker.p99Us.toFixed(0)} µs)`,
-    beside: `${name} ${found.other.cost.toFixed(2)} µs CPU (p99 ${found.other.p99Us.toFixed(0)} µs)`,
-    ratio: `${found.ratio.toFixed(2)}×`,
+    label: `${label}, ${shape.connections} connections, depth ${shape.depth}`,
+    measured: `${result.broker.cost.toFixed(2)} µs CPU (p99 ${result.broker.p99Us.toFixed(0)} µs)`,
+    reference: `${name} ${result.other.cost.toFixed(2)} µs CPU (p99 ${result.other.p99Us.toFixed(0)} µs)`,
+    ratio: `${result.ratio.toFixed(2)}×`,
   };
 }

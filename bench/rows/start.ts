@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { median, ROOT, type Row, residentBytes, startBroker, withDirectory } from '../harness.ts';
 
-const FIRST_ANSWER_MS = 150;
-const HELP_MS = 100;
-const IDLE_BYTES = 80e6;
+const MAX_FIRST_RESPONSE_MS = 150;
+const MAX_HELP_MS = 100;
+const MAX_IDLE_BYTES = 80e6;
 const RUNS = 7;
 
 /**
@@ -15,17 +15,17 @@ const RUNS = 7;
  */
 export async function startRows(): Promise<Row[]> {
   const fresh: number[] = [];
-  const again: number[] = [];
+  const restarts: number[] = [];
   const idle: number[] = [];
   for (let run = 0; run < RUNS; run++) {
     await withDirectory(async (directory) => {
       const first = await startBroker(directory);
-      fresh.push(first.firstAnswerMs);
+      fresh.push(first.firstResponseMs);
       if (run === 0) await sleep(3000);
       if (run === 0) idle.push(residentBytes(first.pid));
       await first.stop();
       const second = await startBroker(directory);
-      again.push(second.firstAnswerMs);
+      restarts.push(second.firstResponseMs);
       await second.stop();
     });
   }
@@ -36,18 +36,18 @@ export async function startRows(): Promise<Row[]> {
     help.push(performance.now() - started);
   }
   return [
-    bound('first answer, fresh directory', median(fresh), FIRST_ANSWER_MS, 'ms'),
-    bound('first answer, after a clean stop', median(again), FIRST_ANSWER_MS, 'ms'),
-    bound('--help', median(help), HELP_MS, 'ms'),
-    bound('idle, resident', median(idle) / 1e6, IDLE_BYTES / 1e6, 'MB'),
+    limitRow('first answer, fresh directory', median(fresh), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('first answer, after a clean stop', median(restarts), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('--help', median(help), MAX_HELP_MS, 'ms'),
+    limitRow('idle, resident', median(idle) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
   ];
 }
 
-function bound(what: string, figure: number, most: number, unit: string): Row {
+function limitRow(label: string, value: number, limit: number, unit: string): Row {
   return {
-    what,
-    measured: `${figure.toFixed(0)} ${unit}`,
-    beside: `at most ${most} ${unit}`,
-    ratio: figure <= most ? 'holds' : 'MISSED',
+    label,
+    measured: `${value.toFixed(0)} ${unit}`,
+    reference: `at most ${limit} ${unit}`,
+    ratio: value <= limit ? 'holds' : 'MISSED',
   };
 }

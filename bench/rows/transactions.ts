@@ -5,7 +5,7 @@ import { Admin } from '../../src/client/admin.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
 import { Producer } from '../../src/client/producer.ts';
 import type { BrokerProcess } from '../../test/harness/broker-process.ts';
-import { FULL_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
 import { KafkaTools } from '../../test/harness/kafka-tools.ts';
 import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
 import { realPorts } from '../../test/harness/own-client.ts';
@@ -13,31 +13,35 @@ import { cpuSeconds, median, type Row, withDirectory } from '../harness.ts';
 
 const TOPIC = 'orders';
 const PARTITIONS = 8;
-const DEFAULT_TURNS = 5;
+const DEFAULT_ROUNDS = 5;
 /** Enough for the JVM's JIT compiler to warm up. */
 const WARM_UP_MS = 15_000;
-const TURN_MS = 4_000;
+const ROUND_MS = 4_000;
 const RECORD = Buffer.alloc(1_000, 'odradek ');
 
 /** The operation that each producer repeats. */
 interface Load {
-  readonly what: string;
+  readonly label: string;
   readonly producers: number;
   readonly records: number;
   readonly isTransactional: boolean;
 }
 
-const ONE: Load = {
-  what: 'one producer, a record each',
+const SINGLE_PRODUCER: Load = {
+  label: 'one producer, a record each',
   producers: 1,
   records: 1,
   isTransactional: true,
 };
-const HUNDRED: Load = { ...ONE, what: '100 producers, a record each', producers: 100 };
-const LARGE: Load = { ...ONE, what: 'one producer, 1,000 records of 1 KB each', records: 1_000 };
-const PLAIN: Load = { ...LARGE, what: '1,000 records of 1 KB without a transaction', isTransactional: false };
+const MANY_PRODUCERS: Load = { ...SINGLE_PRODUCER, label: '100 producers, a record each', producers: 100 };
+const LARGE: Load = { ...SINGLE_PRODUCER, label: 'one producer, 1,000 records of 1 KB each', records: 1_000 };
+const PLAIN: Load = {
+  ...LARGE,
+  label: '1,000 records of 1 KB without a transaction',
+  isTransactional: false,
+};
 
-interface Figures {
+interface RoundResult {
   /** Operations per second. */
   readonly rate: number;
   /** Broker CPU time per operation. */
@@ -48,18 +52,21 @@ interface Figures {
 export async function transactionRows(): Promise<Row[]> {
   const tools = await KafkaTools.provide();
   return await withDirectory(async (directory) => {
-    const own = (await prepareOdradek(join(directory, 'odradek'))).process;
-    const other = (await prepareKafka(tools, directory, {}, { flags: FULL_FLAGS })).process;
+    const odradek = (await prepareOdradek(join(directory, 'odradek'))).process;
+    const kafka = (await prepareKafka(tools, directory, {}, { flags: PRODUCTION_JVM_FLAGS })).process;
     const { ports, close } = realPorts();
     try {
-      await Promise.all([own, other].map((broker) => prepare(broker, ports)));
-      const compared = new Map<Load, readonly [own: Figures, other: Figures]>();
-      for (const load of [ONE, HUNDRED, LARGE, PLAIN])
-        compared.set(load, await comparison(load, [own, other], ports));
-      return [...[ONE, HUNDRED, LARGE].map((load) => rowOf(load, compared)), overheadRow(compared)];
+      await Promise.all([odradek, kafka].map((broker) => prepare(broker, ports)));
+      const resultsByLoad = new Map<Load, readonly [odradek: RoundResult, kafka: RoundResult]>();
+      for (const load of [SINGLE_PRODUCER, MANY_PRODUCERS, LARGE, PLAIN])
+        resultsByLoad.set(load, await compareBrokers(load, [odradek, kafka], ports));
+      return [
+        ...[SINGLE_PRODUCER, MANY_PRODUCERS, LARGE].map((load) => rowOf(load, resultsByLoad)),
+        overheadRow(resultsByLoad),
+      ];
     } finally {
       await close();
-      await Promise.all([own.dispose(), other.dispose()]);
+      await Promise.all([odradek.dispose(), kafka.dispose()]);
     }
   });
 }
@@ -67,35 +74,37 @@ export async function transactionRows(): Promise<Row[]> {
 async function prepare(broker: BrokerProcess, ports: ClientPorts): Promise<void> {
   await broker.start();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
-  const [made] = await admin.createTopics([{ name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1 }]);
-  if (made?.error !== null)
-    throw made?.error ?? new Error('the CreateTopics response does not include the topic');
+  const [result] = await admin.createTopics([
+    { name: TOPIC, numPartitions: PARTITIONS, replicationFactor: 1 },
+  ]);
+  if (result?.error !== null)
+    throw result?.error ?? new Error('the CreateTopics response does not include the topic');
   admin.close();
 }
 
-async function comparison(
+async function compareBrokers(
   load: Load,
   brokers: readonly [BrokerProcess, BrokerProcess],
   ports: ClientPorts,
-): Promise<readonly [Figures, Figures]> {
-  const turns = Number(process.env['ODRADEK_BENCH_TURNS'] ?? DEFAULT_TURNS);
+): Promise<readonly [RoundResult, RoundResult]> {
+  const rounds = Number(process.env['ODRADEK_BENCH_TURNS'] ?? DEFAULT_ROUNDS);
   const clients = brokers.map((broker) => new Clients(load, broker, ports));
   try {
-    for (const each of clients) await each.run(WARM_UP_MS);
-    const figures: Figures[][] = [[], []];
-    for (let turn = 0; turn < turns; turn++)
-      for (const [i, each] of clients.entries()) figures[i]?.push(await each.run(TURN_MS));
-    const [own = [], other = []] = figures;
-    return [middle(own), middle(other)];
+    for (const client of clients) await client.run(WARM_UP_MS);
+    const results: RoundResult[][] = [[], []];
+    for (let round = 0; round < rounds; round++)
+      for (const [i, client] of clients.entries()) results[i]?.push(await client.run(ROUND_MS));
+    const [odradek = [], kafka = []] = results;
+    return [medians(odradek), medians(kafka)];
   } finally {
-    for (const each of clients) each.close();
+    for (const client of clients) client.close();
   }
 }
 
-function middle(figures: readonly Figures[]): Figures {
+function medians(results: readonly RoundResult[]): RoundResult {
   return {
-    rate: median(figures.map(({ rate }) => rate)),
-    cpuMs: median(figures.map(({ cpuMs }) => cpuMs)),
+    rate: median(results.map(({ rate }) => rate)),
+    cpuMs: median(results.map(({ cpuMs }) => cpuMs)),
   };
 }
 
@@ -114,30 +123,30 @@ class Clients {
         new Producer(ports, {
           bootstrap: [broker.bootstrap],
           lingerMs: 0,
-          ...(load.isTransactional ? { transactionalId: `${load.what} ${i}` } : {}),
+          ...(load.isTransactional ? { transactionalId: `${load.label} ${i}` } : {}),
         }),
     );
   }
 
-  async run(forMs: number): Promise<Figures> {
+  async run(durationMs: number): Promise<RoundResult> {
     const startMs = performance.now();
-    const usedSeconds = cpuSeconds(this.#broker.pid);
-    let rounds = 0;
+    const startCpuSeconds = cpuSeconds(this.#broker.pid);
+    let operations = 0;
     const work = async (producer: Producer): Promise<void> => {
-      while (performance.now() - startMs < forMs) {
-        await this.#round(producer);
-        rounds++;
+      while (performance.now() - startMs < durationMs) {
+        await this.#runOperation(producer);
+        operations++;
       }
     };
     await Promise.all(this.#producers.map(work));
     const seconds = (performance.now() - startMs) / 1000;
     return {
-      rate: rounds / seconds,
-      cpuMs: ((cpuSeconds(this.#broker.pid) - usedSeconds) * 1000) / rounds,
+      rate: operations / seconds,
+      cpuMs: ((cpuSeconds(this.#broker.pid) - startCpuSeconds) * 1000) / operations,
     };
   }
 
-  async #round(producer: Producer): Promise<void> {
+  async #runOperation(producer: Producer): Promise<void> {
     const { records, isTransactional } = this.#load;
     const value = records === 1 ? RECORD.subarray(0, 100) : RECORD;
     if (isTransactional) await producer.begin();
@@ -151,34 +160,34 @@ class Clients {
   }
 }
 
-type Compared = ReadonlyMap<Load, readonly [own: Figures, other: Figures]>;
+type ResultsByLoad = ReadonlyMap<Load, readonly [odradek: RoundResult, kafka: RoundResult]>;
 
-function figuresOf(load: Load, compared: Compared): readonly [Figures, Figures] {
-  const figures = compared.get(load);
-  if (figures === undefined) throw new Error(`${load.what} was not measured`);
-  return figures;
+function resultsOf(load: Load, resultsByLoad: ResultsByLoad): readonly [RoundResult, RoundResult] {
+  const results = resultsByLoad.get(load);
+  if (results === undefined) throw new Error(`${load.label} was not measured`);
+  return results;
 }
 
-function rowOf(load: Load, compared: Compared): Row {
-  const [own, other] = figuresOf(load, compared);
-  const text = ({ rate, cpuMs }: Figures): string =>
+function rowOf(load: Load, resultsByLoad: ResultsByLoad): Row {
+  const [odradek, kafka] = resultsOf(load, resultsByLoad);
+  const text = ({ rate, cpuMs }: RoundResult): string =>
     `${cpuMs.toFixed(2)} ms CPU (${rate.toFixed(0)} transactions/s)`;
   return {
-    what: load.what,
-    measured: text(own),
-    beside: `Apache Kafka ${text(other)}`,
-    ratio: `${(own.cpuMs / other.cpuMs).toFixed(2)}×`,
+    label: load.label,
+    measured: text(odradek),
+    reference: `Apache Kafka ${text(kafka)}`,
+    ratio: `${(odradek.cpuMs / kafka.cpuMs).toFixed(2)}×`,
   };
 }
 
-function overheadRow(compared: Compared): Row {
-  const large = figuresOf(LARGE, compared);
-  const plain = figuresOf(PLAIN, compared);
-  const [own, other] = [large[0].cpuMs - plain[0].cpuMs, large[1].cpuMs - plain[1].cpuMs];
+function overheadRow(resultsByLoad: ResultsByLoad): Row {
+  const large = resultsOf(LARGE, resultsByLoad);
+  const plain = resultsOf(PLAIN, resultsByLoad);
+  const [odradek, kafka] = [large[0].cpuMs - plain[0].cpuMs, large[1].cpuMs - plain[1].cpuMs];
   return {
-    what: 'the last, beyond the same records without a transaction',
-    measured: `${own.toFixed(2)} ms CPU`,
-    beside: `Apache Kafka ${other.toFixed(2)} ms CPU`,
-    ratio: `${(own / other).toFixed(2)}×`,
+    label: 'the last, beyond the same records without a transaction',
+    measured: `${odradek.toFixed(2)} ms CPU`,
+    reference: `Apache Kafka ${kafka.toFixed(2)} ms CPU`,
+    ratio: `${(odradek / kafka).toFixed(2)}×`,
   };
 }

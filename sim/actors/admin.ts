@@ -3,7 +3,7 @@ import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, LIST_OFFSETS, METADATA } from '../../src/client/apis.ts';
 import type { TopicPlan } from '../scenario.ts';
 import type { World } from '../world.ts';
-import { Peer, type PeerPorts } from './peer.ts';
+import { ActorClient, type ActorPorts } from './peer.ts';
 
 const RETRY_MS = 50;
 const LATEST = -1;
@@ -11,17 +11,17 @@ const LATEST = -1;
 /** Creates and deletes topics and looks up end offsets. Every operation is retried until it succeeds. */
 export class AdminActor {
   readonly #world: World;
-  readonly #peer: Peer;
+  readonly #client: ActorClient;
 
-  constructor(world: World, ports: PeerPorts) {
+  constructor(world: World, ports: ActorPorts) {
     this.#world = world;
-    this.#peer = new Peer('admin', ports, () => undefined);
-    this.#peer.start();
+    this.#client = new ActorClient('admin', ports, () => undefined);
+    this.#client.start();
   }
 
   /** Creates a topic and calls `done` with its ID once a Metadata response includes it. */
   createTopic(plan: TopicPlan, done: (topicId: string) => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.createTopic(plan, done));
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.createTopic(plan, done));
     const configs = Object.entries({
       'flush.messages': plan.durable ? '1' : '9223372036854775807',
       'internal.segment.bytes': String(plan.segmentBytes),
@@ -39,27 +39,27 @@ export class AdminActor {
       assignments: [],
       configs,
     };
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       CREATE_TOPICS,
       () => ({ topics: [topic], timeoutMs: 1_000, validateOnly: false }),
       {},
       (response) => {
         const errorCode = response?.topics[0]?.errorCode;
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS)
-          return this.#askId(plan, done);
+          return this.#fetchTopicId(plan, done);
         this.#world.note(
           `admin: ${plan.name}: ${errorCode === undefined ? 'connection lost' : errorName(errorCode)}`,
         );
-        return again();
+        return retry();
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
   /** Deletes a topic and calls `done` once the broker confirms that it no longer exists. */
   deleteTopic(name: string, done: () => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.deleteTopic(name, done));
-    const sent = this.#peer.send(
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.deleteTopic(name, done));
+    const sent = this.#client.send(
       DELETE_TOPICS,
       () => ({ topics: [{ name, topicId: ZERO_UUID }], topicNames: [name], timeoutMs: 1_000 }),
       {},
@@ -69,48 +69,48 @@ export class AdminActor {
         this.#world.note(
           `admin: deleting ${name}: ${errorCode === undefined ? 'connection lost' : errorName(errorCode)}`,
         );
-        return again();
+        return retry();
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
   /** Looks up the high watermark of a partition. Works while the other actors are paused. */
   endOffset(topic: string, partition: number, done: (endOffset: number) => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.endOffset(topic, partition, done));
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.endOffset(topic, partition, done));
     const request = {
       replicaId: -1,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }],
     };
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       LIST_OFFSETS,
       () => request,
       {},
       (response) => {
-        const found = response?.topics[0]?.partitions[0];
-        if (found?.errorCode === ErrorCode.NONE) return done(found.offset);
+        const result = response?.topics[0]?.partitions[0];
+        if (result?.errorCode === ErrorCode.NONE) return done(result.offset);
         this.#world.note(
           `admin: end offset of ${topic}-${partition}: ` +
-            `${found === undefined ? 'connection lost' : errorName(found.errorCode)}`,
+            `${result === undefined ? 'connection lost' : errorName(result.errorCode)}`,
         );
-        return again();
+        return retry();
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
-  #askId(plan: TopicPlan, done: (topicId: string) => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.#askId(plan, done));
-    const sent = this.#peer.send(
+  #fetchTopicId(plan: TopicPlan, done: (topicId: string) => void): void {
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.#fetchTopicId(plan, done));
+    const sent = this.#client.send(
       METADATA,
       () => ({ topics: [{ name: plan.name }], allowAutoTopicCreation: false }),
       {},
       (response) => {
         const topic = response?.topics[0];
-        if (topic === undefined || topic.errorCode !== ErrorCode.NONE) return again();
+        if (topic === undefined || topic.errorCode !== ErrorCode.NONE) return retry();
         return done(topic.topicId);
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 }

@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { FETCH, LIST_OFFSETS } from '../../src/client/apis.ts';
 import type { World } from '../world.ts';
-import { type FoundRecord, parseBatches } from './batches.ts';
-import { Peer, type PeerPorts } from './peer.ts';
+import { type FetchedRecord, parseBatches } from './batches.ts';
+import { ActorClient, type ActorPorts } from './peer.ts';
 
 const RETRY_MS = 25;
 const EARLIEST = -2;
@@ -10,7 +10,7 @@ const EARLIEST = -2;
  * The audit ends once the end offset has been stable for this long. A record acknowledged without acks=all
  * may become visible only after a flush.
  */
-const QUIET_MS = 1_500;
+const STABLE_END_MS = 1_500;
 const FETCH_BYTES = 1 << 20;
 /** Highest Fetch version that identifies topics by name. */
 const FETCH_VERSION = 12;
@@ -21,90 +21,92 @@ const FETCH_VERSION = 12;
  */
 export class AuditActor {
   readonly #world: World;
-  readonly #peer: Peer;
-  readonly #at: { readonly topic: string; readonly partition: number; readonly label: string };
-  readonly #done: (records: readonly FoundRecord[], start: number) => void;
-  #records: FoundRecord[] = [];
-  #start = 0;
+  readonly #client: ActorClient;
+  readonly #target: { readonly topic: string; readonly partition: number; readonly label: string };
+  readonly #done: (records: readonly FetchedRecord[], startOffset: number) => void;
+  #records: FetchedRecord[] = [];
+  #startOffset = 0;
   #offset = 0;
-  #movedMs: number;
+  #lastProgressMs: number;
 
   constructor(
     world: World,
-    ports: PeerPorts,
-    at: { topic: string; partition: number; label: string },
-    done: (records: readonly FoundRecord[], start: number) => void,
+    ports: ActorPorts,
+    target: { topic: string; partition: number; label: string },
+    done: (records: readonly FetchedRecord[], startOffset: number) => void,
   ) {
     this.#world = world;
-    this.#at = at;
+    this.#target = target;
     this.#done = done;
-    this.#movedMs = ports.clock.monotonicMs();
-    this.#peer = new Peer('auditor', ports, () => this.#begin());
-    this.#peer.start();
+    this.#lastProgressMs = ports.clock.monotonicMs();
+    this.#client = new ActorClient('auditor', ports, () => this.#seekToBeginning());
+    this.#client.start();
   }
 
   stop(): void {
-    this.#peer.stop();
+    this.#client.stop();
   }
 
-  #begin(): void {
-    const { topic, partition } = this.#at;
+  #seekToBeginning(): void {
+    const { topic, partition } = this.#target;
     const request = {
       replicaId: -1,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST }] }],
     };
-    this.#peer.send(
+    this.#client.send(
       LIST_OFFSETS,
       () => request,
       {},
       (response) => {
-        const found = response?.topics[0]?.partitions[0];
-        if (found?.errorCode !== ErrorCode.NONE) return this.#peer.later(RETRY_MS, () => this.#begin());
+        const result = response?.topics[0]?.partitions[0];
+        if (result?.errorCode !== ErrorCode.NONE)
+          return this.#client.schedule(RETRY_MS, () => this.#seekToBeginning());
         this.#records = [];
-        this.#start = found.offset;
-        this.#offset = found.offset;
-        return this.#ask();
+        this.#startOffset = result.offset;
+        this.#offset = result.offset;
+        return this.#fetch();
       },
     );
   }
 
-  #ask(): void {
+  #fetch(): void {
     const partitions = [
-      { partition: this.#at.partition, fetchOffset: this.#offset, partitionMaxBytes: FETCH_BYTES },
+      { partition: this.#target.partition, fetchOffset: this.#offset, partitionMaxBytes: FETCH_BYTES },
     ];
     const request = {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: FETCH_BYTES,
-      topics: [{ topic: this.#at.topic, partitions }],
+      topics: [{ topic: this.#target.topic, partitions }],
     };
-    this.#peer.send(
+    this.#client.send(
       FETCH,
       () => request,
       { maxVersion: FETCH_VERSION },
       (response) => {
         const partition = response?.responses[0]?.partitions[0];
-        if (partition?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return this.#begin();
-        if (partition?.errorCode !== ErrorCode.NONE) return this.#peer.later(RETRY_MS, () => this.#ask());
+        if (partition?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return this.#seekToBeginning();
+        if (partition?.errorCode !== ErrorCode.NONE)
+          return this.#client.schedule(RETRY_MS, () => this.#fetch());
         const parsed = parseBatches(
           partition.records ?? Buffer.alloc(0),
           this.#offset,
-          this.#peer.ports.compute,
+          this.#client.ports.compute,
         );
         if (parsed.problem !== null) {
           this.#world.emit({
             kind: 'unsound',
-            partition: this.#at.label,
+            partition: this.#target.label,
             detail: parsed.problem,
           });
         }
         this.#records.push(...parsed.records);
-        const nowMs = this.#peer.ports.clock.monotonicMs();
-        if (parsed.nextOffset > this.#offset) this.#movedMs = nowMs;
+        const nowMs = this.#client.ports.clock.monotonicMs();
+        if (parsed.nextOffset > this.#offset) this.#lastProgressMs = nowMs;
         this.#offset = parsed.nextOffset;
-        if (this.#offset < partition.highWatermark) return this.#ask();
-        if (nowMs - this.#movedMs > QUIET_MS) return this.#done(this.#records, this.#start);
-        return this.#peer.later(RETRY_MS, () => this.#ask());
+        if (this.#offset < partition.highWatermark) return this.#fetch();
+        if (nowMs - this.#lastProgressMs > STABLE_END_MS) return this.#done(this.#records, this.#startOffset);
+        return this.#client.schedule(RETRY_MS, () => this.#fetch());
       },
     );
   }

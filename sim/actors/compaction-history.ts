@@ -10,7 +10,7 @@ export interface WrittenRecord {
   readonly producerId: number;
 }
 
-export type FoundRecord = Omit<WrittenRecord, 'producerId'>;
+export type ReadRecord = Omit<WrittenRecord, 'producerId'>;
 
 interface Transaction {
   readonly producerId: number;
@@ -40,12 +40,12 @@ export interface LogBounds {
  */
 export class CompactionHistory {
   #written: WrittenRecord[] = [];
-  #bases: number[] = [];
+  #baseOffsets: number[] = [];
   #transactions: Transaction[] = [];
 
   /** Records an appended batch. Must be called in offset order. */
   write(baseOffset: number, records: readonly WrittenRecord[], transactional: boolean): void {
-    this.#bases.push(baseOffset);
+    this.#baseOffsets.push(baseOffset);
     this.#written.push(...records);
     const producerId = records[0]?.producerId ?? -1;
     if (!transactional || this.openTransaction(producerId) !== null) return;
@@ -63,36 +63,38 @@ export class CompactionHistory {
    */
   openTransaction(producerId?: number): number | null {
     const open = this.#transactions.find(
-      (one) =>
-        one.endOffset === Number.POSITIVE_INFINITY && (producerId ?? one.producerId) === one.producerId,
+      (transaction) =>
+        transaction.endOffset === Number.POSITIVE_INFINITY &&
+        (producerId ?? transaction.producerId) === transaction.producerId,
     );
     return open?.producerId ?? null;
   }
 
   /** Ends the open transaction of `producerId` with a marker at `offset`. */
-  end(producerId: number, offset: number, aborted: boolean): void {
-    this.#bases.push(offset);
-    for (const one of this.#transactions) {
-      if (one.producerId !== producerId || one.endOffset !== Number.POSITIVE_INFINITY) continue;
-      one.endOffset = offset;
-      one.aborted = aborted;
+  endTransaction(producerId: number, offset: number, aborted: boolean): void {
+    this.#baseOffsets.push(offset);
+    for (const transaction of this.#transactions) {
+      if (transaction.producerId !== producerId || transaction.endOffset !== Number.POSITIVE_INFINITY)
+        continue;
+      transaction.endOffset = offset;
+      transaction.aborted = aborted;
     }
   }
 
   /** Returns the batch base offsets at or above `offset`. */
-  basesFrom(offset: number): number[] {
-    return this.#bases.filter((base) => base >= offset);
+  baseOffsetsFrom(offset: number): number[] {
+    return this.#baseOffsets.filter((base) => base >= offset);
   }
 
   /** Discards everything at or above `endOffset` and reopens the transactions whose markers are discarded. */
-  cut(endOffset: number): void {
+  truncateTo(endOffset: number): void {
     this.#written = this.#written.filter(({ offset }) => offset < endOffset);
-    this.#bases = this.#bases.filter((base) => base < endOffset);
+    this.#baseOffsets = this.#baseOffsets.filter((base) => base < endOffset);
     this.#transactions = this.#transactions.filter(({ firstOffset }) => firstOffset < endOffset);
-    for (const one of this.#transactions) {
-      if (one.endOffset < endOffset) continue;
-      one.endOffset = Number.POSITIVE_INFINITY;
-      one.aborted = false;
+    for (const transaction of this.#transactions) {
+      if (transaction.endOffset < endOffset) continue;
+      transaction.endOffset = Number.POSITIVE_INFINITY;
+      transaction.aborted = false;
     }
   }
 
@@ -100,53 +102,56 @@ export class CompactionHistory {
    * Compares the records read from the log, in offset order, with the history.
    * @throws Violation
    */
-  check(records: readonly FoundRecord[], bounds: LogBounds): void {
-    const found = new Set<number>();
-    const written = new Map(this.#written.map((one) => [one.offset, one]));
+  check(records: readonly ReadRecord[], bounds: LogBounds): void {
+    const presentOffsets = new Set<number>();
+    const written = new Map(this.#written.map((record) => [record.offset, record]));
     for (const record of records) {
-      const origin = written.get(record.offset);
-      if (origin === undefined || !isSame(record, origin))
+      const expected = written.get(record.offset);
+      if (expected === undefined || !isSameRecord(record, expected))
         throw new Violation(
           'every record read matches the record written at its offset',
-          describe(record, origin),
+          describeMismatch(record, expected),
         );
-      found.add(record.offset);
+      presentOffsets.add(record.offset);
     }
-    this.#checkLast(found, bounds);
-    this.#checkDirty(found, bounds);
-    this.#checkClean(found, bounds);
+    this.#checkLatestValues(presentOffsets, bounds);
+    this.#checkUnreplicated(presentOffsets, bounds);
+    this.#checkCleanSection(presentOffsets, bounds);
   }
 
   /** Returns the latest non-aborted record of each key below `endOffset`. */
-  #lastBelow(endOffset: number): Map<string, WrittenRecord> {
-    const last = new Map<string, WrittenRecord>();
-    for (const one of this.#written)
-      if (one.offset < endOffset && !this.#isAborted(one)) last.set(one.key, one);
-    return last;
+  #latestByKey(endOffset: number): Map<string, WrittenRecord> {
+    const latest = new Map<string, WrittenRecord>();
+    for (const record of this.#written)
+      if (record.offset < endOffset && !this.#isAborted(record)) latest.set(record.key, record);
+    return latest;
   }
 
-  #checkLast(found: ReadonlySet<number>, { logStartOffset, logEndOffset }: LogBounds): void {
-    for (const [key, one] of this.#lastBelow(logEndOffset)) {
-      if (one.offset < logStartOffset || found.has(one.offset)) continue;
-      if (one.value !== null)
+  #checkLatestValues(presentOffsets: ReadonlySet<number>, { logStartOffset, logEndOffset }: LogBounds): void {
+    for (const [key, record] of this.#latestByKey(logEndOffset)) {
+      if (record.offset < logStartOffset || presentOffsets.has(record.offset)) continue;
+      if (record.value !== null)
         throw new Violation(
           'compaction retains the latest value of each key',
-          `${key} at offset ${one.offset} is missing`,
+          `${key} at offset ${record.offset} is missing`,
         );
       const older = this.#written.find(
-        (other) => other.key === key && found.has(other.offset) && !this.#isAborted(other),
+        (other) => other.key === key && presentOffsets.has(other.offset) && !this.#isAborted(other),
       );
       if (older !== undefined)
         throw new Violation(
           'a deleted key does not reappear',
-          `${key} is present at offset ${older.offset}, but was deleted at offset ${one.offset}`,
+          `${key} is present at offset ${older.offset}, but was deleted at offset ${record.offset}`,
         );
     }
   }
 
-  #checkDirty(found: ReadonlySet<number>, { logStartOffset, replicatedOffset }: LogBounds): void {
+  #checkUnreplicated(
+    presentOffsets: ReadonlySet<number>,
+    { logStartOffset, replicatedOffset }: LogBounds,
+  ): void {
     for (const { offset, key } of this.#written) {
-      if (offset >= Math.max(replicatedOffset, logStartOffset) && !found.has(offset))
+      if (offset >= Math.max(replicatedOffset, logStartOffset) && !presentOffsets.has(offset))
         throw new Violation(
           'records above the high watermark are not compacted',
           `${key} at offset ${offset} is missing`,
@@ -154,14 +159,14 @@ export class CompactionHistory {
     }
   }
 
-  #checkClean(found: ReadonlySet<number>, { cleanedOffset, deletedOffset }: LogBounds): void {
-    const last = this.#lastBelow(cleanedOffset);
-    for (const one of this.#written) {
-      if (one.offset >= cleanedOffset || one.offset < deletedOffset) continue;
-      if (!found.has(one.offset) || last.get(one.key) === one) continue;
+  #checkCleanSection(presentOffsets: ReadonlySet<number>, { cleanedOffset, deletedOffset }: LogBounds): void {
+    const latest = this.#latestByKey(cleanedOffset);
+    for (const record of this.#written) {
+      if (record.offset >= cleanedOffset || record.offset < deletedOffset) continue;
+      if (!presentOffsets.has(record.offset) || latest.get(record.key) === record) continue;
       throw new Violation(
         'the clean section has at most one record per key',
-        `obsolete record ${one.key} at offset ${one.offset} remains below the cleaned offset ` +
+        `obsolete record ${record.key} at offset ${record.offset} remains below the cleaned offset ` +
           `${cleanedOffset}`,
       );
     }
@@ -169,18 +174,23 @@ export class CompactionHistory {
 
   #isAborted({ producerId, offset }: WrittenRecord): boolean {
     return this.#transactions.some(
-      (one) =>
-        one.aborted && one.producerId === producerId && one.firstOffset <= offset && offset < one.endOffset,
+      (transaction) =>
+        transaction.aborted &&
+        transaction.producerId === producerId &&
+        transaction.firstOffset <= offset &&
+        offset < transaction.endOffset,
     );
   }
 }
 
-function isSame(record: FoundRecord, origin: WrittenRecord): boolean {
+function isSameRecord(record: ReadRecord, expected: WrittenRecord): boolean {
   return (
-    record.key === origin.key && record.value === origin.value && record.timestampMs === origin.timestampMs
+    record.key === expected.key &&
+    record.value === expected.value &&
+    record.timestampMs === expected.timestampMs
   );
 }
 
-function describe(record: FoundRecord, origin: WrittenRecord | undefined): string {
-  return `offset ${record.offset} contains ${JSON.stringify(record)}, expected ${JSON.stringify(origin ?? null)}`;
+function describeMismatch(record: ReadRecord, expected: WrittenRecord | undefined): string {
+  return `offset ${record.offset} contains ${JSON.stringify(record)}, expected ${JSON.stringify(expected ?? null)}`;
 }

@@ -1,8 +1,8 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { DELETE_RECORDS, LIST_OFFSETS } from '../../src/client/apis.ts';
 import type { World } from '../world.ts';
-import { Peer, type PeerPorts } from './peer.ts';
-import type { TopicFacts } from './topic-facts.ts';
+import { ActorClient, type ActorPorts } from './peer.ts';
+import type { TopicInfo } from './topic-facts.ts';
 
 const LATEST = -1;
 
@@ -10,7 +10,7 @@ export interface DeleterPlan {
   readonly topic: string;
   readonly partition: number;
   /** Mean interval between deletions. */
-  readonly everyMs: number;
+  readonly intervalMs: number;
 }
 
 /**
@@ -20,90 +20,92 @@ export interface DeleterPlan {
 export class DeleterActor {
   readonly #plan: DeleterPlan;
   readonly #world: World;
-  readonly #peer: Peer;
-  readonly #topic: TopicFacts;
-  #start = 0;
+  readonly #client: ActorClient;
+  readonly #topic: TopicInfo;
+  #logStartOffset = 0;
 
-  constructor(plan: DeleterPlan, world: World, ports: PeerPorts, topic: TopicFacts) {
+  constructor(plan: DeleterPlan, world: World, ports: ActorPorts, topic: TopicInfo) {
     this.#plan = plan;
     this.#world = world;
     this.#topic = topic;
-    this.#peer = new Peer('deleter', ports, () => undefined);
+    this.#client = new ActorClient('deleter', ports, () => undefined);
   }
 
   start(): void {
-    this.#peer.start();
-    this.#again();
+    this.#client.start();
+    this.#scheduleNext();
   }
 
   stop(): void {
-    this.#peer.stop();
+    this.#client.stop();
   }
 
   get host(): string {
-    return this.#peer.ports.host;
+    return this.#client.ports.host;
   }
 
   dropConnection(): void {
-    this.#peer.drop();
+    this.#client.drop();
   }
 
-  #again(): void {
-    this.#peer.later(this.#plan.everyMs, () => this.#look());
+  #scheduleNext(): void {
+    this.#client.schedule(this.#plan.intervalMs, () => this.#fetchEndOffset());
   }
 
-  #look(): void {
+  #fetchEndOffset(): void {
     const { topic, partition } = this.#plan;
     const request = {
       replicaId: -1,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }],
     };
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       LIST_OFFSETS,
       () => request,
       {},
       (response) => {
-        const found = response?.topics[0]?.partitions[0];
-        if (found?.errorCode !== ErrorCode.NONE) return this.#again();
-        return this.#delete(this.#choose(found.offset), found.offset);
+        const result = response?.topics[0]?.partitions[0];
+        if (result?.errorCode !== ErrorCode.NONE) return this.#scheduleNext();
+        return this.#delete(this.#chooseOffset(result.offset), result.offset);
       },
     );
-    if (!sent) this.#again();
+    if (!sent) this.#scheduleNext();
   }
 
-  #choose(end: number): number {
-    const { random } = this.#peer.ports;
-    const start = Math.min(this.#start, end);
-    const way = random.below(10);
-    if (way === 0) return end;
-    if (way === 1) return end + random.between(1, 50);
-    return random.between(start, way < 6 ? Math.min(end, start + 10) : end);
+  #chooseOffset(endOffset: number): number {
+    const { random } = this.#client.ports;
+    const start = Math.min(this.#logStartOffset, endOffset);
+    const roll = random.below(10);
+    if (roll === 0) return endOffset;
+    if (roll === 1) return endOffset + random.between(1, 50);
+    return random.between(start, roll < 6 ? Math.min(endOffset, start + 10) : endOffset);
   }
 
-  #delete(offset: number, end: number): void {
+  #delete(offset: number, endOffset: number): void {
     const partition = `${this.#topic.label}-${this.#plan.partition}`;
     this.#world.emit({ kind: 'delete-requested', partition, offset });
     const request = {
       timeoutMs: 1_000,
       topics: [{ name: this.#plan.topic, partitions: [{ partitionIndex: this.#plan.partition, offset }] }],
     };
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       DELETE_RECORDS,
       () => request,
       {},
       (response) => {
-        const found = response?.topics[0]?.partitions[0];
-        if (found?.errorCode === ErrorCode.NONE) {
-          this.#start = found.lowWatermark;
-          const atMs = this.#peer.ports.clock.monotonicMs();
-          this.#world.emit({ kind: 'deleted', partition, lowWatermark: found.lowWatermark, atMs });
+        const result = response?.topics[0]?.partitions[0];
+        if (result?.errorCode === ErrorCode.NONE) {
+          this.#logStartOffset = result.lowWatermark;
+          const atMs = this.#client.ports.clock.monotonicMs();
+          this.#world.emit({ kind: 'deleted', partition, lowWatermark: result.lowWatermark, atMs });
         } else {
-          const what = found === undefined ? 'connection lost' : errorName(found.errorCode);
-          this.#world.note(`deleter: ${partition} below offset ${offset} (high watermark ${end}): ${what}`);
+          const error = result === undefined ? 'connection lost' : errorName(result.errorCode);
+          this.#world.note(
+            `deleter: ${partition} below offset ${offset} (high watermark ${endOffset}): ${error}`,
+          );
         }
-        this.#again();
+        this.#scheduleNext();
       },
     );
-    if (!sent) this.#again();
+    if (!sent) this.#scheduleNext();
   }
 }

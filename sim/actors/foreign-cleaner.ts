@@ -13,28 +13,29 @@ const INDEXES = [
  * that carry a producer sequence are kept, as in Kafka.
  * @returns the number of segments truncated
  */
-export function dropBareEnds(disk: Disk, directory: string): number {
+export function dropTrailingEmptyBatches(disk: Disk, directory: string): number {
   const logs = disk.list(directory).filter(({ name }) => name.endsWith('.log'));
-  let cut = 0;
+  let truncatedCount = 0;
   for (const { name } of logs.slice(0, -1)) {
     const path = `${directory}/${name}`;
     const bytes = disk.readFile(path);
     const view = new BatchView();
-    let last = -1;
+    let lastBatchPosition = -1;
     let position = 0;
     while (position + BATCH_HEADER_BYTES <= bytes.length) {
       const { sizeBytes } = view.at(bytes, position);
       if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) break;
-      last = position;
+      lastBatchPosition = position;
       position += sizeBytes;
     }
-    const isBare = last > 0 && position === bytes.length && view.recordCount === 0 && !view.hasProducerId;
-    if (!isBare) continue;
-    truncate(disk, path, last);
+    const endsWithEmptyBatch =
+      lastBatchPosition > 0 && position === bytes.length && view.recordCount === 0 && !view.hasProducerId;
+    if (!endsWithEmptyBatch) continue;
+    truncate(disk, path, lastBatchPosition);
     dropIndexEntries(disk, path.slice(0, -'.log'.length), view.baseOffset - Number.parseInt(name, 10));
-    cut++;
+    truncatedCount++;
   }
-  return cut;
+  return truncatedCount;
 }
 
 /** Kafka never indexes a batch that it drops, so a leftover entry would look like data loss. */

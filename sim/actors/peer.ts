@@ -7,7 +7,7 @@ import type { Compute } from '../../src/io/compute.ts';
 import type { Network } from '../../src/io/network.ts';
 
 /** The ports an actor uses to talk to the broker. */
-export interface PeerPorts {
+export interface ActorPorts {
   /** Name of the host that the actor runs on. */
   readonly host: string;
   readonly clock: Clock;
@@ -28,15 +28,15 @@ const MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
  * An actor's connection to the broker, which reconnects automatically. Each request completes once; losing
  * the connection fails all requests in flight.
  */
-export class Peer {
-  readonly ports: PeerPorts;
+export class ActorClient {
+  readonly ports: ActorPorts;
   readonly name: string;
   readonly #onReady: () => void;
   #connection: Connection | null = null;
   #stopped = false;
 
   /** @param onReady called whenever a new connection is ready for requests */
-  constructor(name: string, ports: PeerPorts, onReady: () => void) {
+  constructor(name: string, ports: ActorPorts, onReady: () => void) {
     this.name = name;
     this.ports = ports;
     this.#onReady = onReady;
@@ -70,29 +70,29 @@ export class Peer {
    */
   send<Request, Response>(
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
-    options: { maxVersion?: number; answered?: boolean },
+    buildRequest: (version: number) => Request,
+    options: { maxVersion?: number; expectsResponse?: boolean },
     done: (response: Response | null) => void,
   ): boolean {
     const connection = this.#connection;
     if (connection === null || connection.closed || this.ports.paused()) return false;
-    connection.send(call, prepare, options, (outcome) =>
+    connection.send(call, buildRequest, options, (outcome) =>
       done(outcome instanceof ClientError ? null : outcome),
     );
     return true;
   }
 
   /** Calls `callback` after a random delay averaging `meanMs`, unless the client has been stopped. */
-  later(meanMs: number, step: () => void): void {
+  schedule(meanMs: number, callback: () => void): void {
     const { clock, random } = this.ports;
     clock.schedule(clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, () => {
-      if (!this.#stopped) step();
+      if (!this.#stopped) callback();
     });
   }
 
   #connect(): void {
     if (this.#stopped || this.#connection !== null) return;
-    if (this.ports.paused()) return this.later(RECONNECT_MS, () => this.#connect());
+    if (this.ports.paused()) return this.schedule(RECONNECT_MS, () => this.#connect());
     const { network, clock, address } = this.ports;
     this.#connection = new Connection(
       {
@@ -107,7 +107,7 @@ export class Peer {
       },
       () => {
         this.#connection = null;
-        this.later(RECONNECT_MS, () => this.#connect());
+        this.schedule(RECONNECT_MS, () => this.#connect());
       },
     );
     this.#onReady();

@@ -5,8 +5,8 @@ import { drawLargeValueBytes, largeValue } from '../batch-sizes.ts';
 import { recordKey } from '../events.ts';
 import type { ProducerPlan } from '../scenario.ts';
 import type { World } from '../world.ts';
-import { Peer, type PeerPorts } from './peer.ts';
-import type { TopicFacts } from './topic-facts.ts';
+import { ActorClient, type ActorPorts } from './peer.ts';
+import type { TopicInfo } from './topic-facts.ts';
 
 interface Batch {
   readonly firstNumber: number;
@@ -28,26 +28,26 @@ const RETRY_MS = 15;
 export class ProducerActor {
   readonly plan: ProducerPlan;
   readonly #world: World;
-  readonly #peer: Peer;
-  readonly #topic: TopicFacts;
+  readonly #client: ActorClient;
+  readonly #topic: TopicInfo;
   #producer = NO_PRODUCER;
   #nextNumber = 0;
   #nextSequence = 0;
   /** Batches not yet acknowledged or abandoned, oldest first. */
   #batches: Batch[] = [];
-  #identifying = false;
+  #isInitInFlight = false;
   #draining = false;
-  #tickPlanned = false;
+  #isTickScheduled = false;
 
-  constructor(plan: ProducerPlan, world: World, ports: PeerPorts, topic: TopicFacts) {
+  constructor(plan: ProducerPlan, world: World, ports: ActorPorts, topic: TopicInfo) {
     this.plan = plan;
     this.#world = world;
     this.#topic = topic;
-    this.#peer = new Peer(`producer-${plan.id}`, ports, () => this.#tick());
+    this.#client = new ActorClient(`producer-${plan.id}`, ports, () => this.#tick());
   }
 
   start(): void {
-    this.#peer.start();
+    this.#client.start();
     this.#tick();
   }
 
@@ -62,33 +62,33 @@ export class ProducerActor {
   }
 
   stop(): void {
-    this.#peer.stop();
+    this.#client.stop();
   }
 
   get host(): string {
-    return this.#peer.ports.host;
+    return this.#client.ports.host;
   }
 
   dropConnection(): void {
-    this.#peer.drop();
+    this.#client.drop();
   }
 
-  #planTick(ms: number): void {
-    if (this.#tickPlanned) return;
-    this.#tickPlanned = true;
-    this.#peer.later(ms, () => {
-      this.#tickPlanned = false;
+  #scheduleTick(meanDelayMs: number): void {
+    if (this.#isTickScheduled) return;
+    this.#isTickScheduled = true;
+    this.#client.schedule(meanDelayMs, () => {
+      this.#isTickScheduled = false;
       this.#tick();
     });
   }
 
   #tick(): void {
-    this.#planTick(this.plan.pauseMs);
-    if (this.plan.idempotent && this.#producer.id < 0) return this.#identify();
+    this.#scheduleTick(this.plan.pauseMs);
+    if (this.plan.idempotent && this.#producer.id < 0) return this.#initProducerId();
     // Wait for all in-flight batches to complete before retrying, so that retries are sent in order.
     if (this.#batches.some((batch) => batch.state === 'failed')) {
       if (this.#batches.some((batch) => batch.state === 'sent')) return;
-      this.#settleFailures();
+      this.#handleFailedBatches();
     }
     const inFlight = this.#batches.filter((batch) => batch.state === 'sent').length;
     for (const batch of this.#batches
@@ -96,10 +96,10 @@ export class ProducerActor {
       .slice(0, this.plan.maxInFlight - inFlight)) {
       if (!this.#send(batch)) return;
     }
-    if (!this.#draining && this.#batches.length < this.plan.maxInFlight) this.#send(this.#makeBatch());
+    if (!this.#draining && this.#batches.length < this.plan.maxInFlight) this.#send(this.#createBatch());
   }
 
-  #settleFailures(): void {
+  #handleFailedBatches(): void {
     if (!this.plan.idempotent) return this.#abandonAll();
     for (const batch of this.#batches) batch.state = 'waiting';
   }
@@ -123,25 +123,25 @@ export class ProducerActor {
     this.#nextSequence = 0;
   }
 
-  #identify(): void {
-    if (this.#identifying) return;
-    const sent = this.#peer.send(
+  #initProducerId(): void {
+    if (this.#isInitInFlight) return;
+    const sent = this.#client.send(
       INIT_PRODUCER_ID,
       () => ({ transactionalId: null, transactionTimeoutMs: 60_000 }),
       {},
       (response) => {
-        this.#identifying = false;
+        this.#isInitInFlight = false;
         if (response !== null && response.errorCode === ErrorCode.NONE) {
           this.#producer = { id: response.producerId, epoch: response.producerEpoch };
         }
-        this.#planTick(RETRY_MS);
+        this.#scheduleTick(RETRY_MS);
       },
     );
-    this.#identifying = sent;
+    this.#isInitInFlight = sent;
   }
 
-  #makeBatch(): Batch {
-    const { random, clock } = this.#peer.ports;
+  #createBatch(): Batch {
+    const { random, clock } = this.#client.ports;
     const { largeShare, maxBatchBytes, valueBytes } = this.plan;
     const isLarge = largeShare > 0 && random.chance(largeShare);
     const count = isLarge ? 1 : random.between(1, this.plan.batchRecords);
@@ -171,7 +171,7 @@ export class ProducerActor {
   #send(batch: Batch): boolean {
     const bytes = this.#encode(batch);
     const { acks } = this.plan;
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       PRODUCE,
       () => ({
         transactionalId: null,
@@ -185,11 +185,11 @@ export class ProducerActor {
           },
         ],
       }),
-      { maxVersion: this.plan.produceVersion, answered: acks !== 0 },
+      { maxVersion: this.plan.produceVersion, expectsResponse: acks !== 0 },
       (response) => {
-        if (acks === 0) return this.#forget(batch);
+        if (acks === 0) return this.#abandon(batch);
         const partition = response?.responses[0]?.partitionResponses[0];
-        this.#onOutcome(batch, partition?.errorCode ?? null, partition?.baseOffset ?? -1);
+        this.#onProduceResult(batch, partition?.errorCode ?? null, partition?.baseOffset ?? -1);
       },
     );
     if (sent && this.#batches.includes(batch)) batch.state = 'sent';
@@ -197,7 +197,7 @@ export class ProducerActor {
   }
 
   #encode(batch: Batch): Buffer {
-    const { compute } = this.#peer.ports;
+    const { compute } = this.#client.ports;
     const input = this.plan.idempotent
       ? {
           records: batch.records,
@@ -217,7 +217,7 @@ export class ProducerActor {
   }
 
   /** With acks=0 there is no response, so the outcome is unknown. */
-  #forget(batch: Batch): void {
+  #abandon(batch: Batch): void {
     this.#batches = this.#batches.filter((other) => other !== batch);
     for (let i = 0; i < batch.count; i++) {
       const record = { producer: this.plan.id, number: batch.firstNumber + i };
@@ -225,31 +225,31 @@ export class ProducerActor {
     }
   }
 
-  #onOutcome(batch: Batch, errorCode: number | null, baseOffset: number): void {
+  #onProduceResult(batch: Batch, errorCode: number | null, baseOffset: number): void {
     if (!this.#batches.includes(batch)) return;
     if (errorCode === ErrorCode.NONE) {
       this.#batches = this.#batches.filter((other) => other !== batch);
-      if (baseOffset >= 0) this.#acknowledged(batch, baseOffset);
+      if (baseOffset >= 0) this.#emitAcknowledged(batch, baseOffset);
       return;
     }
-    const what = errorCode === null ? 'connection lost' : errorName(errorCode);
-    this.#world.note(`producer-${this.plan.id} ${batch.firstNumber}+${batch.count}: ${what}`);
+    const error = errorCode === null ? 'connection lost' : errorName(errorCode);
+    this.#world.note(`producer-${this.plan.id} ${batch.firstNumber}+${batch.count}: ${error}`);
     batch.state = 'failed';
     // A sequence error on the oldest batch means that the broker lost the earlier producer state, so retrying
     // cannot succeed.
-    const oldest = this.#batches[0] === batch;
+    const isOldest = this.#batches[0] === batch;
     if (
-      oldest &&
+      isOldest &&
       (errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ||
         errorCode === ErrorCode.INVALID_PRODUCER_EPOCH ||
         errorCode === ErrorCode.UNKNOWN_PRODUCER_ID)
     ) {
       this.#abandonAll();
     }
-    this.#planTick(RETRY_MS);
+    this.#scheduleTick(RETRY_MS);
   }
 
-  #acknowledged(batch: Batch, baseOffset: number): void {
+  #emitAcknowledged(batch: Batch, baseOffset: number): void {
     // Only acks=all waits for the flush.
     const durable = this.#topic.durable && this.plan.acks === -1;
     for (let i = 0; i < batch.count; i++) {

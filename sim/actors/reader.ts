@@ -4,8 +4,8 @@ import type { FetchResponse } from '../../src/protocol/messages/fetch.ts';
 import type { ReaderPlan } from '../scenario.ts';
 import type { World } from '../world.ts';
 import { parseBatches } from './batches.ts';
-import { Peer, type PeerPorts } from './peer.ts';
-import type { TopicFacts } from './topic-facts.ts';
+import { ActorClient, type ActorPorts } from './peer.ts';
+import type { TopicInfo } from './topic-facts.ts';
 
 const RETRY_MS = 25;
 const EARLIEST = -2;
@@ -17,17 +17,17 @@ const EARLIEST = -2;
 export class ReaderActor {
   readonly plan: ReaderPlan;
   readonly #world: World;
-  readonly #peer: Peer;
-  readonly #topic: TopicFacts;
+  readonly #client: ActorClient;
+  readonly #topic: TopicInfo;
   #offset = 0;
   #session = { id: 0, epoch: 0 };
-  #asking = false;
+  #isRequestInFlight = false;
 
-  constructor(plan: ReaderPlan, world: World, ports: PeerPorts, topic: TopicFacts) {
+  constructor(plan: ReaderPlan, world: World, ports: ActorPorts, topic: TopicInfo) {
     this.plan = plan;
     this.#world = world;
     this.#topic = topic;
-    this.#peer = new Peer(`reader-${plan.id}`, ports, () => this.#ask());
+    this.#client = new ActorClient(`reader-${plan.id}`, ports, () => this.#fetch());
   }
 
   /** The next offset to fetch. */
@@ -36,33 +36,33 @@ export class ReaderActor {
   }
 
   start(): void {
-    this.#peer.start();
+    this.#client.start();
   }
 
   stop(): void {
-    this.#peer.stop();
+    this.#client.stop();
   }
 
   get host(): string {
-    return this.#peer.ports.host;
+    return this.#client.ports.host;
   }
 
   dropConnection(): void {
-    this.#peer.drop();
+    this.#client.drop();
   }
 
   /** Moves the position back after the log was truncated to `endOffset`. */
-  rewind(end: number): void {
-    this.#offset = Math.min(this.#offset, end);
+  rewind(endOffset: number): void {
+    this.#offset = Math.min(this.#offset, endOffset);
   }
 
-  #ask(): void {
-    if (this.#asking) return;
+  #fetch(): void {
+    if (this.#isRequestInFlight) return;
     const offset = this.#offset;
     const { plan } = this;
-    const askedMs = this.#peer.ports.clock.monotonicMs();
+    const requestedMs = this.#client.ports.clock.monotonicMs();
     const inSession = plan.session && this.#session.id !== 0;
-    const sent = this.#peer.send(
+    const sent = this.#client.send(
       FETCH,
       () => ({
         maxWaitMs: plan.maxWaitMs,
@@ -82,69 +82,69 @@ export class ReaderActor {
       }),
       { maxVersion: plan.fetchVersion },
       (response) => {
-        this.#asking = false;
-        if (response !== null) this.#lookAtStart(response, askedMs);
-        const again = response !== null && this.#take(response, offset, inSession);
-        if (!again) this.#session = { id: 0, epoch: 0 };
-        if (response !== null && isBehind(response)) return this.#catchUp();
-        this.#peer.later(again ? 1 : RETRY_MS, () => this.#ask());
+        this.#isRequestInFlight = false;
+        if (response !== null) this.#reportLogStart(response, requestedMs);
+        const succeeded = response !== null && this.#handleResponse(response, offset, inSession);
+        if (!succeeded) this.#session = { id: 0, epoch: 0 };
+        if (response !== null && isOutOfRange(response)) return this.#resetOffset();
+        this.#client.schedule(succeeded ? 1 : RETRY_MS, () => this.#fetch());
       },
     );
-    this.#asking = sent;
-    if (!sent && !this.#peer.stopped) this.#peer.later(RETRY_MS, () => this.#ask());
+    this.#isRequestInFlight = sent;
+    if (!sent && !this.#client.stopped) this.#client.schedule(RETRY_MS, () => this.#fetch());
   }
 
-  #lookAtStart(response: FetchResponse, askedMs: number): void {
-    const found = response.responses[0]?.partitions[0];
-    if (found === undefined || found.errorCode !== ErrorCode.NONE || found.logStartOffset < 0) return;
+  #reportLogStart(response: FetchResponse, requestedMs: number): void {
+    const result = response.responses[0]?.partitions[0];
+    if (result === undefined || result.errorCode !== ErrorCode.NONE || result.logStartOffset < 0) return;
     this.#world.emit({
       kind: 'log-start',
-      partition: this.#name,
-      start: found.logStartOffset,
-      ends: found.highWatermark,
-      askedMs,
+      partition: this.#partitionName,
+      start: result.logStartOffset,
+      highWatermark: result.highWatermark,
+      requestedMs,
     });
   }
 
   /** Handles OFFSET_OUT_OF_RANGE by skipping to the log start offset if that is ahead of the position. */
-  #catchUp(): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.#ask());
+  #resetOffset(): void {
+    const retry = (): void => this.#client.schedule(RETRY_MS, () => this.#fetch());
     const { topic, partition } = this.plan;
     const request = {
       replicaId: -1,
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: EARLIEST }] }],
     };
-    const askedMs = this.#peer.ports.clock.monotonicMs();
-    this.#asking = this.#peer.send(
+    const requestedMs = this.#client.ports.clock.monotonicMs();
+    this.#isRequestInFlight = this.#client.send(
       LIST_OFFSETS,
       () => request,
       {},
       (response) => {
-        this.#asking = false;
-        const found = response?.topics[0]?.partitions[0];
-        if (found?.errorCode === ErrorCode.NONE) {
+        this.#isRequestInFlight = false;
+        const result = response?.topics[0]?.partitions[0];
+        if (result?.errorCode === ErrorCode.NONE) {
           this.#world.emit({
             kind: 'log-start',
-            partition: this.#name,
-            start: found.offset,
-            ends: null,
-            askedMs,
+            partition: this.#partitionName,
+            start: result.offset,
+            highWatermark: null,
+            requestedMs,
           });
-          this.#offset = Math.max(this.#offset, found.offset);
+          this.#offset = Math.max(this.#offset, result.offset);
         }
-        again();
+        retry();
       },
     );
-    if (!this.#asking) again();
+    if (!this.#isRequestInFlight) retry();
   }
 
-  get #name(): string {
+  get #partitionName(): string {
     return `${this.#topic.label}-${this.plan.partition}`;
   }
 
   /** @returns false on an error, in which case the fetch session must be reset */
-  #take(response: FetchResponse, askedOffset: number, inSession: boolean): boolean {
-    const name = this.#name;
+  #handleResponse(response: FetchResponse, fetchOffset: number, inSession: boolean): boolean {
+    const name = this.#partitionName;
     if (response.errorCode !== ErrorCode.NONE) {
       this.#world.note(`reader-${this.plan.id}: ${errorName(response.errorCode)}`);
       return false;
@@ -153,11 +153,15 @@ export class ReaderActor {
     const partition = response.responses[0]?.partitions[0];
     if (partition === undefined) return true;
     if (partition.errorCode !== ErrorCode.NONE) {
-      this.#world.note(`reader-${this.plan.id} at offset ${askedOffset}: ${errorName(partition.errorCode)}`);
+      this.#world.note(`reader-${this.plan.id} at offset ${fetchOffset}: ${errorName(partition.errorCode)}`);
       return false;
     }
-    if (this.#offset !== askedOffset) return true; // Rewound while the fetch was in flight.
-    const parsed = parseBatches(partition.records ?? Buffer.alloc(0), askedOffset, this.#peer.ports.compute);
+    if (this.#offset !== fetchOffset) return true; // Rewound while the fetch was in flight.
+    const parsed = parseBatches(
+      partition.records ?? Buffer.alloc(0),
+      fetchOffset,
+      this.#client.ports.compute,
+    );
     for (const { offset, record } of parsed.records) {
       this.#world.emit({ kind: 'observed', partition: name, offset, record, durable: this.#topic.durable });
     }
@@ -172,6 +176,6 @@ export class ReaderActor {
   }
 }
 
-function isBehind(response: FetchResponse): boolean {
+function isOutOfRange(response: FetchResponse): boolean {
   return response.responses[0]?.partitions[0]?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE;
 }

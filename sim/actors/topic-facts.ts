@@ -1,5 +1,5 @@
 /** What an actor knows about its topic. */
-export interface TopicFacts {
+export interface TopicInfo {
   /** Whether the topic has `flush.messages=1`; see `TopicPlan`. */
   readonly durable: boolean;
   readonly topicId: string;

@@ -16,12 +16,12 @@ const NO_RANDOM_FAULTS: ClusterFaults = {
   killShare: 0,
   // How long a supervisor takes to restart a node that has exited.
   downMs: [10_000],
-  cutEveryMs: 0,
+  partitionEveryMs: 0,
   freezeEveryMs: 0,
   dropConnectionEveryMs: 0,
   disk: 'fast',
-  diskTroubleEveryMs: 0,
-  diskTroubles: [],
+  diskFaultEveryMs: 0,
+  diskFaults: [],
   changeVotersEveryMs: 0,
 };
 
@@ -54,9 +54,9 @@ export function drawAvailabilityScenario(brokers: number | undefined, random: Ra
     topics: [{ name: TOPIC, partitions, minInsyncReplicas, hasUncleanElections: false }],
     offsetsMinInsyncReplicas: minInsyncReplicas,
     requestTimeoutMs: 30_000,
-    movesEveryMs: 0,
+    reassignEveryMs: 0,
     directoryMovesEveryMs: 0,
-    damageEveryMs: 0,
+    corruptionEveryMs: 0,
     writers: [
       {
         id: 0,
@@ -75,10 +75,10 @@ export function drawAvailabilityScenario(brokers: number | undefined, random: Ra
       },
     ],
     readers: [
-      { topic: TOPIC, partitions, maxWaitMs: 500, maxBytes: 1_048_576, pauseMs: 2_000, isReset: false },
+      { topic: TOPIC, partitions, maxWaitMs: 500, maxBytes: 1_048_576, pauseMs: 2_000, resetsOffset: false },
     ],
     epochReaders: [],
     groupReaders: [],
-    offsetKeepers: [],
+    offsetCommitters: [],
   };
 }

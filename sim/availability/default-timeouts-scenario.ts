@@ -1,6 +1,10 @@
 import type { Random } from '../../src/base/random.ts';
 import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
-import { drawFaults, isPromised, type ReplicationScenario } from '../replication/replication-scenario.ts';
+import {
+  drawFaults,
+  guaranteesDurability,
+  type ReplicationScenario,
+} from '../replication/replication-scenario.ts';
 import { drawAvailabilityScenario } from './availability-scenario.ts';
 
 /** Scenario with default timeouts and overlapping faults. */
@@ -17,22 +21,23 @@ export function drawDefaultTimeoutsScenario(
   brokers: number | undefined,
   random: Random,
 ): ReplicationScenario {
-  const { episodes: _, ...calm } = drawAvailabilityScenario(brokers, random);
-  const canLoseData = calm.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
-  const mayLose = canLoseData && isPromised({ ...calm, losses: 'losses' }, { hasUncleanElections: false });
-  const losses = mayLose && random.chance(0.7) ? 'losses' : 'kills';
-  return { ...calm, losses, faults: slowedDown(drawFaults(losses, random)) };
+  const { episodes: _, ...base } = drawAvailabilityScenario(brokers, random);
+  const canLoseData = base.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
+  const allowsDataLoss =
+    canLoseData && guaranteesDurability({ ...base, losses: 'losses' }, { hasUncleanElections: false });
+  const losses = allowsDataLoss && random.chance(0.7) ? 'losses' : 'kills';
+  return { ...base, losses, faults: scaleToDefaultTimeouts(drawFaults(losses, random)) };
 }
 
-function slowedDown(faults: ClusterFaults): ClusterFaults {
-  const slow = (ms = 0): number => ms * DEFAULT_TIMEOUTS_SCALE;
+function scaleToDefaultTimeouts(faults: ClusterFaults): ClusterFaults {
+  const scale = (ms = 0): number => ms * DEFAULT_TIMEOUTS_SCALE;
   return {
     ...faults,
-    stopEveryMs: slow(faults.stopEveryMs),
-    downMs: faults.downMs.map((ms) => slow(ms)),
-    cutEveryMs: slow(faults.cutEveryMs),
-    isolateEveryMs: slow(faults.isolateEveryMs),
-    freezeEveryMs: slow(faults.freezeEveryMs),
-    dropConnectionEveryMs: slow(faults.dropConnectionEveryMs),
+    stopEveryMs: scale(faults.stopEveryMs),
+    downMs: faults.downMs.map((ms) => scale(ms)),
+    partitionEveryMs: scale(faults.partitionEveryMs),
+    isolateEveryMs: scale(faults.isolateEveryMs),
+    freezeEveryMs: scale(faults.freezeEveryMs),
+    dropConnectionEveryMs: scale(faults.dropConnectionEveryMs),
   };
 }

@@ -51,11 +51,11 @@ export class FaultEpisodes {
     const endEvent = world.clock.eventsRun + events;
     await this.#recover();
     while (world.failure === null && world.clock.eventsRun < endEvent)
-      await this.#episode(this.#random.pick(kinds));
+      await this.#runEpisode(this.#random.pick(kinds));
     for (const probe of this.#probes) probe.stop();
   }
 
-  async #episode(kind: EpisodeKind): Promise<void> {
+  async #runEpisode(kind: EpisodeKind): Promise<void> {
     const random = this.#random;
     const { nodes } = this.#cluster.machines;
     const active = nodes.reduce((a, b) => (b.controllerEpoch > a.controllerEpoch ? b : a));
@@ -97,23 +97,25 @@ export class FaultEpisodes {
     const { machines } = this.#cluster;
     const offset = offsetOf(this.#newestImage());
     await machines.expect(() => {
-      const behind = machines.nodes.find(({ image }) => offsetOf(image) < offset);
-      if (behind !== undefined) return `${behind.host} has not reached metadata offset ${offset}`;
+      const lagging = machines.nodes.find(({ image }) => offsetOf(image) < offset);
+      if (lagging !== undefined) return `${lagging.host} has not reached metadata offset ${offset}`;
       const pending = this.#probes.find(({ isPending }) => isPending);
       if (pending !== undefined) return `${pending.name} is not accepting writes`;
-      return machines.findUnhealed() ?? this.#cluster.findOutOfSync() ?? findLostReplica(this.#newestImage());
+      return (
+        machines.findHealthProblem() ?? this.#cluster.findOutOfSync() ?? findLostReplica(this.#newestImage())
+      );
     });
   }
 
   async #wait(durationMs: number): Promise<void> {
     const { clock } = this.#world;
-    let isOver = false;
-    clock.schedule(clock.monotonicMs() + durationMs, () => (isOver = true));
-    await this.#cluster.machines.drive(() => isOver, durationMs + 1);
+    let hasElapsed = false;
+    clock.schedule(clock.monotonicMs() + durationMs, () => (hasElapsed = true));
+    await this.#cluster.machines.drive(() => hasElapsed, durationMs + 1);
   }
 
   #newestImage(): MetadataImage | null {
-    let newest = this.#cluster.watch.image;
+    let newest = this.#cluster.monitor.image;
     for (const { image } of this.#cluster.machines.nodes)
       if (offsetOf(image) > offsetOf(newest)) newest = image;
     return newest;

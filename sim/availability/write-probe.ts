@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { PRODUCE } from '../../src/client/apis.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerLinks } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/peer-links.ts';
 import type { TimerHandle } from '../../src/io/clock.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { buildBatch } from '../../src/records/builder.ts';
@@ -13,7 +13,7 @@ const INTERVAL_MS = 2_000;
 const RETRY_MS = 250;
 const TIMEOUT_MS = 5_000;
 /** The last version that addresses topics by name. */
-const PRODUCE_BY_NAME = 12;
+const MAX_PRODUCE_VERSION_BY_NAME = 12;
 
 export interface WriteProbePlan {
   /** Producer ID used in the record keys. */
@@ -32,7 +32,7 @@ export class WriteProbe {
   readonly #plan: WriteProbePlan;
   readonly #host: ClientHost;
   readonly #newestImage: () => MetadataImage | null;
-  readonly #links: PeerLinks;
+  readonly #links: PeerConnections;
   readonly #inFlightTo = new Set<number>();
   #nextNumber = 0;
   #timer: TimerHandle | null = null;
@@ -46,7 +46,7 @@ export class WriteProbe {
     this.#plan = plan;
     this.#host = host;
     this.#newestImage = newestImage;
-    this.#links = new PeerLinks({ ...host.ports, ...host.options, requestTimeoutMs: TIMEOUT_MS });
+    this.#links = new PeerConnections({ ...host.ports, ...host.options, requestTimeoutMs: TIMEOUT_MS });
   }
 
   /** Whether a write is due and has not been acknowledged. */
@@ -93,9 +93,9 @@ export class WriteProbe {
     const records = buildBatch({ records: [input] }, ports.compute);
     const topicData = [{ name: topic, partitionData: [{ index, records }] }];
     const request = { transactionalId: null, acks: -1, timeoutMs: TIMEOUT_MS, topicData };
-    const to = { host: hostOf(leader), port: BROKER_PORT };
+    const address = { host: hostOf(leader), port: BROKER_PORT };
     this.#inFlightTo.add(leader);
-    this.#links.send(to, PRODUCE, request, { maxVersion: PRODUCE_BY_NAME }, (outcome) => {
+    this.#links.send(address, PRODUCE, request, { maxVersion: MAX_PRODUCE_VERSION_BY_NAME }, (outcome) => {
       this.#inFlightTo.delete(leader);
       const result = outcome instanceof ClientError ? undefined : outcome.responses[0]?.partitionResponses[0];
       const partition = this.name;

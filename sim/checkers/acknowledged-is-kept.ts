@@ -1,7 +1,7 @@
 import { type PartitionName, type RecordIdentity, recordKey, type SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-interface Promised {
+interface Acknowledgement {
   readonly record: RecordIdentity;
   readonly durable: boolean;
 }
@@ -11,18 +11,18 @@ interface Promised {
  * survives a power loss. A power loss may drop a suffix of non-durable records, but never a record below the
  * recovered end offset. `LogStartOffsetChecker` covers records below the log start offset.
  */
-export class AcknowledgedIsKept implements Checker {
+export class AcknowledgedRecordsChecker implements Checker {
   readonly invariant = 'acknowledged records are not lost';
-  readonly #promised = new Map<PartitionName, Map<number, Promised>>();
+  readonly #acknowledged = new Map<PartitionName, Map<number, Acknowledgement>>();
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'acknowledged') this.#of(event.partition).set(event.offset, event);
-    if (event.kind === 'truncated') this.#cut(event.partition, event.end, event.cause);
+    if (event.kind === 'acknowledged') this.#acknowledgedIn(event.partition).set(event.offset, event);
+    if (event.kind === 'truncated') this.#onTruncation(event.partition, event.end, event.cause);
     if (event.kind === 'audit') {
-      const there = new Map(event.records.map(({ offset, record }) => [offset, recordKey(record)]));
-      for (const [offset, { record }] of this.#of(event.partition)) {
+      const keysByOffset = new Map(event.records.map(({ offset, record }) => [offset, recordKey(record)]));
+      for (const [offset, { record }] of this.#acknowledgedIn(event.partition)) {
         if (offset < event.start) continue;
-        const found = there.get(offset);
+        const found = keysByOffset.get(offset);
         if (found !== recordKey(record)) {
           this.#fail(
             `${recordKey(record)} was acknowledged at ${event.partition}@${offset}, but the audit ` +
@@ -33,9 +33,9 @@ export class AcknowledgedIsKept implements Checker {
     }
   }
 
-  #cut(partition: PartitionName, end: number, cause: 'power' | 'truncation'): void {
-    const promised = this.#of(partition);
-    for (const [offset, { record, durable }] of promised) {
+  #onTruncation(partition: PartitionName, end: number, cause: 'power' | 'truncation'): void {
+    const acknowledged = this.#acknowledgedIn(partition);
+    for (const [offset, { record, durable }] of acknowledged) {
       if (offset < end) continue;
       if (durable && cause === 'power') {
         this.#fail(
@@ -43,14 +43,14 @@ export class AcknowledgedIsKept implements Checker {
             `ends at ${end} after a power loss`,
         );
       }
-      promised.delete(offset);
+      acknowledged.delete(offset);
     }
   }
 
-  #of(partition: PartitionName): Map<number, Promised> {
-    let promised = this.#promised.get(partition);
-    if (promised === undefined) this.#promised.set(partition, (promised = new Map()));
-    return promised;
+  #acknowledgedIn(partition: PartitionName): Map<number, Acknowledgement> {
+    let acknowledged = this.#acknowledged.get(partition);
+    if (acknowledged === undefined) this.#acknowledged.set(partition, (acknowledged = new Map()));
+    return acknowledged;
   }
 
   #fail(detail: string): never {

@@ -8,21 +8,21 @@ import { hasChange } from './metadata-is-kept.ts';
  * in its next request. Checked only after healing, because during faults the broker may time out waiting for
  * the change.
  */
-export class AnswersAreKnown implements Checker {
+export class MetadataVisibilityChecker implements Checker {
   readonly invariant = 'a broker applies a metadata change before acknowledging it';
   readonly #images = new Map<string, MetadataImage>();
-  readonly #gone = new Set<string>();
+  readonly #deletionRequested = new Set<string>();
   #isHealed = false;
 
   on(event: SimulationEvent): void {
     if (event.kind === 'healed') this.#isHealed = true;
     else if (event.kind === 'image') this.#images.set(event.node, event.image);
     else if (event.kind === 'change-asked' && event.change.type === 'delete')
-      this.#gone.add(event.change.topicId);
+      this.#deletionRequested.add(event.change.topicId);
     else if (event.kind === 'change-acknowledged' && this.#isHealed) {
       const { broker, change } = event;
       const image = this.#images.get(broker);
-      if (image === undefined || !hasChange(image, change, this.#gone.has(change.topicId)))
+      if (image === undefined || !hasChange(image, change, this.#deletionRequested.has(change.topicId)))
         throw new Violation(
           this.invariant,
           `${broker} is at offset ${image?.provenance.offset ?? -1} and has not applied the ` +

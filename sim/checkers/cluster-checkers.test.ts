@@ -6,12 +6,12 @@ import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata
 import type { MetadataChange } from '../cluster/cluster-events.ts';
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
-import { AnswersAreKnown } from './answers-are-known.ts';
-import { FencedBrokersLeadNothing } from './fenced-brokers-lead-nothing.ts';
-import { ImagesAreEqual } from './images-are-equal.ts';
-import { MetadataGoesOn } from './metadata-goes-on.ts';
-import { MetadataIsKept } from './metadata-is-kept.ts';
-import { OneController } from './one-controller.ts';
+import { MetadataVisibilityChecker } from './answers-are-known.ts';
+import { FencedLeaderChecker } from './fenced-brokers-lead-nothing.ts';
+import { ImageConsistencyChecker } from './images-are-equal.ts';
+import { MetadataFreshnessChecker } from './metadata-goes-on.ts';
+import { MetadataDurabilityChecker } from './metadata-is-kept.ts';
+import { SingleControllerChecker } from './one-controller.ts';
 
 const TOPIC_ID = 'JEXY6aqzQY-32P5TStzaFg';
 const TOPIC = metadataRecord('TopicRecord', { name: 'a', topicId: TOPIC_ID });
@@ -24,7 +24,7 @@ function imageOf(offset: number, ...records: MetadataRecord[]): MetadataImage {
   return delta.apply({ offset, epoch: 1, timestampMs: 0 });
 }
 
-const brokerOf = (brokerId: number, fenced: boolean): MetadataRecord =>
+const brokerRecord = (brokerId: number, fenced: boolean): MetadataRecord =>
   metadataRecord('RegisterBrokerRecord', {
     brokerId,
     isMigratingZkBroker: false,
@@ -54,28 +54,36 @@ const partitionLedBy = (leader: number): MetadataRecord =>
     lastKnownElr: null,
   });
 
-const shows = (node: string, image: MetadataImage, atMs = 0): SimulationEvent => ({
+const published = (node: string, image: MetadataImage, atMs = 0): SimulationEvent => ({
   kind: 'image',
   node,
   image,
   atMs,
 });
-const starts = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starts', node, atMs });
-const asked = (change: MetadataChange): SimulationEvent => ({ kind: 'change-asked', change, broker: 'n1' });
-const done = (change: MetadataChange): SimulationEvent => ({
+const nodeStarted = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starts', node, atMs });
+const requested = (change: MetadataChange): SimulationEvent => ({
+  kind: 'change-asked',
+  change,
+  broker: 'n1',
+});
+const acknowledged = (change: MetadataChange): SimulationEvent => ({
   kind: 'change-acknowledged',
   change,
   broker: 'n1',
 });
-const leads = (node: string, epoch: number): SimulationEvent => ({ kind: 'controller-leads', node, epoch });
+const activated = (node: string, epoch: number): SimulationEvent => ({
+  kind: 'controller-leads',
+  node,
+  epoch,
+});
 
-function holds(checker: Checker, ...events: SimulationEvent[]): void {
+function assertHolds(checker: Checker, ...events: SimulationEvent[]): void {
   for (const event of events) checker.on(event);
 }
 
-function breaks(checker: Checker, ...events: SimulationEvent[]): void {
+function assertViolated(checker: Checker, ...events: SimulationEvent[]): void {
   const last = events.pop();
-  holds(checker, ...events);
+  assertHolds(checker, ...events);
   assert.throws(
     () => last !== undefined && checker.on(last),
     (error: Error) => error instanceof Violation && error.invariant === checker.invariant,
@@ -84,56 +92,72 @@ function breaks(checker: Checker, ...events: SimulationEvent[]): void {
 
 suite('cluster checkers', () => {
   test('detect an acknowledged topic that is missing, and a deleted topic that reappears', () => {
-    const created = [shows('n1', imageOf(1, TOPIC)), done(CREATED)];
-    holds(new MetadataIsKept(), ...created, shows('n2', imageOf(0)), shows('n2', imageOf(2, TOPIC)));
-    breaks(new MetadataIsKept(), shows('n1', imageOf(1)), done(CREATED));
-    breaks(new MetadataIsKept(), ...created, shows('n2', imageOf(2)));
-    const deleted = [...created, asked(DELETED), shows('n2', imageOf(2)), done(DELETED)];
-    holds(new MetadataIsKept(), ...deleted, shows('n2', imageOf(3)));
-    breaks(new MetadataIsKept(), ...deleted, shows('n2', imageOf(3, TOPIC)));
+    const created = [published('n1', imageOf(1, TOPIC)), acknowledged(CREATED)];
+    assertHolds(
+      new MetadataDurabilityChecker(),
+      ...created,
+      published('n2', imageOf(0)),
+      published('n2', imageOf(2, TOPIC)),
+    );
+    assertViolated(new MetadataDurabilityChecker(), published('n1', imageOf(1)), acknowledged(CREATED));
+    assertViolated(new MetadataDurabilityChecker(), ...created, published('n2', imageOf(2)));
+    const deleted = [...created, requested(DELETED), published('n2', imageOf(2)), acknowledged(DELETED)];
+    assertHolds(new MetadataDurabilityChecker(), ...deleted, published('n2', imageOf(3)));
+    assertViolated(new MetadataDurabilityChecker(), ...deleted, published('n2', imageOf(3, TOPIC)));
   });
 
   test('detect a broker that acknowledges a change before applying it, once the cluster has healed', () => {
-    const events = [shows('n2', imageOf(1, TOPIC)), shows('n1', imageOf(0))];
-    holds(new AnswersAreKnown(), ...events, done(CREATED));
-    breaks(new AnswersAreKnown(), ...events, { kind: 'healed' }, done(CREATED));
-    holds(
-      new AnswersAreKnown(),
+    const events = [published('n2', imageOf(1, TOPIC)), published('n1', imageOf(0))];
+    assertHolds(new MetadataVisibilityChecker(), ...events, acknowledged(CREATED));
+    assertViolated(new MetadataVisibilityChecker(), ...events, { kind: 'healed' }, acknowledged(CREATED));
+    assertHolds(
+      new MetadataVisibilityChecker(),
       ...events,
       { kind: 'healed' },
-      shows('n1', imageOf(1, TOPIC)),
-      done(CREATED),
+      published('n1', imageOf(1, TOPIC)),
+      acknowledged(CREATED),
     );
   });
 
   test('detect a fenced partition leader, unless it is the only broker', () => {
-    const led = [TOPIC, partitionLedBy(1)];
-    holds(
-      new FencedBrokersLeadNothing(),
-      shows('n1', imageOf(1, brokerOf(1, false), brokerOf(2, true), ...led)),
+    const partitionRecords = [TOPIC, partitionLedBy(1)];
+    assertHolds(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, false), brokerRecord(2, true), ...partitionRecords)),
     );
-    breaks(
-      new FencedBrokersLeadNothing(),
-      shows('n1', imageOf(1, brokerOf(1, true), brokerOf(2, false), ...led)),
+    assertViolated(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, true), brokerRecord(2, false), ...partitionRecords)),
     );
-    holds(new FencedBrokersLeadNothing(), shows('n1', imageOf(1, brokerOf(1, true), ...led)));
+    assertHolds(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, true), ...partitionRecords)),
+    );
   });
 
   test('detect different images at the same offset', () => {
-    holds(new ImagesAreEqual(), shows('n1', imageOf(1, TOPIC)), shows('n2', imageOf(1, TOPIC)));
-    breaks(new ImagesAreEqual(), shows('n1', imageOf(1, TOPIC)), shows('n2', imageOf(1)));
+    assertHolds(
+      new ImageConsistencyChecker(),
+      published('n1', imageOf(1, TOPIC)),
+      published('n2', imageOf(1, TOPIC)),
+    );
+    assertViolated(
+      new ImageConsistencyChecker(),
+      published('n1', imageOf(1, TOPIC)),
+      published('n2', imageOf(1)),
+    );
   });
 
   test('detect a second active controller in an epoch', () => {
-    holds(new OneController(), leads('n1', 1), leads('n2', 2));
-    breaks(new OneController(), leads('n1', 1), leads('n2', 1));
+    assertHolds(new SingleControllerChecker(), activated('n1', 1), activated('n2', 2));
+    assertViolated(new SingleControllerChecker(), activated('n1', 1), activated('n2', 1));
   });
 
   test('detect a node that reverts to older metadata or starts with stale metadata', () => {
-    const reached = [starts('n1'), shows('n1', imageOf(5), 100), starts('n2', 5_000)];
-    holds(new MetadataGoesOn(1_000), ...reached, shows('n2', imageOf(5)));
-    breaks(new MetadataGoesOn(1_000), ...reached, shows('n2', imageOf(4)));
-    holds(new MetadataGoesOn(10_000), ...reached, shows('n2', imageOf(4)));
-    breaks(new MetadataGoesOn(10_000), ...reached, shows('n1', imageOf(4)));
+    const history = [nodeStarted('n1'), published('n1', imageOf(5), 100), nodeStarted('n2', 5_000)];
+    assertHolds(new MetadataFreshnessChecker(1_000), ...history, published('n2', imageOf(5)));
+    assertViolated(new MetadataFreshnessChecker(1_000), ...history, published('n2', imageOf(4)));
+    assertHolds(new MetadataFreshnessChecker(10_000), ...history, published('n2', imageOf(4)));
+    assertViolated(new MetadataFreshnessChecker(10_000), ...history, published('n1', imageOf(4)));
   });
 });

@@ -1,20 +1,20 @@
 import type { ClusterScenario } from '../cluster/cluster-scenario.ts';
-import { AnswersAreKnown } from './answers-are-known.ts';
+import { MetadataVisibilityChecker } from './answers-are-known.ts';
 import type { Checker } from './checker.ts';
-import { FencedBrokersLeadNothing } from './fenced-brokers-lead-nothing.ts';
-import { ImagesAreEqual } from './images-are-equal.ts';
-import { MetadataGoesOn } from './metadata-goes-on.ts';
-import { MetadataIsKept } from './metadata-is-kept.ts';
-import { OneController } from './one-controller.ts';
+import { FencedLeaderChecker } from './fenced-brokers-lead-nothing.ts';
+import { ImageConsistencyChecker } from './images-are-equal.ts';
+import { MetadataFreshnessChecker } from './metadata-goes-on.ts';
+import { MetadataDurabilityChecker } from './metadata-is-kept.ts';
+import { SingleControllerChecker } from './one-controller.ts';
 
 /** Returns the checkers for the cluster metadata scenarios. */
 export function clusterCheckers({ staleLeaderMs }: Pick<ClusterScenario, 'staleLeaderMs'>): Checker[] {
   return [
-    new ImagesAreEqual(),
-    new MetadataIsKept(),
-    new AnswersAreKnown(),
-    new OneController(),
-    new MetadataGoesOn(staleLeaderMs),
-    new FencedBrokersLeadNothing(),
+    new ImageConsistencyChecker(),
+    new MetadataDurabilityChecker(),
+    new MetadataVisibilityChecker(),
+    new SingleControllerChecker(),
+    new MetadataFreshnessChecker(staleLeaderMs),
+    new FencedLeaderChecker(),
   ];
 }

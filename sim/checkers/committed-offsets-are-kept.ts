@@ -1,8 +1,8 @@
 import type { SimulationEvent } from '../events.ts';
-import type { CommittedValue, GroupAsk, GroupPartition } from '../groups/group-events.ts';
+import type { CommittedValue, GroupRequest, GroupPartition } from '../groups/group-events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-type Told = Extract<SimulationEvent, { kind: 'group-told' }>;
+type ResponseEvent = Extract<SimulationEvent, { kind: 'group-told' }>;
 
 /**
  * An offset commit, or a deletion if `value` is null. It takes effect between `requestSeq` and
@@ -10,10 +10,10 @@ type Told = Extract<SimulationEvent, { kind: 'group-told' }>;
  */
 interface Write {
   readonly value: CommittedValue | null;
-  readonly asked: number;
-  readonly askedMs: number;
-  done: number;
-  refused: boolean;
+  readonly requestSeq: number;
+  readonly requestedMs: number;
+  completedSeq: number;
+  rejected: boolean;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -24,7 +24,7 @@ const NEVER = Number.POSITIVE_INFINITY;
  * lost, and reads never go backward. A deletion writes null, and so may retention once the value is old
  * enough.
  */
-export class CommittedOffsetsAreKept implements Checker {
+export class CommittedOffsetsChecker implements Checker {
   readonly invariant = 'committed offsets are not lost';
   readonly #writes = new Map<string, Write[]>();
   readonly #retentionMs: number | null;
@@ -35,69 +35,81 @@ export class CommittedOffsetsAreKept implements Checker {
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'group-asked') this.#asked(event.ask);
-    if (event.kind === 'group-told') this.#told(event);
+    if (event.kind === 'group-asked') this.#onRequest(event.request);
+    if (event.kind === 'group-told') this.#onResponse(event);
   }
 
-  #asked({ api, seq, atMs, group, values }: GroupAsk): void {
+  #onRequest({ api, seq, atMs, group, values }: GroupRequest): void {
     const isDeletion = api === 'delete-group' || api === 'delete-offsets' || api === 'delete-topic';
     if (api !== 'commit' && !isDeletion) return;
     for (const [partition, value] of values) {
       const write = {
         value: isDeletion ? null : value,
-        asked: seq,
-        askedMs: atMs,
-        done: NEVER,
-        refused: false,
+        requestSeq: seq,
+        requestedMs: atMs,
+        completedSeq: NEVER,
+        rejected: false,
       };
-      this.#of(group, partition).push(write);
+      this.#writesFor(group, partition).push(write);
     }
   }
 
-  #told(event: Told): void {
-    const { ask, seq, outcome, partitions, found } = event;
+  #onResponse(event: ResponseEvent): void {
+    const { request, seq, outcome, partitions, found } = event;
     // The offsets of a deleted topic may be removed at any later time, or never.
-    if (ask.api === 'delete-topic') return;
-    for (const partition of ask.values.keys()) {
-      const write = this.#of(ask.group, partition).find(({ asked }) => asked === ask.seq);
-      const became = partitions.get(partition) ?? outcome;
-      if (write !== undefined && became === 'accepted') write.done = Math.min(write.done, seq);
-      if (write !== undefined && became === 'refused') write.refused = true;
+    if (request.api === 'delete-topic') return;
+    for (const partition of request.values.keys()) {
+      const write = this.#writesFor(request.group, partition).find(
+        ({ requestSeq }) => requestSeq === request.seq,
+      );
+      const partitionOutcome = partitions.get(partition) ?? outcome;
+      if (write !== undefined && partitionOutcome === 'accepted')
+        write.completedSeq = Math.min(write.completedSeq, seq);
+      if (write !== undefined && partitionOutcome === 'refused') write.rejected = true;
     }
-    if (ask.api === 'fetch') for (const [partition, value] of found) this.#read(event, partition, value);
+    if (request.api === 'fetch')
+      for (const [partition, value] of found) this.#checkRead(event, partition, value);
   }
 
-  #read({ ask, seq, atMs }: Told, partition: GroupPartition, value: CommittedValue | null): void {
-    const writes = this.#of(ask.group, partition);
-    let overwritten: Write | null = null;
+  #checkRead(
+    { request, seq, atMs }: ResponseEvent,
+    partition: GroupPartition,
+    value: CommittedValue | null,
+  ): void {
+    const writes = this.#writesFor(request.group, partition);
+    let latestCompleted: Write | null = null;
     for (const write of writes)
-      if (write.done < ask.seq && write.asked > (overwritten?.asked ?? -1)) overwritten = write;
-    const where = `request #${ask.seq} fetched ${value ?? 'nothing'} for ${partition} in group ${ask.group}`;
-    const candidates = writes.filter((write) => write.value === value && write.asked < seq);
+      if (write.completedSeq < request.seq && write.requestSeq > (latestCompleted?.requestSeq ?? -1))
+        latestCompleted = write;
+    const context = `request #${request.seq} fetched ${value ?? 'nothing'} for ${partition} in group ${request.group}`;
+    const candidates = writes.filter((write) => write.value === value && write.requestSeq < seq);
     if (candidates.length === 0)
-      throw new Violation(this.invariant, `${where}, but that value was never committed`);
-    const written = candidates.filter(({ refused }) => !refused);
-    if (written.length === 0 && value !== null)
-      throw new Violation(this.invariant, `${where}, but that commit was rejected`);
-    if (written.some(({ done }) => done >= (overwritten?.asked ?? -1))) {
-      if (value !== null) for (const write of written) write.done = Math.min(write.done, seq);
+      throw new Violation(this.invariant, `${context}, but that value was never committed`);
+    const notRejected = candidates.filter(({ rejected }) => !rejected);
+    if (notRejected.length === 0 && value !== null)
+      throw new Violation(this.invariant, `${context}, but that commit was rejected`);
+    if (notRejected.some(({ completedSeq }) => completedSeq >= (latestCompleted?.requestSeq ?? -1))) {
+      if (value !== null)
+        for (const write of notRejected) write.completedSeq = Math.min(write.completedSeq, seq);
       return;
     }
     const expired =
-      this.#retentionMs !== null && value === null && atMs - (overwritten?.askedMs ?? 0) >= this.#retentionMs;
+      this.#retentionMs !== null &&
+      value === null &&
+      atMs - (latestCompleted?.requestedMs ?? 0) >= this.#retentionMs;
     if (expired) return;
     throw new Violation(
       this.invariant,
-      `${where}, but ${overwritten?.value ?? 'a deletion'} from request #${overwritten?.asked} was ` +
-        `acknowledged at #${overwritten?.done}`,
+      `${context}, but ${latestCompleted?.value ?? 'a deletion'} from request #${latestCompleted?.requestSeq} was ` +
+        `acknowledged at #${latestCompleted?.completedSeq}`,
     );
   }
 
-  #of(group: string, partition: GroupPartition): Write[] {
+  #writesFor(group: string, partition: GroupPartition): Write[] {
     const key = `${group} ${partition}`;
     let writes = this.#writes.get(key);
     if (writes === undefined) {
-      writes = [{ value: null, asked: -1, askedMs: 0, done: -1, refused: false }];
+      writes = [{ value: null, requestSeq: -1, requestedMs: 0, completedSeq: -1, rejected: false }];
       this.#writes.set(key, writes);
     }
     return writes;

@@ -1,58 +1,66 @@
 import type { PartitionName, SimulationEvent } from '../events.ts';
-import type { LogBatch, ReplicaFacts } from '../replication/replication-events.ts';
+import type { LogBatch, ReplicaObservation } from '../replication/replication-events.ts';
 import { type Checker, Violation } from './checker.ts';
-import { endOf, ReplicaProgress, textOf } from './replica-progress.ts';
+import { endOffsetOf, ReplicaComparator, describeBatch } from './replica-progress.ts';
 
 /**
  * Every candidate for a clean election has all committed records. Candidates are the unfenced members of the
  * ISR and of the eligible leader replicas (KIP-966).
  */
-export class ElectableReplicasHoldAll implements Checker {
+export class LeaderCompletenessChecker implements Checker {
   readonly invariant = 'every electable replica has all committed records';
   readonly #partitions = new Map<
     PartitionName,
-    { committed: LogBatch[]; ofLeaders: ReplicaProgress; ofOthers: ReplicaProgress }
+    { committed: LogBatch[]; leaderComparator: ReplicaComparator; candidateComparator: ReplicaComparator }
   >();
 
   on(event: SimulationEvent): void {
     if (event.kind !== 'replicas') return;
     const { partition, isr, elr, replicas } = event;
-    let known = this.#partitions.get(partition);
-    if (known === undefined) {
-      known = { committed: [], ofLeaders: new ReplicaProgress(), ofOthers: new ReplicaProgress() };
-      this.#partitions.set(partition, known);
+    let state = this.#partitions.get(partition);
+    if (state === undefined) {
+      state = {
+        committed: [],
+        leaderComparator: new ReplicaComparator(),
+        candidateComparator: new ReplicaComparator(),
+      };
+      this.#partitions.set(partition, state);
     }
-    const { committed, ofLeaders, ofOthers } = known;
+    const { committed, leaderComparator, candidateComparator } = state;
     for (const leader of replicas) {
-      if (leader.leadsIn === null || leader.highWatermark === null) continue;
+      if (leader.leadershipEpoch === null || leader.highWatermark === null) continue;
       const options = { endOffset: leader.highWatermark, extend: true };
-      this.#refuse(partition, leader, ofLeaders.compare(leader, committed, options));
+      this.#failOnMismatch(partition, leader, leaderComparator.compare(leader, committed, options));
     }
     for (const replica of replicas) {
       const isElectable = isr.includes(replica.node) || elr.includes(replica.node);
-      if (!isElectable || replica.isFenced || !replica.isAsRegistered) continue;
-      const endOffset = endOf(committed);
-      this.#refuse(partition, replica, ofOthers.compare(replica, committed, { endOffset, extend: false }));
-      if (endOf(replica.batches) >= endOffset) continue;
+      if (!isElectable || replica.isFenced || !replica.isRegistrationCurrent) continue;
+      const endOffset = endOffsetOf(committed);
+      this.#failOnMismatch(
+        partition,
+        replica,
+        candidateComparator.compare(replica, committed, { endOffset, extend: false }),
+      );
+      if (endOffsetOf(replica.batches) >= endOffset) continue;
       throw new Violation(
         this.invariant,
         `broker ${replica.node} is electable for ${partition}, but its log ends at ` +
-          `${endOf(replica.batches)}, below the committed offset ${endOffset}`,
+          `${endOffsetOf(replica.batches)}, below the committed offset ${endOffset}`,
       );
     }
   }
 
-  #refuse(
+  #failOnMismatch(
     partition: PartitionName,
-    { node }: ReplicaFacts,
-    difference: { readonly has: LogBatch; readonly wants: LogBatch } | null,
+    { node }: ReplicaObservation,
+    mismatch: { readonly actual: LogBatch; readonly expectedBatch: LogBatch } | null,
   ): void {
-    if (difference === null) return;
-    const { has, wants } = difference;
+    if (mismatch === null) return;
+    const { actual, expectedBatch } = mismatch;
     throw new Violation(
       this.invariant,
-      `broker ${node} is electable for ${partition}, but has ${textOf(has)} instead of the committed ` +
-        `${textOf(wants)}`,
+      `broker ${node} is electable for ${partition}, but has ${describeBatch(actual)} instead of the committed ` +
+        `${describeBatch(expectedBatch)}`,
     );
   }
 }

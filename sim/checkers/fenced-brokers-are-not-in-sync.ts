@@ -5,7 +5,7 @@ import { type Checker, Violation } from './checker.ts';
  * A fenced broker is never in the ISR. Without eligible leader replicas (KIP-966) the last ISR member is
  * exempt, because nothing else records which replica has the committed data.
  */
-export class FencedBrokersAreNotInSync implements Checker {
+export class FencedIsrChecker implements Checker {
   readonly invariant = 'a fenced broker is not in the ISR';
   readonly #mayKeepLast: boolean;
 

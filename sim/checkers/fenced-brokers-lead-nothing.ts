@@ -3,7 +3,7 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /** A partition has an unfenced leader or no leader. A cluster with a single broker is exempt. */
-export class FencedBrokersLeadNothing implements Checker {
+export class FencedLeaderChecker implements Checker {
   readonly invariant = 'a fenced broker is not a partition leader';
   #newestOffset = -1;
 
@@ -13,10 +13,10 @@ export class FencedBrokersLeadNothing implements Checker {
     // Older images were already checked on another node.
     if (image.provenance.offset <= this.#newestOffset || image.cluster.brokers.size < 2) return;
     this.#newestOffset = image.provenance.offset;
-    this.#look(image, node);
+    this.#checkImage(image, node);
   }
 
-  #look(image: MetadataImage, node: string): void {
+  #checkImage(image: MetadataImage, node: string): void {
     for (const topic of image.topics.all()) {
       for (const [partition, { leader }] of topic.partitions) {
         if (leader < 0 || image.cluster.isUnfenced(leader)) continue;

@@ -1,11 +1,11 @@
 import type { GroupApi } from '../groups/group-events.ts';
 import type { Checker } from './checker.ts';
-import { CommittedOffsetsAreKept } from './committed-offsets-are-kept.ts';
-import { GroupGenerations } from './group-generations.ts';
-import { OneOwner } from './one-owner.ts';
-import { StrangersAreRefused } from './strangers-are-refused.ts';
+import { CommittedOffsetsChecker } from './committed-offsets-are-kept.ts';
+import { GroupGenerationChecker } from './group-generations.ts';
+import { PartitionOwnershipChecker } from './one-owner.ts';
+import { GroupMembershipChecker } from './strangers-are-refused.ts';
 
-export interface GroupFacts {
+export interface GroupCheckerOptions {
   /** Age at which an unused offset, or a group without offsets, may expire; null if nothing expires. */
   readonly retentionMs: number | null;
   /** Called for each accepted request. */
@@ -13,16 +13,16 @@ export interface GroupFacts {
 }
 
 /** Returns the checkers for the consumer group scenarios. */
-export function groupCheckers({ retentionMs, onAccepted }: GroupFacts): Checker[] {
+export function groupCheckers({ retentionMs, onAccepted }: GroupCheckerOptions): Checker[] {
   return [
-    new OneOwner(retentionMs !== null),
-    new GroupGenerations(retentionMs !== null),
-    new StrangersAreRefused(),
-    new CommittedOffsetsAreKept(retentionMs),
+    new PartitionOwnershipChecker(retentionMs !== null),
+    new GroupGenerationChecker(retentionMs !== null),
+    new GroupMembershipChecker(),
+    new CommittedOffsetsChecker(retentionMs),
     {
       invariant: 'accepted requests are counted',
       on: (event) => {
-        if (event.kind === 'group-told' && event.outcome === 'accepted') onAccepted(event.ask.api);
+        if (event.kind === 'group-told' && event.outcome === 'accepted') onAccepted(event.request.api);
       },
     },
   ];

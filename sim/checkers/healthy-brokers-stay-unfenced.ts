@@ -2,7 +2,7 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /** A fault on one node, even the active controller, never causes another broker's session to expire. */
-export class HealthyBrokersStayUnfenced implements Checker {
+export class SpuriousFencingChecker implements Checker {
   readonly invariant = 'a healthy broker is not fenced';
   readonly #brokers: readonly number[];
   /** Null until the cluster has started. */

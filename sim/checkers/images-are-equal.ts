@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * All nodes have the same metadata image at a given offset, whether they replayed the log or loaded a
  * snapshot.
  */
-export class ImagesAreEqual implements Checker {
+export class ImageConsistencyChecker implements Checker {
   readonly invariant = 'metadata images at the same offset are equal';
   readonly #byOffset = new Map<number, { readonly node: string; readonly content: string }>();
 
@@ -14,29 +14,29 @@ export class ImagesAreEqual implements Checker {
     if (event.kind !== 'image') return;
     const { image, node } = event;
     const { offset } = image.provenance;
-    const content = contentOf(image);
+    const content = serializeImage(image);
     const other = this.#byOffset.get(offset);
     if (other === undefined) this.#byOffset.set(offset, { node, content });
     else if (other.content !== content)
       throw new Violation(
         this.invariant,
-        `${node} and ${other.node} differ at offset ${offset}: ${differenceOf(content, other.content)}`,
+        `${node} and ${other.node} differ at offset ${offset}: ${firstDifference(content, other.content)}`,
       );
   }
 }
 
 /** Serializes the epoch and all records, one per line. */
-function contentOf(image: MetadataImage): string {
+function serializeImage(image: MetadataImage): string {
   const lines = [`epoch ${image.provenance.epoch}`];
   for (const record of image.toRecords()) lines.push(JSON.stringify(record));
   return lines.join('\n');
 }
 
 /** Describes the first line that appears in only one of the two images. */
-function differenceOf(one: string, other: string): string {
-  const [lines, others] = [one.split('\n'), other.split('\n')];
-  const extra = lines.find((line) => !others.includes(line));
+function firstDifference(content: string, other: string): string {
+  const [lines, otherLines] = [content.split('\n'), other.split('\n')];
+  const extra = lines.find((line) => !otherLines.includes(line));
   return (
-    extra ?? `missing ${others.find((line) => !lines.includes(line)) ?? 'nothing, but the order differs'}`
+    extra ?? `missing ${otherLines.find((line) => !lines.includes(line)) ?? 'nothing, but the order differs'}`
   );
 }

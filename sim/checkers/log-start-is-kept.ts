@@ -1,11 +1,11 @@
 import type { PartitionName, SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-interface Starts {
+interface DeletionHistory {
   /** Valid log start offsets: 0 and every offset that a client requested in DeleteRecords. */
-  readonly asked: Set<number>;
+  readonly requested: Set<number>;
   /** Acknowledged deletions, in ascending order of both time and offset. */
-  readonly deleted: { readonly atMs: number; readonly below: number }[];
+  readonly deleted: { readonly atMs: number; readonly lowWatermark: number }[];
 }
 
 /**
@@ -13,44 +13,47 @@ interface Starts {
  * a power loss. Without retention, it is always an offset that a client requested. It never exceeds the high
  * watermark.
  */
-export class LogStartIsKept implements Checker {
+export class LogStartOffsetChecker implements Checker {
   readonly invariant = 'the log start offset reflects the requested deletions';
-  readonly #isRetained: (partition: PartitionName) => boolean;
-  readonly #starts = new Map<PartitionName, Starts>();
+  readonly #hasRetention: (partition: PartitionName) => boolean;
+  readonly #histories = new Map<PartitionName, DeletionHistory>();
 
   /** @param hasRetention whether time or size retention applies to a partition */
-  constructor(isRetained: (partition: PartitionName) => boolean) {
-    this.#isRetained = isRetained;
+  constructor(hasRetention: (partition: PartitionName) => boolean) {
+    this.#hasRetention = hasRetention;
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'delete-requested') this.#of(event.partition).asked.add(event.offset);
+    if (event.kind === 'delete-requested') this.#historyOf(event.partition).requested.add(event.offset);
     if (event.kind === 'deleted') {
       this.#check(event.partition, event.lowWatermark, event.atMs);
-      this.#of(event.partition).deleted.push({ atMs: event.atMs, below: event.lowWatermark });
+      this.#historyOf(event.partition).deleted.push({ atMs: event.atMs, lowWatermark: event.lowWatermark });
     }
     if (event.kind === 'log-start') {
-      this.#check(event.partition, event.start, event.askedMs);
-      if (event.ends !== null && event.start > event.ends)
-        this.#fail(`${event.partition} starts at ${event.start}, above its high watermark ${event.ends}`);
+      this.#check(event.partition, event.start, event.requestedMs);
+      if (event.highWatermark !== null && event.start > event.highWatermark)
+        this.#fail(
+          `${event.partition} starts at ${event.start}, above its high watermark ${event.highWatermark}`,
+        );
     }
     if (event.kind === 'audit') this.#check(event.partition, event.start, Number.POSITIVE_INFINITY);
   }
 
-  #check(partition: PartitionName, start: number, askedMs: number): void {
-    const { asked, deleted } = this.#of(partition);
+  #check(partition: PartitionName, start: number, requestedMs: number): void {
+    const { requested, deleted } = this.#historyOf(partition);
     // Only deletions acknowledged before the request was sent must be reflected in its response.
-    const below = deleted.findLast(({ atMs }) => atMs < askedMs)?.below ?? 0;
-    if (start < below)
-      this.#fail(`${partition} starts at ${start}, but deletion below ${below} was acknowledged`);
-    if (!this.#isRetained(partition) && !asked.has(start))
+    const lowWatermark = deleted.findLast(({ atMs }) => atMs < requestedMs)?.lowWatermark ?? 0;
+    if (start < lowWatermark)
+      this.#fail(`${partition} starts at ${start}, but deletion below ${lowWatermark} was acknowledged`);
+    if (!this.#hasRetention(partition) && !requested.has(start))
       this.#fail(`${partition} starts at ${start}, which no client requested`);
   }
 
-  #of(partition: PartitionName): Starts {
-    let starts = this.#starts.get(partition);
-    if (starts === undefined) this.#starts.set(partition, (starts = { asked: new Set([0]), deleted: [] }));
-    return starts;
+  #historyOf(partition: PartitionName): DeletionHistory {
+    let history = this.#histories.get(partition);
+    if (history === undefined)
+      this.#histories.set(partition, (history = { requested: new Set([0]), deleted: [] }));
+    return history;
   }
 
   #fail(detail: string): never {

@@ -5,15 +5,15 @@ import { type Checker, Violation } from './checker.ts';
  * A node's metadata offset only increases, and its first image is not one that was already stale at startup.
  * Otherwise the broker could delete or lead partitions that have since been reassigned.
  */
-export class MetadataGoesOn implements Checker {
+export class MetadataFreshnessChecker implements Checker {
   readonly invariant = 'a node never acts on stale metadata';
   readonly #staleMs: number;
   /** Offset of each node's latest image since startup; -1 before the first image. */
   readonly #offsets = new Map<string, number>();
   /** Minimum offset of each node's first image. */
-  readonly #least = new Map<string, number>();
+  readonly #minOffsets = new Map<string, number>();
   /** The time at which each offset was first seen on any node, in ascending order. */
-  readonly #reached: { readonly offset: number; readonly atMs: number }[] = [];
+  readonly #firstSeen: { readonly offset: number; readonly atMs: number }[] = [];
 
   /** @param staleMs how long a deposed quorum leader may still consider itself the leader */
   constructor(staleMs: number) {
@@ -24,25 +24,26 @@ export class MetadataGoesOn implements Checker {
     if (event.kind === 'node-starts') {
       const { node, atMs } = event;
       this.#offsets.set(node, -1);
-      this.#least.set(node, this.#reachedBy(atMs - this.#staleMs));
-    } else if (event.kind === 'image') this.#look(event.node, event.image.provenance.offset, event.atMs);
+      this.#minOffsets.set(node, this.#highestOffsetAt(atMs - this.#staleMs));
+    } else if (event.kind === 'image')
+      this.#checkImage(event.node, event.image.provenance.offset, event.atMs);
   }
 
-  #look(node: string, offset: number, atMs: number): void {
-    const before = this.#offsets.get(node) ?? -1;
-    if (offset <= before)
-      throw new Violation(this.invariant, `${node} moved from offset ${before} back to ${offset}`);
-    const least = this.#least.get(node) ?? -1;
-    if (before < 0 && offset < least)
+  #checkImage(node: string, offset: number, atMs: number): void {
+    const previous = this.#offsets.get(node) ?? -1;
+    if (offset <= previous)
+      throw new Violation(this.invariant, `${node} moved from offset ${previous} back to ${offset}`);
+    const minOffset = this.#minOffsets.get(node) ?? -1;
+    if (previous < 0 && offset < minOffset)
       throw new Violation(
         this.invariant,
-        `${node} started with offset ${offset}, but offset ${least} was committed long before its startup`,
+        `${node} started with offset ${offset}, but offset ${minOffset} was committed long before its startup`,
       );
     this.#offsets.set(node, offset);
-    if (offset > (this.#reached.at(-1)?.offset ?? -1)) this.#reached.push({ offset, atMs });
+    if (offset > (this.#firstSeen.at(-1)?.offset ?? -1)) this.#firstSeen.push({ offset, atMs });
   }
 
-  #reachedBy(timeMs: number): number {
-    return this.#reached.findLast(({ atMs }) => atMs <= timeMs)?.offset ?? -1;
+  #highestOffsetAt(timeMs: number): number {
+    return this.#firstSeen.findLast(({ atMs }) => atMs <= timeMs)?.offset ?? -1;
   }
 }

@@ -5,7 +5,7 @@ import { describeChange, type MetadataChange } from '../cluster/cluster-events.t
 import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-interface Fact {
+interface AcknowledgedChange {
   readonly change: MetadataChange;
   /** Every image at or above this offset must contain the change. */
   readonly sinceOffset: number;
@@ -16,46 +16,46 @@ interface Fact {
  * change before acknowledging it, so the change is at or below the highest offset seen on any node by then. A
  * topic may disappear as soon as a client has requested its deletion.
  */
-export class MetadataIsKept implements Checker {
+export class MetadataDurabilityChecker implements Checker {
   readonly invariant = 'an acknowledged metadata change is in every later image';
-  readonly #facts = new Map<Uuid, Fact[]>();
-  readonly #mayBeGone = new Set<Uuid>();
+  readonly #changesByTopic = new Map<Uuid, AcknowledgedChange[]>();
+  readonly #deletionRequested = new Set<Uuid>();
   /** Offsets already checked. One image per offset is enough because they are all equal. */
-  readonly #seen = new Set<number>();
-  #newest: MetadataImage | null = null;
+  readonly #checkedOffsets = new Set<number>();
+  #latestImage: MetadataImage | null = null;
 
   on(event: SimulationEvent): void {
     if (event.kind === 'change-asked' && event.change.type === 'delete')
-      this.#mayBeGone.add(event.change.topicId);
-    else if (event.kind === 'change-acknowledged') this.#acknowledged(event.change);
-    else if (event.kind === 'image') this.#look(event.image, event.node);
+      this.#deletionRequested.add(event.change.topicId);
+    else if (event.kind === 'change-acknowledged') this.#onAcknowledged(event.change);
+    else if (event.kind === 'image') this.#onImage(event.image, event.node);
   }
 
-  #acknowledged(change: MetadataChange): void {
+  #onAcknowledged(change: MetadataChange): void {
     const { topicId } = change;
-    const image = this.#newest;
-    const fact = { change, sinceOffset: image?.provenance.offset ?? 0 };
+    const image = this.#latestImage;
+    const entry = { change, sinceOffset: image?.provenance.offset ?? 0 };
     // A deletion supersedes all earlier changes to the topic.
-    const facts = change.type === 'delete' ? [] : (this.#facts.get(topicId) ?? []);
-    facts.push(fact);
-    this.#facts.set(topicId, facts);
-    if (image !== null) this.#check(fact, image, 'the latest image');
+    const entries = change.type === 'delete' ? [] : (this.#changesByTopic.get(topicId) ?? []);
+    entries.push(entry);
+    this.#changesByTopic.set(topicId, entries);
+    if (image !== null) this.#check(entry, image, 'the latest image');
   }
 
-  #look(image: MetadataImage, node: string): void {
+  #onImage(image: MetadataImage, node: string): void {
     const { offset } = image.provenance;
-    if (this.#seen.has(offset)) return;
-    this.#seen.add(offset);
-    if (offset > (this.#newest?.provenance.offset ?? -1)) this.#newest = image;
-    for (const facts of this.#facts.values())
-      for (const fact of facts) if (fact.sinceOffset <= offset) this.#check(fact, image, node);
+    if (this.#checkedOffsets.has(offset)) return;
+    this.#checkedOffsets.add(offset);
+    if (offset > (this.#latestImage?.provenance.offset ?? -1)) this.#latestImage = image;
+    for (const entries of this.#changesByTopic.values())
+      for (const entry of entries) if (entry.sinceOffset <= offset) this.#check(entry, image, node);
   }
 
-  #check({ change, sinceOffset }: Fact, image: MetadataImage, where: string): void {
-    if (hasChange(image, change, this.#mayBeGone.has(change.topicId))) return;
+  #check({ change, sinceOffset }: AcknowledgedChange, image: MetadataImage, source: string): void {
+    if (hasChange(image, change, this.#deletionRequested.has(change.topicId))) return;
     throw new Violation(
       this.invariant,
-      `${where} at offset ${image.provenance.offset} is missing a change acknowledged at offset ` +
+      `${source} at offset ${image.provenance.offset} is missing a change acknowledged at offset ` +
         `${sinceOffset}: ${describeChange(change)}`,
     );
   }
@@ -65,10 +65,10 @@ export class MetadataIsKept implements Checker {
  * Whether the image reflects the change.
  * @param mayBeDeleted whether a client has requested deletion of the topic
  */
-export function hasChange(image: MetadataImage, change: MetadataChange, mayBeGone: boolean): boolean {
+export function hasChange(image: MetadataImage, change: MetadataChange, mayBeDeleted: boolean): boolean {
   const topic = image.topics.byId(change.topicId);
   if (change.type === 'delete') return topic === undefined;
-  if (topic === undefined) return mayBeGone;
+  if (topic === undefined) return mayBeDeleted;
   switch (change.type) {
     case 'create':
       return topic.name === change.name && topic.partitionCount >= change.partitions;

@@ -5,10 +5,10 @@ import { type Checker, Violation } from './checker.ts';
  * A record from an idempotent producer appears at only one offset, however often it is retried, unless the
  * log is truncated below that offset.
  */
-export class NoDuplicates implements Checker {
+export class IdempotenceChecker implements Checker {
   readonly invariant = 'an idempotent producer writes no duplicates';
   readonly #isIdempotent: (producer: number) => boolean;
-  readonly #places = new Map<PartitionName, Map<string, number>>();
+  readonly #offsetsByKey = new Map<PartitionName, Map<string, number>>();
 
   /** @param isIdempotent whether the producer with the given number is idempotent */
   constructor(isIdempotent: (producer: number) => boolean) {
@@ -17,28 +17,28 @@ export class NoDuplicates implements Checker {
 
   on(event: SimulationEvent): void {
     if (event.kind === 'acknowledged' || event.kind === 'observed')
-      this.#see(event.partition, event.offset, event.record);
+      this.#checkRecord(event.partition, event.offset, event.record);
     if (event.kind === 'audit')
-      for (const { offset, record } of event.records) this.#see(event.partition, offset, record);
+      for (const { offset, record } of event.records) this.#checkRecord(event.partition, offset, record);
     if (event.kind === 'truncated') {
-      const places = this.#of(event.partition);
-      for (const [key, offset] of places) if (offset >= event.end) places.delete(key);
+      const offsets = this.#offsetsIn(event.partition);
+      for (const [key, offset] of offsets) if (offset >= event.end) offsets.delete(key);
     }
   }
 
-  #see(partition: PartitionName, offset: number, record: RecordIdentity): void {
+  #checkRecord(partition: PartitionName, offset: number, record: RecordIdentity): void {
     if (!this.#isIdempotent(record.producer)) return;
-    const places = this.#of(partition);
+    const offsets = this.#offsetsIn(partition);
     const key = recordKey(record);
-    const before = places.get(key);
-    if (before !== undefined && before !== offset)
-      throw new Violation(this.invariant, `${key} appears at both ${partition}@${before} and @${offset}`);
-    places.set(key, offset);
+    const previous = offsets.get(key);
+    if (previous !== undefined && previous !== offset)
+      throw new Violation(this.invariant, `${key} appears at both ${partition}@${previous} and @${offset}`);
+    offsets.set(key, offset);
   }
 
-  #of(partition: PartitionName): Map<string, number> {
-    let places = this.#places.get(partition);
-    if (places === undefined) this.#places.set(partition, (places = new Map()));
-    return places;
+  #offsetsIn(partition: PartitionName): Map<string, number> {
+    let offsets = this.#offsetsByKey.get(partition);
+    if (offsets === undefined) this.#offsetsByKey.set(partition, (offsets = new Map()));
+    return offsets;
   }
 }

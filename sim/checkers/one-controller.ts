@@ -2,7 +2,7 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /** At most one controller becomes active in an epoch, and only once. */
-export class OneController implements Checker {
+export class SingleControllerChecker implements Checker {
   readonly invariant = 'an epoch has at most one active controller';
   readonly #byEpoch = new Map<number, string>();
 

@@ -1,8 +1,8 @@
 import type { SimulationEvent } from '../events.ts';
-import type { GroupAsk, GroupPartition } from '../groups/group-events.ts';
+import type { GroupRequest, GroupPartition } from '../groups/group-events.ts';
 import { type Checker, Violation } from './checker.ts';
 
-type Told = Extract<SimulationEvent, { kind: 'group-told' }>;
+type ResponseEvent = Extract<SimulationEvent, { kind: 'group-told' }>;
 
 interface Owner {
   readonly actor: string;
@@ -16,94 +16,98 @@ interface Owner {
  * to still be a member. Membership is guaranteed from sending a successful request until the shorter of the
  * session and rebalance timeouts has elapsed. A static member's replacement may inherit its partitions.
  */
-export class OneOwner implements Checker {
+export class PartitionOwnershipChecker implements Checker {
   readonly invariant = 'a partition has at most one owner in a group';
   /** The most recent assignee, keyed by group and partition. */
   readonly #owners = new Map<string, Owner>();
   /** The assignee, keyed by group, generation and partition. */
   readonly #assigned = new Map<string, Owner>();
   /** Groups with members that use the consumer protocol. */
-  readonly #withConsumers = new Set<string>();
+  readonly #consumerProtocolGroups = new Set<string>();
   /** The time until which each actor is guaranteed to be a member. */
-  readonly #secureUntilMs = new Map<string, number>();
+  readonly #memberUntilMs = new Map<string, number>();
   /**
    * Keyed by group and instance ID. Maps each actor that requested the member's removal or replacement to the
    * `seq` of the response, which is infinite until the outcome is known.
    */
   readonly #evictions = new Map<string, Map<string, number>>();
-  readonly #vanishes: boolean;
+  readonly #groupsExpire: boolean;
 
   /** @param groupsExpire whether the broker may expire groups, which resets their generations unobserved */
-  constructor(vanishes: boolean) {
-    this.#vanishes = vanishes;
+  constructor(groupsExpire: boolean) {
+    this.#groupsExpire = groupsExpire;
   }
 
   on(event: SimulationEvent): void {
     if (event.kind === 'revoked') this.#revoke(event.group, event.actor, event.partitions);
     if (event.kind === 'group-asked') {
-      if (event.ask.api === 'consumer-heartbeat') this.#withConsumers.add(event.ask.group);
-      if (event.ask.api === 'delete-topic') this.#gone(event.ask);
-      if (evicts(event.ask)) this.#evict(event.ask);
+      if (event.request.api === 'consumer-heartbeat') this.#consumerProtocolGroups.add(event.request.group);
+      if (event.request.api === 'delete-topic') this.#onTopicDeletion(event.request);
+      if (isEviction(event.request)) this.#evict(event.request);
     }
     if (event.kind !== 'group-told') return;
-    const { ask, outcome, secureMs } = event;
-    if (outcome !== 'unknown' && evicts(ask)) this.#evictionsOf(ask).set(ask.actor, event.seq);
-    if (ask.api === 'delete-group' && outcome !== 'refused') this.#forget(ask.group);
+    const { request, outcome, guaranteedMembershipMs } = event;
+    if (outcome !== 'unknown' && isEviction(request))
+      this.#evictionsOf(request).set(request.actor, event.seq);
+    if (request.api === 'delete-group' && outcome !== 'refused') this.#clearGroup(request.group);
     if (outcome !== 'accepted') return;
-    if (secureMs > 0) {
-      const before = this.#secureUntilMs.get(ask.actor) ?? 0;
+    if (guaranteedMembershipMs > 0) {
+      const memberUntilMs = this.#memberUntilMs.get(request.actor) ?? 0;
       // The member may have been removed, lost its partitions and rejoined since its last response.
-      if (before < event.atMs) this.#revoke(ask.group, ask.actor, null);
-      this.#secureUntilMs.set(ask.actor, Math.max(before, ask.atMs + secureMs));
+      if (memberUntilMs < event.atMs) this.#revoke(request.group, request.actor, null);
+      this.#memberUntilMs.set(request.actor, Math.max(memberUntilMs, request.atMs + guaranteedMembershipMs));
     }
     if (event.assigned !== null) this.#assign(event, event.assigned);
   }
 
-  #assign({ ask, atMs, generation }: Told, assigned: readonly GroupPartition[]): void {
-    const { group, actor, memberId, instanceId } = ask;
+  #assign({ request, atMs, generation }: ResponseEvent, assigned: readonly GroupPartition[]): void {
+    const { group, actor, memberId, instanceId } = request;
     const owner: Owner = { actor, memberId, instanceId, generation };
     for (const partition of assigned) {
       const key = `${group} ${partition}`;
-      const inGeneration = `${group} ${generation} ${partition}`;
+      const generationKey = `${group} ${generation} ${partition}`;
       // With the consumer protocol, a partition can change owners within one epoch.
-      const isClassic = ask.api === 'sync' && !this.#withConsumers.has(group);
-      const earlier = this.#assigned.get(inGeneration);
+      const isClassic = request.api === 'sync' && !this.#consumerProtocolGroups.has(group);
+      const earlier = this.#assigned.get(generationKey);
       // A group cannot expire while it has members.
-      if (isClassic && (!this.#vanishes || this.#isSecure(earlier, atMs)))
+      if (isClassic && (!this.#groupsExpire || this.#isGuaranteedMember(earlier, atMs)))
         this.#check(owner, earlier, `${partition} in group ${group}, generation ${generation},`);
-      this.#assigned.set(inGeneration, owner);
-      const present = this.#owners.get(key);
-      if (present !== undefined && present.generation > generation) continue;
-      if (this.#isSecure(present, atMs)) this.#check(owner, present, `${partition} in group ${group}`);
-      if (this.#mayBeEvicted(ask)) this.#owners.delete(key);
+      this.#assigned.set(generationKey, owner);
+      const current = this.#owners.get(key);
+      if (current !== undefined && current.generation > generation) continue;
+      if (this.#isGuaranteedMember(current, atMs))
+        this.#check(owner, current, `${partition} in group ${group}`);
+      if (this.#mayBeEvicted(request)) this.#owners.delete(key);
       else this.#owners.set(key, owner);
     }
   }
 
   /** Whether the owner is guaranteed to be a member at `atMs`. */
-  #isSecure(owner: Owner | undefined, atMs: number): boolean {
-    return owner !== undefined && (this.#secureUntilMs.get(owner.actor) ?? 0) > atMs;
+  #isGuaranteedMember(owner: Owner | undefined, atMs: number): boolean {
+    return owner !== undefined && (this.#memberUntilMs.get(owner.actor) ?? 0) > atMs;
   }
 
   /** Whether the member may have been removed while its response was in flight. */
-  #mayBeEvicted(ask: GroupAsk): boolean {
-    return [...this.#evictionsOf(ask)].some(([actor, seq]) => actor !== ask.actor && seq > ask.seq);
+  #mayBeEvicted(request: GroupRequest): boolean {
+    return [...this.#evictionsOf(request)].some(
+      ([actor, seq]) => actor !== request.actor && seq > request.seq,
+    );
   }
 
-  #evictionsOf({ group, instanceId }: GroupAsk): Map<string, number> {
+  #evictionsOf({ group, instanceId }: GroupRequest): Map<string, number> {
     if (instanceId === null) return new Map();
     const key = `${group} ${instanceId}`;
-    const found = this.#evictions.get(key) ?? new Map<string, number>();
-    this.#evictions.set(key, found);
-    return found;
+    const evictions = this.#evictions.get(key) ?? new Map<string, number>();
+    this.#evictions.set(key, evictions);
+    return evictions;
   }
 
-  #check(owner: Owner, other: Owner | undefined, what: string): void {
+  #check(owner: Owner, other: Owner | undefined, subject: string): void {
     if (other === undefined || other.memberId === owner.memberId || other.actor === owner.actor) return;
     if (owner.instanceId !== null && other.instanceId === owner.instanceId) return;
     throw new Violation(
       this.invariant,
-      `${what} was assigned to ${owner.actor} in generation ${owner.generation}, but ` +
+      `${subject} was assigned to ${owner.actor} in generation ${owner.generation}, but ` +
         `${other.actor} has owned it since generation ${other.generation}`,
     );
   }
@@ -119,27 +123,31 @@ export class OneOwner implements Checker {
    * A member may still own a partition of a deleted topic after the recreated partition is assigned to
    * another member.
    */
-  #gone({ group, values }: GroupAsk): void {
+  #onTopicDeletion({ group, values }: GroupRequest): void {
     for (const partition of values.keys()) this.#owners.delete(`${group} ${partition}`);
   }
 
-  #evict(ask: GroupAsk): void {
-    this.#evictionsOf(ask).set(ask.actor, Number.POSITIVE_INFINITY);
+  #evict(request: GroupRequest): void {
+    this.#evictionsOf(request).set(request.actor, Number.POSITIVE_INFINITY);
     for (const [key, owner] of this.#owners) {
-      if (owner.instanceId === ask.instanceId && owner.actor !== ask.actor && key.startsWith(`${ask.group} `))
+      if (
+        owner.instanceId === request.instanceId &&
+        owner.actor !== request.actor &&
+        key.startsWith(`${request.group} `)
+      )
         this.#owners.delete(key);
     }
   }
 
   /** Clears a deleted group, whose generations restart. */
-  #forget(group: string): void {
+  #clearGroup(group: string): void {
     for (const key of this.#assigned.keys()) if (key.startsWith(`${group} `)) this.#assigned.delete(key);
     for (const key of this.#owners.keys()) if (key.startsWith(`${group} `)) this.#owners.delete(key);
   }
 }
 
 /** Whether the request removes a static member (sent by an administrator) or replaces one. */
-function evicts({ api, memberId, instanceId, generation }: GroupAsk): boolean {
+function isEviction({ api, memberId, instanceId, generation }: GroupRequest): boolean {
   if (instanceId === null) return false;
   return (
     ((api === 'leave' || api === 'join') && memberId === '') ||

@@ -5,17 +5,18 @@ import { type Checker, Violation } from './checker.ts';
  * Acknowledgements, consumers and the final audit all see the same record at an offset, unless the log is
  * truncated below it.
  */
-export class OneValuePerOffset implements Checker {
+export class OffsetConsistencyChecker implements Checker {
   readonly invariant = 'the record at an offset never changes';
   readonly #seen = new Map<PartitionName, Map<number, { readonly key: string; readonly durable: boolean }>>();
 
   on(event: SimulationEvent): void {
     if (event.kind === 'acknowledged' || event.kind === 'observed')
-      this.#see(event.partition, event.offset, event.record, event.durable);
+      this.#checkRecord(event.partition, event.offset, event.record, event.durable);
     if (event.kind === 'audit')
-      for (const { offset, record } of event.records) this.#see(event.partition, offset, record, false);
+      for (const { offset, record } of event.records)
+        this.#checkRecord(event.partition, offset, record, false);
     if (event.kind === 'truncated') {
-      const seen = this.#of(event.partition);
+      const seen = this.#seenIn(event.partition);
       for (const [offset, { key, durable }] of seen) {
         if (offset < event.end) continue;
         if (durable && event.cause === 'power')
@@ -29,17 +30,17 @@ export class OneValuePerOffset implements Checker {
     }
   }
 
-  #see(partition: PartitionName, offset: number, record: RecordIdentity, durable: boolean): void {
-    const seen = this.#of(partition);
+  #checkRecord(partition: PartitionName, offset: number, record: RecordIdentity, durable: boolean): void {
+    const seen = this.#seenIn(partition);
     const key = recordKey(record);
-    const before = seen.get(offset);
-    if (before !== undefined && before.key !== key) {
-      throw new Violation(this.invariant, `${partition}@${offset} changed from ${before.key} to ${key}`);
+    const previous = seen.get(offset);
+    if (previous !== undefined && previous.key !== key) {
+      throw new Violation(this.invariant, `${partition}@${offset} changed from ${previous.key} to ${key}`);
     }
-    if (before === undefined || (durable && !before.durable)) seen.set(offset, { key, durable });
+    if (previous === undefined || (durable && !previous.durable)) seen.set(offset, { key, durable });
   }
 
-  #of(partition: PartitionName): Map<number, { readonly key: string; readonly durable: boolean }> {
+  #seenIn(partition: PartitionName): Map<number, { readonly key: string; readonly durable: boolean }> {
     let seen = this.#seen.get(partition);
     if (seen === undefined) this.#seen.set(partition, (seen = new Map()));
     return seen;

@@ -6,7 +6,7 @@ import { type Checker, Violation } from './checker.ts';
  * is checked. Abandoned records are ignored, because a request on a broken connection may arrive after
  * requests on the next connection.
  */
-export class ProducerOrder implements Checker {
+export class ProducerOrderChecker implements Checker {
   readonly invariant = "a producer's records stay in order";
 
   readonly #abandoned = new Set<string>();
@@ -14,21 +14,21 @@ export class ProducerOrder implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind === 'abandoned') this.#abandoned.add(`${event.partition} ${recordKey(event.record)}`);
     if (event.kind !== 'audit') return;
-    const last = new Map<number, number>();
+    const lastNumbers = new Map<number, number>();
     const seen = new Set<string>();
     for (const { offset, record } of event.records) {
       const key = recordKey(record);
       if (seen.has(key) || this.#abandoned.has(`${event.partition} ${key}`)) continue;
       seen.add(key);
-      const before = last.get(record.producer) ?? -1;
-      if (record.number < before) {
+      const previous = lastNumbers.get(record.producer) ?? -1;
+      if (record.number < previous) {
         throw new Violation(
           this.invariant,
-          `${event.partition}@${offset} contains ${key}, which follows record ${before} from the same ` +
+          `${event.partition}@${offset} contains ${key}, which follows record ${previous} from the same ` +
             'producer',
         );
       }
-      last.set(record.producer, record.number);
+      lastNumbers.set(record.producer, record.number);
     }
   }
 }

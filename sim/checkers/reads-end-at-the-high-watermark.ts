@@ -2,7 +2,7 @@ import type { SimulationEvent } from '../events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /** Leaders and followers return only records below their high watermark to consumers. */
-export class ReadsEndAtTheHighWatermark implements Checker {
+export class ReadUpperBoundChecker implements Checker {
   readonly invariant = 'consumers never read past the high watermark';
 
   on(event: SimulationEvent): void {

@@ -5,7 +5,7 @@ import { type Checker, Violation } from './checker.ts';
  * A consumer receives every record from its position onward exactly once, whichever broker it fetches from.
  * Assumes logs without offset gaps.
  */
-export class ReadsGoOn implements Checker {
+export class ReadContinuityChecker implements Checker {
   readonly invariant = 'consumers neither repeat nor skip records';
 
   on(event: SimulationEvent): void {

@@ -1,12 +1,12 @@
-import type { LogBatch, ReplicaFacts } from '../replication/replication-events.ts';
+import type { LogBatch, ReplicaObservation } from '../replication/replication-events.ts';
 import { isSameBatch } from '../replication/same-batch.ts';
 
 /**
  * Incrementally compares the replicas of a partition with a list of expected batches. Logs start at offset 0
  * and have no gaps, so equal logs have equal batches at equal indexes.
  */
-export class ReplicaProgress {
-  readonly #compared = new Map<number, number>();
+export class ReplicaComparator {
+  readonly #comparedCounts = new Map<number, number>();
 
   /**
    * Compares a replica's batches below `endOffset`, resuming where the previous comparison ended.
@@ -14,30 +14,31 @@ export class ReplicaProgress {
    * @returns the first mismatch, or null if there is none
    */
   compare(
-    { node, batches, kept }: ReplicaFacts,
+    { node, batches, retained }: ReplicaObservation,
     expected: LogBatch[],
     options: { readonly endOffset: number; readonly extend: boolean },
-  ): { readonly has: LogBatch; readonly wants: LogBatch } | null {
-    let place = Math.min(this.#compared.get(node) ?? 0, kept);
-    for (; ; place++) {
-      const has = batches[place];
-      if (has === undefined || has.endOffset > options.endOffset) break;
-      const wants = expected[place];
-      if (wants !== undefined && !isSameBatch(has, wants)) return { has, wants };
-      if (wants !== undefined) continue;
+  ): { readonly actual: LogBatch; readonly expectedBatch: LogBatch } | null {
+    let index = Math.min(this.#comparedCounts.get(node) ?? 0, retained);
+    for (; ; index++) {
+      const actual = batches[index];
+      if (actual === undefined || actual.endOffset > options.endOffset) break;
+      const expectedBatch = expected[index];
+      if (expectedBatch !== undefined && !isSameBatch(actual, expectedBatch))
+        return { actual, expectedBatch };
+      if (expectedBatch !== undefined) continue;
       if (!options.extend) break;
-      expected.push(has);
+      expected.push(actual);
     }
-    this.#compared.set(node, place);
+    this.#comparedCounts.set(node, index);
     return null;
   }
 }
 
 /** Returns the log end offset. */
-export function endOf(batches: readonly LogBatch[]): number {
+export function endOffsetOf(batches: readonly LogBatch[]): number {
   return batches.at(-1)?.endOffset ?? 0;
 }
 
-export function textOf({ offset, endOffset, leaderEpoch, crc }: LogBatch): string {
+export function describeBatch({ offset, endOffset, leaderEpoch, crc }: LogBatch): string {
   return `batch ${offset}..${endOffset - 1} (epoch ${leaderEpoch}, CRC ${crc})`;
 }

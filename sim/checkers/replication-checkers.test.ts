@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { RecordIdentity, SimulationEvent } from '../events.ts';
-import type { LogBatch, ReplicaFacts } from '../replication/replication-events.ts';
+import type { LogBatch, ReplicaObservation } from '../replication/replication-events.ts';
 import { type Checker, Violation } from './checker.ts';
-import { ElectableReplicasHoldAll } from './electable-replicas-hold-all.ts';
-import { FencedBrokersAreNotInSync } from './fenced-brokers-are-not-in-sync.ts';
-import { HighWatermarkIsHeld } from './high-watermark-is-held.ts';
-import { ReadsEndAtTheHighWatermark } from './reads-end-at-the-high-watermark.ts';
-import { ReadsGoOn } from './reads-go-on.ts';
-import { ReplicasAgree } from './replicas-agree.ts';
+import { LeaderCompletenessChecker } from './electable-replicas-hold-all.ts';
+import { FencedIsrChecker } from './fenced-brokers-are-not-in-sync.ts';
+import { HighWatermarkChecker } from './high-watermark-is-held.ts';
+import { ReadUpperBoundChecker } from './reads-end-at-the-high-watermark.ts';
+import { ReadContinuityChecker } from './reads-go-on.ts';
+import { LogMatchingChecker } from './replicas-agree.ts';
 import { replicationCheckers } from './replication-checkers.ts';
 
 /** Builds a log with one single-record batch per letter. The letter determines the CRC. */
@@ -21,75 +21,109 @@ function logOf(letters: string): LogBatch[] {
   }));
 }
 
-function replica(node: number, letters: string, more: Partial<ReplicaFacts> = {}): ReplicaFacts {
+function replica(
+  node: number,
+  letters: string,
+  overrides: Partial<ReplicaObservation> = {},
+): ReplicaObservation {
   return {
     node,
     batches: logOf(letters),
-    kept: 0,
+    retained: 0,
     highWatermark: letters.length,
-    leadsIn: null,
-    isAsRegistered: true,
+    leadershipEpoch: null,
+    isRegistrationCurrent: true,
     isFenced: false,
-    ...more,
+    ...overrides,
   };
 }
 
 function replicas(
   isr: readonly number[],
   elr: readonly number[],
-  ...facts: readonly ReplicaFacts[]
+  ...states: readonly ReplicaObservation[]
 ): SimulationEvent {
-  return { kind: 'replicas', partition: 't-0', leaderEpoch: 1, isr, elr, replicas: facts };
+  return { kind: 'replicas', partition: 't-0', leaderEpoch: 1, isr, elr, replicas: states };
 }
 
-const LEADS = { leadsIn: 1 } as const;
+const AS_LEADER = { leadershipEpoch: 1 } as const;
 
-function holds(checker: Checker, ...events: readonly SimulationEvent[]): void {
+function assertHolds(checker: Checker, ...events: readonly SimulationEvent[]): void {
   for (const event of events) checker.on(event);
 }
 
-function breaks(checker: Checker, ...events: readonly SimulationEvent[]): void {
-  holds(checker, ...events.slice(0, -1));
+function assertViolated(checker: Checker, ...events: readonly SimulationEvent[]): void {
+  assertHolds(checker, ...events.slice(0, -1));
   assert.throws(
-    () => holds(checker, ...events.slice(-1)),
+    () => assertHolds(checker, ...events.slice(-1)),
     (error: Error) => error instanceof Violation && error.invariant === checker.invariant,
   );
 }
 
 suite('replication checkers', () => {
   test('detect a replica whose committed records differ from those committed earlier', () => {
-    const before = replicas([1, 2], [], replica(1, 'abc', LEADS), replica(2, 'abx', { highWatermark: 2 }));
-    holds(new ReplicasAgree(), before, replicas([2], [], replica(2, 'abcd', { kept: 2 })));
-    breaks(new ReplicasAgree(), before, replicas([2], [], replica(2, 'abxd', { kept: 2 })));
-    breaks(new ReplicasAgree(), before, replicas([2], [], replica(2, 'xbcd')));
+    const before = replicas(
+      [1, 2],
+      [],
+      replica(1, 'abc', AS_LEADER),
+      replica(2, 'abx', { highWatermark: 2 }),
+    );
+    assertHolds(new LogMatchingChecker(), before, replicas([2], [], replica(2, 'abcd', { retained: 2 })));
+    assertViolated(new LogMatchingChecker(), before, replicas([2], [], replica(2, 'abxd', { retained: 2 })));
+    assertViolated(new LogMatchingChecker(), before, replicas([2], [], replica(2, 'xbcd')));
   });
 
   test("detect an in-sync replica whose log ends below the leader's high watermark", () => {
-    const short = (more: Partial<ReplicaFacts> = {}): SimulationEvent =>
-      replicas([1, 2], [], replica(1, 'abc', LEADS), replica(2, 'ab', more));
-    breaks(new HighWatermarkIsHeld(), short());
-    holds(new HighWatermarkIsHeld(), short({ isAsRegistered: false }));
-    holds(new HighWatermarkIsHeld(), replicas([1], [], replica(1, 'abc', LEADS), replica(2, 'ab')));
-    const waits = replica(1, 'abc', { ...LEADS, highWatermark: 2 });
-    holds(new HighWatermarkIsHeld(), replicas([1, 2], [], waits, replica(2, 'ab')));
+    const withLaggingFollower = (overrides: Partial<ReplicaObservation> = {}): SimulationEvent =>
+      replicas([1, 2], [], replica(1, 'abc', AS_LEADER), replica(2, 'ab', overrides));
+    assertViolated(new HighWatermarkChecker(), withLaggingFollower());
+    assertHolds(new HighWatermarkChecker(), withLaggingFollower({ isRegistrationCurrent: false }));
+    assertHolds(
+      new HighWatermarkChecker(),
+      replicas([1], [], replica(1, 'abc', AS_LEADER), replica(2, 'ab')),
+    );
+    const waitingLeader = replica(1, 'abc', { ...AS_LEADER, highWatermark: 2 });
+    assertHolds(new HighWatermarkChecker(), replicas([1, 2], [], waitingLeader, replica(2, 'ab')));
   });
 
   test('detect an electable replica with missing or different committed records', () => {
-    const led = replicas([1, 2], [3], replica(1, 'abc', LEADS), replica(2, 'abcd'), replica(3, 'abc'));
-    holds(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abc'), replica(3, 'abc')));
-    breaks(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abc'), replica(3, 'ab')));
-    breaks(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abx'), replica(3, 'abc')));
+    const initial = replicas(
+      [1, 2],
+      [3],
+      replica(1, 'abc', AS_LEADER),
+      replica(2, 'abcd'),
+      replica(3, 'abc'),
+    );
+    assertHolds(
+      new LeaderCompletenessChecker(),
+      initial,
+      replicas([2], [3], replica(2, 'abc'), replica(3, 'abc')),
+    );
+    assertViolated(
+      new LeaderCompletenessChecker(),
+      initial,
+      replicas([2], [3], replica(2, 'abc'), replica(3, 'ab')),
+    );
+    assertViolated(
+      new LeaderCompletenessChecker(),
+      initial,
+      replicas([2], [3], replica(2, 'abx'), replica(3, 'abc')),
+    );
     const fenced = replica(3, 'ab', { isFenced: true });
-    holds(new ElectableReplicasHoldAll(), led, replicas([2], [3], replica(2, 'abc'), fenced));
-    holds(new ElectableReplicasHoldAll(), led, replicas([2], [], replica(2, 'abc'), replica(3, '')));
+    assertHolds(new LeaderCompletenessChecker(), initial, replicas([2], [3], replica(2, 'abc'), fenced));
+    assertHolds(
+      new LeaderCompletenessChecker(),
+      initial,
+      replicas([2], [], replica(2, 'abc'), replica(3, '')),
+    );
   });
 
   test('detect a fenced broker in the ISR, except for the last member when ELR is disabled', () => {
     const fenced = replica(2, 'a', { isFenced: true });
-    breaks(new FencedBrokersAreNotInSync(false), replicas([1, 2], [], replica(1, 'a'), fenced));
-    holds(new FencedBrokersAreNotInSync(false), replicas([2], [], replica(1, 'a'), fenced));
-    breaks(new FencedBrokersAreNotInSync(true), replicas([2], [], replica(1, 'a'), fenced));
-    holds(new FencedBrokersAreNotInSync(true), replicas([1], [2], replica(1, 'a'), fenced));
+    assertViolated(new FencedIsrChecker(false), replicas([1, 2], [], replica(1, 'a'), fenced));
+    assertHolds(new FencedIsrChecker(false), replicas([2], [], replica(1, 'a'), fenced));
+    assertViolated(new FencedIsrChecker(true), replicas([2], [], replica(1, 'a'), fenced));
+    assertHolds(new FencedIsrChecker(true), replicas([1], [2], replica(1, 'a'), fenced));
   });
 
   test('detect a consumer that repeats records, skips ahead or misses a record', () => {
@@ -103,33 +137,33 @@ suite('replication checkers', () => {
       count,
       highWatermark: 8,
     });
-    holds(new ReadsGoOn(), read(5, 8));
-    breaks(new ReadsGoOn(), read(4, 8));
-    breaks(new ReadsGoOn(), read(6, 8));
-    breaks(new ReadsGoOn(), read(5, 8, 2));
+    assertHolds(new ReadContinuityChecker(), read(5, 8));
+    assertViolated(new ReadContinuityChecker(), read(4, 8));
+    assertViolated(new ReadContinuityChecker(), read(6, 8));
+    assertViolated(new ReadContinuityChecker(), read(5, 8, 2));
   });
 
   test('detect a consumer that reads past the high watermark', () => {
     const read = (end: number): SimulationEvent => {
-      const place = { reader: 'r', partition: 't-0', position: 5, first: 5 };
-      return { kind: 'read-on', ...place, end, count: end - 5, highWatermark: 8 };
+      const common = { reader: 'r', partition: 't-0', position: 5, first: 5 };
+      return { kind: 'read-on', ...common, end, count: end - 5, highWatermark: 8 };
     };
-    holds(new ReadsEndAtTheHighWatermark(), read(8));
-    breaks(new ReadsEndAtTheHighWatermark(), read(9));
+    assertHolds(new ReadUpperBoundChecker(), read(8));
+    assertViolated(new ReadUpperBoundChecker(), read(9));
   });
 
   test('check durability only for partitions that must not lose records', () => {
     const record: RecordIdentity = { producer: 0, number: 0 };
-    const facts = { isIdempotent: () => true, areOffsetsPromised: true, hasElr: true };
-    const lose = (partition: string): void => {
-      const checkers = replicationCheckers({ ...facts, isPromised: (name) => name === 'kept-0' });
+    const options = { isIdempotent: () => true, areOffsetsLossless: true, hasElr: true };
+    const loseRecord = (partition: string): void => {
+      const checkers = replicationCheckers({ ...options, isLossless: (name) => name === 'kept-0' });
       const events: SimulationEvent[] = [
         { kind: 'acknowledged', partition, offset: 0, record, durable: true },
         { kind: 'audit', partition, start: 0, records: [] },
       ];
       for (const event of events) for (const checker of checkers) checker.on(event);
     };
-    lose('other-0');
-    assert.throws(() => lose('kept-0'), Violation);
+    loseRecord('other-0');
+    assert.throws(() => loseRecord('kept-0'), Violation);
   });
 });

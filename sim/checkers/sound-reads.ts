@@ -5,7 +5,7 @@ import { type Checker, Violation } from './checker.ts';
  * A consumer never receives a malformed batch, an invalid CRC, an offset gap or an offset it has already
  * passed.
  */
-export class SoundReads implements Checker {
+export class ValidReadsChecker implements Checker {
   readonly invariant = 'fetched batches are valid';
 
   on(event: SimulationEvent): void {

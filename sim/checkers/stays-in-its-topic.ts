@@ -5,20 +5,22 @@ import { type Checker, Violation } from './checker.ts';
  * A record acknowledged or consumed in one partition never appears in another, including a partition of a
  * recreated topic with the same name.
  */
-export class StaysInItsTopic implements Checker {
+export class PartitionIsolationChecker implements Checker {
   readonly invariant = 'a record appears in only one partition';
-  readonly #home = new Map<string, PartitionName>();
+  readonly #partitionByKey = new Map<string, PartitionName>();
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'acknowledged' || event.kind === 'observed') this.#see(event.partition, event.record);
-    if (event.kind === 'audit') for (const { record } of event.records) this.#see(event.partition, record);
+    if (event.kind === 'acknowledged' || event.kind === 'observed')
+      this.#checkRecord(event.partition, event.record);
+    if (event.kind === 'audit')
+      for (const { record } of event.records) this.#checkRecord(event.partition, record);
   }
 
-  #see(partition: PartitionName, record: RecordIdentity): void {
+  #checkRecord(partition: PartitionName, record: RecordIdentity): void {
     const key = recordKey(record);
-    const home = this.#home.get(key);
-    if (home === undefined) this.#home.set(key, partition);
-    else if (home !== partition)
-      throw new Violation(this.invariant, `${key} appears in both ${home} and ${partition}`);
+    const original = this.#partitionByKey.get(key);
+    if (original === undefined) this.#partitionByKey.set(key, partition);
+    else if (original !== partition)
+      throw new Violation(this.invariant, `${key} appears in both ${original} and ${partition}`);
   }
 }

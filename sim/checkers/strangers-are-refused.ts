@@ -1,5 +1,5 @@
 import type { SimulationEvent } from '../events.ts';
-import type { GroupAsk } from '../groups/group-events.ts';
+import type { GroupRequest } from '../groups/group-events.ts';
 import { type Checker, Violation } from './checker.ts';
 
 /**
@@ -7,14 +7,14 @@ import { type Checker, Violation } from './checker.ts';
  * been acknowledged. Commits without a member ID are rejected while the group is guaranteed to have a member.
  * A broker restart resets both checks, because membership is only persisted once per generation.
  */
-export class StrangersAreRefused implements Checker {
+export class GroupMembershipChecker implements Checker {
   readonly invariant = 'requests from non-members are rejected';
   /** The `seq` at which each membership ended, keyed by group and member ID. */
-  readonly #strangers = new Map<string, number>();
+  readonly #formerMembers = new Map<string, number>();
   /** The current static member and the `seq` of its join request, keyed by group and instance ID. */
-  readonly #places = new Map<string, { readonly memberId: string; readonly askedSeq: number }>();
+  readonly #staticMembers = new Map<string, { readonly memberId: string; readonly requestSeq: number }>();
   /** The period during which an actor is guaranteed to be a member, keyed by group and actor. */
-  readonly #sure = new Map<
+  readonly #guaranteedMembers = new Map<
     string,
     {
       readonly group: string;
@@ -29,77 +29,81 @@ export class StrangersAreRefused implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind === 'broker-started') {
       this.#startedSeq = event.seq;
-      this.#strangers.clear();
-      this.#places.clear();
-      this.#sure.clear();
+      this.#formerMembers.clear();
+      this.#staticMembers.clear();
+      this.#guaranteedMembers.clear();
     }
     // Once the request is sent, the affected member may be removed at any time.
-    if (event.kind === 'group-asked' && event.ask.api === 'leave') this.#leaving(event.ask);
-    if (event.kind === 'group-asked' && event.ask.api === 'join') this.#replacing(event.ask);
+    if (event.kind === 'group-asked' && event.request.api === 'leave') this.#onLeaveRequest(event.request);
+    if (event.kind === 'group-asked' && event.request.api === 'join') this.#onJoinRequest(event.request);
     if (event.kind !== 'group-told') return;
-    const { ask, seq, outcome } = event;
-    if (outcome !== 'accepted' || ask.seq < this.#startedSeq) return;
-    if (ask.api === 'leave') {
-      if (ask.memberId !== '') this.#strangers.set(`${ask.group} ${ask.memberId}`, seq);
+    const { request, seq, outcome } = event;
+    if (outcome !== 'accepted' || request.seq < this.#startedSeq) return;
+    if (request.api === 'leave') {
+      if (request.memberId !== '') this.#formerMembers.set(`${request.group} ${request.memberId}`, seq);
       return;
     }
     // Fetching offsets does not require membership.
-    if (ask.api === 'fetch') return;
+    if (request.api === 'fetch') return;
     // With the consumer protocol, a member may rejoin with the same member ID.
-    if (ask.api === 'consumer-heartbeat' && ask.generation === 0)
-      this.#strangers.delete(`${ask.group} ${ask.memberId}`);
-    if (ask.memberId !== '') {
-      const since = this.#strangers.get(`${ask.group} ${ask.memberId}`);
-      if (since !== undefined && since < ask.seq) {
+    if (request.api === 'consumer-heartbeat' && request.generation === 0)
+      this.#formerMembers.delete(`${request.group} ${request.memberId}`);
+    if (request.memberId !== '') {
+      const endedSeq = this.#formerMembers.get(`${request.group} ${request.memberId}`);
+      if (endedSeq !== undefined && endedSeq < request.seq) {
         throw new Violation(
           this.invariant,
-          `${ask.api} #${ask.seq} from ${ask.memberId} was accepted, but its membership ended at #${since}`,
+          `${request.api} #${request.seq} from ${request.memberId} was accepted, but its membership ended at #${endedSeq}`,
         );
       }
-    } else if (ask.api === 'commit') this.#checkOutsider(event);
-    if (ask.api === 'join' && ask.instanceId !== null) this.#takePlace(event);
-    if (event.secureMs > 0) {
-      const { group, actor, instanceId } = ask;
-      const untilMs = ask.atMs + event.secureMs;
-      this.#sure.set(`${group} ${actor}`, { group, instanceId, fromSeq: seq, untilMs });
+    } else if (request.api === 'commit') this.#checkNonMemberCommit(event);
+    if (request.api === 'join' && request.instanceId !== null) this.#onStaticJoin(event);
+    if (event.guaranteedMembershipMs > 0) {
+      const { group, actor, instanceId } = request;
+      const untilMs = request.atMs + event.guaranteedMembershipMs;
+      this.#guaranteedMembers.set(`${group} ${actor}`, { group, instanceId, fromSeq: seq, untilMs });
     }
   }
 
-  #takePlace({ ask, seq, memberId }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
-    const place = `${ask.group} ${ask.instanceId}`;
-    const present = this.#places.get(place);
+  #onStaticJoin({ request, seq, memberId }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
+    const instanceKey = `${request.group} ${request.instanceId}`;
+    const current = this.#staticMembers.get(instanceKey);
     // Concurrent joins with the same instance ID may have been processed in either order.
     if (
-      present !== undefined &&
-      present.memberId !== memberId &&
-      present.askedSeq < ask.seq &&
-      ask.memberId === ''
+      current !== undefined &&
+      current.memberId !== memberId &&
+      current.requestSeq < request.seq &&
+      request.memberId === ''
     )
-      this.#strangers.set(`${ask.group} ${present.memberId}`, seq);
-    if (present === undefined || present.askedSeq < ask.seq)
-      this.#places.set(place, { memberId, askedSeq: ask.seq });
+      this.#formerMembers.set(`${request.group} ${current.memberId}`, seq);
+    if (current === undefined || current.requestSeq < request.seq)
+      this.#staticMembers.set(instanceKey, { memberId, requestSeq: request.seq });
   }
 
-  #leaving({ group, actor, memberId }: { group: string; actor: string; memberId: string }): void {
-    if (memberId !== '') this.#sure.delete(`${group} ${actor}`);
+  #onLeaveRequest({ group, actor, memberId }: { group: string; actor: string; memberId: string }): void {
+    if (memberId !== '') this.#guaranteedMembers.delete(`${group} ${actor}`);
     // An administrator's request does not identify the actor that it removes.
-    else this.#sure.clear();
+    else this.#guaranteedMembers.clear();
   }
 
   /** Joining with another member's instance ID replaces that member, even if the response is lost. */
-  #replacing({ group, actor, instanceId }: GroupAsk): void {
+  #onJoinRequest({ group, actor, instanceId }: GroupRequest): void {
     if (instanceId === null) return;
-    for (const [member, sure] of this.#sure)
-      if (sure.group === group && sure.instanceId === instanceId && member !== `${group} ${actor}`)
-        this.#sure.delete(member);
+    for (const [member, membership] of this.#guaranteedMembers)
+      if (
+        membership.group === group &&
+        membership.instanceId === instanceId &&
+        member !== `${group} ${actor}`
+      )
+        this.#guaranteedMembers.delete(member);
   }
 
-  #checkOutsider({ ask, atMs }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
-    for (const [member, { group, fromSeq, untilMs }] of this.#sure) {
-      if (group === ask.group && fromSeq < ask.seq && untilMs > atMs)
+  #checkNonMemberCommit({ request, atMs }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
+    for (const [member, { group, fromSeq, untilMs }] of this.#guaranteedMembers) {
+      if (group === request.group && fromSeq < request.seq && untilMs > atMs)
         throw new Violation(
           this.invariant,
-          `commit #${ask.seq} without a member ID was accepted for group ${group}, although ` +
+          `commit #${request.seq} without a member ID was accepted for group ${group}, although ` +
             `${member} was a member`,
         );
     }

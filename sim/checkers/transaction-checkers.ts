@@ -1,16 +1,16 @@
-import { AcknowledgedIsKept } from './acknowledged-is-kept.ts';
+import { AcknowledgedRecordsChecker } from './acknowledged-is-kept.ts';
 import type { Checker } from './checker.ts';
-import { ElectableReplicasHoldAll } from './electable-replicas-hold-all.ts';
-import { HighWatermarkIsHeld } from './high-watermark-is-held.ts';
-import { NoDuplicates } from './no-duplicates.ts';
-import { ObservedIsKept } from './observed-is-kept.ts';
-import { OneValuePerOffset } from './one-value-per-offset.ts';
-import { OnlyCommittedIsRead } from './only-committed-is-read.ts';
-import { ProducerOrder } from './producer-order.ts';
-import { ReadsEndAtTheHighWatermark } from './reads-end-at-the-high-watermark.ts';
-import { ReplicasAgree } from './replicas-agree.ts';
-import { SoundReads } from './sound-reads.ts';
-import { TransactionsAreWhole } from './transactions-are-whole.ts';
+import { LeaderCompletenessChecker } from './electable-replicas-hold-all.ts';
+import { HighWatermarkChecker } from './high-watermark-is-held.ts';
+import { IdempotenceChecker } from './no-duplicates.ts';
+import { ConsumedRecordsChecker } from './observed-is-kept.ts';
+import { OffsetConsistencyChecker } from './one-value-per-offset.ts';
+import { ReadCommittedChecker } from './only-committed-is-read.ts';
+import { ProducerOrderChecker } from './producer-order.ts';
+import { ReadUpperBoundChecker } from './reads-end-at-the-high-watermark.ts';
+import { LogMatchingChecker } from './replicas-agree.ts';
+import { ValidReadsChecker } from './sound-reads.ts';
+import { TransactionAtomicityChecker } from './transactions-are-whole.ts';
 
 /**
  * Returns the checkers for the transaction scenario, in which no partition may lose data. A record is treated
@@ -18,17 +18,17 @@ import { TransactionsAreWhole } from './transactions-are-whole.ts';
  */
 export function transactionCheckers(): Checker[] {
   return [
-    new OnlyCommittedIsRead(),
-    new TransactionsAreWhole(),
-    new AcknowledgedIsKept(),
-    new ObservedIsKept(),
-    new OneValuePerOffset(),
-    new NoDuplicates(() => true),
-    new ProducerOrder(),
-    new ReplicasAgree(),
-    new ElectableReplicasHoldAll(),
-    new ReadsEndAtTheHighWatermark(),
-    new HighWatermarkIsHeld(),
-    new SoundReads(),
+    new ReadCommittedChecker(),
+    new TransactionAtomicityChecker(),
+    new AcknowledgedRecordsChecker(),
+    new ConsumedRecordsChecker(),
+    new OffsetConsistencyChecker(),
+    new IdempotenceChecker(() => true),
+    new ProducerOrderChecker(),
+    new LogMatchingChecker(),
+    new LeaderCompletenessChecker(),
+    new ReadUpperBoundChecker(),
+    new HighWatermarkChecker(),
+    new ValidReadsChecker(),
   ];
 }

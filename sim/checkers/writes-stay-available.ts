@@ -9,7 +9,7 @@ const HEALTHY_WRITE_MS = 1_000;
  * partition with `min.insync.replicas` healthy replicas accepts them again within the fault's recovery bound,
  * while the fault is still active.
  */
-export class WritesStayAvailable implements Checker {
+export class WriteAvailabilityChecker implements Checker {
   readonly invariant = 'a partition with enough healthy replicas accepts writes in time';
   #fault: Extract<SimulationEvent, { kind: 'fault-begins' }> | null = null;
 

@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { reportOf, type RunReport, type Task } from '../report.ts';
+import { toReport, type RunReport, type Task } from '../report.ts';
 import { simulate } from '../run.ts';
 
 /**
@@ -12,48 +12,49 @@ export async function runTasks(
   jobs: number,
   onReport: (report: RunReport) => 'continue' | 'stop',
 ): Promise<void> {
-  const left = tasks[Symbol.iterator]();
+  const iterator = tasks[Symbol.iterator]();
   let stopped = false;
   const next = (): Task | null => {
-    const step = stopped ? null : left.next();
+    const step = stopped ? null : iterator.next();
     return step === null || step.done === true ? null : step.value;
   };
-  const take = (report: RunReport): void => {
+  const handleReport = (report: RunReport): void => {
     if (onReport(report) === 'stop') stopped = true;
   };
   if (jobs > 1) {
-    await Promise.all(Array.from({ length: jobs }, () => runInChild(next, take)));
+    await Promise.all(Array.from({ length: jobs }, () => runInChild(next, handleReport)));
     return;
   }
-  for (let task = next(); task !== null; task = next()) take(reportOf(task, await simulate(task)));
+  for (let task = next(); task !== null; task = next()) handleReport(toReport(task, await simulate(task)));
 }
 
 /**
  * Feeds tasks to a child process one at a time. If the child exits without a result, its current task is
  * reported as failed.
  */
-function runInChild(next: () => Task | null, take: (report: RunReport) => void): Promise<void> {
+function runInChild(next: () => Task | null, handleReport: (report: RunReport) => void): Promise<void> {
   return new Promise((resolve) => {
     const child: ChildProcess = fork(join(import.meta.dirname, 'worker.ts'));
     let running: Task | null = null;
-    const give = (): void => {
+    const sendNextTask = (): void => {
       running = next();
       if (running === null) child.disconnect();
       else child.send(running);
     };
     child.on('message', (report: RunReport) => {
-      take(report);
-      give();
+      handleReport(report);
+      sendNextTask();
     });
     child.on('exit', (code, signal) => {
-      if (running !== null) take(lost(running, `the worker process exited with ${signal ?? code}`));
+      if (running !== null)
+        handleReport(failedReport(running, `the worker process exited with ${signal ?? code}`));
       resolve();
     });
-    give();
+    sendNextTask();
   });
 }
 
-function lost(task: Task, failure: string): RunReport {
+function failedReport(task: Task, failure: string): RunReport {
   return {
     task,
     seed: task.seed,

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { Violation } from '../checkers/checker.ts';
-import { isMishap } from '../raft/mishaps.ts';
+import { isFaultName } from '../raft/mishaps.ts';
 import { describeFailure } from '../raft/report.ts';
 import { DEFAULT_EVENTS, type RaftResult, type RaftRun, simulateRaft } from '../raft/run.ts';
 import { RAFT_SCENARIOS, type RaftScenarioName } from '../raft/scenario.ts';
@@ -45,7 +45,7 @@ const { values } = parseArgs({
 });
 
 /** Totals over a range of seeds. */
-interface Tally {
+interface Totals {
   seeds: number;
   failed: number;
   events: number;
@@ -60,7 +60,7 @@ function fail(message: string): never {
   process.exit(2);
 }
 
-function wholeNumber(name: string, text: string): number {
+function parseNonNegativeInt(name: string, text: string): number {
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value < 0)
     fail(`--${name} must be a non-negative integer, not "${text}"`);
@@ -69,40 +69,40 @@ function wholeNumber(name: string, text: string): number {
 
 function optionalNumber(name: 'nodes' | 'events'): number | undefined {
   const text = values[name];
-  return text === undefined ? undefined : wholeNumber(name, text);
+  return text === undefined ? undefined : parseNonNegativeInt(name, text);
 }
 
-function scenarioNamed(text: string | undefined): RaftScenarioName | undefined {
-  const known = RAFT_SCENARIOS.find((name) => name === text);
-  if (text !== undefined && known === undefined) {
+function parseScenario(text: string | undefined): RaftScenarioName | undefined {
+  const scenario = RAFT_SCENARIOS.find((name) => name === text);
+  if (text !== undefined && scenario === undefined) {
     fail(`unknown scenario "${text}"; expected one of ${RAFT_SCENARIOS.join(', ')}`);
   }
-  return known;
+  return scenario;
 }
 
-function mishapsNamed(text: string | undefined): readonly string[] {
+function parseFaults(text: string | undefined): readonly string[] {
   const names = text?.split(',') ?? [];
-  const unknown = names.find((name) => name !== 'weather' && !isMishap(name));
+  const unknown = names.find((name) => name !== 'weather' && !isFaultName(name));
   if (unknown !== undefined) fail(`unknown fault "${unknown}"`);
   return names;
 }
 
 function report(result: RaftResult, run: RaftRun): void {
   const { seed, scenario, events, virtualMs, committed, epochs, hash, failure } = result;
-  const facts = `seed ${seed} ${scenario.name}: ${events} events, ${(virtualMs / 1000).toFixed(1)} virtual s, ${committed} committed, epoch ${epochs}, hash ${hash}`;
+  const summary = `seed ${seed} ${scenario.name}: ${events} events, ${(virtualMs / 1000).toFixed(1)} virtual s, ${committed} committed, epoch ${epochs}, hash ${hash}`;
   if (failure === null) {
-    if (!values.trace && count > 1) return;
-    return console.log(`ok     ${facts}`);
+    if (!values.trace && seedCount > 1) return;
+    return console.log(`ok     ${summary}`);
   }
   if (!values.trace) for (const line of describeFailure(result)) console.log(line);
-  const what = failure instanceof Violation ? failure.message : (failure.stack ?? String(failure));
+  const details = failure instanceof Violation ? failure.message : (failure.stack ?? String(failure));
   const without = run.without?.length ? ` --without ${run.without.join(',')}` : '';
-  const again = `npm run sim:raft -- --seed ${seed} --scenario ${scenario.name}${run.nodes === undefined ? '' : ` --nodes ${run.nodes}`}${run.events === undefined ? '' : ` --events ${run.events}`}${without} --trace`;
-  console.log(`FAILED ${facts}\n       ${what}\n       replay: ${again}`);
+  const replayCommand = `npm run sim:raft -- --seed ${seed} --scenario ${scenario.name}${run.nodes === undefined ? '' : ` --nodes ${run.nodes}`}${run.events === undefined ? '' : ` --events ${run.events}`}${without} --trace`;
+  console.log(`FAILED ${summary}\n       ${details}\n       replay: ${replayCommand}`);
 }
 
-function runHere(): Tally {
-  const tally: Tally = {
+function runInProcess(): Totals {
+  const totals: Totals = {
     seeds: 0,
     failed: 0,
     events: 0,
@@ -111,72 +111,80 @@ function runHere(): Tally {
     elections: 0,
     stranded: 0,
   };
-  const scenario = scenarioNamed(values.scenario);
+  const scenario = parseScenario(values.scenario);
   const print = values.trace ? (line: string): void => console.log(line) : undefined;
-  for (let seed = first; seed < first + count; seed++) {
+  for (let seed = firstSeed; seed < firstSeed + seedCount; seed++) {
     const run: RaftRun = {
       seed,
       scenario,
       nodes: optionalNumber('nodes'),
       events: optionalNumber('events'),
-      without: mishapsNamed(values.without),
+      without: parseFaults(values.without),
     };
     const result = simulateRaft({ ...run, print });
-    tally.seeds++;
-    tally.events += result.events;
-    tally.virtualMs += result.virtualMs;
-    tally.committed += result.committed;
-    tally.elections += result.epochs;
-    if (result.isStranded) tally.stranded++;
+    totals.seeds++;
+    totals.events += result.events;
+    totals.virtualMs += result.virtualMs;
+    totals.committed += result.committed;
+    totals.elections += result.epochs;
+    if (result.hasLostQuorum) totals.stranded++;
     report(result, run);
     if (result.failure === null) continue;
-    tally.failed++;
+    totals.failed++;
     if (values.shrink) {
       const smaller = shrink(run, result, (line) => console.log(`       ${line}`));
       report(simulateRaft({ ...smaller, print }), smaller);
     }
     if (values.bail || result.failure.message.includes(values.until ?? '\0')) break;
   }
-  return tally;
+  return totals;
 }
 
 /**
  * Splits the seeds across child processes. Each child prints its failures and sends its totals to the parent.
  */
-async function runInJobs(jobs: number): Promise<Tally> {
-  const share = Math.ceil(count / jobs);
-  const shares: Promise<Tally>[] = [];
-  for (let from = first; from < first + count; from += share) {
-    shares.push(runJob(from, Math.min(share, first + count - from)));
+async function runInJobs(jobs: number): Promise<Totals> {
+  const seedsPerJob = Math.ceil(seedCount / jobs);
+  const results: Promise<Totals>[] = [];
+  for (let from = firstSeed; from < firstSeed + seedCount; from += seedsPerJob) {
+    results.push(runJob(from, Math.min(seedsPerJob, firstSeed + seedCount - from)));
   }
-  const tallies = await Promise.all(shares);
-  return tallies.reduce((a, b) => {
-    for (const name of Object.keys(a) as (keyof Tally)[]) a[name] += b[name];
+  const jobTotals = await Promise.all(results);
+  return jobTotals.reduce((a, b) => {
+    for (const name of Object.keys(a) as (keyof Totals)[]) a[name] += b[name];
     return a;
   });
 }
 
-function runJob(from: number, seeds: number): Promise<Tally> {
-  const passed = (['scenario', 'nodes', 'events', 'without', 'until'] as const).flatMap((name) => {
+function runJob(from: number, seeds: number): Promise<Totals> {
+  const forwardedOptions = (['scenario', 'nodes', 'events', 'without', 'until'] as const).flatMap((name) => {
     const value = values[name];
     return value === undefined ? [] : [`--${name}`, value];
   });
   const flags = (['trace', 'bail', 'shrink'] as const).flatMap((name) => (values[name] ? [`--${name}`] : []));
-  const args = [import.meta.filename, '--seed', String(from), '--seeds', String(seeds), ...passed, ...flags];
+  const args = [
+    import.meta.filename,
+    '--seed',
+    String(from),
+    '--seeds',
+    String(seeds),
+    ...forwardedOptions,
+    ...flags,
+  ];
   const child = spawn(process.execPath, args, {
     stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     env: { ...process.env, SIM_RAFT_JOB: '1' },
   });
   return new Promise((resolve, reject) => {
-    let tally: Tally | null = null;
+    let totals: Totals | null = null;
     child.on('message', (message) => {
-      tally = message as Tally;
+      totals = message as Totals;
     });
     child.on('error', reject);
     child.on('exit', (code) => {
-      if (tally === null)
+      if (totals === null)
         reject(new Error(`the worker process for the seeds starting at ${from} exited with code ${code}`));
-      else resolve(tally);
+      else resolve(totals);
     });
   });
 }
@@ -185,21 +193,21 @@ if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-const first = values.fresh ? randomInt(1, 2 ** 31) : wholeNumber('seed', values.seed);
-const count = wholeNumber('seeds', values.seeds);
-const jobs = Math.min(wholeNumber('jobs', values.jobs), count);
+const firstSeed = values.fresh ? randomInt(1, 2 ** 31) : parseNonNegativeInt('seed', values.seed);
+const seedCount = parseNonNegativeInt('seeds', values.seeds);
+const jobs = Math.min(parseNonNegativeInt('jobs', values.jobs), seedCount);
 const startedMs = performance.now();
-const tally = jobs > 1 ? await runInJobs(jobs) : runHere();
+const totals = jobs > 1 ? await runInJobs(jobs) : runInProcess();
 if (process.send !== undefined && process.env['SIM_RAFT_JOB'] !== undefined) {
-  await new Promise((resolve) => process.send?.(tally, resolve));
-} else if (count > 1) {
+  await new Promise((resolve) => process.send?.(totals, resolve));
+} else if (seedCount > 1) {
   const seconds = (performance.now() - startedMs) / 1000;
-  const rate = Math.round(tally.events / seconds);
+  const rate = Math.round(totals.events / seconds);
   console.log(
-    `${tally.seeds} seeds from ${first}: ${tally.failed} failed; ${tally.events} events in ` +
-      `${seconds.toFixed(1)} s (${rate}/s), ${Math.round(tally.virtualMs / 60_000)} virtual min, ` +
-      `${tally.elections} epochs, ${tally.committed} offsets committed, ${tally.stranded} runs lost a ` +
+    `${totals.seeds} seeds from ${firstSeed}: ${totals.failed} failed; ${totals.events} events in ` +
+      `${seconds.toFixed(1)} s (${rate}/s), ${Math.round(totals.virtualMs / 60_000)} virtual min, ` +
+      `${totals.elections} epochs, ${totals.committed} offsets committed, ${totals.stranded} runs lost a ` +
       'majority of disks',
   );
 }
-process.exit(tally.failed === 0 ? 0 : 1);
+process.exit(totals.failed === 0 ? 0 : 1);

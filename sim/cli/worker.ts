@@ -1,11 +1,11 @@
 // Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
-import { reportOf, type Task } from '../report.ts';
+import { toReport, type Task } from '../report.ts';
 import { simulate } from '../run.ts';
 
 process.on('message', (task: Task) => {
   simulate(task).then(
-    (result) => process.send?.(reportOf(task, result)),
+    (result) => process.send?.(toReport(task, result)),
     (error: unknown) => {
       throw error;
     },

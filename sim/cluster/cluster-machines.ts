@@ -4,12 +4,12 @@ import { Violation } from '../checkers/checker.ts';
 import type { CrashKind } from '../machine-disk.ts';
 import { MachineDown } from '../virtual/machine-down.ts';
 import { SECOND_DIRECTORY } from '../node.ts';
-import { liftTroubles, troubleDisk } from '../trouble.ts';
+import { clearFaults, injectDiskFault } from '../trouble.ts';
 import { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../world.ts';
-import { type ClusterIdentity, ClusterNode, votersOf } from './cluster-node.ts';
+import { type ClusterIdentity, ClusterNode, initialVoters } from './cluster-node.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
-import { ClusterTrouble } from './cluster-trouble.ts';
+import { NetworkFaults } from './cluster-trouble.ts';
 import { isDestructive, type NodeFaultPlan } from './node-fault-kinds.ts';
 import { injectNodeFault } from './node-faults.ts';
 
@@ -17,25 +17,25 @@ import { injectNodeFault } from './node-faults.ts';
 export type UncleanStop = CrashKind | 'disk';
 
 /** Maximum time that a node runs with a partially failed disk before it is restarted. */
-const LIMP_MS = 2_000;
-const OPERATIONS_AHEAD = 30;
-const AT_OPERATION = 0.3;
+const MAX_DEGRADED_MS = 2_000;
+const MAX_OPERATIONS_BEFORE_CRASH = 30;
+const CRASH_AT_OPERATION_PROBABILITY = 0.3;
 /** Virtual time in which a healed cluster must have converged. */
-const HEAL_LIMIT_MS = 90_000;
+const HEAL_TIMEOUT_MS = 90_000;
 /** Number of events between checks of the brokers' internal invariants. */
-const EVENTS_BETWEEN_LOOKS = 100;
+const EVENTS_BETWEEN_CHECKS = 100;
 const LIVENESS = 'a healed cluster serves all clients';
 
 /** Hooks that let a run restrict and observe node failures. */
-export interface MachineRules {
+export interface MachineHooks {
   /** Whether the node may crash in this way now. By default, any crash is allowed. */
-  readonly mayStop?: (node: ClusterNode, kind: UncleanStop) => boolean;
+  readonly canCrash?: (node: ClusterNode, kind: UncleanStop) => boolean;
   /** Called on every unclean shutdown. */
   readonly onCrash?: (node: ClusterNode, kind: UncleanStop) => void;
   /** Called when a running node loses records. */
   readonly onDataLoss?: (node: ClusterNode) => void;
   /** Called periodically to inspect the state of the nodes. */
-  readonly look?: () => void;
+  readonly inspect?: () => void;
 }
 
 /** Starts and stops the machines of a cluster, schedules their faults, and heals them at the end of a run. */
@@ -46,8 +46,8 @@ export class ClusterMachines {
   readonly #world: World;
   readonly #plan: ClusterPlan;
   readonly #random: Random;
-  readonly #trouble: ClusterTrouble;
-  readonly #rules: MachineRules;
+  readonly #networkFaults: NetworkFaults;
+  readonly #hooks: MachineHooks;
   /**
    * Callbacks that lift each node's active `NodeFaultPlan` fault. A node has at most one such fault at a
    * time.
@@ -55,23 +55,23 @@ export class ClusterMachines {
   readonly #nodeFaults = new Map<ClusterNode, () => void>();
   /** Nodes that must not be started yet. */
   readonly #heldDown = new Set<ClusterNode>();
-  #lookAt = 0;
+  #nextCheckEvent = 0;
   #healing = false;
 
   /** @param clients client hosts, which network partitions can also affect */
-  constructor(world: World, plan: ClusterPlan, clients: readonly string[], rules: MachineRules = {}) {
+  constructor(world: World, plan: ClusterPlan, clients: readonly string[], hooks: MachineHooks = {}) {
     this.#world = world;
     this.#plan = plan;
-    this.#rules = rules;
+    this.#hooks = hooks;
     const { clock } = world;
     const random = (this.#random = world.random.fork());
     const internet = (this.internet = new VirtualInternet({ clock, random: world.random.fork() }));
     const identity = (this.identity = {
       clusterId: randomUuid(random),
-      voters: votersOf(plan.nodes, () => randomUuid(random)),
+      voters: initialVoters(plan.nodes, () => randomUuid(random)),
     });
     this.nodes = plan.nodes.map((node) => new ClusterNode(world, internet, node, { plan, identity }));
-    this.#trouble = new ClusterTrouble(world, internet, { nodes: this.nodes, clients }, random);
+    this.#networkFaults = new NetworkFaults(world, internet, { nodes: this.nodes, clients }, random);
     // The process exits immediately, and its supervisor restarts it.
     for (const node of this.nodes) node.onStorageLost = () => this.#crash(node, 'kill');
   }
@@ -91,26 +91,27 @@ export class ClusterMachines {
   async drive(condition: () => boolean, limitMs: number): Promise<boolean> {
     const { clock } = this.#world;
     const endMs = clock.monotonicMs() + limitMs;
-    const look = (): boolean => {
-      this.#lookAfter();
+    const isDone = (): boolean => {
+      this.#checkNodes();
       return this.#world.failure !== null || condition();
     };
     for (;;) {
       try {
-        return await clock.driveUntilTrue(look, endMs - clock.monotonicMs());
+        return await clock.driveUntilTrue(isDone, endMs - clock.monotonicMs());
       } catch (error) {
         if (!(error instanceof MachineDown)) throw error;
       }
     }
   }
 
-  #lookAfter(): void {
-    for (const node of this.nodes) if (node.machine.fell !== null) this.#crash(node, node.machine.fell);
+  #checkNodes(): void {
+    for (const node of this.nodes)
+      if (node.machine.pendingCrash !== null) this.#crash(node, node.machine.pendingCrash);
     const { eventsRun } = this.#world.clock;
-    if (eventsRun < this.#lookAt) return;
-    this.#lookAt = eventsRun + EVENTS_BETWEEN_LOOKS;
-    for (const { machine } of this.nodes) this.#world.inside(() => machine.broker?.checkInvariants());
-    this.#rules.look?.();
+    if (eventsRun < this.#nextCheckEvent) return;
+    this.#nextCheckEvent = eventsRun + EVENTS_BETWEEN_CHECKS;
+    for (const { machine } of this.nodes) this.#world.checkInternal(() => machine.broker?.checkInvariants());
+    this.#hooks.inspect?.();
   }
 
   // Fault injection
@@ -127,39 +128,39 @@ export class ClusterMachines {
   }
 
   /** Starts injecting the scenario's faults. */
-  planFaults(): void {
-    const { stopEveryMs, cutEveryMs, freezeEveryMs, dropConnectionEveryMs } = this.#plan.faults;
-    const { diskTroubleEveryMs, diskTroubles, isolateEveryMs = 0 } = this.#plan.faults;
+  scheduleFaults(): void {
+    const { stopEveryMs, partitionEveryMs, freezeEveryMs, dropConnectionEveryMs } = this.#plan.faults;
+    const { diskFaultEveryMs, diskFaults, isolateEveryMs = 0 } = this.#plan.faults;
     // These faults overlap, so any node can lose contact with the quorum.
-    for (const { machine } of this.nodes) machine.logCheck.injected('no-quorum');
+    for (const { machine } of this.nodes) machine.logCheck.recordFault('no-quorum');
     this.every(this.#plan.faults.directoryFailsEveryMs ?? 0, () =>
       this.#failDirectory(this.#random.pick(this.nodes)),
     );
     this.every(stopEveryMs, () => this.#stop(this.#random.pick(this.nodes)));
-    this.every(cutEveryMs, () => this.#trouble.cut());
-    this.every(isolateEveryMs, () => this.#trouble.isolate());
-    this.every(this.#plan.faults.deposeEveryMs ?? 0, () => this.#trouble.deposeController());
+    this.every(partitionEveryMs, () => this.#networkFaults.partition());
+    this.every(isolateEveryMs, () => this.#networkFaults.isolate());
+    this.every(this.#plan.faults.deposeEveryMs ?? 0, () => this.#networkFaults.deposeController());
     this.every(this.#plan.faults.controllerOutageEveryMs ?? 0, () => {
       for (const node of this.nodes)
         if (node.plan.isController && node.machine.state !== 'down') this.#crash(node, 'kill');
     });
-    this.every(freezeEveryMs, () => this.#trouble.freeze());
-    this.every(dropConnectionEveryMs, () => this.#trouble.dropConnections());
-    this.every(diskTroubleEveryMs, () => {
+    this.every(freezeEveryMs, () => this.#networkFaults.freeze());
+    this.every(dropConnectionEveryMs, () => this.#networkFaults.dropConnections());
+    this.every(diskFaultEveryMs, () => {
       const node = this.#random.pick(this.nodes);
-      if (troubleDisk(this.#world, node.machine, diskTroubles, this.#random)) this.#restartSoon(node);
+      if (injectDiskFault(this.#world, node.machine, diskFaults, this.#random)) this.#restartSoon(node);
     });
-    if (this.#plan.faults.nodeFaults !== undefined) this.#planNodeFaults(this.#plan.faults.nodeFaults);
+    if (this.#plan.faults.nodeFaults !== undefined) this.#scheduleNodeFaults(this.#plan.faults.nodeFaults);
   }
 
-  #planNodeFaults({ seed, kinds, everyMs, durationsMs }: NodeFaultPlan): void {
+  #scheduleNodeFaults({ seed, kinds, everyMs, durationsMs }: NodeFaultPlan): void {
     const random = new Random(seed);
     const { clock } = this.#world;
     const inject = (): void => {
       const node = random.pick(this.nodes);
       const kind = random.pick(kinds);
       if (node.machine.state !== 'up' || this.#nodeFaults.has(node)) return;
-      if (isDestructive(kind) && this.#rules.mayStop?.(node, 'disk') === false) return;
+      if (isDestructive(kind) && this.#hooks.canCrash?.(node, 'disk') === false) return;
       const fault = injectNodeFault(kind, { world: this.#world, cluster: this, node, random });
       const end = (): void => {
         if (this.#nodeFaults.get(node) !== end) return;
@@ -188,13 +189,13 @@ export class ClusterMachines {
     const { tree } = node.machine.disk;
     const directory = tree.find(path);
     if (directory !== null) tree.remove(directory);
-    this.#rules.onDataLoss?.(node);
+    this.#hooks.onDataLoss?.(node);
   }
 
   /** Simulates an operator restarting a node whose storage may be partially offline. */
   #restartSoon(node: ClusterNode): void {
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + this.#random.below(LIMP_MS), () => {
+    clock.schedule(clock.monotonicMs() + this.#random.below(MAX_DEGRADED_MS), () => {
       if (!this.#healing && node.machine.state !== 'down') this.#crash(node, 'kill');
     });
   }
@@ -206,20 +207,20 @@ export class ClusterMachines {
   #failDirectory(node: ClusterNode): void {
     const { machine, plan } = node;
     const random = this.#random;
-    if (machine.state !== 'up' || !plan.isBroker || machine.disk.faults.inForce) return;
+    if (machine.state !== 'up' || !plan.isBroker || machine.disk.faults.hasActiveFaults) return;
     const isLost = this.#plan.faults.powerShare > 0 && random.chance(0.5);
-    if (isLost && this.#rules.mayStop?.(node, 'disk') === false) return;
+    if (isLost && this.#hooks.canCrash?.(node, 'disk') === false) return;
     this.#world.note(`${node.host}: ${SECOND_DIRECTORY} fails`);
-    machine.spoiled = true;
-    machine.logCheck.injected('storage');
+    machine.hadDiskFault = true;
+    machine.logCheck.recordFault('storage');
     // Reads fail too, which the broker treats as corruption.
-    machine.logCheck.injected('corruption');
+    machine.logCheck.recordFault('corruption');
     const lift = machine.disk.faults.add({ pathPrefix: SECOND_DIRECTORY });
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + random.below(LIMP_MS), () => {
+    clock.schedule(clock.monotonicMs() + random.below(MAX_DEGRADED_MS), () => {
       lift();
       if (this.#healing || machine.state === 'down') return;
-      this.#rules.onCrash?.(node, isLost ? 'disk' : 'kill');
+      this.#hooks.onCrash?.(node, isLost ? 'disk' : 'kill');
       machine.crash('kill');
       if (isLost) this.#replaceDisk(node, 'directory');
       else this.#startLater(node);
@@ -229,8 +230,8 @@ export class ClusterMachines {
   #stop(node: ClusterNode): void {
     const { powerShare, killShare, diskLossShare = 0 } = this.#plan.faults;
     const random = this.#random;
-    const dice = random.below(1000) / 1000;
-    const kind = dice < powerShare ? 'power' : dice < powerShare + killShare ? 'kill' : 'clean';
+    const roll = random.below(1000) / 1000;
+    const kind = roll < powerShare ? 'power' : roll < powerShare + killShare ? 'kill' : 'clean';
     if (node.machine.state === 'down') return;
     if (kind === 'clean') {
       if (node.machine.state === 'up') node.machine.stop(() => this.#startLater(node));
@@ -239,25 +240,25 @@ export class ClusterMachines {
     // Controllers never lose their disk, because it stores their votes.
     const losesDisk =
       kind === 'power' && diskLossShare > 0 && !node.plan.isController && random.chance(diskLossShare);
-    const how = losesDisk ? 'disk' : kind;
-    if (this.#rules.mayStop?.(node, how) === false) return;
-    if (how !== 'disk' && random.chance(AT_OPERATION))
-      node.machine.disk.faults.arm(random.between(1, OPERATIONS_AHEAD), how);
-    else this.#crash(node, how);
+    const crashKind = losesDisk ? 'disk' : kind;
+    if (this.#hooks.canCrash?.(node, crashKind) === false) return;
+    if (crashKind !== 'disk' && random.chance(CRASH_AT_OPERATION_PROBABILITY))
+      node.machine.disk.faults.arm(random.between(1, MAX_OPERATIONS_BEFORE_CRASH), crashKind);
+    else this.#crash(node, crashKind);
   }
 
   #crash(node: ClusterNode, kind: UncleanStop): void {
-    this.#rules.onCrash?.(node, kind);
+    this.#hooks.onCrash?.(node, kind);
     node.machine.crash(kind === 'disk' ? 'power' : kind);
     if (kind !== 'disk') return this.#startLater(node);
     return this.#replaceDisk(node, 'disk');
   }
 
-  #replaceDisk(node: ClusterNode, what: 'disk' | 'directory'): void {
+  #replaceDisk(node: ClusterNode, scope: 'disk' | 'directory'): void {
     // Faults on the old disk do not carry over to the new one.
-    node.isWithoutDisk = true;
+    node.isReplacingDisk = true;
     this.#nodeFaults.get(node)?.();
-    node.replaceDisk(what, () => this.#startLater(node));
+    node.replaceDisk(scope, () => this.#startLater(node));
   }
 
   #startLater(node: ClusterNode): void {
@@ -268,8 +269,8 @@ export class ClusterMachines {
 
   #start(node: ClusterNode): void {
     const { machine } = node;
-    if (machine.state !== 'down' || node.isWithoutDisk || this.#heldDown.has(node)) return;
-    machine.spoiled = machine.disk.faults.inForce || machine.disk.capacityBytes === 0;
+    if (machine.state !== 'down' || node.isReplacingDisk || this.#heldDown.has(node)) return;
+    machine.hadDiskFault = machine.disk.faults.hasActiveFaults || machine.disk.capacityBytes === 0;
     node.start((error) => {
       if (error !== null) this.#startLater(node);
     });
@@ -281,28 +282,28 @@ export class ClusterMachines {
   async heal(): Promise<void> {
     this.#healing = true;
     this.#world.note('heal');
-    this.#trouble.lift();
+    this.#networkFaults.lift();
     for (const end of this.#nodeFaults.values()) end();
     for (const node of this.nodes) {
-      liftTroubles(node.machine, this.internet);
+      clearFaults(node.machine, this.internet);
       // Storage that went offline after a disk fault stays offline until a restart.
-      if (node.machine.spoiled && node.machine.state !== 'down') this.#crash(node, 'kill');
+      if (node.machine.hadDiskFault && node.machine.state !== 'down') this.#crash(node, 'kill');
       else this.#start(node);
     }
-    await this.expect(() => this.findUnhealed());
+    await this.expect(() => this.findHealthProblem());
     this.#world.emit({ kind: 'healed' });
   }
 
   /** Waits until `findProblem` returns null, and fails the run on timeout. */
   async expect(findProblem: () => string | null): Promise<void> {
     if (this.#world.failure !== null) return;
-    const isWell = await this.drive(() => findProblem() === null, HEAL_LIMIT_MS);
-    if (!isWell)
+    const recovered = await this.drive(() => findProblem() === null, HEAL_TIMEOUT_MS);
+    if (!recovered)
       this.#world.fail(new Violation(LIVENESS, findProblem() ?? 'the cluster recovered after the deadline'));
   }
 
   /** Returns the reason the cluster is unhealthy, or null if it is healthy. */
-  findUnhealed(): string | null {
+  findHealthProblem(): string | null {
     const down = this.nodes.find(({ machine }) => machine.state !== 'up');
     if (down !== undefined) return `${down.host} is not up`;
     for (const { host, image } of this.nodes) {

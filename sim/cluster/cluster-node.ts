@@ -12,11 +12,11 @@ import { VirtualCompute } from '../virtual/compute.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../world.ts';
 import type { ClusterNodePlan, ClusterPlan } from './cluster-scenario.ts';
-import { isWrongDenial } from './cluster-security.ts';
+import { isUnexpectedDenial } from './cluster-security.ts';
 
 export const BROKER_PORT = 9092;
 const CONTROLLER_PORT = 9093;
-const CALM_CHORES = { checkpointMs: 60_000, highWatermarkMs: 5_000, retentionMs: 60_000 };
+const MAINTENANCE_INTERVALS = { checkpointMs: 60_000, highWatermarkMs: 5_000, retentionMs: 60_000 };
 
 /** Identity shared by all nodes of a cluster. */
 export interface ClusterIdentity {
@@ -29,7 +29,7 @@ export function hostOf(nodeId: number): string {
 }
 
 /** Returns the controllers as initial voters, each with a new directory ID. */
-export function votersOf(nodes: readonly ClusterNodePlan[], directoryId: () => Uuid): InitialVoter[] {
+export function initialVoters(nodes: readonly ClusterNodePlan[], directoryId: () => Uuid): InitialVoter[] {
   return nodes
     .filter(({ isController }) => isController)
     .map(({ id }) => ({ nodeId: id, host: hostOf(id), port: CONTROLLER_PORT, directoryId: directoryId() }));
@@ -49,7 +49,7 @@ export class ClusterNode {
   /** The last epoch in which this node was the active controller, or -1. */
   controllerEpoch = -1;
   /** Whether the node's disk is being replaced. */
-  isWithoutDisk = false;
+  isReplacingDisk = false;
   /** Called when the broker asks to be shut down because it has lost its storage. */
   onStorageLost: () => void = () => undefined;
 
@@ -57,27 +57,27 @@ export class ClusterNode {
     world: World,
     internet: VirtualInternet,
     plan: ClusterNodePlan,
-    of: { readonly plan: ClusterPlan; readonly identity: ClusterIdentity },
+    cluster: { readonly plan: ClusterPlan; readonly identity: ClusterIdentity },
   ) {
     this.id = plan.id;
     this.plan = plan;
     this.#world = world;
     this.#random = world.random.fork();
-    this.#cluster = of;
-    this.#settings = settingsOf(plan, of.plan, of.identity);
+    this.#cluster = cluster;
+    this.#settings = nodeSettings(plan, cluster.plan, cluster.identity);
     this.machine = new SimulatedNode(
       world,
       internet,
       {
         host: hostOf(plan.id),
-        faults: { disk: of.plan.faults.disk, shortWrites: 0 },
-        chores: CALM_CHORES,
+        faults: { disk: cluster.plan.faults.disk, shortWrites: 0 },
+        taskIntervals: MAINTENANCE_INTERVALS,
         settings: this.#settings,
-        onImage: (image) => this.#follow(image),
-        onLine: (line) => this.#read(line),
+        onImage: (image) => this.#onImage(image),
+        onLogLine: (line) => this.#onLogLine(line),
         onStorageLost: (error) => {
           world.note(`${this.host} exits: ${error.message}`);
-          this.machine.logCheck.exited(error);
+          this.machine.logCheck.checkFatalError(error);
           this.onStorageLost();
         },
       },
@@ -99,17 +99,17 @@ export class ClusterNode {
    * Wipes the whole disk or only the second log directory, then formats it as for a node joining the cluster.
    * The machine must be down.
    */
-  replaceDisk(what: 'disk' | 'directory', done: () => void): void {
+  replaceDisk(scope: 'disk' | 'directory', done: () => void): void {
     const { disk } = this.machine;
-    this.#world.note(`${this.host} gets a replacement ${what}`);
-    this.isWithoutDisk = true;
+    this.#world.note(`${this.host} gets a replacement ${scope}`);
+    this.isReplacingDisk = true;
     disk.faults.clear();
     disk.faults.disarm();
-    for (const path of what === 'disk' ? [DATA_DIRECTORY, SECOND_DIRECTORY] : [SECOND_DIRECTORY])
+    for (const path of scope === 'disk' ? [DATA_DIRECTORY, SECOND_DIRECTORY] : [SECOND_DIRECTORY])
       if (disk.exists(path)) disk.removeTree(path);
     this.#format(null).then(
       () => {
-        this.isWithoutDisk = false;
+        this.isReplacingDisk = false;
         done();
       },
       (error: Error) => this.#world.fail(error),
@@ -150,7 +150,7 @@ export class ClusterNode {
     this.machine.start(done);
   }
 
-  #follow(image: MetadataImage): void {
+  #onImage(image: MetadataImage): void {
     this.image = image;
     this.#world.emit({ kind: 'image', node: this.host, image, atMs: this.#world.clock.monotonicMs() });
   }
@@ -158,8 +158,8 @@ export class ClusterNode {
   /**
    * Watches for authorization denials and controller activation, which are visible only in the node's log.
    */
-  #read(line: string): void {
-    if (isWrongDenial(line))
+  #onLogLine(line: string): void {
+    if (isUnexpectedDenial(line))
       this.#world.fail(new Violation('an authorized user is never denied', `${this.host}: ${line}`));
     if (!hasEvent(line, 'controller.activated')) return;
     const { epoch } = JSON.parse(line) as { readonly epoch: number };
@@ -168,7 +168,7 @@ export class ClusterNode {
   }
 }
 
-function settingsOf(
+function nodeSettings(
   { id, isBroker, isController, rack }: ClusterNodePlan,
   { settings, hasDynamicVoters }: ClusterPlan,
   { voters }: ClusterIdentity,

@@ -39,14 +39,14 @@ export class ClusterRun {
     const { clock } = this.#world;
     await this.#machines.start();
     for (const client of this.#clients) client.start();
-    this.#machines.planFaults();
-    this.#planVoterChanges();
+    this.#machines.scheduleFaults();
+    this.#scheduleVoterChanges();
     const end = clock.eventsRun + events;
     await this.#machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
     if (this.#world.failure === null) await this.#heal();
   }
 
-  #planVoterChanges(): void {
+  #scheduleVoterChanges(): void {
     const { changeVotersEveryMs } = this.#scenario.faults;
     if (changeVotersEveryMs === 0) return;
     const { identity, internet, brokers } = this.#machines;
@@ -56,27 +56,27 @@ export class ClusterRun {
 
   async #heal(): Promise<void> {
     const { nodes } = this.#machines;
-    for (const client of this.#clients) client.calm();
+    for (const client of this.#clients) client.extendTimeout();
     await this.#machines.heal();
     const offset = Math.max(...nodes.map(({ image }) => image?.provenance.offset ?? -1));
-    const before = this.#clients.map(({ acknowledged }) => acknowledged);
+    const acknowledgedBefore = this.#clients.map(({ acknowledged }) => acknowledged);
     await this.#machines.expect(() => {
-      const behind = nodes.find(({ image }) => (image?.provenance.offset ?? -1) < offset);
-      if (behind !== undefined) return `${behind.host} has not reached offset ${offset}`;
-      const idle = this.#clients.find(({ acknowledged }, i) => acknowledged === before[i]);
-      return idle === undefined
-        ? this.#machines.findUnhealed()
-        : `no request from ${idle.name} has succeeded`;
+      const lagging = nodes.find(({ image }) => (image?.provenance.offset ?? -1) < offset);
+      if (lagging !== undefined) return `${lagging.host} has not reached offset ${offset}`;
+      const stalled = this.#clients.find(({ acknowledged }, i) => acknowledged === acknowledgedBefore[i]);
+      return stalled === undefined
+        ? this.#machines.findHealthProblem()
+        : `no request from ${stalled.name} has succeeded`;
     });
     for (const client of this.#clients) client.stop();
-    await this.#machines.expect(() => this.#findUnled());
+    await this.#machines.expect(() => this.#findInactiveLeader());
   }
 
   /**
    * Describes a partition whose leader according to the metadata is not acting as leader, or returns null if
    * there is none.
    */
-  #findUnled(): string | null {
+  #findInactiveLeader(): string | null {
     const { nodes } = this.#machines;
     const images = nodes.map(({ image }) => image);
     const offsets = images.map((image) => image?.provenance.offset ?? -1);

@@ -1,7 +1,12 @@
 import type { Random } from '../../src/base/random.ts';
 import type { MetadataRecord } from '../../src/metadata/metadata-record.ts';
 import type { NodeFaultPlan } from './node-fault-kinds.ts';
-import { BREAKING, type DiskPace, type DiskTrouble, SHORTAGES } from '../scenario.ts';
+import {
+  FATAL_DISK_FAULTS,
+  type DiskSpeed,
+  type DiskFaultKind,
+  RECOVERABLE_DISK_FAULTS,
+} from '../scenario.ts';
 
 /**
  * Multi-node scenarios. `cluster-disks` adds full and failing disks, and `cluster-voters` adds controllers
@@ -12,7 +17,7 @@ export const CLUSTER_SCENARIOS = ['cluster', 'cluster-disks', 'cluster-voters'] 
 export type ClusterScenarioName = (typeof CLUSTER_SCENARIOS)[number];
 
 /** Default cluster size. */
-export const DEFAULT_NODES = 5;
+export const DEFAULT_NODE_COUNT = 5;
 const CONTROLLERS = 3;
 
 export interface ClusterNodePlan {
@@ -38,7 +43,7 @@ export interface ClusterFaults {
   /** Upper bounds on a stopped node's downtime; one is picked for each stop. */
   readonly downMs: readonly number[];
   /** Mean time between network partitions or periods of high latency. */
-  readonly cutEveryMs: number;
+  readonly partitionEveryMs: number;
   /** Mean time between partitions that isolate a node from the other nodes but not from clients. */
   readonly isolateEveryMs?: number;
   /** Mean time between partitions that isolate the active controller until another has replaced it. */
@@ -47,10 +52,10 @@ export interface ClusterFaults {
   readonly controllerOutageEveryMs?: number;
   readonly freezeEveryMs: number;
   readonly dropConnectionEveryMs: number;
-  readonly disk: DiskPace;
+  readonly disk: DiskSpeed;
   /** Mean time between disk faults. */
-  readonly diskTroubleEveryMs: number;
-  readonly diskTroubles: readonly DiskTrouble[];
+  readonly diskFaultEveryMs: number;
+  readonly diskFaults: readonly DiskFaultKind[];
   /** Mean time between voter set changes. */
   readonly changeVotersEveryMs: number;
   /** Faults that a node must tolerate while it keeps running. None by default. */
@@ -106,11 +111,11 @@ export function drawClusterScenario(
       powerShare: random.pick([0, 0.4]),
       killShare: random.pick([0.3, 0.6]),
       downMs: random.pick([[200], [200, 3_000], [12_000]]),
-      cutEveryMs: random.pick([0, 1_500, 5_000]),
+      partitionEveryMs: random.pick([0, 1_500, 5_000]),
       freezeEveryMs: random.pick([0, 0, 3_000]),
       dropConnectionEveryMs: random.pick([0, 500, 3_000]),
       disk,
-      ...drawDiskTrouble(name, random),
+      ...drawDiskFaults(name, random),
       changeVotersEveryMs: name === 'cluster-voters' ? random.pick([100, 500, 2_000]) : 0,
     },
     settings: {
@@ -136,13 +141,15 @@ export function drawClusterScenario(
   return { ...scenario, faults: { ...scenario.faults, deposeEveryMs, controllerOutageEveryMs } };
 }
 
-function drawDiskTrouble(
+function drawDiskFaults(
   name: ClusterScenarioName,
   random: Random,
-): Pick<ClusterFaults, 'diskTroubleEveryMs' | 'diskTroubles'> {
-  if (name !== 'cluster-disks') return { diskTroubleEveryMs: 0, diskTroubles: [] };
-  const diskTroubles = random.chance(0.5) ? SHORTAGES : [...SHORTAGES, ...BREAKING];
-  return { diskTroubleEveryMs: random.pick([300, 1_500]), diskTroubles };
+): Pick<ClusterFaults, 'diskFaultEveryMs' | 'diskFaults'> {
+  if (name !== 'cluster-disks') return { diskFaultEveryMs: 0, diskFaults: [] };
+  const diskFaults = random.chance(0.5)
+    ? RECOVERABLE_DISK_FAULTS
+    : [...RECOVERABLE_DISK_FAULTS, ...FATAL_DISK_FAULTS];
+  return { diskFaultEveryMs: random.pick([300, 1_500]), diskFaults };
 }
 
 /** The first nodes are controllers. At least one node is a broker. */

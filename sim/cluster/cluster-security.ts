@@ -1,7 +1,7 @@
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { PeerSecurity } from '../../src/security/peer-security.ts';
 import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
-import { PlainLogin } from '../../src/security/sasl/plain-login.ts';
+import { PlainClient } from '../../src/security/sasl/plain-login.ts';
 
 /** `node` is a super user, `app` has ACLs for everything, `intruder` can authenticate and has no ACLs. */
 const USERS = ['node', 'app', 'intruder'] as const;
@@ -51,11 +51,11 @@ export function aclRecords(): MetadataRecord[] {
 }
 
 /** Returns the client security settings for authenticating as `user`. */
-export function securityOf(user: (typeof USERS)[number]): PeerSecurity {
-  return { tls: null, login: () => new PlainLogin(user, `${user}-secret`) };
+export function clientSecurityFor(user: (typeof USERS)[number]): PeerSecurity {
+  return { tls: null, createSaslClient: () => new PlainClient(user, `${user}-secret`) };
 }
 
 /** Whether `line` is an audit log entry that denies a request from an authorized principal. */
-export function isWrongDenial(line: string): boolean {
+export function isUnexpectedDenial(line: string): boolean {
   return line.includes('"result":"denied"') && !line.includes('"User:intruder"');
 }

@@ -3,14 +3,14 @@ import type { VirtualInternet } from '../virtual/network.ts';
 import type { World } from '../world.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
-const CUT_MS = [300, 1_500, 6_000] as const;
+const PARTITION_MS = [300, 1_500, 6_000] as const;
 const DEPOSED_MS = [3_000, 8_000] as const;
 const FROZEN_MS = [200, 1_000, 5_000] as const;
-const USUAL_LATENCY_MS = [0.05, 1.5] as const;
+const NORMAL_LATENCY_MS = [0.05, 1.5] as const;
 const SLOW_LATENCY_MS = [1, 150] as const;
 
 /** Injects network faults between the machines of a cluster, and freezes machines. */
-export class ClusterTrouble {
+export class NetworkFaults {
   readonly #world: World;
   readonly #internet: VirtualInternet;
   readonly #nodes: readonly ClusterNode[];
@@ -36,35 +36,35 @@ export class ClusterTrouble {
    * Temporarily partitions a node from one or all other hosts, in one or both directions, or slows down the
    * whole network.
    */
-  cut(): void {
+  partition(): void {
     const random = this.#random;
     const internet = this.#internet;
     const kind = random.pick(['slow', 'outbound', 'inbound', 'two-way', 'full', 'full'] as const);
     const { host } = random.pick(this.#nodes);
     const others = this.#hosts.filter((other) => other !== host);
-    const cutOff = kind === 'full' || random.chance(0.3) ? others : [random.pick(others)];
+    const peers = kind === 'full' || random.chance(0.3) ? others : [random.pick(others)];
     if (kind === 'slow') {
       this.#world.note('network fault: high latency');
       internet.latencyMs = SLOW_LATENCY_MS;
-      this.#after(CUT_MS, () => {
-        internet.latencyMs = USUAL_LATENCY_MS;
+      this.#after(PARTITION_MS, () => {
+        internet.latencyMs = NORMAL_LATENCY_MS;
       });
       return;
     }
-    this.#world.note(`network fault: ${kind} partition between ${host} and ${cutOff.join(' ')}`);
-    for (const other of cutOff) {
+    this.#world.note(`network fault: ${kind} partition between ${host} and ${peers.join(' ')}`);
+    for (const other of peers) {
       if (kind === 'outbound') internet.block(host, other, 'one-way');
       else if (kind === 'inbound') internet.block(other, host, 'one-way');
       else internet.block(host, other);
     }
-    this.#after(CUT_MS, () => {
-      for (const other of cutOff) internet.heal(host, other);
+    this.#after(PARTITION_MS, () => {
+      for (const other of peers) internet.heal(host, other);
     });
   }
 
   /** Temporarily isolates a node from all other nodes. Clients can still reach it. */
   isolate(): void {
-    this.#after(CUT_MS, this.#isolate(this.#random.pick(this.#nodes)));
+    this.#after(PARTITION_MS, this.#isolate(this.#random.pick(this.#nodes)));
   }
 
   /**
@@ -112,12 +112,12 @@ export class ClusterTrouble {
   /** Lifts all network faults and thaws all machines. */
   lift(): void {
     for (const { machine } of this.#nodes) machine.thaw();
-    this.#internet.latencyMs = USUAL_LATENCY_MS;
+    this.#internet.latencyMs = NORMAL_LATENCY_MS;
     this.#internet.heal();
   }
 
-  #after(times: readonly number[], step: () => void): void {
+  #after(maxDelaysMs: readonly number[], step: () => void): void {
     const { clock } = this.#world;
-    clock.schedule(clock.monotonicMs() + this.#random.below(this.#random.pick(times)), step);
+    clock.schedule(clock.monotonicMs() + this.#random.below(this.#random.pick(maxDelaysMs)), step);
   }
 }

@@ -1,10 +1,16 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
 import { type Uuid, ZERO_UUID } from '../../src/base/uuid.ts';
-import { callOf, CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS, METADATA } from '../../src/client/apis.ts';
+import {
+  defineCall,
+  CREATE_PARTITIONS,
+  CREATE_TOPICS,
+  DELETE_TOPICS,
+  METADATA,
+} from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerLinks } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/peer-links.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Network } from '../../src/io/network.ts';
@@ -17,14 +23,14 @@ import type { World } from '../world.ts';
 import type { MetadataChange } from './cluster-events.ts';
 import { BROKER_PORT } from './cluster-node.ts';
 
-const ALTER_CONFIGS = callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
+const ALTER_CONFIGS = defineCall(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
 const SET = 0;
-const CALM_TIMEOUT_MS = 12_000;
+const RECOVERY_TIMEOUT_MS = 12_000;
 /** Additional backoff after a request that got no response. */
 const RETRY_MS = 100;
 /** Number of topics owned by each client. */
-const TOPICS = 4;
-const MOST_PARTITIONS = 6;
+const TOPICS_PER_CLIENT = 4;
+const MAX_PARTITIONS = 6;
 /** Each config is set at most once in a topic's lifetime. */
 const CONFIGS: readonly (readonly [string, string])[] = [
   ['retention.ms', '7777777'],
@@ -36,14 +42,14 @@ const CONFIGS: readonly (readonly [string, string])[] = [
 ];
 
 /** The client's view of one of its topics. */
-interface OwnTopic {
+interface OwnedTopic {
   readonly name: string;
   /** Null while it is unknown whether the topic exists. */
   id: Uuid | null;
   partitions: number;
   configs: number;
   /** Whether the topic still exists after its deletion was requested. */
-  isGoing: boolean;
+  isPendingDeletion: boolean;
 }
 
 export interface MetadataClientOptions {
@@ -65,11 +71,11 @@ export interface MetadataClientOptions {
 export class MetadataClient {
   readonly name: string;
   readonly #options: MetadataClientOptions;
-  readonly #links: PeerLinks;
-  readonly #topics: readonly OwnTopic[];
+  readonly #links: PeerConnections;
+  readonly #topics: readonly OwnedTopic[];
   #timeoutMs = 0;
   #isStopped = false;
-  readonly #toGo = new Set<Uuid>();
+  readonly #deletionRequested = new Set<Uuid>();
   /** Number of acknowledged changes. */
   acknowledged = 0;
 
@@ -78,25 +84,25 @@ export class MetadataClient {
     this.name = name;
     this.#options = options;
     this.#timeoutMs = random.pick([500, 3_000, 12_000]);
-    this.#links = new PeerLinks({
+    this.#links = new PeerConnections({
       security: UNSECURED,
       clock,
       network,
       clientId: name,
       requestTimeoutMs: 2_000,
     });
-    this.#topics = Array.from({ length: TOPICS }, (_, i) => ({
+    this.#topics = Array.from({ length: TOPICS_PER_CLIENT }, (_, i) => ({
       name: `${name}-t${i}`,
       id: null,
       partitions: 0,
       configs: 0,
-      isGoing: false,
+      isPendingDeletion: false,
     }));
   }
 
   /** Raises the request timeout enough for a cluster with slow disks to respond. */
-  calm(): void {
-    this.#timeoutMs = CALM_TIMEOUT_MS;
+  extendTimeout(): void {
+    this.#timeoutMs = RECOVERY_TIMEOUT_MS;
   }
 
   stop(): void {
@@ -104,31 +110,31 @@ export class MetadataClient {
   }
 
   start(): void {
-    this.#later();
+    this.#scheduleNext();
   }
 
-  #later(leastMs = 0): void {
+  #scheduleNext(minDelayMs = 0): void {
     const { clock, random, pauseMs } = this.#options;
-    const afterMs = leastMs + random.below(2 * pauseMs * 1000 + 1) / 1000;
-    clock.schedule(clock.monotonicMs() + afterMs, () => {
-      if (!this.#isStopped) this.#next();
+    const delayMs = minDelayMs + random.below(2 * pauseMs * 1000 + 1) / 1000;
+    clock.schedule(clock.monotonicMs() + delayMs, () => {
+      if (!this.#isStopped) this.#sendNext();
     });
   }
 
-  #next(): void {
+  #sendNext(): void {
     const { random, brokers } = this.#options;
     const topic = random.pick(this.#topics);
     const broker = random.pick(brokers);
     if (topic.id === null)
-      return random.chance(0.5) ? this.#create(topic, broker) : this.#find(topic, broker);
+      return random.chance(0.5) ? this.#create(topic, broker) : this.#refresh(topic, broker);
     const config = CONFIGS[topic.configs];
-    if (topic.isGoing || random.chance(0.2)) return this.#delete(topic, topic.id, broker);
+    if (topic.isPendingDeletion || random.chance(0.2)) return this.#delete(topic, topic.id, broker);
     if (config !== undefined && random.chance(0.5)) return this.#alter(topic, topic.id, config, broker);
-    if (topic.partitions < MOST_PARTITIONS) return this.#grow(topic, topic.id, broker);
-    return this.#find(topic, broker);
+    if (topic.partitions < MAX_PARTITIONS) return this.#addPartition(topic, topic.id, broker);
+    return this.#refresh(topic, broker);
   }
 
-  #create(topic: OwnTopic, broker: string): void {
+  #create(topic: OwnedTopic, broker: string): void {
     const partitions = this.#options.random.between(1, 3);
     const request = {
       topics: [
@@ -141,25 +147,28 @@ export class MetadataClient {
       const created = response?.topics[0];
       if (created?.errorCode !== ErrorCode.NONE) return created?.errorCode ?? null;
       Object.assign(topic, { id: created.topicId, partitions, configs: 0, isGoing: false });
-      this.#done({ type: 'create', topicId: created.topicId, name: topic.name, partitions }, broker);
+      this.#emitAcknowledged(
+        { type: 'create', topicId: created.topicId, name: topic.name, partitions },
+        broker,
+      );
       return ErrorCode.NONE;
     });
   }
 
-  #delete(topic: OwnTopic, topicId: Uuid, broker: string): void {
+  #delete(topic: OwnedTopic, topicId: Uuid, broker: string): void {
     const change = { type: 'delete', topicId } as const;
     const request = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: this.#timeoutMs };
     topic.id = null;
-    this.#toGo.add(topicId);
-    this.#ask(change, broker);
+    this.#deletionRequested.add(topicId);
+    this.#emitRequested(change, broker);
     this.#send(broker, DELETE_TOPICS, request, (response) => {
       const errorCode = response?.responses[0]?.errorCode ?? null;
-      if (errorCode === ErrorCode.NONE) this.#done(change, broker);
+      if (errorCode === ErrorCode.NONE) this.#emitAcknowledged(change, broker);
       return errorCode;
     });
   }
 
-  #grow(topic: OwnTopic, topicId: Uuid, broker: string): void {
+  #addPartition(topic: OwnedTopic, topicId: Uuid, broker: string): void {
     const count = topic.partitions + 1;
     const change = { type: 'partitions', topicId, count } as const;
     topic.partitions = count;
@@ -168,15 +177,15 @@ export class MetadataClient {
       timeoutMs: this.#timeoutMs,
       validateOnly: false,
     };
-    this.#ask(change, broker);
+    this.#emitRequested(change, broker);
     this.#send(broker, CREATE_PARTITIONS, request, (response) => {
       const errorCode = response?.results[0]?.errorCode ?? null;
-      if (errorCode === ErrorCode.NONE) this.#done(change, broker);
+      if (errorCode === ErrorCode.NONE) this.#emitAcknowledged(change, broker);
       return errorCode;
     });
   }
 
-  #alter(topic: OwnTopic, topicId: Uuid, [key, value]: readonly [string, string], broker: string): void {
+  #alter(topic: OwnedTopic, topicId: Uuid, [key, value]: readonly [string, string], broker: string): void {
     const change = { type: 'config', topicId, key, value } as const;
     topic.configs++;
     const configs = [{ name: key, configOperation: SET, value }];
@@ -184,16 +193,16 @@ export class MetadataClient {
       resources: [{ resourceType: ConfigResourceType.TOPIC, resourceName: topic.name, configs }],
       validateOnly: false,
     };
-    this.#ask(change, broker);
+    this.#emitRequested(change, broker);
     this.#send(broker, ALTER_CONFIGS, request, (response) => {
       const errorCode = response?.responses[0]?.errorCode ?? null;
-      if (errorCode === ErrorCode.NONE) this.#done(change, broker);
+      if (errorCode === ErrorCode.NONE) this.#emitAcknowledged(change, broker);
       return errorCode;
     });
   }
 
   /** Fetches the topic's metadata and updates the client's view to match. */
-  #find(topic: OwnTopic, broker: string): void {
+  #refresh(topic: OwnedTopic, broker: string): void {
     const request = { topics: [{ topicId: ZERO_UUID, name: topic.name }], allowAutoTopicCreation: false };
     this.#send(broker, METADATA, request, (response) => {
       const found = response?.topics[0];
@@ -203,16 +212,16 @@ export class MetadataClient {
       topic.id = found.topicId;
       topic.partitions = found.partitions.length;
       topic.configs = CONFIGS.length;
-      topic.isGoing = this.#toGo.has(found.topicId);
+      topic.isPendingDeletion = this.#deletionRequested.has(found.topicId);
       return ErrorCode.NONE;
     });
   }
 
-  #ask(change: MetadataChange, broker: string): void {
+  #emitRequested(change: MetadataChange, broker: string): void {
     this.#options.world.emit({ kind: 'change-asked', change, broker });
   }
 
-  #done(change: MetadataChange, broker: string): void {
+  #emitAcknowledged(change: MetadataChange, broker: string): void {
     this.acknowledged++;
     this.#options.world.emit({ kind: 'change-acknowledged', change, broker });
   }
@@ -222,15 +231,15 @@ export class MetadataClient {
     broker: string,
     call: Call<Request, Response>,
     request: Request,
-    take: (response: Response | null) => ErrorCode | null,
+    onResponse: (response: Response | null) => ErrorCode | null,
   ): void {
     const { world } = this.#options;
-    const to = { host: broker, port: BROKER_PORT };
-    this.#links.send(to, call, request, { timeoutMs: this.#timeoutMs }, (outcome) => {
-      const error = take(outcome instanceof ClientError ? null : outcome);
-      const told = error === null ? 'no response' : errorName(error);
-      if (error !== ErrorCode.NONE) world.note(`${this.name}: ${call.name} to ${broker}: ${told}`);
-      this.#later(error === null ? RETRY_MS : 0);
+    const address = { host: broker, port: BROKER_PORT };
+    this.#links.send(address, call, request, { timeoutMs: this.#timeoutMs }, (outcome) => {
+      const error = onResponse(outcome instanceof ClientError ? null : outcome);
+      const result = error === null ? 'no response' : errorName(error);
+      if (error !== ErrorCode.NONE) world.note(`${this.name}: ${call.name} to ${broker}: ${result}`);
+      this.#scheduleNext(error === null ? RETRY_MS : 0);
     });
   }
 }

@@ -1,5 +1,5 @@
 import { Random } from '../../src/base/random.ts';
-import type { Losses } from '../replication/replication-scenario.ts';
+import type { LossModel } from '../replication/replication-scenario.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
 import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-fault-kinds.ts';
 
@@ -7,7 +7,7 @@ import { isDestructive, NODE_FAULTS, type NodeFaultKind } from './node-fault-kin
 const STREAM = 0x6661756c;
 const SHARE_OF_RUNS = 0.6;
 
-type Plan = ClusterPlan & { readonly losses: Losses; readonly damageEveryMs?: number };
+type Plan = ClusterPlan & { readonly losses: LossModel; readonly corruptionEveryMs?: number };
 
 /**
  * Adds node faults to most runs that have none. Each run gets only a few kinds (swarm testing), so that each
@@ -32,9 +32,9 @@ export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale 
 /**
  * Returns false if the fault could make even a correct broker lose records that the run expects to survive.
  */
-function isAllowed(kind: NodeFaultKind, { losses, damageEveryMs = 0 }: Plan): boolean {
+function isAllowed(kind: NodeFaultKind, { losses, corruptionEveryMs = 0 }: Plan): boolean {
   if (isDestructive(kind)) return losses !== 'kills';
   if (!/-(full|eio)$/.test(kind)) return true;
   // These faults can make a node exit, causing an unclean shutdown that `FaultBudget` has not allowed.
-  return losses !== 'losses' && damageEveryMs === 0;
+  return losses !== 'losses' && corruptionEveryMs === 0;
 }

@@ -66,7 +66,7 @@ export function injectNodeFault(kind: NodeFaultKind, target: FaultTarget): NodeF
   const { world, node } = target;
   world.note(`fault on ${node.host}: ${kind}`);
   const fault = INJECTORS[kind](target);
-  for (const { machine } of [node, fault.peer ?? node]) machine.logCheck.injected('no-quorum');
+  for (const { machine } of [node, fault.peer ?? node]) machine.logCheck.recordFault('no-quorum');
   const end = (): void => {
     world.note(`fault on ${node.host} ends: ${kind}`);
     fault.end();
@@ -120,7 +120,7 @@ function slowDownFsync({ world, node, random }: FaultTarget): NodeFault {
 
 /** The node is not restarted afterwards, so it must either recover or exit. */
 function fillDisk({ node: { machine } }: FaultTarget, isFull: (path: string) => boolean): NodeFault {
-  machine.logCheck.injected('storage');
+  machine.logCheck.recordFault('storage');
   machine.disk.isFull = isFull;
   return { end: () => void (machine.disk.isFull = null) };
 }
@@ -129,9 +129,9 @@ function failDisk(target: FaultTarget, matches: (path: string) => boolean): Node
   const { world, node, random } = target;
   const operation = random.pick(FAILING_OPERATIONS);
   world.note(`${node.host} gets EIO from ${operation.join(' ')}`);
-  node.machine.logCheck.injected('storage');
+  node.machine.logCheck.recordFault('storage');
   // The broker treats a batch that it cannot read as corrupt.
-  if (operation.includes('read')) node.machine.logCheck.injected('corruption');
+  if (operation.includes('read')) node.machine.logCheck.recordFault('corruption');
   const lift = node.machine.disk.faults.add({ operation, matches });
   const end = (): void => {
     lift();
@@ -151,8 +151,8 @@ function losePartitionDirectory(target: FaultTarget): NodeFault {
   if (paths.length > 0) {
     const path = random.pick(paths);
     world.note(`${node.host} loses ${path}`);
-    node.machine.logCheck.injected('storage');
-    node.machine.logCheck.injected('lost-writes');
+    node.machine.logCheck.recordFault('storage');
+    node.machine.logCheck.recordFault('lost-writes');
     cluster.removeDirectory(node, path);
   }
   return { end: () => restart(target) };

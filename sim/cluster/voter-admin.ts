@@ -1,9 +1,9 @@
 import { errorName } from '../../src/base/errors.ts';
 import type { Random } from '../../src/base/random.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerLinks } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/peer-links.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/add-raft-voter.ts';
@@ -15,8 +15,8 @@ import type { VirtualNetwork } from '../virtual/network.ts';
 import type { World } from '../world.ts';
 import { BROKER_PORT } from './cluster-node.ts';
 
-const ADD = callOf(AddRaftVoterRequest, AddRaftVoterResponse);
-const REMOVE = callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
+const ADD_RAFT_VOTER = defineCall(AddRaftVoterRequest, AddRaftVoterResponse);
+const REMOVE_RAFT_VOTER = defineCall(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
 const TIMEOUT_MS = 5_000;
 
 /** Removes controllers from the voter set and adds them back, sending each request to a random broker. */
@@ -25,7 +25,7 @@ export class VoterAdmin {
   readonly #random: Random;
   readonly #voters: readonly InitialVoter[];
   readonly #brokers: readonly string[];
-  readonly #links: PeerLinks;
+  readonly #links: PeerConnections;
 
   constructor(
     world: World,
@@ -37,7 +37,7 @@ export class VoterAdmin {
     this.#voters = cluster.voters;
     this.#brokers = cluster.brokers;
     const clock = world.clock.forHost();
-    this.#links = new PeerLinks({
+    this.#links = new PeerConnections({
       security: UNSECURED,
       clock,
       network,
@@ -49,17 +49,17 @@ export class VoterAdmin {
   /** Adds or removes a random controller, regardless of whether it is currently a voter. */
   change(): void {
     const { nodeId: voterId, directoryId: voterDirectoryId, host, port } = this.#random.pick(this.#voters);
-    const one = { clusterId: null, voterId, voterDirectoryId };
-    if (this.#random.chance(0.5)) return this.#send(REMOVE, one, `removal of voter ${voterId}`);
+    const voter = { clusterId: null, voterId, voterDirectoryId };
+    if (this.#random.chance(0.5)) return this.#send(REMOVE_RAFT_VOTER, voter, `removal of voter ${voterId}`);
     const listeners = [{ name: 'CONTROLLER', host, port }];
-    const request = { ...one, timeoutMs: TIMEOUT_MS, listeners, ackWhenCommitted: true };
-    return this.#send(ADD, request, `addition of voter ${voterId}`);
+    const request = { ...voter, timeoutMs: TIMEOUT_MS, listeners, ackWhenCommitted: true };
+    return this.#send(ADD_RAFT_VOTER, request, `addition of voter ${voterId}`);
   }
 
   #send<Request, Response extends { readonly errorCode: number }>(
     call: Call<Request, Response>,
     request: Request,
-    what: string,
+    description: string,
   ): void {
     const broker = this.#random.pick(this.#brokers);
     this.#links.send(
@@ -68,8 +68,8 @@ export class VoterAdmin {
       request,
       { timeoutMs: TIMEOUT_MS },
       (outcome) => {
-        const told = outcome instanceof ClientError ? 'no response' : errorName(outcome.errorCode);
-        this.#world.note(`${what} via ${broker}: ${told}`);
+        const result = outcome instanceof ClientError ? 'no response' : errorName(outcome.errorCode);
+        this.#world.note(`${description} via ${broker}: ${result}`);
       },
     );
   }

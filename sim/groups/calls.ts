@@ -1,4 +1,4 @@
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
@@ -20,14 +20,17 @@ import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../src/protocol/me
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/sync-group.ts';
 
-export const FIND_COORDINATOR = callOf(FindCoordinatorRequest, FindCoordinatorResponse);
-export const JOIN_GROUP = callOf(JoinGroupRequest, JoinGroupResponse);
-export const SYNC_GROUP = callOf(SyncGroupRequest, SyncGroupResponse);
-export const HEARTBEAT = callOf(HeartbeatRequest, HeartbeatResponse);
-export const LEAVE_GROUP = callOf(LeaveGroupRequest, LeaveGroupResponse);
-export const OFFSET_COMMIT = callOf(OffsetCommitRequest, OffsetCommitResponse);
-export const OFFSET_FETCH = callOf(OffsetFetchRequest, OffsetFetchResponse);
-export const OFFSET_DELETE = callOf(OffsetDeleteRequest, OffsetDeleteResponse);
-export const DELETE_GROUPS = callOf(DeleteGroupsRequest, DeleteGroupsResponse);
-export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-export const CONSUMER_GROUP_HEARTBEAT = callOf(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
+export const FIND_COORDINATOR = defineCall(FindCoordinatorRequest, FindCoordinatorResponse);
+export const JOIN_GROUP = defineCall(JoinGroupRequest, JoinGroupResponse);
+export const SYNC_GROUP = defineCall(SyncGroupRequest, SyncGroupResponse);
+export const HEARTBEAT = defineCall(HeartbeatRequest, HeartbeatResponse);
+export const LEAVE_GROUP = defineCall(LeaveGroupRequest, LeaveGroupResponse);
+export const OFFSET_COMMIT = defineCall(OffsetCommitRequest, OffsetCommitResponse);
+export const OFFSET_FETCH = defineCall(OffsetFetchRequest, OffsetFetchResponse);
+export const OFFSET_DELETE = defineCall(OffsetDeleteRequest, OffsetDeleteResponse);
+export const DELETE_GROUPS = defineCall(DeleteGroupsRequest, DeleteGroupsResponse);
+export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreatePartitionsResponse);
+export const CONSUMER_GROUP_HEARTBEAT = defineCall(
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+);

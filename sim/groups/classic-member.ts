@@ -15,15 +15,15 @@ import { Member } from './member.ts';
 
 const RETRY_MS = 30;
 /** Delay before a client that the group rejected starts over. */
-const REFUSED_RETRY_MS = 400;
-const FIRST_LEAVE_OF_MANY = 3;
-const DUPLICATE_JOINS = 0.05;
-const COMMITS_BEFORE_JOIN = 0.5;
+const REJECTED_RETRY_MS = 400;
+const FIRST_BATCH_LEAVE_VERSION = 3;
+const DUPLICATE_JOIN_PROBABILITY = 0.05;
+const COMMIT_BEFORE_JOIN_PROBABILITY = 0.5;
 /**
  * Probability that, after a generation change or a leave, another client thread sends one more request with
  * the stale state.
  */
-const STRAGGLERS = 0.1;
+const STALE_REQUEST_PROBABILITY = 0.1;
 
 /**
  * One incarnation of a classic protocol consumer. It joins, syncs, heartbeats and commits, and handles errors
@@ -37,20 +37,20 @@ export class ClassicMember extends Member {
   /** Partition counts when this member last computed an assignment as leader. Empty if it never has. */
   #assignedCounts = '';
   #isLeader = false;
-  #beating = false;
+  #heartbeatInFlight = false;
 
   start(): void {
     this.peer.start();
     this.#tick();
-    this.#beat();
-    this.commitNowAndThen();
+    this.#heartbeat();
+    this.commitPeriodically();
   }
 
   /** Leaves the group cleanly, then stops. */
   leave(): void {
     if (this.state === 'gone' || this.paused) return;
     const { memberId, plan } = this;
-    this.giveUp(null);
+    this.revoke(null);
     this.round++;
     this.state = 'gone';
     const { group: groupId, instanceId: groupInstanceId } = plan;
@@ -60,40 +60,44 @@ export class ClassicMember extends Member {
       this.peer.send(
         LEAVE_GROUP,
         (version) =>
-          version < FIRST_LEAVE_OF_MANY
+          version < FIRST_BATCH_LEAVE_VERSION
             ? { groupId, memberId }
             : { groupId, members: [{ memberId, groupInstanceId }] },
         { maxVersion: plan.versions.leave },
         (response) => {
           const errorCode = response?.members?.[0]?.errorCode ?? response?.errorCode ?? null;
-          this.ledger.told(
-            ask,
+          this.ledger.recordResponse(
+            request,
             response?.errorCode === ErrorCode.NONE ? errorCode : (response?.errorCode ?? null),
           );
-          this.#sayMore(memberId);
+          this.#maybeSendStaleHeartbeat(memberId);
         },
       );
     if (!sent) {
       this.peer.stop();
       return;
     }
-    const ask = this.ledger.ask({ ...caller, instanceId: groupInstanceId, generation: this.generation });
+    const request = this.ledger.recordRequest({
+      ...caller,
+      instanceId: groupInstanceId,
+      generation: this.generation,
+    });
   }
 
   /**
    * Occasionally sends a heartbeat after leaving, like a heartbeat thread that has not yet noticed the leave.
    */
-  #sayMore(memberId: string): void {
+  #maybeSendStaleHeartbeat(memberId: string): void {
     const { group: groupId, instanceId: groupInstanceId, versions } = this.plan;
     const { generation: generationId } = this;
     const sent =
-      this.peer.ports.random.chance(STRAGGLERS) &&
+      this.peer.ports.random.chance(STALE_REQUEST_PROBABILITY) &&
       this.peer.send(
         HEARTBEAT,
         () => ({ groupId, generationId, memberId, groupInstanceId }),
         { maxVersion: versions.heartbeat },
         (response) => {
-          this.ledger.told(ask, response?.errorCode ?? null, { generation: generationId });
+          this.ledger.recordResponse(request, response?.errorCode ?? null, { generation: generationId });
           this.peer.stop();
         },
       );
@@ -101,18 +105,18 @@ export class ClassicMember extends Member {
       this.peer.stop();
       return;
     }
-    const ask = this.ledger.ask({ api: 'heartbeat', ...this.caller(), memberId });
+    const request = this.ledger.recordRequest({ api: 'heartbeat', ...this.caller(), memberId });
   }
 
   // Joining
 
   #tick(): void {
     if (this.state === 'gone') return;
-    this.peer.later(RETRY_MS, () => this.#tick());
-    if (this.asking || this.paused) return;
-    if (this.state === 'finding') this.find();
+    this.peer.schedule(RETRY_MS, () => this.#tick());
+    if (this.requestInFlight || this.paused) return;
+    if (this.state === 'finding') this.findCoordinator();
     else if (this.state === 'joining') this.#join();
-    else if (this.state === 'stable' && this.#isLeader && this.#countsNow() !== this.#assignedCounts)
+    else if (this.state === 'stable' && this.#isLeader && this.#currentCounts() !== this.#assignedCounts)
       this.#rejoin();
   }
 
@@ -123,17 +127,17 @@ export class ClassicMember extends Member {
 
   #rejoin(): void {
     if (this.state === 'gone') return;
-    if (this.peer.ports.random.chance(COMMITS_BEFORE_JOIN)) this.commit();
-    if (!this.#isCooperative) this.giveUp(null);
+    if (this.peer.ports.random.chance(COMMIT_BEFORE_JOIN_PROBABILITY)) this.commit();
+    if (!this.#isCooperative) this.revoke(null);
     this.round++;
     this.state = 'joining';
-    this.asking = false;
+    this.requestInFlight = false;
   }
 
   /**
    * How long membership is guaranteed after a successful JoinGroup or Heartbeat, measured from the request.
    */
-  get #secureMs(): number {
+  get #guaranteedMembershipMs(): number {
     return Math.min(this.plan.sessionTimeoutMs, this.plan.rebalanceTimeoutMs);
   }
 
@@ -165,33 +169,34 @@ export class ClassicMember extends Member {
             metadata: Buffer.from(member.metadata),
           }));
           this.deliver(() => {
-            this.ledger.told(ask, response?.errorCode ?? null, {
+            this.ledger.recordResponse(request, response?.errorCode ?? null, {
               generation: response?.generationId ?? -1,
               memberId: response?.memberId || memberId,
-              secureMs: response?.errorCode === ErrorCode.NONE ? this.#secureMs : 0,
+              guaranteedMembershipMs:
+                response?.errorCode === ErrorCode.NONE ? this.#guaranteedMembershipMs : 0,
             });
             if (round !== this.round || this.state !== 'joining') return;
-            this.asking = false;
-            if (response !== null) this.#joined({ ...response, members: members ?? [] });
+            this.requestInFlight = false;
+            if (response !== null) this.#onJoinResponse({ ...response, members: members ?? [] });
           });
         },
       );
       if (!sent) return false;
-      const ask = this.ledger.ask({ api: 'join', ...this.caller(), memberId });
+      const request = this.ledger.recordRequest({ api: 'join', ...this.caller(), memberId });
       return true;
     };
-    this.asking = send();
-    if (this.asking && this.peer.ports.random.chance(DUPLICATE_JOINS)) send();
+    this.requestInFlight = send();
+    if (this.requestInFlight && this.peer.ports.random.chance(DUPLICATE_JOIN_PROBABILITY)) send();
   }
 
-  #joined(response: JoinGroupResponse): void {
+  #onJoinResponse(response: JoinGroupResponse): void {
     if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
       this.memberId = response.memberId;
       return this.#join();
     }
-    if (response.errorCode !== ErrorCode.NONE) return this.#refused(response.errorCode);
+    if (response.errorCode !== ErrorCode.NONE) return this.#handleError(response.errorCode);
     this.memberId = response.memberId;
-    this.#straggle();
+    this.#maybeSendStaleCommit();
     this.generation = response.generationId;
     this.state = 'syncing';
     this.#isLeader = response.leader === response.memberId && !response.skipAssignment;
@@ -200,7 +205,7 @@ export class ClassicMember extends Member {
     return undefined;
   }
 
-  #countsNow(): string {
+  #currentCounts(): string {
     return JSON.stringify([...this.topics.counts(this.#subscribed)]);
   }
 
@@ -209,7 +214,7 @@ export class ClassicMember extends Member {
   #assign({ members, protocolName }: JoinGroupResponse): { memberId: string; assignment: Buffer }[] {
     const subscriptions = members.map(({ memberId, metadata }) => decodeSubscription(memberId, metadata));
     this.#subscribed = [...new Set(subscriptions.flatMap(({ topics }) => topics))].sort();
-    this.#assignedCounts = this.#countsNow();
+    this.#assignedCounts = this.#currentCounts();
     const assigned = assign(
       subscriptions,
       this.topics.counts(this.#subscribed),
@@ -223,8 +228,8 @@ export class ClassicMember extends Member {
 
   #retrySync(joined: JoinGroupResponse, assignments: { memberId: string; assignment: Buffer }[]): void {
     const round = this.round;
-    this.asking = true;
-    this.peer.later(RETRY_MS, () =>
+    this.requestInFlight = true;
+    this.peer.schedule(RETRY_MS, () =>
       this.deliver(() => {
         if (round !== this.round || this.state !== 'syncing') return;
         if (!this.#sync(joined, assignments)) this.#retrySync(joined, assignments);
@@ -253,24 +258,24 @@ export class ClassicMember extends Member {
           errorCode === ErrorCode.NONE ? decodeAssignment(response?.assignment ?? Buffer.alloc(0)) : [];
         this.deliver(() => {
           const isCurrent = round === this.round && this.state === 'syncing';
-          const counts = errorCode === ErrorCode.NONE && isCurrent;
-          this.ledger.told(ask, errorCode, {
+          const isApplied = errorCode === ErrorCode.NONE && isCurrent;
+          this.ledger.recordResponse(request, errorCode, {
             generation,
             // SyncGroup does not extend the guaranteed membership. As in Kafka, a stable classic group keeps
             // the session that began with the JoinGroup response.
-            assigned: counts ? this.#ofTopicsThatStayed(assigned, ids) : null,
+            assigned: isApplied ? this.#filterUnchangedTopics(assigned, ids) : null,
           });
           if (!isCurrent) return;
-          this.asking = false;
+          this.requestInFlight = false;
           if (errorCode === null) this.#retrySync(joined, assignments);
-          else if (errorCode === ErrorCode.NONE) this.#assigned(assigned);
-          else this.#refused(errorCode);
+          else if (errorCode === ErrorCode.NONE) this.#onAssignment(assigned);
+          else this.#handleError(errorCode);
         });
       },
     );
-    this.asking = sent;
+    this.requestInFlight = sent;
     if (!sent) return false;
-    const ask = this.ledger.ask({ api: 'sync', ...this.caller() });
+    const request = this.ledger.recordRequest({ api: 'sync', ...this.caller() });
     return true;
   }
 
@@ -282,7 +287,10 @@ export class ClassicMember extends Member {
    * Drops partitions of topics that were deleted or recreated during the sync. Assignments identify topics by
    * name, so they could otherwise be mistaken for partitions of the new topic.
    */
-  #ofTopicsThatStayed(assigned: readonly GroupPartition[], ids: ReadonlyMap<string, Uuid>): GroupPartition[] {
+  #filterUnchangedTopics(
+    assigned: readonly GroupPartition[],
+    ids: ReadonlyMap<string, Uuid>,
+  ): GroupPartition[] {
     return assigned.filter((partition) => {
       const { topic } = splitPartition(partition);
       const id = this.topics.idOf(topic);
@@ -290,21 +298,21 @@ export class ClassicMember extends Member {
     });
   }
 
-  #assigned(assigned: readonly GroupPartition[]): void {
-    const lost = [...this.owned].filter((partition) => !assigned.includes(partition));
-    this.giveUp(lost);
+  #onAssignment(assigned: readonly GroupPartition[]): void {
+    const revoked = [...this.owned].filter((partition) => !assigned.includes(partition));
+    this.revoke(revoked);
     this.owned = new Set(assigned);
     this.state = 'stable';
-    if (assigned.length > 0) this.fetch();
+    if (assigned.length > 0) this.fetchOffsets();
     // Rejoin so that the revoked partitions can be assigned to another member.
-    if (lost.length > 0) this.#rejoin();
+    if (revoked.length > 0) this.#rejoin();
   }
 
   /** Occasionally sends a late commit with the previous generation. */
-  #straggle(): void {
-    if (this.generation < 0 || !this.peer.ports.random.chance(STRAGGLERS)) return;
-    const counts = this.topics.counts(this.plan.topics);
-    const partitions = [...counts.keys()].map((topic) => `${topic}-0`);
+  #maybeSendStaleCommit(): void {
+    if (this.generation < 0 || !this.peer.ports.random.chance(STALE_REQUEST_PROBABILITY)) return;
+    const partitionCounts = this.topics.counts(this.plan.topics);
+    const partitions = [...partitionCounts.keys()].map((topic) => `${topic}-0`);
     if (partitions.length === 0) return;
     this.offsets.commit(
       this.peer,
@@ -317,10 +325,10 @@ export class ClassicMember extends Member {
 
   // Heartbeats and error handling
 
-  #beat(): void {
+  #heartbeat(): void {
     if (this.state === 'gone') return;
-    this.peer.later(this.plan.heartbeatMs, () => this.deliver(() => this.#beat()));
-    if (this.state !== 'stable' || this.paused || this.#beating) return;
+    this.peer.schedule(this.plan.heartbeatMs, () => this.deliver(() => this.#heartbeat()));
+    if (this.state !== 'stable' || this.paused || this.#heartbeatInFlight) return;
     const { plan, memberId, generation } = this;
     const round = this.round;
     const sent = this.peer.send(
@@ -334,51 +342,52 @@ export class ClassicMember extends Member {
       { maxVersion: plan.versions.heartbeat },
       (response) =>
         this.deliver(() => {
-          this.#beating = false;
+          this.#heartbeatInFlight = false;
           const errorCode = response?.errorCode ?? null;
           const alive = errorCode === ErrorCode.NONE || errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
-          this.ledger.told(ask, errorCode, {
+          this.ledger.recordResponse(request, errorCode, {
             generation,
-            secureMs: alive && errorCode === 0 ? this.#secureMs : 0,
+            guaranteedMembershipMs: alive && errorCode === 0 ? this.#guaranteedMembershipMs : 0,
           });
-          if (round === this.round && this.state === 'stable' && errorCode !== null) this.#refused(errorCode);
+          if (round === this.round && this.state === 'stable' && errorCode !== null)
+            this.#handleError(errorCode);
         }),
     );
     if (!sent) return;
-    this.#beating = true;
-    const ask = this.ledger.ask({ api: 'heartbeat', ...this.caller() });
+    this.#heartbeatInFlight = true;
+    const request = this.ledger.recordRequest({ api: 'heartbeat', ...this.caller() });
   }
 
   protected override get maxCommitVersion(): number {
     return this.plan.versions.commit;
   }
 
-  protected override get mayCommit(): boolean {
+  protected override get canCommit(): boolean {
     return this.generation >= 0;
   }
 
-  protected override committed(round: number, errorCode: ErrorCode | null): void {
-    if (round === this.round && this.state === 'stable' && errorCode !== null) this.#refused(errorCode);
+  protected override onCommitResponse(round: number, errorCode: ErrorCode | null): void {
+    if (round === this.round && this.state === 'stable' && errorCode !== null) this.#handleError(errorCode);
   }
 
-  #refused(errorCode: ErrorCode): void {
+  #handleError(errorCode: ErrorCode): void {
     switch (errorCode) {
       case ErrorCode.REBALANCE_IN_PROGRESS:
         return this.#rejoin();
       case ErrorCode.UNKNOWN_MEMBER_ID:
-        this.giveUp(null);
+        this.revoke(null);
         this.memberId = '';
         this.generation = -1;
         return this.#rejoin();
       case ErrorCode.ILLEGAL_GENERATION:
-        this.giveUp(null);
+        this.revoke(null);
         this.generation = -1;
         return this.#rejoin();
       case ErrorCode.FENCED_INSTANCE_ID:
-        return this.die();
+        return this.crash();
       case ErrorCode.GROUP_MAX_SIZE_REACHED:
       case ErrorCode.INCONSISTENT_GROUP_PROTOCOL:
-        return this.#beRefused();
+        return this.#backOffAfterRejection();
       case ErrorCode.NOT_COORDINATOR:
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:
         if (this.state === 'stable') return undefined;
@@ -393,16 +402,16 @@ export class ClassicMember extends Member {
     }
   }
 
-  #beRefused(): void {
-    this.giveUp(null);
+  #backOffAfterRejection(): void {
+    this.revoke(null);
     this.round++;
-    this.asking = true;
+    this.requestInFlight = true;
     this.state = 'finding';
     this.memberId = '';
     this.generation = -1;
     const round = this.round;
-    this.peer.later(REFUSED_RETRY_MS, () => {
-      if (round === this.round) this.asking = false;
+    this.peer.schedule(REJECTED_RETRY_MS, () => {
+      if (round === this.round) this.requestInFlight = false;
     });
   }
 }

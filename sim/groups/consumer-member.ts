@@ -1,23 +1,23 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { ConsumerGroupHeartbeatResponse } from '../../src/protocol/messages/consumer-group-heartbeat.ts';
-import type { PeerPorts } from '../actors/peer.ts';
+import type { ActorPorts } from '../actors/peer.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
-import type { GroupAsk, GroupPartition } from './group-events.ts';
+import type { GroupRequest, GroupPartition } from './group-events.ts';
 import type { MemberPlan } from './group-scenario.ts';
 import type { GroupTopics } from './group-topics.ts';
 import type { GroupLedger } from './ledger.ts';
 import { Member } from './member.ts';
 
 /** Delay before a client that the group rejected starts over. */
-const REFUSED_RETRY_MS = 400;
+const REJECTED_RETRY_MS = 400;
 /** Delay before the heartbeat that acknowledges a new assignment. */
 const ACKNOWLEDGE_MS = 5;
-const FIRST_COMMIT_BY_EPOCH = 9;
-const FIRST_VERSION_WITH_OWN_MEMBER_ID = 1;
-const LEAVES = -1;
-const LEAVES_FOR_A_WHILE = -2;
+const FIRST_MEMBER_EPOCH_COMMIT_VERSION = 9;
+const FIRST_CLIENT_MEMBER_ID_VERSION = 1;
+const LEAVE_EPOCH = -1;
+const STATIC_LEAVE_EPOCH = -2;
 
 /**
  * One incarnation of a consumer protocol (KIP-848) member. Its heartbeats carry only the fields that changed.
@@ -33,28 +33,34 @@ export class ConsumerMember extends Member {
   /**
    * Whether the next heartbeat must include all fields because the outcome of the previous one is unknown.
    */
-  #isFull = true;
+  #needsFullHeartbeat = true;
 
-  constructor(plan: MemberPlan, life: number, ledger: GroupLedger, topics: GroupTopics, ports: PeerPorts) {
-    super(plan, life, ledger, topics, ports);
-    if (plan.versions.join >= FIRST_VERSION_WITH_OWN_MEMBER_ID) this.memberId = `id-${this.actor}`;
+  constructor(
+    plan: MemberPlan,
+    incarnation: number,
+    ledger: GroupLedger,
+    topics: GroupTopics,
+    ports: ActorPorts,
+  ) {
+    super(plan, incarnation, ledger, topics, ports);
+    if (plan.versions.join >= FIRST_CLIENT_MEMBER_ID_VERSION) this.memberId = `id-${this.actor}`;
   }
 
   start(): void {
     this.peer.start();
     this.#tick();
-    this.commitNowAndThen();
+    this.commitPeriodically();
   }
 
   leave(): void {
     if (this.state === 'gone' || this.paused) return;
-    this.giveUp(null);
+    this.revoke(null);
     this.round++;
     this.state = 'gone';
     const { group: groupId, instanceId } = this.plan;
     const { memberId, generation } = this;
-    const memberEpoch = instanceId === null ? LEAVES : LEAVES_FOR_A_WHILE;
-    let ask: GroupAsk | null = null;
+    const memberEpoch = instanceId === null ? LEAVE_EPOCH : STATIC_LEAVE_EPOCH;
+    let request: GroupRequest | null = null;
     const sent =
       generation > 0 &&
       this.peer.send(
@@ -62,11 +68,11 @@ export class ConsumerMember extends Member {
         () => ({ groupId, memberId, memberEpoch, instanceId }),
         { maxVersion: this.plan.versions.join },
         (response) => {
-          this.ledger.told(ask as GroupAsk, response?.errorCode ?? null);
+          this.ledger.recordResponse(request as GroupRequest, response?.errorCode ?? null);
           this.peer.stop();
         },
       );
-    if (sent) ask = this.ledger.ask({ api: 'leave', ...this.caller() });
+    if (sent) request = this.ledger.recordRequest({ api: 'leave', ...this.caller() });
     else this.peer.stop();
   }
 
@@ -74,22 +80,22 @@ export class ConsumerMember extends Member {
 
   #tick(): void {
     if (this.state === 'gone') return;
-    const soon = this.state !== 'stable' && !this.asking;
-    this.peer.later(soon ? ACKNOWLEDGE_MS : this.plan.heartbeatMs, () => this.#tick());
-    if (this.asking || this.paused) return;
-    if (this.state === 'finding') this.find();
+    const isUrgent = this.state !== 'stable' && !this.requestInFlight;
+    this.peer.schedule(isUrgent ? ACKNOWLEDGE_MS : this.plan.heartbeatMs, () => this.#tick());
+    if (this.requestInFlight || this.paused) return;
+    if (this.state === 'finding') this.findCoordinator();
     else this.#heartbeat();
   }
 
   #heartbeat(): void {
     const { plan, memberId, generation: memberEpoch } = this;
     const round = this.round;
-    const joins = memberEpoch === 0;
-    const tells = joins || this.#isFull;
-    const reports = tells || this.state === 'reconciling';
-    const reported = this.state;
-    const topicPartitions = joins ? [] : this.#ownedById();
-    let ask: GroupAsk | null = null;
+    const isJoining = memberEpoch === 0;
+    const sendsAllFields = isJoining || this.#needsFullHeartbeat;
+    const sendsOwnedPartitions = sendsAllFields || this.state === 'reconciling';
+    const stateAtSend = this.state;
+    const topicPartitions = isJoining ? [] : this.#ownedById();
+    let request: GroupRequest | null = null;
     const sent = this.peer.send(
       CONSUMER_GROUP_HEARTBEAT,
       () => ({
@@ -97,105 +103,114 @@ export class ConsumerMember extends Member {
         memberId,
         memberEpoch,
         instanceId: plan.instanceId,
-        rebalanceTimeoutMs: tells ? plan.rebalanceTimeoutMs : -1,
+        rebalanceTimeoutMs: sendsAllFields ? plan.rebalanceTimeoutMs : -1,
         ...(plan.pattern === null
-          ? { subscribedTopicNames: tells ? [...plan.topics] : null }
-          : { subscribedTopicRegex: tells ? plan.pattern : null, subscribedTopicNames: null }),
-        serverAssignor: tells ? plan.assignor : null,
-        topicPartitions: reports ? topicPartitions : null,
+          ? { subscribedTopicNames: sendsAllFields ? [...plan.topics] : null }
+          : { subscribedTopicRegex: sendsAllFields ? plan.pattern : null, subscribedTopicNames: null }),
+        serverAssignor: sendsAllFields ? plan.assignor : null,
+        topicPartitions: sendsOwnedPartitions ? topicPartitions : null,
       }),
       { maxVersion: plan.versions.join },
       (response) =>
         this.deliver(() => {
           const isCurrent = round === this.round && this.state !== 'gone';
-          if (isCurrent) this.asking = false;
-          this.#answered(ask as GroupAsk, response, isCurrent, reported === 'reconciling');
+          if (isCurrent) this.requestInFlight = false;
+          this.#onHeartbeatResponse(
+            request as GroupRequest,
+            response,
+            isCurrent,
+            stateAtSend === 'reconciling',
+          );
         }),
     );
-    this.asking = sent;
-    if (sent) ask = this.ledger.ask({ api: 'consumer-heartbeat', ...this.caller() });
+    this.requestInFlight = sent;
+    if (sent) request = this.ledger.recordRequest({ api: 'consumer-heartbeat', ...this.caller() });
   }
 
   #ownedById(): { topicId: string; partitions: number[] }[] {
     const byTopic = Map.groupBy([...this.owned].map(splitPartition), ({ topic }) => this.topics.idOf(topic));
     byTopic.delete(ZERO_UUID);
-    return [...byTopic].map(([topicId, of]) => ({ topicId, partitions: of.map(({ index }) => index) }));
+    return [...byTopic].map(([topicId, entries]) => ({
+      topicId,
+      partitions: entries.map(({ index }) => index),
+    }));
   }
 
-  #answered(
-    ask: GroupAsk,
+  #onHeartbeatResponse(
+    request: GroupRequest,
     response: ConsumerGroupHeartbeatResponse | null,
     isCurrent: boolean,
-    hasReported: boolean,
+    wasReconciling: boolean,
   ): void {
     const errorCode = response?.errorCode ?? null;
     if (response === null || errorCode !== ErrorCode.NONE || !isCurrent) {
       const generation = errorCode === ErrorCode.NONE ? (response?.memberEpoch ?? -1) : -1;
-      this.ledger.told(ask, errorCode, { generation });
-      if (isCurrent) this.#refused(errorCode);
+      this.ledger.recordResponse(request, errorCode, { generation });
+      if (isCurrent) this.#handleError(errorCode);
       return;
     }
-    this.#isFull = false;
-    const target = response.assignment === null ? null : this.#named(response.assignment.topicPartitions);
-    if (target !== null) this.giveUp([...this.owned].filter((partition) => !target.includes(partition)));
+    this.#needsFullHeartbeat = false;
+    const target =
+      response.assignment === null ? null : this.#resolveTopicNames(response.assignment.topicPartitions);
+    if (target !== null) this.revoke([...this.owned].filter((partition) => !target.includes(partition)));
     this.memberId = response.memberId ?? this.memberId;
     this.generation = response.memberEpoch;
     const { rebalanceTimeoutMs, sessionTimeoutMs } = this.plan;
-    this.ledger.told(ask, errorCode, {
+    this.ledger.recordResponse(request, errorCode, {
       generation: response.memberEpoch,
       memberId: this.memberId,
       assigned: target,
       // A member that must revoke partitions can be fenced for failing to do so, even if it keeps
       // heartbeating.
-      secureMs: target === null ? Math.min(rebalanceTimeoutMs, sessionTimeoutMs) : 0,
+      guaranteedMembershipMs: target === null ? Math.min(rebalanceTimeoutMs, sessionTimeoutMs) : 0,
     });
     if (target !== null) {
-      const isNew = target.some((partition) => !this.owned.has(partition));
+      const hasNewPartitions = target.some((partition) => !this.owned.has(partition));
       this.owned = new Set(target);
       this.state = 'reconciling';
-      if (isNew) this.fetch();
-    } else if (hasReported || this.state === 'joining') this.state = 'stable';
+      if (hasNewPartitions) this.fetchOffsets();
+    } else if (wasReconciling || this.state === 'joining') this.state = 'stable';
   }
 
   /** Resolves topic IDs to names. Unknown topics are skipped until the coordinator resends the assignment. */
-  #named(
+  #resolveTopicNames(
     topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
   ): GroupPartition[] {
     return topics.flatMap(({ topicId, partitions }) => {
       const name = this.topics.nameOf(topicId);
-      if (name === '') this.#isFull = true;
+      if (name === '') this.#needsFullHeartbeat = true;
       return name === '' ? [] : partitions.map((partition) => `${name}-${partition}`);
     });
   }
 
-  #joinAnew(): void {
-    this.giveUp(null);
+  #rejoin(): void {
+    this.revoke(null);
     this.round++;
-    this.asking = false;
+    this.requestInFlight = false;
     this.generation = 0;
     this.state = 'joining';
   }
 
-  #refused(errorCode: ErrorCode | null): void {
-    this.#isFull = true;
+  #handleError(errorCode: ErrorCode | null): void {
+    this.#needsFullHeartbeat = true;
     switch (errorCode) {
       case ErrorCode.FENCED_MEMBER_EPOCH:
       case ErrorCode.UNKNOWN_MEMBER_ID:
       case ErrorCode.GROUP_ID_NOT_FOUND:
-        return this.#joinAnew();
+        return this.#rejoin();
       case ErrorCode.FENCED_INSTANCE_ID:
-        return this.die();
+        return this.crash();
       case null:
       case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:
       case ErrorCode.NOT_COORDINATOR:
         return undefined;
       default: {
-        this.#joinAnew();
-        this.asking = true;
+        this.#rejoin();
+        this.requestInFlight = true;
         const round = this.round;
-        this.peer.later(REFUSED_RETRY_MS, () => {
-          if (round === this.round) this.asking = false;
+        this.peer.schedule(REJECTED_RETRY_MS, () => {
+          if (round === this.round) this.requestInFlight = false;
         });
         return undefined;
       }
@@ -205,14 +220,14 @@ export class ConsumerMember extends Member {
   // Offsets
 
   protected override get maxCommitVersion(): number {
-    return Math.max(this.plan.versions.commit, FIRST_COMMIT_BY_EPOCH);
+    return Math.max(this.plan.versions.commit, FIRST_MEMBER_EPOCH_COMMIT_VERSION);
   }
 
-  protected override get mayCommit(): boolean {
+  protected override get canCommit(): boolean {
     return this.generation > 0;
   }
 
-  protected override committed(round: number, errorCode: ErrorCode | null): void {
-    if (round === this.round && errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.#refused(errorCode);
+  protected override onCommitResponse(round: number, errorCode: ErrorCode | null): void {
+    if (round === this.round && errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.#handleError(errorCode);
   }
 }

@@ -16,7 +16,7 @@ const VERSION = 3;
 const VERSION_BYTES = 2;
 
 export function encodeSubscription({ topics, owned, generation }: Omit<Subscription, 'memberId'>): Buffer {
-  const body = { topics: [...topics].sort(), userData: null, ownedPartitions: byTopic(owned) };
+  const body = { topics: [...topics].sort(), userData: null, ownedPartitions: groupByTopic(owned) };
   const bytes = codecOf(ConsumerProtocolSubscription, VERSION).encode(
     { ...body, generationId: generation, rackId: null },
     VERSION_BYTES,
@@ -30,12 +30,12 @@ export function decodeSubscription(memberId: string, bytes: Buffer): Subscriptio
     bytes,
     VERSION_BYTES,
   );
-  return { memberId, topics, owned: flat(ownedPartitions), generation: generationId };
+  return { memberId, topics, owned: flatten(ownedPartitions), generation: generationId };
 }
 
 export function encodeAssignment(partitions: readonly GroupPartition[]): Buffer {
   const bytes = codecOf(ConsumerProtocolAssignment, VERSION).encode(
-    { assignedPartitions: byTopic(partitions), userData: null },
+    { assignedPartitions: groupByTopic(partitions), userData: null },
     VERSION_BYTES,
   );
   bytes.writeInt16BE(VERSION, 0);
@@ -45,7 +45,9 @@ export function encodeAssignment(partitions: readonly GroupPartition[]): Buffer 
 /** Decodes an assignment. An empty buffer is an empty assignment. */
 export function decodeAssignment(bytes: Buffer): GroupPartition[] {
   if (bytes.length === 0) return [];
-  return flat(codecOf(ConsumerProtocolAssignment, VERSION).decode(bytes, VERSION_BYTES).assignedPartitions);
+  return flatten(
+    codecOf(ConsumerProtocolAssignment, VERSION).decode(bytes, VERSION_BYTES).assignedPartitions,
+  );
 }
 
 /**
@@ -55,35 +57,39 @@ export function decodeAssignment(bytes: Buffer): GroupPartition[] {
  */
 export function assign(
   members: readonly Subscription[],
-  partitionsOf: ReadonlyMap<string, number>,
+  partitionCounts: ReadonlyMap<string, number>,
   cooperative: boolean,
 ): Map<string, GroupPartition[]> {
   const assigned = new Map<string, GroupPartition[]>(members.map(({ memberId }) => [memberId, []]));
   const owners = cooperative ? ownersOf(members) : new Map<GroupPartition, string>();
   const ids = [...assigned.keys()].sort();
-  for (const topic of [...partitionsOf.keys()].sort()) {
-    const count = partitionsOf.get(topic) ?? 0;
+  for (const topic of [...partitionCounts.keys()].sort()) {
+    const count = partitionCounts.get(topic) ?? 0;
     const subscribed = ids.filter((id) =>
       members.some((member) => member.memberId === id && member.topics.includes(topic)),
     );
     if (subscribed.length === 0) continue;
     const quota = Math.ceil(count / subscribed.length);
-    const kept = new Map<string, number>();
-    const free: GroupPartition[] = [];
+    const assignedCounts = new Map<string, number>();
+    const unassigned: GroupPartition[] = [];
     for (let index = 0; index < count; index++) {
       const partition = `${topic}-${index}`;
       const owner = owners.get(partition);
-      const keeps = owner === undefined || !subscribed.includes(owner) ? quota : (kept.get(owner) ?? 0);
-      if (owner === undefined || keeps >= quota) free.push(partition);
+      const ownerCount =
+        owner === undefined || !subscribed.includes(owner) ? quota : (assignedCounts.get(owner) ?? 0);
+      if (owner === undefined || ownerCount >= quota) unassigned.push(partition);
       else {
-        kept.set(owner, keeps + 1);
+        assignedCounts.set(owner, ownerCount + 1);
         assigned.get(owner)?.push(partition);
       }
     }
-    for (const partition of free) {
-      const least = subscribed.reduce((a, b) => ((kept.get(b) ?? 0) < (kept.get(a) ?? 0) ? b : a));
-      kept.set(least, (kept.get(least) ?? 0) + 1);
-      if (!owners.has(partition) || owners.get(partition) === least) assigned.get(least)?.push(partition);
+    for (const partition of unassigned) {
+      const leastLoaded = subscribed.reduce((a, b) =>
+        (assignedCounts.get(b) ?? 0) < (assignedCounts.get(a) ?? 0) ? b : a,
+      );
+      assignedCounts.set(leastLoaded, (assignedCounts.get(leastLoaded) ?? 0) + 1);
+      if (!owners.has(partition) || owners.get(partition) === leastLoaded)
+        assigned.get(leastLoaded)?.push(partition);
     }
   }
   return assigned;
@@ -98,7 +104,7 @@ function ownersOf(members: readonly Subscription[]): Map<GroupPartition, string>
   return owners;
 }
 
-function byTopic(partitions: readonly GroupPartition[]): { topic: string; partitions: number[] }[] {
+function groupByTopic(partitions: readonly GroupPartition[]): { topic: string; partitions: number[] }[] {
   const topics = new Map<string, number[]>();
   for (const partition of [...partitions].sort()) {
     const { topic, index } = splitPartition(partition);
@@ -107,13 +113,13 @@ function byTopic(partitions: readonly GroupPartition[]): { topic: string; partit
   return [...topics].map(([topic, indexes]) => ({ topic, partitions: indexes }));
 }
 
-function flat(
+function flatten(
   topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[],
 ): string[] {
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => `${topic}-${partition}`));
 }
 
 export function splitPartition(partition: GroupPartition): { topic: string; index: number } {
-  const at = partition.lastIndexOf('-');
-  return { topic: partition.slice(0, at), index: Number(partition.slice(at + 1)) };
+  const separator = partition.lastIndexOf('-');
+  return { topic: partition.slice(0, separator), index: Number(partition.slice(separator + 1)) };
 }

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, METADATA } from '../../src/client/apis.ts';
-import { Peer, type PeerPorts } from '../actors/peer.ts';
+import { ActorClient, type ActorPorts } from '../actors/peer.ts';
 import { CREATE_PARTITIONS, DELETE_GROUPS, LEAVE_GROUP, OFFSET_DELETE } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
 import type { CommittedValue, GroupPartition } from './group-events.ts';
@@ -24,19 +24,19 @@ export class GroupAdmin {
   readonly #ledger: GroupLedger;
   readonly #topics: GroupTopics;
   readonly #offsets: OffsetsClient;
-  readonly #peer: Peer;
+  readonly #peer: ActorClient;
 
-  constructor(ledger: GroupLedger, topics: GroupTopics, ports: PeerPorts) {
+  constructor(ledger: GroupLedger, topics: GroupTopics, ports: ActorPorts) {
     this.#ledger = ledger;
     this.#topics = topics;
     this.#offsets = new OffsetsClient(ledger, topics);
-    this.#peer = new Peer(ADMIN, ports, () => undefined);
+    this.#peer = new ActorClient(ADMIN, ports, () => undefined);
     this.#peer.start();
   }
 
   /** Creates a topic, retrying until it succeeds. Calls `done` once the broker reports the topic ID. */
   createTopic(plan: GroupTopicPlan, done: () => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.createTopic(plan, done));
+    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.createTopic(plan, done));
     const { name, partitions: numPartitions } = plan;
     const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] };
     const sent = this.#peer.send(
@@ -45,29 +45,29 @@ export class GroupAdmin {
       {},
       (response) => {
         const errorCode = response?.topics[0]?.errorCode;
-        const isThere = errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
-        if (!isThere) return again();
+        const exists = errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS;
+        if (!exists) return retry();
         return this.refreshTopic(name, done);
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
   /** Polls metadata until the topic exists, then publishes it to all clients. */
   refreshTopic(name: string, done: () => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.refreshTopic(name, done));
+    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.refreshTopic(name, done));
     const sent = this.#peer.send(
       METADATA,
       () => ({ topics: [{ name }], allowAutoTopicCreation: false }),
       {},
       (response) => {
         const topic = response?.topics[0];
-        if (topic?.errorCode !== ErrorCode.NONE || topic.partitions.length === 0) return again();
+        if (topic?.errorCode !== ErrorCode.NONE || topic.partitions.length === 0) return retry();
         const known = { id: topic.topicId, partitions: topic.partitions.length };
-        return this.#topics.set(name, known) ? done() : again();
+        return this.#topics.set(name, known) ? done() : retry();
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
   /** Deletes a topic, which also deletes its committed offsets. Calls `done` once the topic is gone. */
@@ -79,12 +79,12 @@ export class GroupAdmin {
   ): void {
     this.#topics.delete(name);
     for (const group of groups)
-      this.#ledger.ask({ api: 'delete-topic', group, actor: ADMIN, values: deletions(partitions) });
+      this.#ledger.recordRequest({ api: 'delete-topic', group, actor: ADMIN, values: deletions(partitions) });
     this.#tryToDeleteTopic(name, done);
   }
 
   #tryToDeleteTopic(name: string, done: () => void): void {
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.#tryToDeleteTopic(name, done));
+    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.#tryToDeleteTopic(name, done));
     const sent = this.#peer.send(
       DELETE_TOPICS,
       () => ({ topics: [{ name, topicId: ZERO_UUID }], topicNames: [name], timeoutMs: 1_000 }),
@@ -92,14 +92,14 @@ export class GroupAdmin {
       (response) => {
         const errorCode = response?.responses[0]?.errorCode;
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return done();
-        return again();
+        return retry();
       },
     );
-    if (!sent) again();
+    if (!sent) retry();
   }
 
   /** Adds partitions to a topic. Does not retry. */
-  growTopic(name: string, count: number): void {
+  addPartitions(name: string, count: number): void {
     this.#peer.send(
       CREATE_PARTITIONS,
       () => ({ topics: [{ name, count, assignments: null }], timeoutMs: 1_000, validateOnly: false }),
@@ -121,10 +121,15 @@ export class GroupAdmin {
       DELETE_GROUPS,
       () => ({ groupsNames: [group] }),
       {},
-      (response) => this.#ledger.told(ask, response?.results[0]?.errorCode ?? null),
+      (response) => this.#ledger.recordResponse(request, response?.results[0]?.errorCode ?? null),
     );
     if (!sent) return;
-    const ask = this.#ledger.ask({ api: 'delete-group', group, actor: ADMIN, values: deletions(partitions) });
+    const request = this.#ledger.recordRequest({
+      api: 'delete-group',
+      group,
+      actor: ADMIN,
+      values: deletions(partitions),
+    });
   }
 
   /** Deletes offsets of topics that the group is not subscribed to. Does not retry. */
@@ -134,25 +139,25 @@ export class GroupAdmin {
       OFFSET_DELETE,
       () => ({
         groupId: group,
-        topics: byTopic.map(([name, of]) => ({
+        topics: byTopic.map(([name, entries]) => ({
           name,
-          partitions: of.map(({ index }) => ({ partitionIndex: index })),
+          partitions: entries.map(({ index }) => ({ partitionIndex: index })),
         })),
       }),
       {},
       (response) => {
-        const refused = response?.topics
-          .flatMap(({ partitions: of }) => of)
+        const failed = response?.topics
+          .flatMap(({ partitions: entries }) => entries)
           .find(({ errorCode }) => errorCode !== 0);
         const errorCode =
-          response?.errorCode === ErrorCode.NONE ? (refused?.errorCode ?? 0) : response?.errorCode;
+          response?.errorCode === ErrorCode.NONE ? (failed?.errorCode ?? 0) : response?.errorCode;
         // With several topics the deletion may have partially succeeded, so record the outcome as unknown.
-        const mixed = refused !== undefined && byTopic.length > 1;
-        this.#ledger.told(ask, mixed ? null : (errorCode ?? null));
+        const maybePartial = failed !== undefined && byTopic.length > 1;
+        this.#ledger.recordResponse(request, maybePartial ? null : (errorCode ?? null));
       },
     );
     if (!sent) return;
-    const ask = this.#ledger.ask({
+    const request = this.#ledger.recordRequest({
       api: 'delete-offsets',
       group,
       actor: ADMIN,
@@ -161,36 +166,43 @@ export class GroupAdmin {
   }
 
   /** Removes a static member by its instance ID. */
-  evict(group: string, instanceId: string): void {
+  removeStaticMember(group: string, instanceId: string): void {
     const sent = this.#peer.send(
       LEAVE_GROUP,
       () => ({ groupId: group, members: [{ memberId: '', groupInstanceId: instanceId }] }),
       {},
-      (response) => this.#ledger.told(ask, response?.members[0]?.errorCode ?? response?.errorCode ?? null),
+      (response) =>
+        this.#ledger.recordResponse(request, response?.members[0]?.errorCode ?? response?.errorCode ?? null),
     );
     if (!sent) return;
-    const ask = this.#ledger.ask({ api: 'leave', group, actor: ADMIN, instanceId });
+    const request = this.#ledger.recordRequest({ api: 'leave', group, actor: ADMIN, instanceId });
   }
 
   /** Commits as a non-member, which only an empty group accepts. */
   commit(group: string, partitions: readonly GroupPartition[], maxVersion: number): void {
     if (partitions.length === 0) return;
-    this.#offsets.commit(this.#peer, caller(group), { partitions, maxVersion }, atOnce, () => undefined);
+    this.#offsets.commit(
+      this.#peer,
+      caller(group),
+      { partitions, maxVersion },
+      runImmediately,
+      () => undefined,
+    );
   }
 
   /** Fetches offsets, retrying until it succeeds, then calls `done`. */
   fetch(group: string, partitions: readonly GroupPartition[], done: () => void): void {
     if (partitions.length === 0) return done();
-    const again = (): void => this.#peer.later(RETRY_MS, () => this.fetch(group, partitions, done));
-    const what = {
+    const retry = (): void => this.#peer.schedule(RETRY_MS, () => this.fetch(group, partitions, done));
+    const options = {
       partitions,
       maxVersion: NEWEST_VERSION,
       requireStable: this.#peer.ports.random.chance(0.5),
     };
-    const sent = this.#offsets.fetch(this.#peer, caller(group), what, atOnce, (found) =>
-      found === null ? again() : done(),
+    const sent = this.#offsets.fetch(this.#peer, caller(group), options, runImmediately, (found) =>
+      found === null ? retry() : done(),
     );
-    if (!sent) again();
+    if (!sent) retry();
     return undefined;
   }
 }
@@ -199,7 +211,7 @@ function caller(group: string) {
   return { group, actor: ADMIN, memberId: '', instanceId: null, generation: -1 };
 }
 
-function atOnce(work: () => void): void {
+function runImmediately(work: () => void): void {
   work();
 }
 

@@ -20,7 +20,7 @@ export type GroupApi =
   | 'delete-topic';
 
 /** A request that a client has sent. `seq` totally orders all requests and responses in a run. */
-export interface GroupAsk {
+export interface GroupRequest {
   readonly seq: number;
   readonly atMs: number;
   readonly api: GroupApi;
@@ -43,10 +43,10 @@ export type GroupOutcome = 'accepted' | 'refused' | 'unknown';
 
 /** An action or observation of a group client. */
 export type GroupEvent =
-  | { readonly kind: 'group-asked'; readonly ask: GroupAsk }
+  | { readonly kind: 'group-asked'; readonly request: GroupRequest }
   | {
       readonly kind: 'group-told';
-      readonly ask: GroupAsk;
+      readonly request: GroupRequest;
       readonly seq: number;
       readonly atMs: number;
       readonly outcome: GroupOutcome;
@@ -55,7 +55,7 @@ export type GroupEvent =
       /**
        * How long membership is guaranteed, measured from the request. 0 if the response guarantees nothing.
        */
-      readonly secureMs: number;
+      readonly guaranteedMembershipMs: number;
       /** Generation or member epoch in the response, or -1. */
       readonly generation: number;
       /** The member ID in the response, or else the one in the request. */
@@ -83,18 +83,18 @@ export type GroupEvent =
 export function describeGroupEvent(event: GroupEvent): string {
   switch (event.kind) {
     case 'group-asked': {
-      const { seq, api, group, actor, memberId, generation, values } = event.ask;
+      const { seq, api, group, actor, memberId, generation, values } = event.request;
       return (
         `#${seq} ${actor} sends ${api} to ${group}: member ${memberId || 'none'}, generation ` +
-        `${generation}${text(values)}`
+        `${generation}${formatValues(values)}`
       );
     }
     case 'group-told': {
-      const { ask, outcome, error, generation, memberId, assigned, found } = event;
-      const has = assigned === null ? '' : ` assigned ${assigned.join(' ') || 'nothing'}`;
+      const { request, outcome, error, generation, memberId, assigned, found } = event;
+      const assignment = assigned === null ? '' : ` assigned ${assigned.join(' ') || 'nothing'}`;
       return (
-        `#${event.seq} ${ask.actor} receives response to #${ask.seq} ${ask.api}: ${outcome} ${error}, ` +
-        `member ${memberId}, generation ${generation}${has}${text(found)}`
+        `#${event.seq} ${request.actor} receives response to #${request.seq} ${request.api}: ${outcome} ${error}, ` +
+        `member ${memberId}, generation ${generation}${assignment}${formatValues(found)}`
       );
     }
     case 'revoked':
@@ -104,7 +104,7 @@ export function describeGroupEvent(event: GroupEvent): string {
   }
 }
 
-function text(values: ReadonlyMap<GroupPartition, CommittedValue | null>): string {
+function formatValues(values: ReadonlyMap<GroupPartition, CommittedValue | null>): string {
   return values.size === 0
     ? ''
     : ` ${[...values].map(([partition, value]) => `${partition}=${value ?? 'nothing'}`).join(' ')}`;

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import type { DiskPace } from '../scenario.ts';
+import type { DiskSpeed } from '../scenario.ts';
 
 /**
  * Assignors that a classic member can use. `range` revokes all partitions before rejoining; `cooperative`
@@ -48,12 +48,12 @@ export interface GroupFaults {
   readonly powerShare: number;
   /** Fraction of crashes that are triggered by an upcoming disk operation. */
   readonly atOperationShare: number;
-  readonly diskTroubleEveryMs: number;
+  readonly diskFaultEveryMs: number;
   readonly breaksDisk: boolean;
-  readonly networkTroubleEveryMs: number;
+  readonly networkFaultEveryMs: number;
   readonly dropConnectionEveryMs: number;
   readonly adminEveryMs: number;
-  readonly disk: DiskPace;
+  readonly disk: DiskSpeed;
   readonly shortWrites: number;
 }
 
@@ -105,7 +105,7 @@ export function isGroupScenario(name: string): name is GroupScenarioName {
 }
 
 /** Scenarios from which `groups-consumer` and `groups-mixed` borrow their faults. */
-const WITH_FAULTS = [
+const FAULT_SCENARIOS = [
   'groups-calm',
   'groups-kill',
   'groups-power',
@@ -116,31 +116,32 @@ const WITH_FAULTS = [
 ] as const;
 
 const MINUTE_MS = 60_000;
-const NEVER_CHECKED = '600000';
+const RETENTION_CHECK_DISABLED_MS = '600000';
 /** Half of the runs compute an assignment in one step; the rest take from a few steps to a few dozen. */
 const ASSIGNMENT_WORK = [1, 4, undefined, undefined, 15, undefined] as const;
 
 /** Generates a scenario deterministically from the state of `random`. */
-export function drawGroupScenario(wanted: GroupScenarioName, random: Random): GroupScenario {
+export function drawGroupScenario(requested: GroupScenarioName, random: Random): GroupScenario {
   const drawn = random.below(1 << 30);
   const others = GROUP_SCENARIOS.slice(1);
-  const name = wanted === 'groups' ? (others[drawn % others.length] as GroupScenarioName) : wanted;
+  const name = requested === 'groups' ? (others[drawn % others.length] as GroupScenarioName) : requested;
   const topics: GroupTopicPlan[] = [];
   for (let i = random.between(1, 2); i > 0; i--)
     topics.push({ name: `topic-${i}`, partitions: random.between(1, 4) });
-  const byConsumers = name === 'groups-consumer' || name === 'groups-mixed';
-  const faults = drawGroupFaults(byConsumers ? random.pick(WITH_FAULTS) : name, random);
+  const usesConsumerProtocol = name === 'groups-consumer' || name === 'groups-mixed';
+  const faults = drawGroupFaults(usesConsumerProtocol ? random.pick(FAULT_SCENARIOS) : name, random);
   const members: MemberPlan[] = [];
   for (let group = random.between(1, 2); group > 0; group--)
     members.push(...drawMembers(`group-${group}`, topics, faults.disk === 'slow', random));
-  const consumerSessionMs = !byConsumers || faults.disk === 'slow' ? 5_000 : random.pick([500, 1_500, 3_000]);
-  if (byConsumers)
+  const consumerSessionMs =
+    !usesConsumerProtocol || faults.disk === 'slow' ? 5_000 : random.pick([500, 1_500, 3_000]);
+  if (usesConsumerProtocol)
     members.splice(
       0,
       members.length,
       ...members.map((member, i) => {
         // As in Kafka, a classic member of a consumer group gets the group's session timeout after a restart.
-        if (name === 'groups-mixed' && i % 2 === 0) return within(member, consumerSessionMs);
+        if (name === 'groups-mixed' && i % 2 === 0) return capSessionTimeout(member, consumerSessionMs);
         return asConsumer(member, consumerSessionMs, topics, random);
       }),
     );
@@ -168,7 +169,9 @@ export function drawGroupScenario(wanted: GroupScenarioName, random: Random): Gr
       'group.consumer.heartbeat.interval.ms': String(consumerSessionMs / 5),
       'offsets.load.buffer.size': String(random.pick([200, 5_242_880])),
       'offsets.retention.minutes': expires ? '1' : '10080',
-      'offsets.retention.check.interval.ms': expires ? String(random.pick([500, 20_000])) : NEVER_CHECKED,
+      'offsets.retention.check.interval.ms': expires
+        ? String(random.pick([500, 20_000]))
+        : RETENTION_CHECK_DISABLED_MS,
       ...(durable ? { 'log.flush.interval.messages': '1' } : {}),
     },
     assignmentWork: random.pick(ASSIGNMENT_WORK),
@@ -183,7 +186,7 @@ function drawMembers(
 ): MemberPlan[] {
   // The group metadata record stores only one protocol, so after a restart a member that does not support it
   // is rejected, as in Kafka. Every member therefore lists the common protocol first.
-  const kinds: readonly (readonly AssignorName[])[] = random.pick([
+  const protocolLists: readonly (readonly AssignorName[])[] = random.pick([
     [['range']],
     [['cooperative']],
     [['range', 'cooperative'], ['range']],
@@ -192,13 +195,13 @@ function drawMembers(
   // A static member may replace an instance that had revoked partitions but not yet rejoined. It inherits the
   // old assignment, and under the cooperative protocol nothing triggers another rebalance. Kafka behaves the
   // same way, so cooperative groups have no static members.
-  const isCooperative = kinds.some(([first]) => first === 'cooperative');
-  const statics = isCooperative ? 0 : random.pick([0, 0.5, 1]);
+  const isCooperative = protocolLists.some(([first]) => first === 'cooperative');
+  const staticProbability = isCooperative ? 0 : random.pick([0, 0.5, 1]);
   const slow = random.chance(0.2);
   const members: MemberPlan[] = [];
   for (let i = random.between(2, 5); i > 0; i--) {
     const name = `${group}-m${i}`;
-    const isStatic = random.chance(statics);
+    const isStatic = random.chance(staticProbability);
     // A heartbeat waits for earlier commits, which takes longer on a slow disk.
     const sessionTimeoutMs = random.pick(slowDisk ? [3_000, 5_000] : [300, 1_000, 3_000]);
     members.push({
@@ -206,7 +209,7 @@ function drawMembers(
       group,
       topics: random.chance(0.8) ? topics.map((topic) => topic.name) : [random.pick(topics).name],
       protocol: 'classic',
-      protocols: random.pick(kinds),
+      protocols: random.pick(protocolLists),
       pattern: null,
       assignor: null,
       instanceId: isStatic ? `instance-${name}` : null,
@@ -230,8 +233,8 @@ function drawMembers(
 }
 
 /** Returns a copy of a classic member with its session timeout capped at `maxMs`. */
-function within(member: MemberPlan, mostMs: number): MemberPlan {
-  const sessionTimeoutMs = Math.min(member.sessionTimeoutMs, mostMs);
+function capSessionTimeout(member: MemberPlan, maxMs: number): MemberPlan {
+  const sessionTimeoutMs = Math.min(member.sessionTimeoutMs, maxMs);
   return { ...member, sessionTimeoutMs, heartbeatMs: Math.min(member.heartbeatMs, sessionTimeoutMs / 4) };
 }
 
@@ -268,9 +271,9 @@ function drawGroupFaults(name: GroupScenarioName, random: Random): GroupFaults {
     killShare: kill ? (power ? 0.4 : 0.8) : 0,
     powerShare: power ? (kill ? 0.4 : 0.8) : 0,
     atOperationShare: random.pick([0, 0.5, 1]),
-    diskTroubleEveryMs: disk ? random.pick([50, 200, 1_000]) : 0,
+    diskFaultEveryMs: disk ? random.pick([50, 200, 1_000]) : 0,
     breaksDisk: disk && random.chance(0.4),
-    networkTroubleEveryMs: network ? random.pick([0, 500, 3_000]) : 0,
+    networkFaultEveryMs: network ? random.pick([0, 500, 3_000]) : 0,
     dropConnectionEveryMs: network ? random.pick([50, 300, 1_000]) : 0,
     adminEveryMs: admin ? random.pick([50, 200, 1_000]) : 0,
     disk: random.chance(disk ? 0.6 : 0.3) ? 'slow' : 'fast',

@@ -9,21 +9,21 @@ export interface KnownTopic {
 export class GroupTopics {
   readonly #topics = new Map<string, KnownTopic>();
   /** IDs of topics that are deleted or being deleted. */
-  readonly #gone = new Set<Uuid>();
+  readonly #deletedIds = new Set<Uuid>();
 
   /**
    * Records a new or expanded topic. Returns false if the metadata is stale because the topic is being
    * deleted.
    */
   set(name: string, topic: KnownTopic): boolean {
-    if (this.#gone.has(topic.id)) return false;
+    if (this.#deletedIds.has(topic.id)) return false;
     this.#topics.set(name, topic);
     return true;
   }
 
   /** Marks a topic as deleted or being deleted. */
   delete(name: string): void {
-    this.#gone.add(this.idOf(name));
+    this.#deletedIds.add(this.idOf(name));
     this.#topics.delete(name);
   }
 

@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { Peer, type PeerPorts } from '../actors/peer.ts';
+import { ActorClient, type ActorPorts } from '../actors/peer.ts';
 import { FIND_COORDINATOR } from './calls.ts';
 import type { GroupPartition } from './group-events.ts';
 import type { MemberPlan } from './group-scenario.ts';
@@ -7,9 +7,9 @@ import type { GroupTopics } from './group-topics.ts';
 import type { GroupLedger } from './ledger.ts';
 import { OffsetsClient, type OffsetsCaller } from './offsets-client.ts';
 
-const FIRST_FIND_OF_MANY = 4;
+const FIRST_BATCH_FIND_COORDINATOR_VERSION = 4;
 /** Maximum number of in-flight commits per member. */
-const MOST_COMMITS = 2;
+const MAX_IN_FLIGHT_COMMITS = 2;
 
 /** Member states for both protocols. A `stable` member owns its assignment, and `gone` is terminal. */
 export type MemberState = 'finding' | 'joining' | 'syncing' | 'reconciling' | 'stable' | 'gone';
@@ -29,23 +29,29 @@ export abstract class Member {
   owned: ReadonlySet<GroupPartition> = new Set();
   protected readonly ledger: GroupLedger;
   protected readonly topics: GroupTopics;
-  protected readonly peer: Peer;
+  protected readonly peer: ActorClient;
   protected readonly offsets: OffsetsClient;
   /** Incremented on every rejoin or leave, so that responses to earlier requests are ignored. */
   protected round = 0;
   /** Whether a request that advances the state machine is in flight. */
-  protected asking = false;
-  #committing = 0;
+  protected requestInFlight = false;
+  #commitsInFlight = 0;
   #paused = false;
-  #held: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
 
-  constructor(plan: MemberPlan, life: number, ledger: GroupLedger, topics: GroupTopics, ports: PeerPorts) {
+  constructor(
+    plan: MemberPlan,
+    incarnation: number,
+    ledger: GroupLedger,
+    topics: GroupTopics,
+    ports: ActorPorts,
+  ) {
     this.plan = plan;
-    this.actor = `${plan.name}#${life}`;
+    this.actor = `${plan.name}#${incarnation}`;
     this.ledger = ledger;
     this.topics = topics;
     this.offsets = new OffsetsClient(ledger, topics);
-    this.peer = new Peer(this.actor, ports, () => undefined);
+    this.peer = new ActorClient(this.actor, ports, () => undefined);
   }
 
   abstract start(): void;
@@ -56,10 +62,10 @@ export abstract class Member {
   protected abstract get maxCommitVersion(): number;
 
   /** Whether the member has a generation or epoch to commit with. */
-  protected abstract get mayCommit(): boolean;
+  protected abstract get canCommit(): boolean;
 
   /** Called when a commit sent in `round` completes. `errorCode` is null if there was no response. */
-  protected abstract committed(round: number, errorCode: ErrorCode | null): void;
+  protected abstract onCommitResponse(round: number, errorCode: ErrorCode | null): void;
 
   get host(): string {
     return this.peer.ports.host;
@@ -74,8 +80,8 @@ export abstract class Member {
   }
 
   /** Stops without leaving the group. */
-  die(): void {
-    this.giveUp(null);
+  crash(): void {
+    this.revoke(null);
     this.state = 'gone';
     this.peer.stop();
   }
@@ -87,14 +93,14 @@ export abstract class Member {
 
   resume(): void {
     this.#paused = false;
-    const held = this.#held;
-    this.#held = [];
-    for (const work of held) work();
+    const deferred = this.#deferred;
+    this.#deferred = [];
+    for (const work of deferred) work();
   }
 
   /** Runs a response handler now, or on resume if the member is paused. */
   protected deliver(work: () => void): void {
-    if (this.#paused) this.#held.push(work);
+    if (this.#paused) this.#deferred.push(work);
     else work();
   }
 
@@ -103,15 +109,16 @@ export abstract class Member {
     return { group, actor: this.actor, memberId: this.memberId, instanceId, generation: this.generation };
   }
 
-  protected find(): void {
+  protected findCoordinator(): void {
     const { group } = this.plan;
-    this.asking = this.peer.send(
+    this.requestInFlight = this.peer.send(
       FIND_COORDINATOR,
-      (version) => (version < FIRST_FIND_OF_MANY ? { key: group } : { coordinatorKeys: [group] }),
+      (version) =>
+        version < FIRST_BATCH_FIND_COORDINATOR_VERSION ? { key: group } : { coordinatorKeys: [group] },
       { maxVersion: this.plan.versions.find },
       (response) =>
         this.deliver(() => {
-          this.asking = false;
+          this.requestInFlight = false;
           const errorCode = response?.coordinators[0]?.errorCode ?? response?.errorCode;
           if (errorCode === ErrorCode.NONE && this.state === 'finding') this.state = 'joining';
         }),
@@ -119,17 +126,17 @@ export abstract class Member {
   }
 
   /** Revokes the given partitions, or all of them if null. */
-  protected giveUp(partitions: readonly GroupPartition[] | null): void {
+  protected revoke(partitions: readonly GroupPartition[] | null): void {
     if (partitions?.length === 0 || this.owned.size === 0) return;
-    const left = new Set(partitions === null ? [] : this.owned);
-    for (const partition of partitions ?? []) left.delete(partition);
-    this.owned = left;
-    this.ledger.revoked(this.plan.group, this.actor, partitions);
+    const remaining = new Set(partitions === null ? [] : this.owned);
+    for (const partition of partitions ?? []) remaining.delete(partition);
+    this.owned = remaining;
+    this.ledger.recordRevocation(this.plan.group, this.actor, partitions);
   }
 
-  protected commitNowAndThen(): void {
+  protected commitPeriodically(): void {
     if (this.state === 'gone') return;
-    this.peer.later(this.plan.commitEveryMs, () => this.deliver(() => this.commitNowAndThen()));
+    this.peer.schedule(this.plan.commitEveryMs, () => this.deliver(() => this.commitPeriodically()));
     if (!this.#paused) this.commit();
   }
 
@@ -137,7 +144,7 @@ export abstract class Member {
   protected commit(): void {
     const { random } = this.peer.ports;
     const partitions = [...this.owned].filter(() => random.chance(0.6));
-    if (partitions.length === 0 || !this.mayCommit || this.#committing >= MOST_COMMITS) return;
+    if (partitions.length === 0 || !this.canCommit || this.#commitsInFlight >= MAX_IN_FLIGHT_COMMITS) return;
     const { round } = this;
     const sent = this.offsets.commit(
       this.peer,
@@ -145,21 +152,21 @@ export abstract class Member {
       { partitions, maxVersion: this.maxCommitVersion },
       (work) => this.deliver(work),
       (errorCode) => {
-        this.#committing--;
-        this.committed(round, errorCode);
+        this.#commitsInFlight--;
+        this.onCommitResponse(round, errorCode);
       },
     );
-    if (sent) this.#committing++;
+    if (sent) this.#commitsInFlight++;
   }
 
   /** Fetches committed offsets, as a consumer does after receiving an assignment. */
-  protected fetch(): void {
+  protected fetchOffsets(): void {
     const { versions, requireStable } = this.plan;
-    const what = { partitions: [...this.owned], maxVersion: versions.fetch, requireStable };
+    const options = { partitions: [...this.owned], maxVersion: versions.fetch, requireStable };
     this.offsets.fetch(
       this.peer,
       this.caller(),
-      what,
+      options,
       (work) => this.deliver(work),
       () => undefined,
     );

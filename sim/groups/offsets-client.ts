@@ -1,17 +1,17 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { OffsetCommitResponse } from '../../src/protocol/messages/offset-commit.ts';
 import type { OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
-import type { Peer } from '../actors/peer.ts';
+import type { ActorClient } from '../actors/peer.ts';
 import { OFFSET_COMMIT, OFFSET_FETCH } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
-import type { CommittedValue, GroupAsk, GroupOutcome, GroupPartition } from './group-events.ts';
+import type { CommittedValue, GroupRequest, GroupOutcome, GroupPartition } from './group-events.ts';
 import type { GroupTopics } from './group-topics.ts';
-import { type GroupLedger, outcomeOf, valueOf } from './ledger.ts';
+import { type GroupLedger, outcomeOf, toCommittedValue } from './ledger.ts';
 
-const FIRST_COMMIT_WITH_TOPIC_IDS = 10;
-const FIRST_FETCH_OF_MANY_GROUPS = 8;
-const FIRST_FETCH_WITH_STABLE = 7;
-const FIRST_FETCH_WITH_TOPIC_IDS = 10;
+const FIRST_COMMIT_VERSION_WITH_TOPIC_IDS = 10;
+const FIRST_BATCH_FETCH_VERSION = 8;
+const FIRST_REQUIRE_STABLE_VERSION = 7;
+const FIRST_FETCH_VERSION_WITH_TOPIC_IDS = 10;
 
 /** The identity under which offsets are committed or fetched. */
 export interface OffsetsCaller {
@@ -37,21 +37,21 @@ export class OffsetsClient {
    * `deliver`. `done` receives the first error other than `NONE`, or null if the connection was lost.
    */
   commit(
-    peer: Peer,
+    peer: ActorClient,
     caller: OffsetsCaller,
-    what: {
+    options: {
       readonly partitions: readonly GroupPartition[];
       readonly maxVersion: number;
     },
     deliver: (work: () => void) => void,
     done: (errorCode: ErrorCode | null) => void,
   ): boolean {
-    const offsets = what.partitions.map((partition) => ({
+    const offsets = options.partitions.map((partition) => ({
       partition,
       ...splitPartition(partition),
       ...this.#ledger.nextOffset(caller.actor),
     }));
-    let ask: GroupAsk | null = null;
+    let request: GroupRequest | null = null;
     const sent = peer.send(
       OFFSET_COMMIT,
       (version) => ({
@@ -59,23 +59,26 @@ export class OffsetsClient {
         memberId: caller.memberId,
         generationIdOrMemberEpoch: caller.generation,
         groupInstanceId: caller.instanceId,
-        topics: [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topic, of]) => ({
-          ...(version < FIRST_COMMIT_WITH_TOPIC_IDS
+        topics: [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topic, entries]) => ({
+          ...(version < FIRST_COMMIT_VERSION_WITH_TOPIC_IDS
             ? { name: topic }
             : { topicId: this.#topics.idOf(topic) }),
-          partitions: of.map(({ index, offset, metadata }) => ({
+          partitions: entries.map(({ index, offset, metadata }) => ({
             partitionIndex: index,
             committedOffset: offset,
             committedMetadata: metadata,
           })),
         })),
       }),
-      { maxVersion: what.maxVersion },
+      { maxVersion: options.maxVersion },
       (response) => {
-        const asked = ask as GroupAsk;
+        const sentRequest = request as GroupRequest;
         deliver(() => {
-          const { outcomes, errorCode } = this.#outcomes(response, asked);
-          this.#ledger.told(asked, errorCode, { partitions: outcomes, generation: caller.generation });
+          const { outcomes, errorCode } = this.#parseCommitResponse(response, sentRequest);
+          this.#ledger.recordResponse(sentRequest, errorCode, {
+            partitions: outcomes,
+            generation: caller.generation,
+          });
           done(errorCode);
         });
       },
@@ -83,27 +86,27 @@ export class OffsetsClient {
     if (!sent) return false;
     const values = new Map<GroupPartition, CommittedValue>();
     for (const { partition, offset, metadata } of offsets)
-      values.set(partition, valueOf(offset, metadata) as CommittedValue);
-    ask = this.#ledger.ask({ api: 'commit', ...caller, values });
+      values.set(partition, toCommittedValue(offset, metadata) as CommittedValue);
+    request = this.#ledger.recordRequest({ api: 'commit', ...caller, values });
     return true;
   }
 
-  #outcomes(response: OffsetCommitResponse | null, ask: GroupAsk) {
+  #parseCommitResponse(response: OffsetCommitResponse | null, request: GroupRequest) {
     const outcomes = new Map<GroupPartition, GroupOutcome>();
-    for (const partition of ask.values.keys()) outcomes.set(partition, 'unknown');
+    for (const partition of request.values.keys()) outcomes.set(partition, 'unknown');
     if (response === null) return { outcomes, errorCode: null };
-    let first: ErrorCode = ErrorCode.NONE;
+    let firstError: ErrorCode = ErrorCode.NONE;
     for (const { name, topicId, partitions } of response.topics) {
       for (const { partitionIndex, errorCode } of partitions) {
         // A topic that was recreated in the meantime has a new ID, so the outcome for the old topic stays
         // unknown.
         const topic = name === '' ? this.#topics.nameOf(topicId) : name;
         const partition = `${topic}-${partitionIndex}`;
-        if (ask.values.has(partition)) outcomes.set(partition, outcomeOf(errorCode));
-        if (first === ErrorCode.NONE) first = errorCode;
+        if (request.values.has(partition)) outcomes.set(partition, outcomeOf(errorCode));
+        if (firstError === ErrorCode.NONE) firstError = errorCode;
       }
     }
-    return { outcomes, errorCode: first };
+    return { outcomes, errorCode: firstError };
   }
 
   /**
@@ -111,9 +114,9 @@ export class OffsetsClient {
    * after an error or a lost connection.
    */
   fetch(
-    peer: Peer,
+    peer: ActorClient,
     caller: OffsetsCaller,
-    what: {
+    options: {
       readonly partitions: readonly GroupPartition[];
       readonly maxVersion: number;
       readonly requireStable: boolean;
@@ -121,38 +124,40 @@ export class OffsetsClient {
     deliver: (work: () => void) => void,
     done: (found: ReadonlyMap<GroupPartition, CommittedValue | null> | null) => void,
   ): boolean {
-    let ask: GroupAsk | null = null;
-    const byTopic = [...Map.groupBy(what.partitions.map(splitPartition), ({ topic }) => topic)];
+    let request: GroupRequest | null = null;
+    const byTopic = [...Map.groupBy(options.partitions.map(splitPartition), ({ topic }) => topic)];
     const sent = peer.send(
       OFFSET_FETCH,
       (version) => {
-        const topics = byTopic.map(([topic, of]) => ({
-          ...(version < FIRST_FETCH_WITH_TOPIC_IDS ? { name: topic } : { topicId: this.#topics.idOf(topic) }),
-          partitionIndexes: of.map(({ index }) => index),
+        const topics = byTopic.map(([topic, entries]) => ({
+          ...(version < FIRST_FETCH_VERSION_WITH_TOPIC_IDS
+            ? { name: topic }
+            : { topicId: this.#topics.idOf(topic) }),
+          partitionIndexes: entries.map(({ index }) => index),
         }));
         const { group: groupId } = caller;
         return {
-          ...(version < FIRST_FETCH_OF_MANY_GROUPS
+          ...(version < FIRST_BATCH_FETCH_VERSION
             ? { groupId, topics: topics as { name: string; partitionIndexes: number[] }[] }
             : { groups: [{ groupId, topics }] }),
-          ...(version < FIRST_FETCH_WITH_STABLE ? {} : { requireStable: what.requireStable }),
+          ...(version < FIRST_REQUIRE_STABLE_VERSION ? {} : { requireStable: options.requireStable }),
         };
       },
-      { maxVersion: what.maxVersion },
+      { maxVersion: options.maxVersion },
       (response) => {
-        const asked = ask as GroupAsk;
+        const sentRequest = request as GroupRequest;
         deliver(() => {
-          const { found, errorCode } = this.#found(response);
-          this.#ledger.told(asked, errorCode, { found });
+          const { found, errorCode } = this.#parseFetchResponse(response);
+          this.#ledger.recordResponse(sentRequest, errorCode, { found });
           done(errorCode === ErrorCode.NONE ? found : null);
         });
       },
     );
-    if (sent) ask = this.#ledger.ask({ api: 'fetch', ...caller });
+    if (sent) request = this.#ledger.recordRequest({ api: 'fetch', ...caller });
     return sent;
   }
 
-  #found(response: OffsetFetchResponse | null) {
+  #parseFetchResponse(response: OffsetFetchResponse | null) {
     const found = new Map<GroupPartition, CommittedValue | null>();
     if (response === null) return { found, errorCode: null };
     const [group] = response.groups;
@@ -164,7 +169,7 @@ export class OffsetsClient {
     for (const { name, partitions } of topics ?? response.topics) {
       for (const partition of partitions) {
         if (partition.errorCode === ErrorCode.NONE && name !== '') {
-          const value = valueOf(partition.committedOffset, partition.metadata);
+          const value = toCommittedValue(partition.committedOffset, partition.metadata);
           found.set(`${name}-${partition.partitionIndex}`, value);
         } else if (errorCode === ErrorCode.NONE) errorCode = partition.errorCode;
       }

@@ -1,6 +1,6 @@
 import type { FetchedBatch } from '../../src/raft/raft-api.ts';
 import type { SnapshotId } from '../../src/raft/log-state.ts';
-import type { QuorumFacts } from '../../src/raft/voter-history.ts';
+import type { QuorumInfo } from '../../src/raft/voter-history.ts';
 
 /**
  * A batch in the simulated log. The leader creates the object once and every log shares it, so batches are
@@ -15,7 +15,7 @@ export interface Batch extends FetchedBatch {
 export interface Snapshot {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
-  readonly facts: QuorumFacts;
+  readonly facts: QuorumInfo;
   /** See `applyBatch`. */
   readonly image: number;
 }
@@ -27,7 +27,7 @@ export const EMPTY_IMAGE = 0x811c9dc5;
  * Returns the image after applying `batch`. An image is a running hash, so equal images imply equal batch
  * sequences.
  */
-export function replayed(image: number, batch: Batch): number {
+export function applyBatch(image: number, batch: Batch): number {
   let hash = Math.imul(image ^ batch.baseOffset, 0x01000193);
   hash = Math.imul(hash ^ batch.endOffset, 0x01000193) ^ (hash >>> 15);
   hash = Math.imul(hash ^ batch.epoch, 0x01000193) ^ (hash >>> 13);

@@ -2,20 +2,20 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
 import { type Uuid, ZERO_UUID } from '../../src/base/uuid.ts';
 import type {
-  AnswerToSend,
+  OutboundResponse,
   RaftApis,
   RaftOptions,
-  RequestToSend,
+  OutboundRequest,
   ServedApiKey,
 } from '../../src/raft/raft-api.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import {
-  directoryOf,
+  directoryIdOf,
   endpointsOf,
   optionsOf,
-  overTheWire,
+  roundTrip,
   TIMEOUTS,
-  VERSIONS_ANSWER,
+  API_VERSIONS_RESPONSE,
   versionOf,
   voterOf,
 } from './fixtures.ts';
@@ -24,19 +24,19 @@ import type { RoleName } from '../../src/raft/role-states.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { Trace } from '../trace.ts';
 import { type Batch, EMPTY_IMAGE, type Snapshot } from './batch.ts';
-import { Committed } from './committed.ts';
+import { CommittedLog } from './committed.ts';
 import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { allInvariants } from './invariants/all.ts';
-import type { Facts, Invariant } from './invariants/invariant.ts';
+import type { ClusterState, Invariant } from './invariants/invariant.ts';
 import { DiskSpeed } from './lanes.ts';
-import { castVote, isFetched, toldEpoch } from './messages.ts';
+import { requestedVote, isSuccessfulFetch, senderEpoch } from './messages.ts';
 import { Network } from './network.ts';
 import { NodeClock } from './node-clock.ts';
-import { type Received, type SimNode, SimProcess, type SimWorld } from './node.ts';
+import { type ResponsePayload, type SimNode, SimProcess, type SimWorld } from './node.ts';
 
 /** Maximum snapshot bytes in one FetchSnapshot response. */
-const PIECE_BYTES = 16;
+const SNAPSHOT_CHUNK_BYTES = 16;
 
 export interface ClusterPlan {
   /** Nodes 1..voters are the initial voters. */
@@ -61,23 +61,23 @@ export interface ClusterPlan {
 /** A fault that fires when a node is next seen in the given role or installing a snapshot. */
 interface Trap {
   readonly state: RoleName | 'installing';
-  readonly strike: (member: SimProcess) => void;
+  readonly fire: (member: SimProcess) => void;
 }
 
 /** An in-flight request and the callback for its response. */
-interface Waiting {
+interface PendingRequest {
   readonly body: object;
-  readonly answered: (effect: AnswerToSend, server: SimProcess) => void;
+  readonly onResponse: (effect: OutboundResponse, server: SimProcess) => void;
 }
 
 /** A set of simulated machines with disks, clocks and a network, running in virtual time. */
-export class Cluster implements Facts, SimWorld {
+export class Cluster implements ClusterState, SimWorld {
   readonly plan: ClusterPlan;
   readonly random: Random;
   readonly network: Network;
   readonly nodes = new Map<number, SimNode>();
   readonly disks = new Map<Uuid, Disk>();
-  readonly committed: Committed;
+  readonly committed: CommittedLog;
   nowMs = 0;
   trap: Trap | null = null;
   /** Number of events processed so far. */
@@ -85,11 +85,11 @@ export class Cluster implements Facts, SimWorld {
   readonly #invariants: readonly Invariant[];
   readonly #trace: Trace;
   readonly #queue = new EventQueue();
-  readonly #waiting = new Map<number, Waiting>();
-  readonly #disksOf = new Map<number, number>();
+  readonly #pendingRequests = new Map<number, PendingRequest>();
+  readonly #diskCounts = new Map<number, number>();
   readonly #ports = new Map<number, number>();
-  #requestId = 0;
-  #value = 0;
+  #lastRequestId = 0;
+  #lastValue = 0;
 
   constructor(seed: number, plan: ClusterPlan, trace: Trace) {
     this.plan = plan;
@@ -97,9 +97,9 @@ export class Cluster implements Facts, SimWorld {
     this.random = new Random(seed, 4711);
     this.network = new Network(this.random.fork());
     const isDynamic = plan.kraftVersion === 1;
-    const voters = isDynamic ? new VoterSet(this.firstVoterIds.map((id) => voterOf(id))) : null;
+    const voters = isDynamic ? new VoterSet(this.initialVoterIds.map((id) => voterOf(id))) : null;
     const facts = { kraftVersion: plan.kraftVersion, voters };
-    this.committed = new Committed(facts);
+    this.committed = new CommittedLog(facts);
     this.#invariants = allInvariants(this);
     for (let id = 1; id <= plan.voters + plan.spares + plan.observers; id++) {
       const disk = this.#newDisk(id);
@@ -120,7 +120,7 @@ export class Cluster implements Facts, SimWorld {
     for (const id of this.nodes.keys()) this.start(id);
   }
 
-  get firstVoterIds(): readonly number[] {
+  get initialVoterIds(): readonly number[] {
     return Array.from({ length: this.plan.voters }, (_, i) => i + 1);
   }
 
@@ -141,7 +141,7 @@ export class Cluster implements Facts, SimWorld {
   /** The static voter set, which has no directory IDs. Empty with kraft.version 1. */
   get configuredVoters(): VoterSet {
     if (this.plan.kraftVersion === 1) return new VoterSet([]);
-    return new VoterSet(this.firstVoterIds.map((id) => ({ ...voterOf(id), voterDirectoryId: ZERO_UUID })));
+    return new VoterSet(this.initialVoterIds.map((id) => ({ ...voterOf(id), voterDirectoryId: ZERO_UUID })));
   }
 
   canBecomeVoter(id: number): boolean {
@@ -152,10 +152,10 @@ export class Cluster implements Facts, SimWorld {
 
   /** Runs the next event. Returns false if the queue is empty. */
   step(): boolean {
-    const due = this.#queue.pop();
-    if (due === null) return false;
-    this.nowMs = due.atMs;
-    due.run();
+    const event = this.#queue.pop();
+    if (event === null) return false;
+    this.nowMs = event.atMs;
+    event.run();
     return true;
   }
 
@@ -164,50 +164,50 @@ export class Cluster implements Facts, SimWorld {
     this.#queue.push(this.nowMs + delayMs, run);
   }
 
-  later(member: SimProcess, delayMs: number, run: () => void): void {
-    this.#queue.push(this.nowMs + delayMs, () => this.#happens(member, run));
+  scheduleOn(member: SimProcess, delayMs: number, run: () => void): void {
+    this.#queue.push(this.nowMs + delayMs, () => this.#dispatch(member, run));
   }
 
-  #happens(member: SimProcess, run: () => void): void {
+  #dispatch(member: SimProcess, run: () => void): void {
     const { node } = member;
     if (node.member !== member) return;
     if (node.isPaused) {
-      node.deferred.push(() => this.#happens(member, run));
+      node.deferred.push(() => this.#dispatch(member, run));
       return;
     }
     this.events++;
     run();
     const { trap } = this;
     if (trap !== null) {
-      const isIn =
-        trap.state === 'installing' ? member.hasInstallUnderWay : trap.state === member.machine.role;
-      if (isIn) {
+      const matches =
+        trap.state === 'installing' ? member.isInstallingSnapshot : trap.state === member.machine.role;
+      if (matches) {
         this.trap = null;
-        trap.strike(member);
+        trap.fire(member);
       }
     }
-    this.#wake(member);
+    this.#scheduleTick(member);
   }
 
   /** Schedules a tick for the state machine's next deadline. */
-  #wake(member: SimProcess): void {
+  #scheduleTick(member: SimProcess): void {
     if (member.node.member !== member) return;
     const { nextDeadlineMs } = member.machine;
     if (nextDeadlineMs === Infinity) return;
-    const atMs = Math.max(member.node.clock.virtualAt(nextDeadlineMs), this.nowMs);
-    if (atMs >= member.wakeAtMs) return;
-    member.wakeAtMs = atMs;
+    const atMs = Math.max(member.node.clock.toVirtualMs(nextDeadlineMs), this.nowMs);
+    if (atMs >= member.nextTickMs) return;
+    member.nextTickMs = atMs;
     this.#queue.push(atMs, () => this.#tick(member, atMs));
   }
 
   #tick(member: SimProcess, atMs: number): void {
-    if (member.wakeAtMs !== atMs) return;
-    member.wakeAtMs = Infinity;
+    if (member.nextTickMs !== atMs) return;
+    member.nextTickMs = Infinity;
     if (member.node.member !== member) return;
     if (member.node.isPaused || member.machine.nextDeadlineMs <= member.localMs) {
-      return this.#happens(member, () => member.tick());
+      return this.#dispatch(member, () => member.tick());
     }
-    this.#wake(member);
+    this.#scheduleTick(member);
   }
 
   // Node lifecycle
@@ -223,21 +223,21 @@ export class Cluster implements Facts, SimWorld {
       id,
       `starts with ${member.disk.directoryId}, log ${member.view.startOffset}..${member.view.endOffset}`,
     );
-    this.tell((one) => one.started?.(node));
-    member.on(() => undefined);
-    this.#wake(member);
+    this.notifyInvariants((invariant) => invariant.started?.(node));
+    member.drive(() => undefined);
+    this.#scheduleTick(member);
   }
 
   /** Kills the process. If `losesPower` is set, unsynced writes may be lost as well. */
-  crash(id: number, power: boolean): void {
+  crash(id: number, losesPower: boolean): void {
     const node = this.nodes.get(id);
     if (node?.member === null || node === undefined) return;
-    node.member.die();
+    node.member.crash();
     node.member = null;
     node.isPaused = false;
     node.deferred = [];
-    if (power) node.disk.losePower(this.random);
-    this.note(id, power ? 'loses power' : 'crashes');
+    if (losesPower) node.disk.losePower(this.random);
+    this.note(id, losesPower ? 'loses power' : 'crashes');
   }
 
   /** Replaces the disk of a stopped node with an empty one. */
@@ -261,7 +261,7 @@ export class Cluster implements Facts, SimWorld {
     node.isPaused = false;
     this.note(id, 'resumes');
     for (const event of node.deferred.splice(0)) event();
-    if (node.member !== null) this.#wake(node.member);
+    if (node.member !== null) this.#scheduleTick(node.member);
   }
 
   /** Changes the node's listener port, effective from its next startup. */
@@ -270,8 +270,8 @@ export class Cluster implements Facts, SimWorld {
   }
 
   /** Runs `event` on a process immediately, as a separate simulation event. */
-  act(member: SimProcess, event: () => void): void {
-    this.#happens(member, event);
+  runOn(member: SimProcess, event: () => void): void {
+    this.#dispatch(member, event);
   }
 
   fatal(message: string): void {
@@ -281,66 +281,77 @@ export class Cluster implements Facts, SimWorld {
   // Messaging
 
   /** Sends a request to a node from an external client. */
-  ask(member: SimProcess, apiKey: ServedApiKey, body: object, answered: (body: object) => void): void {
-    this.act(member, () => this.#request(member, apiKey, body, (effect) => answered(effect.body)));
+  clientRequest(
+    member: SimProcess,
+    apiKey: ServedApiKey,
+    body: object,
+    onResponse: (body: object) => void,
+  ): void {
+    this.runOn(member, () => this.#handleRequest(member, apiKey, body, (effect) => onResponse(effect.body)));
   }
 
-  send(from: SimProcess, effect: RequestToSend): void {
-    const to = Number(effect.destination.host.slice('node'.length));
+  send(from: SimProcess, effect: OutboundRequest): void {
+    const destinationId = Number(effect.destination.host.slice('node'.length));
     const { apiKey, correlationId, body } = effect;
-    const epoch = toldEpoch(apiKey, body);
-    if (epoch !== null) this.tell((one) => one.told?.(from.node, epoch));
-    const vote = castVote(apiKey, body);
-    if (vote !== null && !vote.preVote) this.tell((one) => one.voted?.(from.node, vote));
-    const delays = this.network.delays(from.id, to);
+    const epoch = senderEpoch(apiKey, body);
+    if (epoch !== null) this.notifyInvariants((invariant) => invariant.epochSent?.(from.node, epoch));
+    const vote = requestedVote(apiKey, body);
+    if (vote !== null && !vote.preVote)
+      this.notifyInvariants((invariant) => invariant.voted?.(from.node, vote));
+    const delays = this.network.delays(from.id, destinationId);
     // A lost request sometimes fails with a network error; otherwise the sender has to time out.
-    if (delays.length === 0 && this.random.chance(0.3)) this.#fail(from, correlationId);
+    if (delays.length === 0 && this.random.chance(0.3)) this.#failRequest(from, correlationId);
     for (const delayMs of delays) {
       this.schedule(delayMs, () => {
-        const server = this.nodes.get(to)?.member ?? null;
-        if (server === null) return this.#fail(from, correlationId);
-        this.#happens(server, () => {
+        const server = this.nodes.get(destinationId)?.member ?? null;
+        if (server === null) return this.#failRequest(from, correlationId);
+        this.#dispatch(server, () => {
           if (apiKey === ApiKey.API_VERSIONS)
-            return this.#respond(server, from, correlationId, VERSIONS_ANSWER);
-          this.#request(server, apiKey, body, (answer) =>
-            this.#answerTo(server, from, correlationId, answer),
+            return this.#deliverResponse(server, from, correlationId, API_VERSIONS_RESPONSE);
+          this.#handleRequest(server, apiKey, body, (response) =>
+            this.#buildAndSendResponse(server, from, correlationId, response),
           );
         });
       });
     }
   }
 
-  answer(member: SimProcess, effect: AnswerToSend): void {
-    const waiting = this.#waiting.get(effect.requestId);
-    if (waiting === undefined) return;
-    this.#waiting.delete(effect.requestId);
-    const epoch = toldEpoch(effect.apiKey, effect.body);
-    if (epoch !== null) this.tell((one) => one.told?.(member.node, epoch));
+  sendResponse(member: SimProcess, effect: OutboundResponse): void {
+    const pending = this.#pendingRequests.get(effect.requestId);
+    if (pending === undefined) return;
+    this.#pendingRequests.delete(effect.requestId);
+    const epoch = senderEpoch(effect.apiKey, effect.body);
+    if (epoch !== null) this.notifyInvariants((invariant) => invariant.epochSent?.(member.node, epoch));
     if (effect.apiKey === ApiKey.VOTE && effect.body.topics[0]?.partitions[0]?.voteGranted === true) {
-      const vote = castVote(ApiKey.VOTE, waiting.body);
-      if (vote !== null) this.tell((one) => one.voted?.(member.node, vote));
+      const vote = requestedVote(ApiKey.VOTE, pending.body);
+      if (vote !== null) this.notifyInvariants((invariant) => invariant.voted?.(member.node, vote));
     }
-    waiting.answered(effect, member);
+    pending.onResponse(effect, member);
   }
 
-  #request(
+  #handleRequest(
     server: SimProcess,
     apiKey: ServedApiKey,
     body: object,
-    answered: (effect: AnswerToSend, server: SimProcess) => void,
+    onResponse: (effect: OutboundResponse, server: SimProcess) => void,
   ): void {
-    const requestId = ++this.#requestId;
-    this.#waiting.set(requestId, { body, answered });
+    const requestId = ++this.#lastRequestId;
+    this.#pendingRequests.set(requestId, { body, onResponse });
     const request = {
       requestId,
       apiKey,
       apiVersion: versionOf(apiKey),
-      body: overTheWire(apiKey, 'request', body),
+      body: roundTrip(apiKey, 'request', body),
     };
-    server.on((machine, nowMs) => machine.request(request, nowMs));
+    server.drive((machine, nowMs) => machine.onRequest(request, nowMs));
   }
 
-  #answerTo(server: SimProcess, from: SimProcess, correlationId: number, effect: AnswerToSend): void {
+  #buildAndSendResponse(
+    server: SimProcess,
+    from: SimProcess,
+    correlationId: number,
+    effect: OutboundResponse,
+  ): void {
     const { apiKey } = effect;
     let batches: readonly Batch[] = [];
     let snapshot: Snapshot | null = null;
@@ -355,64 +366,67 @@ export class Cluster implements Facts, SimWorld {
     } else if (effect.snapshot !== null && apiKey === ApiKey.FETCH_SNAPSHOT) {
       const { id, maxBytes } = effect.snapshot;
       snapshot =
-        server.disk.snapshots.find((one) => one.id.endOffset === id.endOffset && one.id.epoch === id.epoch) ??
-        null;
-      const unalignedRecords = Buffer.alloc(Math.min(maxBytes, PIECE_BYTES));
+        server.disk.snapshots.find(
+          (candidate) => candidate.id.endOffset === id.endOffset && candidate.id.epoch === id.epoch,
+        ) ?? null;
+      const unalignedRecords = Buffer.alloc(Math.min(maxBytes, SNAPSHOT_CHUNK_BYTES));
       const topics = effect.body.topics.map((topic) => ({
         ...topic,
         partitions: topic.partitions.map((partition) => ({ ...partition, unalignedRecords })),
       }));
       body = { ...effect.body, topics };
     }
-    const answer: RaftApis[keyof RaftApis]['response'] = overTheWire(apiKey, 'response', body);
-    this.#respond(server, from, correlationId, answer, { correlationId, batches, snapshot });
+    const response: RaftApis[keyof RaftApis]['response'] = roundTrip(apiKey, 'response', body);
+    this.#deliverResponse(server, from, correlationId, response, { correlationId, batches, snapshot });
   }
 
-  #respond(
+  #deliverResponse(
     server: SimProcess,
     from: SimProcess,
     correlationId: number,
     body: RaftApis[keyof RaftApis]['response'],
-    received: Received | null = null,
+    received: ResponsePayload | null = null,
   ): void {
     for (const delayMs of this.network.delays(server.id, from.id)) {
-      this.later(from, delayMs, () => {
-        const isAwaited = from.heard.isAwaited(correlationId, from.view.endOffset, from.localMs);
-        from.on(
-          (machine, nowMs) => machine.response(correlationId, body, received?.batches ?? [], nowMs),
+      this.scheduleOn(from, delayMs, () => {
+        const isAwaited = from.leaderContact.isAwaited(correlationId, from.view.endOffset, from.localMs);
+        from.drive(
+          (machine, nowMs) => machine.onResponse(correlationId, body, received?.batches ?? [], nowMs),
           received,
         );
-        const { machine, heard } = from;
+        const { machine, leaderContact } = from;
         if (!isAwaited || machine.role !== 'follower' || machine.leaderId !== server.id) return;
-        if (!isFetched(body)) return;
-        heard.epoch = machine.epoch;
-        heard.atMs = from.localMs;
+        if (!isSuccessfulFetch(body)) return;
+        leaderContact.epoch = machine.epoch;
+        leaderContact.atMs = from.localMs;
       });
     }
   }
 
-  #fail(from: SimProcess, correlationId: number): void {
-    this.later(from, this.random.between(1, 40), () =>
-      from.on((machine, nowMs) => machine.failed(correlationId, ErrorCode.NETWORK_EXCEPTION, nowMs)),
+  #failRequest(from: SimProcess, correlationId: number): void {
+    this.scheduleOn(from, this.random.between(1, 40), () =>
+      from.drive((machine, nowMs) =>
+        machine.onRequestFailed(correlationId, ErrorCode.NETWORK_EXCEPTION, nowMs),
+      ),
     );
   }
 
   // Helpers
 
-  tell(call: (invariant: Invariant) => void): void {
+  notifyInvariants(call: (invariant: Invariant) => void): void {
     for (const invariant of this.#invariants) call(invariant);
   }
 
-  note(nodeId: number, what: string): void {
-    this.#trace.add(this.nowMs, `n${nodeId} ${what}`);
+  note(nodeId: number, message: string): void {
+    this.#trace.add(this.nowMs, `n${nodeId} ${message}`);
   }
 
   nextValue(): number {
-    return ++this.#value;
+    return ++this.#lastValue;
   }
 
   /** Returns the node's voter entry with its current directory ID and endpoints. */
-  voterNow(id: number): Voter {
+  currentVoter(id: number): Voter {
     const disk = this.nodes.get(id)?.disk;
     return {
       ...voterOf(id),
@@ -427,9 +441,9 @@ export class Cluster implements Facts, SimWorld {
   }
 
   #newDisk(id: number): Disk {
-    const nth = this.#disksOf.get(id) ?? 0;
-    this.#disksOf.set(id, nth + 1);
-    const disk = new Disk(directoryOf(id, nth));
+    const diskIndex = this.#diskCounts.get(id) ?? 0;
+    this.#diskCounts.set(id, diskIndex + 1);
+    const disk = new Disk(directoryIdOf(id, diskIndex));
     this.disks.set(disk.directoryId, disk);
     return disk;
   }
@@ -445,8 +459,8 @@ export class Cluster implements Facts, SimWorld {
       endpoints: this.#endpointsOf(id),
       // Include every potential leader, because observers have no other way to discover a new one.
       bootstrapServers: [...this.nodes.keys()]
-        .filter((one) => this.canBecomeVoter(one))
-        .flatMap((one) => endpointsOf(one)),
+        .filter((nodeId) => this.canBecomeVoter(nodeId))
+        .flatMap((nodeId) => endpointsOf(nodeId)),
     };
   }
 }

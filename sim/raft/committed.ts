@@ -1,29 +1,29 @@
-import type { QuorumFacts } from '../../src/raft/voter-history.ts';
+import type { QuorumInfo } from '../../src/raft/voter-history.ts';
 import { VoterSet } from '../../src/raft/voter-set.ts';
-import { type Batch, EMPTY_IMAGE, replayed } from './batch.ts';
-import { LogCopy } from './log-copy.ts';
+import { type Batch, EMPTY_IMAGE, applyBatch } from './batch.ts';
+import { MemoryLog } from './log-copy.ts';
 
 /** The state at the end offset of a committed batch. */
 export interface CommittedState {
   /** Epoch of the batch. */
   readonly epoch: number;
   /** Epoch of the leader that committed the batch. */
-  readonly committedIn: number;
+  readonly commitEpoch: number;
   readonly image: number;
-  readonly facts: QuorumFacts;
+  readonly facts: QuorumInfo;
 }
 
 /**
  * Every batch that any node has ever considered committed. This is the reference log that all nodes must
  * match.
  */
-export class Committed {
-  readonly log = new LogCopy();
+export class CommittedLog {
+  readonly log = new MemoryLog();
   readonly #states = new Map<number, CommittedState>();
 
   /** @param initial the quorum state that the nodes are formatted with */
-  constructor(first: QuorumFacts) {
-    this.#states.set(0, { epoch: 0, committedIn: 0, image: EMPTY_IMAGE, facts: first });
+  constructor(initial: QuorumInfo) {
+    this.#states.set(0, { epoch: 0, commitEpoch: 0, image: EMPTY_IMAGE, facts: initial });
   }
 
   get endOffset(): number {
@@ -35,9 +35,9 @@ export class Committed {
     return this.#states.get(offset) ?? null;
   }
 
-  add(batch: Batch, committedIn: number): void {
-    const before = this.#states.get(this.endOffset) as CommittedState;
-    let { facts } = before;
+  add(batch: Batch, commitEpoch: number): void {
+    const previous = this.#states.get(this.endOffset) as CommittedState;
+    let { facts } = previous;
     for (const { record } of batch.controlRecords) {
       facts =
         record.type === 'KRAFT_VERSION'
@@ -45,7 +45,7 @@ export class Committed {
           : { ...facts, voters: new VoterSet(record.voters) };
     }
     this.log.batches.push(batch);
-    const image = replayed(before.image, batch);
-    this.#states.set(batch.endOffset, { epoch: batch.epoch, committedIn, image, facts });
+    const image = applyBatch(previous.image, batch);
+    this.#states.set(batch.endOffset, { epoch: batch.epoch, commitEpoch, image, facts });
   }
 }

@@ -6,7 +6,7 @@ import { simulateRaft } from './run.ts';
  * Situations that the seeds must reach between them, with the trace line that shows each. The simulator
  * cannot find bugs in states it never reaches.
  */
-const REACHED: Readonly<Record<string, RegExp>> = {
+const EXPECTED_COVERAGE: Readonly<Record<string, RegExp>> = {
   'leader change': /leads epoch [2-9]/,
   'log truncation': /truncates to/,
   'snapshot fetch': /installs snapshot/,
@@ -20,12 +20,12 @@ const REACHED: Readonly<Record<string, RegExp>> = {
 };
 
 test('the scenarios reach every situation they are meant to cover', () => {
-  const missing = new Map(Object.entries(REACHED));
+  const missing = new Map(Object.entries(EXPECTED_COVERAGE));
   for (let seed = 1; seed <= 120 && missing.size > 0; seed++) {
     simulateRaft({
       seed,
       print: (line) => {
-        for (const [what, pattern] of missing) if (pattern.test(line)) missing.delete(what);
+        for (const [situation, pattern] of missing) if (pattern.test(line)) missing.delete(situation);
       },
     });
   }

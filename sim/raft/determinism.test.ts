@@ -23,8 +23,8 @@ suite('a simulated quorum', () => {
   });
 
   test('produces different traces for different seeds', () => {
-    const one = simulateRaft({ seed: 1, scenario: 'power', events: 300 });
-    const other = simulateRaft({ seed: 2, scenario: 'power', events: 300 });
-    assert.notEqual(one.hash, other.hash);
+    const first = simulateRaft({ seed: 1, scenario: 'power', events: 300 });
+    const second = simulateRaft({ seed: 2, scenario: 'power', events: 300 });
+    assert.notEqual(first.hash, second.hash);
   });
 });

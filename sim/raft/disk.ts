@@ -1,10 +1,10 @@
 import type { Random } from '../../src/base/random.ts';
 import type { Uuid } from '../../src/base/uuid.ts';
 import type { ElectionState } from '../../src/raft/election-state.ts';
-import { compareSnapshots, type LogFacts, reachesSnapshot } from '../../src/raft/log-state.ts';
-import type { QuorumRecord, RaftStart } from '../../src/raft/raft-api.ts';
+import { compareSnapshots, type LogSummary, reachesSnapshot } from '../../src/raft/log-state.ts';
+import type { QuorumRecord, RaftInitialState } from '../../src/raft/raft-api.ts';
 import type { Batch, Snapshot } from './batch.ts';
-import { LogCopy } from './log-copy.ts';
+import { MemoryLog } from './log-copy.ts';
 
 /** A log change that is not necessarily durable yet. */
 export type LogChange =
@@ -19,9 +19,9 @@ export type LogChange =
 export class Disk {
   readonly directoryId: Uuid;
   /** The log as processes see it, including unsynced changes. */
-  written = new LogCopy();
+  written = new MemoryLog();
   /** The log as of the last sync. */
-  durable = new LogCopy();
+  durable = new MemoryLog();
   /** In ascending order. */
   snapshots: Snapshot[] = [];
   election: ElectionState | null = null;
@@ -65,8 +65,8 @@ export class Disk {
     this.#unsynced = [];
     this.addSnapshot(snapshot);
     this.snapshots = this.snapshots.filter(({ id }) => id.endOffset >= snapshot.id.endOffset);
-    this.written.replaceBy(snapshot.id.endOffset);
-    this.durable.replaceBy(snapshot.id.endOffset);
+    this.written.resetTo(snapshot.id.endOffset);
+    this.durable.resetTo(snapshot.id.endOffset);
   }
 
   /** Simulates a power failure, which keeps only a random prefix of the unsynced changes. */
@@ -80,26 +80,26 @@ export class Disk {
    * Recovers the directory at startup: syncs its contents and discards a log that ends before the latest
    * snapshot. Returns the initial state for the Raft machine.
    */
-  open(): RaftStart {
+  open(): RaftInitialState {
     const latest = this.latestSnapshot;
     const lastEpoch = this.written.batches.at(-1)?.epoch ?? null;
     if (latest !== null && !reachesSnapshot(this.written.endOffset, lastEpoch, latest.id)) {
-      this.written.replaceBy(latest.id.endOffset);
+      this.written.resetTo(latest.id.endOffset);
     }
     this.#unsynced = [];
     this.durable = this.written.copy();
-    return startOf(this);
+    return readStartState(this);
   }
 
   /** Whether the batch, or a snapshot that includes it, would survive a power failure. */
-  keeps(batch: Batch): boolean {
+  isDurable(batch: Batch): boolean {
     if (this.durable.batchAt(batch.baseOffset) === batch) return true;
     const latest = this.latestSnapshot;
     return latest !== null && latest.id.endOffset >= batch.endOffset;
   }
 }
 
-function applyTo(log: LogCopy, change: LogChange): boolean {
+function applyTo(log: MemoryLog, change: LogChange): boolean {
   switch (change.kind) {
     case 'append':
       if (change.batch.baseOffset !== log.endOffset) return false;
@@ -109,28 +109,33 @@ function applyTo(log: LogCopy, change: LogChange): boolean {
       log.truncate(change.endOffset);
       return true;
     case 'drop':
-      log.startAt(change.startOffset);
+      log.advanceStartOffset(change.startOffset);
       return true;
   }
 }
 
-function startOf(disk: Disk): RaftStart {
+function readStartState(disk: Disk): RaftInitialState {
   const { written, election } = disk;
   const epochs: { epoch: number; startOffset: number }[] = [];
   const controlRecords: { readonly offset: number; readonly record: QuorumRecord }[] = [];
-  const from = disk.latestSnapshot?.id.endOffset ?? 0;
+  const snapshotEndOffset = disk.latestSnapshot?.id.endOffset ?? 0;
   for (const batch of written.batches) {
     if (epochs.at(-1)?.epoch !== batch.epoch) {
       epochs.push({ epoch: batch.epoch, startOffset: batch.baseOffset });
     }
-    if (batch.baseOffset >= from) controlRecords.push(...batch.controlRecords);
+    if (batch.baseOffset >= snapshotEndOffset) controlRecords.push(...batch.controlRecords);
   }
-  const log: LogFacts = {
+  const log: LogSummary = {
     startOffset: written.startOffset,
     endOffset: written.endOffset,
     epochs,
     snapshots: disk.snapshots.map(({ id, sizeBytes }) => ({ id, sizeBytes })),
   };
   const snapshot = disk.latestSnapshot;
-  return { election, log, snapshot: snapshot && { id: snapshot.id, facts: snapshot.facts }, controlRecords };
+  return {
+    election,
+    log,
+    snapshot: snapshot && { id: snapshot.id, quorumInfo: snapshot.facts },
+    controlRecords,
+  };
 }

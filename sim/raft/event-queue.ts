@@ -1,5 +1,5 @@
 /** An event scheduled at a virtual time. */
-export interface Due {
+export interface ScheduledEvent {
   readonly atMs: number;
   readonly order: number;
   readonly run: () => void;
@@ -7,7 +7,7 @@ export interface Due {
 
 /** A binary heap of scheduled events, ordered by time and then by insertion order. */
 export class EventQueue {
-  readonly #heap: Due[] = [];
+  readonly #heap: ScheduledEvent[] = [];
   #order = 0;
 
   get size(): number {
@@ -16,30 +16,30 @@ export class EventQueue {
 
   push(atMs: number, run: () => void): void {
     const heap = this.#heap;
-    const due: Due = { atMs, order: ++this.#order, run };
+    const event: ScheduledEvent = { atMs, order: ++this.#order, run };
     let i = heap.length;
-    heap.push(due);
+    heap.push(event);
     while (i > 0) {
       const parent = (i - 1) >> 1;
-      const above = heap[parent] as Due;
-      if (!isBefore(due, above)) break;
-      heap[i] = above;
+      const parentEvent = heap[parent] as ScheduledEvent;
+      if (!isBefore(event, parentEvent)) break;
+      heap[i] = parentEvent;
       i = parent;
     }
-    heap[i] = due;
+    heap[i] = event;
   }
 
   /** Removes and returns the earliest event, or null if the queue is empty. */
-  pop(): Due | null {
+  pop(): ScheduledEvent | null {
     const heap = this.#heap;
     const first = heap[0];
     const last = heap.pop();
     if (first === undefined || last === undefined) return null;
-    if (heap.length > 0) this.#sink(last);
+    if (heap.length > 0) this.#siftDown(last);
     return first;
   }
 
-  #sink(due: Due): void {
+  #siftDown(event: ScheduledEvent): void {
     const heap = this.#heap;
     let i = 0;
     for (;;) {
@@ -47,19 +47,19 @@ export class EventQueue {
       const left = heap[child];
       if (left === undefined) break;
       const right = heap[child + 1];
-      let least = left;
+      let earliest = left;
       if (right !== undefined && isBefore(right, left)) {
         child++;
-        least = right;
+        earliest = right;
       }
-      if (!isBefore(least, due)) break;
-      heap[i] = least;
+      if (!isBefore(earliest, event)) break;
+      heap[i] = earliest;
       i = child;
     }
-    heap[i] = due;
+    heap[i] = event;
   }
 }
 
-function isBefore(a: Due, b: Due): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

@@ -57,7 +57,7 @@ const APIS: Readonly<Record<ServedApiKey, readonly [MessageSpec, MessageSpec, nu
 };
 
 /** Encodes and decodes a message body, as sending it over the network would. */
-export function overTheWire<K extends ServedApiKey, Kind extends 'request' | 'response'>(
+export function roundTrip<K extends ServedApiKey, Kind extends 'request' | 'response'>(
   apiKey: K,
   kind: Kind,
   body: object,
@@ -72,7 +72,7 @@ export function versionOf(apiKey: ServedApiKey): number {
 }
 
 /** Returns the directory ID of a node's nth disk. */
-export function directoryOf(nodeId: number, disk = 0): Uuid {
+export function directoryIdOf(nodeId: number, disk = 0): Uuid {
   const bytes = Buffer.alloc(16, nodeId);
   bytes[0] = disk + 1;
   return uuidFromBytes(bytes, 0);
@@ -85,7 +85,7 @@ export function endpointsOf(nodeId: number): readonly Endpoint[] {
 export function voterOf(nodeId: number, disk = 0): Voter {
   return {
     voterId: nodeId,
-    voterDirectoryId: directoryOf(nodeId, disk),
+    voterDirectoryId: directoryIdOf(nodeId, disk),
     endpoints: endpointsOf(nodeId),
     minSupportedVersion: 0,
     maxSupportedVersion: 1,
@@ -95,30 +95,30 @@ export function voterOf(nodeId: number, disk = 0): Voter {
 export function optionsOf(
   nodeId: number,
   random: Random,
-  given: {
+  config: {
     readonly configured?: readonly Voter[];
     readonly disk?: number;
-    readonly over?: Partial<RaftOptions>;
+    readonly overrides?: Partial<RaftOptions>;
   } = {},
 ): RaftOptions {
   return {
     nodeId,
-    directoryId: directoryOf(nodeId, given.disk),
+    directoryId: directoryIdOf(nodeId, config.disk),
     clusterId: CLUSTER_ID,
     canBecomeVoter: true,
     autoJoin: false,
     endpoints: endpointsOf(nodeId),
     listenerName: 'CONTROLLER',
-    configuredVoters: new VoterSet(given.configured ?? []),
+    configuredVoters: new VoterSet(config.configured ?? []),
     bootstrapServers: [],
     timeouts: TIMEOUTS,
     random,
-    ...given.over,
+    ...config.overrides,
   };
 }
 
 /** The ApiVersions response of every simulated node. */
-export const VERSIONS_ANSWER: RaftApis[typeof ApiKey.API_VERSIONS]['response'] = {
+export const API_VERSIONS_RESPONSE: RaftApis[typeof ApiKey.API_VERSIONS]['response'] = {
   errorCode: ErrorCode.NONE,
   apiKeys: [],
   throttleTimeMs: 0,

@@ -10,10 +10,10 @@ const MAX_FLUSH_MS = 8_000;
 /** The latency and failure rate of a disk. */
 export class DiskSpeed {
   /** Latency multiplier. */
-  slowness = 1;
+  slowdown = 1;
   /** Additional flush latency multiplier for the log. It does not affect `quorum-state`. */
-  logSlowness = 1;
-  failChance = 0;
+  logSlowdown = 1;
+  failureProbability = 0;
   /**
    * Minimum time to freeze a fetched snapshot. This models snapshot size rather than a fault, so `reset`
    * keeps it.
@@ -24,34 +24,34 @@ export class DiskSpeed {
     this.freezeMs = freezeMs;
   }
 
-  mend(): void {
-    this.slowness = 1;
-    this.logSlowness = 1;
-    this.failChance = 0;
+  reset(): void {
+    this.slowdown = 1;
+    this.logSlowdown = 1;
+    this.failureProbability = 0;
   }
 
   writeMs(random: Random): number {
-    return random.chance(0.7) ? 0 : random.below(3) * this.slowness;
+    return random.chance(0.7) ? 0 : random.below(3) * this.slowdown;
   }
 
   flushMs(random: Random): number {
-    return random.between(1, 10) * this.slowness;
+    return random.between(1, 10) * this.slowdown;
   }
 }
 
-type Later = (delayMs: number, run: () => void) => void;
+type Scheduler = (delayMs: number, run: () => void) => void;
 
 /** The process on whose behalf a lane does disk work. */
 export interface LaneOwner {
   readonly node: { readonly speed: DiskSpeed };
   readonly disk: Disk;
-  on(event: (machine: RaftMachine, localMs: number) => void): void;
+  drive(event: (machine: RaftMachine, localMs: number) => void): void;
   writeFailed(): void;
   load(snapshot: Snapshot): void;
   publish(offset: number): void;
 }
 
-type LogWork =
+type LogOperation =
   | { readonly kind: 'append'; readonly batch: Batch }
   | { readonly kind: 'truncate'; readonly endOffset: number }
   | { readonly kind: 'install'; readonly snapshot: Snapshot }
@@ -63,85 +63,85 @@ type LogWork =
 export class LogLane {
   readonly #owner: LaneOwner;
   readonly #random: Random;
-  readonly #later: Later;
-  readonly #queue: LogWork[] = [];
-  #isWorking = false;
+  readonly #schedule: Scheduler;
+  readonly #queue: LogOperation[] = [];
+  #isBusy = false;
 
-  constructor(owner: LaneOwner, random: Random, later: Later) {
+  constructor(owner: LaneOwner, random: Random, schedule: Scheduler) {
     this.#owner = owner;
     this.#random = random;
-    this.#later = later;
+    this.#schedule = schedule;
   }
 
-  get hasInstall(): boolean {
+  get hasPendingInstall(): boolean {
     return this.#queue.some(({ kind }) => kind === 'install');
   }
 
-  push(work: LogWork): void {
-    this.#queue.push(work);
-    if (!this.#isWorking) this.#begin();
+  push(operation: LogOperation): void {
+    this.#queue.push(operation);
+    if (!this.#isBusy) this.#startNext();
   }
 
   /** Simulates a crash. The operation in progress may or may not take effect. */
-  die(): void {
-    const [work] = this.#queue;
-    if (work === undefined || this.#random.chance(0.5)) return;
-    if (work.kind === 'append' || work.kind === 'truncate') this.#owner.disk.apply(work);
-    else if (work.kind === 'flush') this.#owner.disk.sync();
-    else if (work.kind === 'install') this.#owner.disk.install(work.snapshot);
+  crash(): void {
+    const [operation] = this.#queue;
+    if (operation === undefined || this.#random.chance(0.5)) return;
+    if (operation.kind === 'append' || operation.kind === 'truncate') this.#owner.disk.apply(operation);
+    else if (operation.kind === 'flush') this.#owner.disk.sync();
+    else if (operation.kind === 'install') this.#owner.disk.install(operation.snapshot);
   }
 
-  #begin(): void {
-    const [work] = this.#queue;
-    if (work === undefined) return;
+  #startNext(): void {
+    const [operation] = this.#queue;
+    if (operation === undefined) return;
     const { speed } = this.#owner.node;
     const random = this.#random;
-    const takesMs =
-      work.kind === 'publish'
+    const latencyMs =
+      operation.kind === 'publish'
         ? 0
-        : work.kind === 'append' || work.kind === 'truncate'
+        : operation.kind === 'append' || operation.kind === 'truncate'
           ? speed.writeMs(random)
-          : Math.min(speed.flushMs(random) * speed.logSlowness, MAX_FLUSH_MS);
-    const leastMs = work.kind === 'freeze' ? speed.freezeMs : 0;
-    this.#isWorking = true;
-    this.#later(Math.max(takesMs, leastMs), () => this.#end());
+          : Math.min(speed.flushMs(random) * speed.logSlowdown, MAX_FLUSH_MS);
+    const minLatencyMs = operation.kind === 'freeze' ? speed.freezeMs : 0;
+    this.#isBusy = true;
+    this.#schedule(Math.max(latencyMs, minLatencyMs), () => this.#complete());
   }
 
-  #end(): void {
+  #complete(): void {
     // Also complete the following operations that take no time or are batched with this one.
     do {
-      const work = this.#queue.shift();
-      if (work === undefined) break;
-      this.#do(work);
+      const operation = this.#queue.shift();
+      if (operation === undefined) break;
+      this.#execute(operation);
     } while (
       this.#queue[0]?.kind === 'publish' ||
       (this.#queue[0]?.kind === 'append' && this.#random.chance(0.7))
     );
-    this.#isWorking = false;
-    this.#begin();
+    this.#isBusy = false;
+    this.#startNext();
   }
 
-  #do(work: LogWork): void {
+  #execute(operation: LogOperation): void {
     const { disk, node } = this.#owner;
-    switch (work.kind) {
+    switch (operation.kind) {
       case 'append':
-        if (node.speed.failChance > 0 && this.#random.chance(node.speed.failChance)) {
+        if (node.speed.failureProbability > 0 && this.#random.chance(node.speed.failureProbability)) {
           this.#owner.writeFailed();
-        } else disk.apply(work);
+        } else disk.apply(operation);
         return;
       case 'truncate':
-        disk.apply(work);
+        disk.apply(operation);
         return;
       case 'install':
-        disk.install(work.snapshot);
-        return this.#owner.load(work.snapshot);
+        disk.install(operation.snapshot);
+        return this.#owner.load(operation.snapshot);
       case 'flush':
         disk.sync();
-        return this.#owner.on((machine, nowMs) => machine.flushed(work.ticket, nowMs));
+        return this.#owner.drive((machine, nowMs) => machine.onFlushed(operation.ticket, nowMs));
       case 'freeze':
-        return work.done(!this.#random.chance(0.1 + node.speed.failChance));
+        return operation.done(!this.#random.chance(0.1 + node.speed.failureProbability));
       case 'publish':
-        return this.#owner.publish(work.offset);
+        return this.#owner.publish(operation.offset);
     }
   }
 }
@@ -153,37 +153,37 @@ export class LogLane {
 export class ElectionLane {
   readonly #owner: LaneOwner;
   readonly #random: Random;
-  readonly #later: Later;
-  #waiting: { readonly ticket: number; readonly state: ElectionState }[] = [];
+  readonly #schedule: Scheduler;
+  #pending: { readonly ticket: number; readonly state: ElectionState }[] = [];
 
-  constructor(owner: LaneOwner, random: Random, later: Later) {
+  constructor(owner: LaneOwner, random: Random, schedule: Scheduler) {
     this.#owner = owner;
     this.#random = random;
-    this.#later = later;
+    this.#schedule = schedule;
   }
 
   push(ticket: number, state: ElectionState): void {
-    this.#waiting.push({ ticket, state });
-    if (this.#waiting.length === 1) this.#begin();
+    this.#pending.push({ ticket, state });
+    if (this.#pending.length === 1) this.#startNext();
   }
 
-  die(): void {
-    const [write] = this.#waiting;
+  crash(): void {
+    const [write] = this.#pending;
     if (write !== undefined && this.#random.chance(0.5)) this.#owner.disk.election = write.state;
   }
 
-  #begin(): void {
+  #startNext(): void {
     const random = this.#random;
-    this.#later(this.#owner.node.speed.flushMs(random), () => this.#end());
+    this.#schedule(this.#owner.node.speed.flushMs(random), () => this.#complete());
   }
 
-  #end(): void {
-    const write = this.#waiting.shift();
+  #complete(): void {
+    const write = this.#pending.shift();
     if (write === undefined) return;
     this.#owner.disk.election = write.state;
-    const last = this.#waiting.at(-1);
-    if (last !== undefined && this.#random.chance(0.5)) this.#waiting = [last];
-    if (this.#waiting.length > 0) this.#begin();
-    this.#owner.on((machine, nowMs) => machine.electionPersisted(write.ticket, nowMs));
+    const last = this.#pending.at(-1);
+    if (last !== undefined && this.#random.chance(0.5)) this.#pending = [last];
+    if (this.#pending.length > 0) this.#startNext();
+    this.#owner.drive((machine, nowMs) => machine.onElectionPersisted(write.ticket, nowMs));
   }
 }

@@ -1,17 +1,17 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { keyOf } from '../../src/raft/voter-set.ts';
+import { replicaKeyOf } from '../../src/raft/voter-set.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { Cluster } from './cluster.ts';
-import { FAIR } from './network.ts';
+import { RELIABLE_NETWORK } from './network.ts';
 import type { SimProcess } from './node.ts';
-import { hasDisk, isAlive } from './voters-in-use.ts';
+import { hasDisk, hasQuorum } from './voters-in-use.ts';
 
 /**
  * Virtual time allowed for each liveness step on a healed cluster. It is three times the worst case over
  * 1,500 seeds, including repeated elections.
  */
-const PATIENCE_MS = 30_000;
+const LIVENESS_TIMEOUT_MS = 30_000;
 const MAX_EVENTS = 100_000;
 /** The invariant violated by a run that does not converge. */
 export const LIVENESS = 'a healed cluster elects, commits and catches up';
@@ -20,14 +20,14 @@ export const LIVENESS = 'a healed cluster elects, commits and catches up';
 export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): void {
   cluster.network.heal();
   cluster.trap = null;
-  cluster.network.weather = FAIR;
+  cluster.network.conditions = RELIABLE_NETWORK;
   for (const node of cluster.nodes.values()) {
     const { member } = node;
     // Restart processes that have failed or are shutting down.
     if (member !== null && (member.machine.failure !== null || member.isShuttingDown)) {
       cluster.crash(node.id, false);
     }
-    node.speed.mend();
+    node.speed.reset();
     node.clock.setRate(cluster.nowMs, 1);
     cluster.resume(node.id);
     if (down.has(node.id)) cluster.crash(node.id, false);
@@ -41,7 +41,7 @@ export function heal(cluster: Cluster, down: ReadonlySet<number> = new Set()): v
 export function drawMinority(cluster: Cluster): ReadonlySet<number> {
   const dead = new Set<number>();
   for (const id of cluster.nodes.keys()) {
-    if (cluster.random.chance(0.5) && isAlive(cluster, new Set([...dead, id]))) dead.add(id);
+    if (cluster.random.chance(0.5) && hasQuorum(cluster, new Set([...dead, id]))) dead.add(id);
   }
   return dead;
 }
@@ -52,24 +52,24 @@ export function drawMinority(cluster: Cluster): ReadonlySet<number> {
  * @returns false if progress is not required because a majority of the voters, including any being added,
  * have lost their disks
  */
-export function mustComeToRest(cluster: Cluster): boolean {
-  if (!isAlive(cluster)) return false;
+export function checkLiveness(cluster: Cluster): boolean {
+  if (!hasQuorum(cluster)) return false;
   try {
-    comeToRest(cluster);
+    converge(cluster);
     return true;
   } catch (error) {
     // A voter change that was in flight may have made the stopped nodes necessary for a majority.
     const dead = [...cluster.nodes.values()].filter(({ member }) => member === null).map(({ id }) => id);
-    if (!isAlive(cluster, new Set(dead))) return false;
+    if (!hasQuorum(cluster, new Set(dead))) return false;
     throw error;
   }
 }
 
-function comeToRest(cluster: Cluster): void {
-  mustHappen(
+function converge(cluster: Cluster): void {
+  runUntil(
     cluster,
     'no leader was elected',
-    () => cluster.leader !== null && settledLeader(cluster) !== null,
+    () => cluster.leader !== null && establishedLeader(cluster) !== null,
   );
   commitEverywhere(cluster);
   if (cluster.committed.at(cluster.committed.endOffset)?.facts.kraftVersion === 1) {
@@ -79,20 +79,20 @@ function comeToRest(cluster: Cluster): void {
 }
 
 function commitEverywhere(cluster: Cluster): void {
-  let wanted = Infinity;
+  let targetOffset = Infinity;
   let writer: SimProcess | null = null;
-  mustHappen(cluster, 'no new entry was committed, or some nodes did not catch up', () => {
-    const leader = settledLeader(cluster);
+  runUntil(cluster, 'no new entry was committed, or some nodes did not catch up', () => {
+    const leader = establishedLeader(cluster);
     if (leader === null) return false;
-    if (wanted === Infinity || writer !== leader) {
+    if (targetOffset === Infinity || writer !== leader) {
       writer = leader;
-      cluster.act(leader, () => {
+      cluster.runOn(leader, () => {
         if (leader.isLeading) leader.append(1);
       });
-      wanted = leader.machine.logEndOffset;
+      targetOffset = leader.machine.logEndOffset;
     }
     return cluster.processes.every(
-      (member) => member.machine.highWatermark >= wanted && member.publishedOffset >= wanted,
+      (member) => member.machine.highWatermark >= targetOffset && member.publishedOffset >= targetOffset,
     );
   });
 }
@@ -103,56 +103,56 @@ function commitEverywhere(cluster: Cluster): void {
 function changeVoters(cluster: Cluster): void {
   const target = chooseChange(cluster);
   if (target === null) return;
-  let isUnderWay = false;
+  let isInFlight = false;
   let isDone = false;
-  mustHappen(cluster, `voter change is stuck: ${target.what}`, () => {
+  runUntil(cluster, `voter change is stuck: ${target.description}`, () => {
     if (isDone) return true;
-    const leader = settledLeader(cluster);
-    if (leader === null || isUnderWay) return false;
-    isUnderWay = true;
+    const leader = establishedLeader(cluster);
+    if (leader === null || isInFlight) return false;
+    isInFlight = true;
     cluster.schedule(300, () => {
       if (leader.node.member !== leader) {
-        isUnderWay = false;
+        isInFlight = false;
         return;
       }
-      cluster.ask(leader, target.apiKey, target.body, (answer) => {
-        isUnderWay = false;
-        const { errorCode } = answer as { readonly errorCode: ErrorCode };
-        isDone = errorCode === ErrorCode.NONE || errorCode === target.done;
+      cluster.clientRequest(leader, target.apiKey, target.body, (response) => {
+        isInFlight = false;
+        const { errorCode } = response as { readonly errorCode: ErrorCode };
+        isDone = errorCode === ErrorCode.NONE || errorCode === target.alreadyAppliedError;
       });
     });
     return false;
   });
 }
 
-interface Change {
-  readonly what: string;
+interface VoterChange {
+  readonly description: string;
   readonly apiKey: typeof ApiKey.ADD_RAFT_VOTER | typeof ApiKey.REMOVE_RAFT_VOTER;
   readonly body: object;
   /** The error that the leader returns if the change has already been applied. */
-  readonly done: ErrorCode;
+  readonly alreadyAppliedError: ErrorCode;
 }
 
-function chooseChange(cluster: Cluster): Change | null {
-  const leader = settledLeader(cluster);
+function chooseChange(cluster: Cluster): VoterChange | null {
+  const leader = establishedLeader(cluster);
   const voters = leader?.machine.voters ?? null;
   if (voters === null) return null;
-  const gone = voters.voters.find(
+  const unavailable = voters.voters.find(
     (voter) => !hasDisk(cluster, voter) || cluster.nodes.get(voter.voterId)?.member === null,
   );
-  if (gone !== undefined && voters.size > 1) {
-    const { id: voterId, directoryId: voterDirectoryId } = keyOf(gone);
+  if (unavailable !== undefined && voters.size > 1) {
+    const { id: voterId, directoryId: voterDirectoryId } = replicaKeyOf(unavailable);
     const body = { clusterId: null, voterId, voterDirectoryId };
     return {
-      what: `removing voter ${voterId}`,
+      description: `removing voter ${voterId}`,
       apiKey: ApiKey.REMOVE_RAFT_VOTER,
       body,
-      done: ErrorCode.VOTER_NOT_FOUND,
+      alreadyAppliedError: ErrorCode.VOTER_NOT_FOUND,
     };
   }
   const spare = cluster.processes.find(({ id }) => cluster.canBecomeVoter(id) && voters.get(id) === null);
   if (spare === undefined) return null;
-  const { voterDirectoryId, endpoints: listeners } = cluster.voterNow(spare.id);
+  const { voterDirectoryId, endpoints: listeners } = cluster.currentVoter(spare.id);
   const body = {
     clusterId: null,
     voterId: spare.id,
@@ -162,15 +162,15 @@ function chooseChange(cluster: Cluster): Change | null {
     ackWhenCommitted: true,
   };
   return {
-    what: `adding voter ${spare.id}`,
+    description: `adding voter ${spare.id}`,
     apiKey: ApiKey.ADD_RAFT_VOTER,
     body,
-    done: ErrorCode.DUPLICATE_VOTER,
+    alreadyAppliedError: ErrorCode.DUPLICATE_VOTER,
   };
 }
 
 /** Returns the leader if it is in the highest epoch and has a high watermark, or else null. */
-function settledLeader(cluster: Cluster): SimProcess | null {
+function establishedLeader(cluster: Cluster): SimProcess | null {
   const { leader } = cluster;
   if (
     leader === null ||
@@ -181,10 +181,10 @@ function settledLeader(cluster: Cluster): SimProcess | null {
   return leader.machine.highWatermark > 0 ? leader : null;
 }
 
-function mustHappen(cluster: Cluster, complaint: string, isDone: () => boolean): void {
-  const untilMs = cluster.nowMs + PATIENCE_MS;
+function runUntil(cluster: Cluster, failureMessage: string, isDone: () => boolean): void {
+  const deadlineMs = cluster.nowMs + LIVENESS_TIMEOUT_MS;
   for (let i = 0; !isDone(); i++) {
-    const isOver = cluster.nowMs > untilMs || i > MAX_EVENTS;
-    if (isOver || !cluster.step()) throw new Violation(LIVENESS, complaint);
+    const timedOut = cluster.nowMs > deadlineMs || i > MAX_EVENTS;
+    if (timedOut || !cluster.step()) throw new Violation(LIVENESS, failureMessage);
   }
 }

@@ -4,7 +4,7 @@ import type { Batch } from './batch.ts';
  * An in-memory log of batches. It represents a Raft machine's view of its log, a disk's contents, or their
  * durable part.
  */
-export class LogCopy {
+export class MemoryLog {
   startOffset = 0;
   batches: Batch[] = [];
 
@@ -35,20 +35,20 @@ export class LogCopy {
   }
 
   /** Drops the batches before `startOffset`. */
-  startAt(startOffset: number): void {
+  advanceStartOffset(startOffset: number): void {
     if (startOffset <= this.startOffset) return;
     this.batches.splice(0, this.indexAfter(startOffset));
     this.startOffset = startOffset;
   }
 
   /** Empties the log and restarts it at `startOffset`. */
-  replaceBy(startOffset: number): void {
+  resetTo(startOffset: number): void {
     this.batches = [];
     this.startOffset = startOffset;
   }
 
-  copy(): LogCopy {
-    const copy = new LogCopy();
+  copy(): MemoryLog {
+    const copy = new MemoryLog();
     copy.startOffset = this.startOffset;
     copy.batches = this.batches.slice();
     return copy;

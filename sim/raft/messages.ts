@@ -2,25 +2,25 @@ import type { RaftApiKey } from '../../src/raft/raft-api.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { CastVote } from './node.ts';
 
-interface Loose {
+interface MessageBody {
   readonly topics?: readonly { readonly partitions: readonly Readonly<Record<string, unknown>>[] }[];
   readonly responses?: readonly { readonly partitions: readonly Readonly<Record<string, unknown>>[] }[];
 }
 
 /** Returns the sender's epoch as stated in a message, or null if the message has none. */
-export function toldEpoch(apiKey: RaftApiKey, body: object): number | null {
-  const partition = partitionOf(body);
+export function senderEpoch(apiKey: RaftApiKey, body: object): number | null {
+  const partition = firstPartition(body);
   if (partition === null) return null;
-  if (apiKey === ApiKey.VOTE && 'replicaEpoch' in partition) return numberOf(partition['replicaEpoch']);
+  if (apiKey === ApiKey.VOTE && 'replicaEpoch' in partition) return asNumber(partition['replicaEpoch']);
   if ('currentLeader' in partition) {
-    return numberOf((partition['currentLeader'] as { readonly leaderEpoch: number }).leaderEpoch);
+    return asNumber((partition['currentLeader'] as { readonly leaderEpoch: number }).leaderEpoch);
   }
-  return numberOf(partition['leaderEpoch'] ?? partition['currentLeaderEpoch']);
+  return asNumber(partition['leaderEpoch'] ?? partition['currentLeaderEpoch']);
 }
 
 /** Returns the vote that a Vote request asks for, or null for any other request. */
-export function castVote(apiKey: RaftApiKey, body: object): CastVote | null {
-  const partition = partitionOf(body);
+export function requestedVote(apiKey: RaftApiKey, body: object): CastVote | null {
+  const partition = firstPartition(body);
   if (apiKey !== ApiKey.VOTE || partition === null || !('replicaEpoch' in partition)) return null;
   return {
     epoch: Number(partition['replicaEpoch']),
@@ -30,16 +30,16 @@ export function castVote(apiKey: RaftApiKey, body: object): CastVote | null {
 }
 
 /** Whether `body` is a successful Fetch response. */
-export function isFetched(body: object): boolean {
-  const partition = 'responses' in body ? partitionOf(body) : null;
+export function isSuccessfulFetch(body: object): boolean {
+  const partition = 'responses' in body ? firstPartition(body) : null;
   return partition?.['errorCode'] === 0;
 }
 
-function partitionOf(body: object): Readonly<Record<string, unknown>> | null {
-  const { topics, responses } = body as Loose;
+function firstPartition(body: object): Readonly<Record<string, unknown>> | null {
+  const { topics, responses } = body as MessageBody;
   return (topics ?? responses)?.[0]?.partitions[0] ?? null;
 }
 
-function numberOf(value: unknown): number | null {
+function asNumber(value: unknown): number | null {
   return typeof value === 'number' ? value : null;
 }

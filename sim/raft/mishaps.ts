@@ -1,120 +1,121 @@
 import type { Random } from '../../src/base/random.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { keyOf, VoterSet } from '../../src/raft/voter-set.ts';
+import { replicaKeyOf, VoterSet } from '../../src/raft/voter-set.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimNode, SimProcess } from './node.ts';
-import { sendNonsense } from './nonsense.ts';
-import { isExpendable, isRemovable } from './voters-in-use.ts';
+import { sendInvalidRequest } from './nonsense.ts';
+import { canLoseDisk, isRemovable } from './voters-in-use.ts';
 
-type Act = (cluster: Cluster, random: Random) => void;
+type FaultAction = (cluster: Cluster, random: Random) => void;
 
 /**
  * The faults and other actions that can be applied to a cluster, by name. Each must use only `random` as its
  * source of randomness.
  */
-export const MISHAPS = {
+export const FAULTS = {
   // Network
-  cut: (cluster, random) => cluster.network.isolate(anyId(cluster, random), cluster.nodes.keys()),
+  cut: (cluster, random) => cluster.network.isolate(randomNodeId(cluster, random), cluster.nodes.keys()),
   'cut-leader': (cluster, random) => {
-    const id = cluster.leader?.id ?? anyId(cluster, random);
+    const id = cluster.leader?.id ?? randomNodeId(cluster, random);
     cluster.network.isolate(id, cluster.nodes.keys());
   },
   'cut-one-way': (cluster, random) => {
-    const id = random.chance(0.5) ? (cluster.leader?.id ?? 1) : anyId(cluster, random);
-    const isDeaf = random.chance(0.5);
+    const id = random.chance(0.5) ? (cluster.leader?.id ?? 1) : randomNodeId(cluster, random);
+    const isInbound = random.chance(0.5);
     for (const other of cluster.nodes.keys()) {
-      if (random.chance(0.8)) cluster.network.cut(isDeaf ? other : id, isDeaf ? id : other);
+      if (random.chance(0.8)) cluster.network.block(isInbound ? other : id, isInbound ? id : other);
     }
   },
   'cut-link': (cluster, random) => {
-    const [a, b] = [anyId(cluster, random), anyId(cluster, random)];
-    cluster.network.cut(a, b);
-    if (random.chance(0.5)) cluster.network.cut(b, a);
+    const [a, b] = [randomNodeId(cluster, random), randomNodeId(cluster, random)];
+    cluster.network.block(a, b);
+    if (random.chance(0.5)) cluster.network.block(b, a);
   },
   split: (cluster, random) => split(cluster, () => random.chance(0.5)),
   'slow-link': (cluster, random) => {
-    const id = anyId(cluster, random);
-    const byMs = random.between(20, 1500);
-    for (const other of cluster.nodes.keys()) cluster.network.slow(id, other, byMs);
+    const id = randomNodeId(cluster, random);
+    const extraDelayMs = random.between(20, 1500);
+    for (const other of cluster.nodes.keys()) cluster.network.addLatency(id, other, extraDelayMs);
   },
   'heal-network': (cluster) => cluster.network.heal(),
   // Processes
-  crash: (cluster, random) => cluster.crash(anyId(cluster, random), false),
-  'crash-leader': (cluster, random) => cluster.crash(leaderOrAny(cluster, random), false),
-  power: (cluster, random) => cluster.crash(anyId(cluster, random), true),
-  'power-leader': (cluster, random) => cluster.crash(leaderOrAny(cluster, random), true),
+  crash: (cluster, random) => cluster.crash(randomNodeId(cluster, random), false),
+  'crash-leader': (cluster, random) => cluster.crash(leaderOrRandomNodeId(cluster, random), false),
+  power: (cluster, random) => cluster.crash(randomNodeId(cluster, random), true),
+  'power-leader': (cluster, random) => cluster.crash(leaderOrRandomNodeId(cluster, random), true),
   'power-everywhere': (cluster, random) => {
     for (const id of cluster.nodes.keys()) if (random.chance(0.8)) cluster.crash(id, true);
   },
   /** A node loses power and restarts immediately. */
   blink: (cluster, random) => {
-    const id = anyId(cluster, random);
+    const id = randomNodeId(cluster, random);
     cluster.crash(id, true);
     cluster.start(id);
   },
   /** The next candidate loses power during its election. */
   'trap-candidate': (cluster, random) => {
-    cluster.trap = { state: 'candidate', strike: blinkAfter(cluster, random.below(60)) };
+    cluster.trap = { state: 'candidate', fire: powerCycleAfter(cluster, random.below(60)) };
   },
   /** The next leader loses power shortly after being elected. */
   'trap-leader': (cluster, random) => {
-    cluster.trap = { state: 'leader', strike: blinkAfter(cluster, random.below(100)) };
+    cluster.trap = { state: 'leader', fire: powerCycleAfter(cluster, random.below(100)) };
   },
   /**
    * The next node to fetch a snapshot loses power just before or just after the snapshot replaces its log.
    */
   'trap-install': (cluster, random) => {
-    cluster.trap = { state: 'installing', strike: blinkAfter(cluster, random.below(10)) };
+    cluster.trap = { state: 'installing', fire: powerCycleAfter(cluster, random.below(10)) };
   },
   'strand-candidate': (cluster, random) => strandCandidate(cluster, random),
   start: (cluster, random) => {
     for (const id of cluster.nodes.keys()) if (random.chance(0.6)) cluster.start(id);
   },
-  pause: (cluster, random) => cluster.pause(anyId(cluster, random)),
-  'pause-leader': (cluster, random) => cluster.pause(leaderOrAny(cluster, random)),
+  pause: (cluster, random) => cluster.pause(randomNodeId(cluster, random)),
+  'pause-leader': (cluster, random) => cluster.pause(leaderOrRandomNodeId(cluster, random)),
   resume: (cluster) => {
     for (const id of cluster.nodes.keys()) cluster.resume(id);
   },
   resign: (cluster) =>
-    onLeader(cluster, (leader) => leader.on((machine, nowMs) => machine.resign(machine.epoch, nowMs))),
+    onLeader(cluster, (leader) => leader.drive((machine, nowMs) => machine.resign(machine.epoch, nowMs))),
   shutdown: (cluster, random) => {
-    const member = cluster.nodes.get(leaderOrAny(cluster, random))?.member ?? null;
+    const member = cluster.nodes.get(leaderOrRandomNodeId(cluster, random))?.member ?? null;
     if (member === null) return;
     member.isShuttingDown = true;
-    cluster.act(member, () => member.on((machine, nowMs) => machine.shutdown(nowMs)));
-    cluster.later(member, random.between(100, 2500), () => cluster.crash(member.id, false));
+    cluster.runOn(member, () => member.drive((machine, nowMs) => machine.shutdown(nowMs)));
+    cluster.scheduleOn(member, random.between(100, 2500), () => cluster.crash(member.id, false));
   },
   // Clocks
   skew: (cluster, random) =>
-    anyNode(cluster, random).clock.setRate(cluster.nowMs, 0.3 + random.below(30) / 10),
-  jump: (cluster, random) => anyNode(cluster, random).clock.jump(random.below(5000)),
+    randomNode(cluster, random).clock.setRate(cluster.nowMs, 0.3 + random.below(30) / 10),
+  jump: (cluster, random) => randomNode(cluster, random).clock.jump(random.below(5000)),
   // Disks
   'slow-disk': (cluster, random) => {
-    anyNode(cluster, random).speed.slowness = random.pick([5, 30, 150]);
+    randomNode(cluster, random).speed.slowdown = random.pick([5, 30, 150]);
   },
   'slow-log': (cluster, random) => {
-    anyNode(cluster, random).speed.logSlowness = random.pick([50, 300, 1000]);
+    randomNode(cluster, random).speed.logSlowdown = random.pick([50, 300, 1000]);
   },
   'failing-disk': (cluster, random) => {
-    anyNode(cluster, random).speed.failChance = 0.1;
+    randomNode(cluster, random).speed.failureProbability = 0.1;
   },
   'mend-disks': (cluster) => {
-    for (const { speed } of cluster.nodes.values()) speed.mend();
+    for (const { speed } of cluster.nodes.values()) speed.reset();
   },
-  'lose-disk': (cluster, random) => loseDisk(cluster, anyId(cluster, random), random),
+  'lose-disk': (cluster, random) => loseDisk(cluster, randomNodeId(cluster, random), random),
   /** A misbehaving peer sends an invalid request. */
   nonsense: (cluster, random) => {
-    const member = anyNode(cluster, random).member;
-    if (member !== null) sendNonsense(cluster, member, random);
+    const member = randomNode(cluster, random).member;
+    if (member !== null) sendInvalidRequest(cluster, member, random);
   },
   // Log
-  snapshot: (cluster, random) => onAny(cluster, random, (member) => void member.beginSnapshot()),
-  'drop-start': (cluster, random) => onAny(cluster, random, (member) => void member.dropStart()),
+  snapshot: (cluster, random) => onRandomNode(cluster, random, (member) => void member.beginSnapshot()),
+  'drop-start': (cluster, random) =>
+    onRandomNode(cluster, random, (member) => void member.deleteLogBeforeSnapshot()),
   burst: (cluster, random) => {
     const count = random.between(3, 12);
     for (const member of cluster.processes) {
-      if (member.isLeading) cluster.act(member, () => appendMany(member, count));
+      if (member.isLeading) cluster.runOn(member, () => appendMany(member, count));
     }
   },
   // Voter set
@@ -129,52 +130,52 @@ export const MISHAPS = {
     if (cluster.leader !== null) removeVoter(cluster, random, cluster.leader.id);
   },
   'move-listener': (cluster, random) => {
-    const id = anyId(cluster, random);
+    const id = randomNodeId(cluster, random);
     cluster.moveListener(id);
     cluster.crash(id, false);
     cluster.start(id);
   },
   upgrade: (cluster) =>
     onLeader(cluster, (leader) =>
-      leader.on((machine, nowMs) => machine.upgradeKraftVersion(1, false, nowMs)),
+      leader.drive((machine, nowMs) => machine.upgradeKraftVersion(1, false, nowMs)),
     ),
-} as const satisfies Readonly<Record<string, Act>>;
+} as const satisfies Readonly<Record<string, FaultAction>>;
 
-export type MishapName = keyof typeof MISHAPS;
+export type FaultName = keyof typeof FAULTS;
 
-export function isMishap(name: string): name is MishapName {
-  return name in MISHAPS;
+export function isFaultName(name: string): name is FaultName {
+  return name in FAULTS;
 }
 
-function anyId(cluster: Cluster, random: Random): number {
+function randomNodeId(cluster: Cluster, random: Random): number {
   return random.between(1, cluster.nodes.size);
 }
 
-function anyNode(cluster: Cluster, random: Random): SimNode {
-  return cluster.nodes.get(anyId(cluster, random)) as SimNode;
+function randomNode(cluster: Cluster, random: Random): SimNode {
+  return cluster.nodes.get(randomNodeId(cluster, random)) as SimNode;
 }
 
-function leaderOrAny(cluster: Cluster, random: Random): number {
-  return cluster.leader?.id ?? anyId(cluster, random);
+function leaderOrRandomNodeId(cluster: Cluster, random: Random): number {
+  return cluster.leader?.id ?? randomNodeId(cluster, random);
 }
 
 /** Partitions the network between the nodes that `isOnOneSide` selects and the rest. */
 function split(cluster: Cluster, isOnOneSide: (id: number) => boolean): void {
   const side = new Set([...cluster.nodes.keys()].filter(isOnOneSide));
   for (const a of cluster.nodes.keys()) {
-    for (const b of cluster.nodes.keys()) if (side.has(a) !== side.has(b)) cluster.network.cut(a, b);
+    for (const b of cluster.nodes.keys()) if (side.has(a) !== side.has(b)) cluster.network.block(a, b);
   }
 }
 
 function loseDisk(cluster: Cluster, id: number, random: Random): void {
-  if (!isExpendable(cluster, id)) return;
+  if (!canLoseDisk(cluster, id)) return;
   cluster.crash(id, true);
   cluster.loseDisk(id);
   if (random.chance(0.7)) cluster.start(id);
 }
 
 /** Returns a trap action that makes the node lose power after `delayMs` and restart immediately. */
-function blinkAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => void {
+function powerCycleAfter(cluster: Cluster, delayMs: number): (member: SimProcess) => void {
   return (member) =>
     cluster.schedule(delayMs, () => {
       if (member.node.member !== member) return;
@@ -191,43 +192,46 @@ function strandCandidate(cluster: Cluster, random: Random): void {
   const { leader, network } = cluster;
   const followers = leader?.machine.voters?.ids.filter((id) => id !== leader.id) ?? [];
   if (leader === null || followers.length === 0) return;
-  const chosen = random.pick(followers);
-  if (!isExpendable(cluster, chosen)) return;
+  const targetId = random.pick(followers);
+  if (!canLoseDisk(cluster, targetId)) return;
   network.heal();
-  network.isolate(chosen, [leader.id]);
+  network.isolate(targetId, [leader.id]);
   const restartOthers = (prospective: SimProcess): void => {
-    for (const id of followers.filter((one) => one !== prospective.id)) {
+    for (const id of followers.filter((followerId) => followerId !== prospective.id)) {
       cluster.crash(id, false);
       cluster.start(id);
     }
-    cluster.trap = { state: 'candidate', strike: (candidate) => loseInIsolation(cluster, candidate, random) };
+    cluster.trap = {
+      state: 'candidate',
+      fire: (candidate) => isolateAndLoseDisk(cluster, candidate, random),
+    };
   };
-  cluster.trap = { state: 'prospective', strike: restartOthers };
+  cluster.trap = { state: 'prospective', fire: restartOthers };
 }
 
 /**
  * Isolates the node from everything but the brokers. Unless the partition heals first, the node later loses
  * its disk and the partition ends.
  */
-function loseInIsolation(cluster: Cluster, member: SimProcess, random: Random): void {
+function isolateAndLoseDisk(cluster: Cluster, member: SimProcess, random: Random): void {
   const { network } = cluster;
   split(cluster, (id) => id === member.id || !cluster.canBecomeVoter(id));
-  cluster.later(member, random.between(2000, 6000), () => {
-    if (![...cluster.nodes.keys()].some((id) => network.isCut(member.id, id))) return;
+  cluster.scheduleOn(member, random.between(2000, 6000), () => {
+    if (![...cluster.nodes.keys()].some((id) => network.isBlocked(member.id, id))) return;
     loseDisk(cluster, member.id, random);
     network.heal();
   });
 }
 
-function onAny(cluster: Cluster, random: Random, event: (member: SimProcess) => void): void {
-  const member = cluster.nodes.get(anyId(cluster, random))?.member ?? null;
-  if (member !== null) cluster.act(member, () => event(member));
+function onRandomNode(cluster: Cluster, random: Random, event: (member: SimProcess) => void): void {
+  const member = cluster.nodes.get(randomNodeId(cluster, random))?.member ?? null;
+  if (member !== null) cluster.runOn(member, () => event(member));
 }
 
 function onLeader(cluster: Cluster, event: (member: SimProcess) => void): void {
   const { leader } = cluster;
   if (leader !== null) {
-    cluster.act(leader, () => {
+    cluster.runOn(leader, () => {
       if (leader.isLeading) event(leader);
     });
   }
@@ -239,11 +243,11 @@ function appendMany(member: SimProcess, count: number): void {
 
 function addVoter(cluster: Cluster, random: Random): void {
   const { leader } = cluster;
-  const id = anyId(cluster, random);
+  const id = randomNodeId(cluster, random);
   if (leader === null || !cluster.canBecomeVoter(id)) return;
-  const voter = cluster.voterNow(id);
+  const voter = cluster.currentVoter(id);
   cluster.note(leader.id, `receives a request to add voter ${id}`);
-  cluster.ask(
+  cluster.clientRequest(
     leader,
     ApiKey.ADD_RAFT_VOTER,
     {
@@ -258,15 +262,15 @@ function addVoter(cluster: Cluster, random: Random): void {
   );
 }
 
-function removeVoter(cluster: Cluster, random: Random, chosen?: number): void {
+function removeVoter(cluster: Cluster, random: Random, targetId?: number): void {
   const { leader } = cluster;
   const voters = leader?.machine.voters?.voters ?? [];
   if (leader === null || leader.node.isPaused || voters.length <= (random.chance(0.1) ? 1 : 2)) return;
-  const voter = voters.find(({ voterId }) => voterId === chosen) ?? random.pick(voters);
-  const key = keyOf(voter);
+  const voter = voters.find(({ voterId }) => voterId === targetId) ?? random.pick(voters);
+  const key = replicaKeyOf(voter);
   // An operator would not remove a voter unless a majority of the remaining voters still have their disks.
   if (key.directoryId === ZERO_UUID || !isRemovable(cluster, new VoterSet(voters), key.id)) return;
   cluster.note(leader.id, `receives a request to remove voter ${key.id}`);
   const body = { clusterId: null, voterId: key.id, voterDirectoryId: key.directoryId };
-  cluster.ask(leader, ApiKey.REMOVE_RAFT_VOTER, body, () => undefined);
+  cluster.clientRequest(leader, ApiKey.REMOVE_RAFT_VOTER, body, () => undefined);
 }

@@ -9,7 +9,7 @@ export class NodeClock {
   }
 
   /** Converts virtual time to this clock's time. */
-  local(nowMs: number): number {
+  toLocalMs(nowMs: number): number {
     return this.#localMs + (nowMs - this.#baseMs) * this.#rate;
   }
 
@@ -17,12 +17,12 @@ export class NodeClock {
    * Converts this clock's time to virtual time, with a small margin so that rounding never makes a timer fire
    * early.
    */
-  virtualAt(localMs: number): number {
+  toVirtualMs(localMs: number): number {
     return this.#baseMs + (localMs - this.#localMs) / this.#rate + 0.01;
   }
 
   setRate(nowMs: number, rate: number): void {
-    this.#localMs = this.local(nowMs);
+    this.#localMs = this.toLocalMs(nowMs);
     this.#baseMs = nowMs;
     this.#rate = rate;
   }

@@ -2,18 +2,18 @@ import { assert } from '../../src/base/assert.ts';
 import type { Random } from '../../src/base/random.ts';
 import { compareSnapshots, type SnapshotId } from '../../src/raft/log-state.ts';
 import type {
-  AnswerToSend,
+  OutboundResponse,
   LeaderRecord,
   RaftEffect,
   RaftOptions,
-  RequestToSend,
+  OutboundRequest,
 } from '../../src/raft/raft-api.ts';
 import { RaftMachine } from '../../src/raft/raft-machine.ts';
 import { VoterSet } from '../../src/raft/voter-set.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
-import { type Batch, EMPTY_IMAGE, replayed, type Snapshot } from './batch.ts';
+import { type Batch, EMPTY_IMAGE, applyBatch, type Snapshot } from './batch.ts';
 import type { Disk } from './disk.ts';
-import type { LogCopy } from './log-copy.ts';
+import type { MemoryLog } from './log-copy.ts';
 import type { NodeClock } from './node-clock.ts';
 import { type DiskSpeed, ElectionLane, LogLane } from './lanes.ts';
 
@@ -29,23 +29,23 @@ export interface Hooks {
   /** A process has started and loaded its state from disk. */
   started?(node: SimNode): void;
   /** An event has been processed and its effects dispatched. */
-  after?(node: SimNode): void;
-  leads?(node: SimNode, epoch: number): void;
+  afterEvent?(node: SimNode): void;
+  becameLeader?(node: SimNode, epoch: number): void;
   /** A leader appended a batch. */
   appended?(node: SimNode, batch: Batch): void;
   /** A follower accepted a batch from its leader. */
   fetched?(node: SimNode, batch: Batch): void;
-  truncates?(node: SimNode, endOffset: number): void;
+  truncating?(node: SimNode, endOffset: number): void;
   /** The records from `endOffset` on never reached the disk. */
   writeFailed?(node: SimNode, endOffset: number): void;
   /** The high watermark advanced. */
   committed?(node: SimNode, offset: number): void;
   voted?(node: SimNode, vote: CastVote): void;
   /** The node sent a message with this epoch. */
-  told?(node: SimNode, epoch: number): void;
-  installs?(node: SimNode, snapshot: Snapshot): void;
+  epochSent?(node: SimNode, epoch: number): void;
+  installingSnapshot?(node: SimNode, snapshot: Snapshot): void;
   /** The node wrote a local snapshot. */
-  snapshotted?(node: SimNode, snapshot: Snapshot): void;
+  snapshotWritten?(node: SimNode, snapshot: Snapshot): void;
   /** The node published the image of all records before `offset`. */
   published?(node: SimNode, offset: number, image: number): void;
 }
@@ -55,11 +55,11 @@ export interface SimWorld {
   readonly nowMs: number;
   readonly random: Random;
   /** Schedules an event on the process. The event is dropped if the process has crashed by then. */
-  later(member: SimProcess, delayMs: number, run: () => void): void;
-  send(member: SimProcess, effect: RequestToSend): void;
-  answer(member: SimProcess, effect: AnswerToSend): void;
-  tell(call: (hooks: Hooks) => void): void;
-  note(nodeId: number, what: string): void;
+  scheduleOn(member: SimProcess, delayMs: number, run: () => void): void;
+  send(member: SimProcess, effect: OutboundRequest): void;
+  sendResponse(member: SimProcess, effect: OutboundResponse): void;
+  notifyInvariants(call: (hooks: Hooks) => void): void;
+  note(nodeId: number, message: string): void;
   nextValue(): number;
   fatal(message: string): void;
 }
@@ -80,7 +80,7 @@ export interface SimNode {
 /**
  * The payload of a response: the batches of a Fetch, or the snapshot that a FetchSnapshot chunk belongs to.
  */
-export interface Received {
+export interface ResponsePayload {
   readonly correlationId: number;
   readonly batches: readonly Batch[];
   readonly snapshot: Snapshot | null;
@@ -90,33 +90,33 @@ export interface Received {
  * Tracks when a follower last received a response to its current Fetch, which proves that its leader was
  * alive.
  */
-class Heard {
+class LeaderContact {
   /** The leader's epoch, or -1 if there has been no contact in the current role. */
   epoch = -1;
   /** Time of the last contact, by the node's clock. */
   atMs = -Infinity;
   #role = '';
-  #roles = 0;
-  #sent = { correlationId: -1, roles: -1, endOffset: -1, untilMs: -Infinity };
+  #roleChanges = 0;
+  #lastFetch = { correlationId: -1, roleChanges: -1, endOffset: -1, deadlineMs: -Infinity };
 
-  after(machine: RaftMachine): void {
+  observeRole(machine: RaftMachine): void {
     const role = `${machine.role} ${machine.epoch} ${machine.leaderId}`;
     if (role === this.#role) return;
     this.#role = role;
-    this.#roles++;
+    this.#roleChanges++;
     this.epoch = -1;
   }
 
   /** Records a Fetch sent at log end offset `endOffset` that times out at `deadlineMs`. */
-  fetching(correlationId: number, endOffset: number, untilMs: number): void {
-    this.#sent = { correlationId, roles: this.#roles, endOffset, untilMs };
+  onFetchSent(correlationId: number, endOffset: number, deadlineMs: number): void {
+    this.#lastFetch = { correlationId, roleChanges: this.#roleChanges, endOffset, deadlineMs };
   }
 
   /** Whether the follower is still waiting for the response to this Fetch. */
   isAwaited(correlationId: number, endOffset: number, nowMs: number): boolean {
-    const sent = this.#sent;
-    if (sent.correlationId !== correlationId || nowMs >= sent.untilMs) return false;
-    return sent.roles === this.#roles && sent.endOffset === endOffset;
+    const lastFetch = this.#lastFetch;
+    if (lastFetch.correlationId !== correlationId || nowMs >= lastFetch.deadlineMs) return false;
+    return lastFetch.roleChanges === this.#roleChanges && lastFetch.endOffset === endOffset;
   }
 }
 
@@ -129,25 +129,25 @@ export class SimProcess {
   /**
    * The log as the machine sees it, which is what the disk will hold once all pending operations complete.
    */
-  readonly view: LogCopy;
+  readonly view: MemoryLog;
   isLeading = false;
   /** The controller's image includes all records before this offset. */
   publishedOffset: number;
   image: number;
-  readonly heard = new Heard();
+  readonly leaderContact = new LeaderContact();
   /** Whether a graceful shutdown is in progress. */
   isShuttingDown = false;
   /** Virtual time of the next scheduled tick. */
-  wakeAtMs = Infinity;
+  nextTickMs = Infinity;
   readonly #world: SimWorld;
   readonly #log: LogLane;
   readonly #elections: ElectionLane;
-  #received: Received | null = null;
+  #payload: ResponsePayload | null = null;
   #downloaded: Snapshot | null = null;
   /** Incremented whenever a snapshot download begins or is discarded. */
-  #downloads = 0;
+  #downloadGeneration = 0;
   #isWritingSnapshot = false;
-  #ticksAtOnce = 0;
+  #ticksAtSameTime = 0;
   #lastTickMs = -1;
 
   constructor(node: SimNode, options: RaftOptions, world: SimWorld) {
@@ -160,9 +160,9 @@ export class SimProcess {
     const snapshot = this.disk.latestSnapshot;
     this.publishedOffset = snapshot?.id.endOffset ?? 0;
     this.image = snapshot?.image ?? EMPTY_IMAGE;
-    const later = (delayMs: number, run: () => void): void => world.later(this, delayMs, run);
-    this.#log = new LogLane(this, world.random, later);
-    this.#elections = new ElectionLane(this, world.random, later);
+    const schedule = (delayMs: number, run: () => void): void => world.scheduleOn(this, delayMs, run);
+    this.#log = new LogLane(this, world.random, schedule);
+    this.#elections = new ElectionLane(this, world.random, schedule);
     this.machine = new RaftMachine(options, start, this.localMs);
   }
 
@@ -171,35 +171,38 @@ export class SimProcess {
   }
 
   get localMs(): number {
-    return this.node.clock.local(this.#world.nowMs);
+    return this.node.clock.toLocalMs(this.#world.nowMs);
   }
 
   /** Applies an input to the machine, then executes the resulting effects. */
-  on(event: (machine: RaftMachine, localMs: number) => void, received: Received | null = null): void {
-    this.#received = received;
+  drive(
+    event: (machine: RaftMachine, localMs: number) => void,
+    payload: ResponsePayload | null = null,
+  ): void {
+    this.#payload = payload;
     event(this.machine, this.localMs);
-    this.heard.after(this.machine);
-    for (const effect of this.machine.takeEffects()) this.#carryOut(effect);
-    this.#received = null;
+    this.leaderContact.observeRole(this.machine);
+    for (const effect of this.machine.takeEffects()) this.#execute(effect);
+    this.#payload = null;
     this.machine.checkInvariants();
-    this.#world.tell((one) => one.after?.(this.node));
+    this.#world.notifyInvariants((hooks) => hooks.afterEvent?.(this.node));
   }
 
   tick(): void {
     const { localMs } = this;
-    this.#ticksAtOnce = localMs === this.#lastTickMs ? this.#ticksAtOnce + 1 : 0;
+    this.#ticksAtSameTime = localMs === this.#lastTickMs ? this.#ticksAtSameTime + 1 : 0;
     this.#lastTickMs = localMs;
-    assert(this.#ticksAtOnce < 50, 'a tick must advance the deadline');
-    this.on((machine, nowMs) => machine.tick(nowMs));
+    assert(this.#ticksAtSameTime < 50, 'a tick must advance the deadline');
+    this.drive((machine, nowMs) => machine.tick(nowMs));
   }
 
   /** Appends `count` records on behalf of the controller. */
   append(count: number): void {
-    this.on((machine, nowMs) => {
+    this.drive((machine, nowMs) => {
       const { epoch } = machine;
       const baseOffset = machine.append(count, nowMs);
       const value = this.#world.nextValue();
-      this.#appendOwn({ baseOffset, endOffset: baseOffset + count, epoch, controlRecords: [], value });
+      this.#appendAsLeader({ baseOffset, endOffset: baseOffset + count, epoch, controlRecords: [], value });
     });
   }
 
@@ -210,26 +213,26 @@ export class SimProcess {
   beginSnapshot(): boolean {
     const { publishedOffset: endOffset, disk, image, machine } = this;
     const latest = disk.latestSnapshot?.id.endOffset ?? 0;
-    if (this.#isWritingSnapshot || endOffset <= latest || this.hasInstallUnderWay) return false;
+    if (this.#isWritingSnapshot || endOffset <= latest || this.isInstallingSnapshot) return false;
     const epoch = disk.written.batches[disk.written.indexAfter(endOffset - 1)]?.epoch;
     if (epoch === undefined) return false;
     const id = { endOffset, epoch };
     const snapshot: Snapshot = {
       id,
       sizeBytes: 30 + (endOffset % 30),
-      facts: machine.quorumAt(endOffset),
+      facts: machine.quorumInfoAt(endOffset),
       image,
     };
     this.#isWritingSnapshot = true;
-    this.#world.later(this, this.node.speed.flushMs(this.#world.random), () => {
+    this.#world.scheduleOn(this, this.node.speed.flushMs(this.#world.random), () => {
       this.#isWritingSnapshot = false;
       // A newer snapshot may have been fetched in the meantime.
-      const isOld = disk.snapshots.some((one) => compareSnapshots(one.id, id) >= 0);
-      if (isOld || this.hasInstallUnderWay) return;
+      const isStale = disk.snapshots.some((existing) => compareSnapshots(existing.id, id) >= 0);
+      if (isStale || this.isInstallingSnapshot) return;
       disk.addSnapshot(snapshot);
       this.#world.note(this.id, `wrote snapshot ${endOffset}-${epoch}`);
-      this.#world.tell((one) => one.snapshotted?.(this.node, snapshot));
-      this.on((_, nowMs) => machine.snapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs));
+      this.#world.notifyInvariants((existing) => existing.snapshotWritten?.(this.node, snapshot));
+      this.drive((_, nowMs) => machine.onSnapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs));
     });
     return true;
   }
@@ -238,19 +241,19 @@ export class SimProcess {
    * Deletes the log before the latest snapshot. The log need not have been flushed, because the snapshot is
    * durable.
    */
-  dropStart(): boolean {
+  deleteLogBeforeSnapshot(): boolean {
     const startOffset = this.disk.latestSnapshot?.id.endOffset ?? 0;
-    if (this.hasInstallUnderWay || startOffset <= this.view.startOffset) return false;
+    if (this.isInstallingSnapshot || startOffset <= this.view.startOffset) return false;
     if (this.publishedOffset < startOffset) return false;
-    this.view.startAt(startOffset);
+    this.view.advanceStartOffset(startOffset);
     this.disk.apply({ kind: 'drop', startOffset });
     this.#world.note(this.id, `drops the log before ${startOffset}`);
-    this.on((machine, nowMs) => machine.logStartMoved(startOffset, nowMs));
+    this.drive((machine, nowMs) => machine.onLogStartAdvanced(startOffset, nowMs));
     return true;
   }
 
-  get hasInstallUnderWay(): boolean {
-    return this.#log.hasInstall;
+  get isInstallingSnapshot(): boolean {
+    return this.#log.hasPendingInstall;
   }
 
   /** Applies committed, written batches up to `offset` to the image. */
@@ -260,9 +263,9 @@ export class SimProcess {
       const batch = written.batches[i] as Batch;
       if (batch.endOffset > offset) break;
       assert(batch.baseOffset === this.publishedOffset, 'published batches must be contiguous');
-      this.image = replayed(this.image, batch);
+      this.image = applyBatch(this.image, batch);
       this.publishedOffset = batch.endOffset;
-      this.#world.tell((one) => one.published?.(this.node, this.publishedOffset, this.image));
+      this.#world.notifyInvariants((hooks) => hooks.published?.(this.node, this.publishedOffset, this.image));
     }
   }
 
@@ -276,20 +279,20 @@ export class SimProcess {
   writeFailed(): void {
     const { endOffset } = this.disk.written;
     this.#world.note(this.id, `a write failed at ${endOffset}`);
-    this.#world.tell((one) => one.writeFailed?.(this.node, endOffset));
-    this.on((machine, nowMs) => machine.writeFailed(endOffset, nowMs));
+    this.#world.notifyInvariants((hooks) => hooks.writeFailed?.(this.node, endOffset));
+    this.drive((machine, nowMs) => machine.onWriteFailed(endOffset, nowMs));
   }
 
   /** Simulates a crash. Writes in progress may or may not reach the disk. */
-  die(): void {
-    this.#log.die();
-    this.#elections.die();
+  crash(): void {
+    this.#log.crash();
+    this.#elections.crash();
   }
 
-  #appendOwn(batch: Batch): void {
+  #appendAsLeader(batch: Batch): void {
     assert(batch.baseOffset === this.view.endOffset, 'log batches must be contiguous');
     this.view.batches.push(batch);
-    this.#world.tell((one) => one.appended?.(this.node, batch));
+    this.#world.notifyInvariants((hooks) => hooks.appended?.(this.node, batch));
     this.#log.push({ kind: 'append', batch });
   }
 
@@ -298,18 +301,24 @@ export class SimProcess {
       record.type === 'LEADER_CHANGE' ? [] : [{ offset: baseOffset + i, record }],
     );
     for (const { record } of controlRecords) {
-      const what =
+      const detail =
         record.type === 'KRAFT_VOTERS' ? new VoterSet(record.voters).toString() : record.kraftVersion;
-      this.#world.note(this.id, `appends ${record.type} ${what}`);
+      this.#world.note(this.id, `appends ${record.type} ${detail}`);
     }
     const value = this.#world.nextValue();
-    this.#appendOwn({ baseOffset, endOffset: baseOffset + records.length, epoch, controlRecords, value });
+    this.#appendAsLeader({
+      baseOffset,
+      endOffset: baseOffset + records.length,
+      epoch,
+      controlRecords,
+      value,
+    });
   }
 
   #appendFetched(endOffset: number): void {
-    for (const batch of this.#received?.batches ?? []) {
+    for (const batch of this.#payload?.batches ?? []) {
       if (batch.endOffset > endOffset || batch.baseOffset < this.view.endOffset) continue;
-      this.#world.tell((one) => one.fetched?.(this.node, batch));
+      this.#world.notifyInvariants((hooks) => hooks.fetched?.(this.node, batch));
       this.view.batches.push(batch);
       this.#log.push({ kind: 'append', batch });
     }
@@ -318,19 +327,19 @@ export class SimProcess {
 
   #freeze(id: SnapshotId): void {
     const snapshot = this.#downloaded;
-    const download = this.#downloads;
+    const generation = this.#downloadGeneration;
     this.#log.push({
       kind: 'freeze',
       done: (isUsable) => {
         // A download that was discarded in the meantime is dropped without notifying the machine.
-        if (download !== this.#downloads) return;
-        const found =
+        if (generation !== this.#downloadGeneration) return;
+        const frozen =
           isUsable && snapshot !== null && compareSnapshots(snapshot.id, id) === 0 ? snapshot : null;
-        this.#frozen = found;
+        this.#frozen = frozen;
         // The snapshot file exists from this point, even though it has not yet replaced the log.
-        if (found !== null) this.disk.addSnapshot(found);
-        this.on((machine, nowMs) =>
-          machine.snapshotFrozen(found && { fact: found, facts: found.facts }, nowMs),
+        if (frozen !== null) this.disk.addSnapshot(frozen);
+        this.drive((machine, nowMs) =>
+          machine.onSnapshotFrozen(frozen && { snapshot: frozen, quorumInfo: frozen.facts }, nowMs),
         );
       },
     });
@@ -344,22 +353,22 @@ export class SimProcess {
       snapshot !== null && compareSnapshots(snapshot.id, id) === 0,
       'a snapshot must be frozen before it is installed',
     );
-    this.#world.tell((one) => one.installs?.(this.node, snapshot));
-    this.view.replaceBy(id.endOffset);
+    this.#world.notifyInvariants((hooks) => hooks.installingSnapshot?.(this.node, snapshot));
+    this.view.resetTo(id.endOffset);
     this.#log.push({ kind: 'install', snapshot });
   }
 
-  #carryOut(effect: RaftEffect): void {
+  #execute(effect: RaftEffect): void {
     const world = this.#world;
     switch (effect.type) {
       case 'send':
         if (effect.apiKey === ApiKey.FETCH) {
-          const untilMs = this.localMs + this.options.timeouts.requestTimeoutMs;
-          this.heard.fetching(effect.correlationId, this.view.endOffset, untilMs);
+          const deadlineMs = this.localMs + this.options.timeouts.requestTimeoutMs;
+          this.leaderContact.onFetchSent(effect.correlationId, this.view.endOffset, deadlineMs);
         }
         return world.send(this, effect);
       case 'answer':
-        return world.answer(this, effect);
+        return world.sendResponse(this, effect);
       case 'persist-election':
         return this.#elections.push(effect.ticket, effect.state);
       case 'append-control':
@@ -370,16 +379,16 @@ export class SimProcess {
         return this.#log.push({ kind: 'flush', ticket: effect.ticket });
       case 'truncate':
         world.note(this.id, `truncates to ${effect.endOffset}`);
-        world.tell((one) => one.truncates?.(this.node, effect.endOffset));
+        world.notifyInvariants((hooks) => hooks.truncating?.(this.node, effect.endOffset));
         this.view.truncate(effect.endOffset);
         return this.#log.push({ kind: 'truncate', endOffset: effect.endOffset });
       case 'begin-snapshot':
       case 'discard-snapshot':
-        this.#downloads++;
+        this.#downloadGeneration++;
         this.#downloaded = null;
         return;
       case 'write-snapshot':
-        this.#downloaded = this.#received?.snapshot ?? null;
+        this.#downloaded = this.#payload?.snapshot ?? null;
         return;
       case 'freeze-snapshot':
         return this.#freeze(effect.id);
@@ -387,14 +396,14 @@ export class SimProcess {
         world.note(this.id, `installs snapshot ${effect.id.endOffset}-${effect.id.epoch}`);
         return this.#install(effect.id);
       case 'high-watermark':
-        world.tell((one) => one.committed?.(this.node, effect.offset));
+        world.notifyInvariants((hooks) => hooks.committed?.(this.node, effect.offset));
         return this.#log.push({ kind: 'publish', offset: effect.offset });
       case 'leader':
         return world.note(this.id, `sees leader ${effect.leaderId} in epoch ${effect.epoch}`);
       case 'lead':
         this.isLeading = true;
         world.note(this.id, `leads epoch ${effect.epoch} from offset ${effect.epochStartOffset}`);
-        return world.tell((one) => one.leads?.(this.node, effect.epoch));
+        return world.notifyInvariants((hooks) => hooks.becameLeader?.(this.node, effect.epoch));
       case 'stop-leading':
         this.isLeading = false;
         return world.note(this.id, `stops leading epoch ${effect.epoch}`);

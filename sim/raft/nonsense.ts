@@ -3,13 +3,13 @@ import type { Random } from '../../src/base/random.ts';
 import { METADATA_TOPIC_ID, ZERO_UUID } from '../../src/base/uuid.ts';
 import type { ServedApiKey } from '../../src/raft/raft-api.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
-import { CLUSTER_ID, directoryOf, endpointsOf } from './fixtures.ts';
+import { CLUSTER_ID, directoryIdOf, endpointsOf } from './fixtures.ts';
 import type { Cluster } from './cluster.ts';
 import type { SimProcess } from './node.ts';
 
 const TOPIC = '__cluster_metadata';
 /** ID of a node that is not part of the cluster. */
-const STRANGER = 99;
+const UNKNOWN_NODE_ID = 99;
 
 interface Request {
   readonly apiKey: ServedApiKey;
@@ -20,56 +20,62 @@ interface Request {
  * Sends an invalid request from a misbehaving peer. The node must reject it in any state, without changing
  * the leader, its vote or the committed log.
  */
-export function sendNonsense(cluster: Cluster, member: SimProcess, random: Random): void {
-  const make = random.pick([ofAnotherCluster, ofThePast, forAnotherDirectory, fromTheFuture, ofAnotherTopic]);
-  const { apiKey, body } = make(member, random);
-  cluster.note(member.id, `receives an invalid request: ${make.name}, API ${apiKey}`);
-  cluster.ask(member, apiKey, body, (answer) => {
+export function sendInvalidRequest(cluster: Cluster, member: SimProcess, random: Random): void {
+  const buildRequest = random.pick([
+    wrongClusterId,
+    staleEpoch,
+    wrongDirectoryId,
+    offsetBeyondLogEnd,
+    wrongTopic,
+  ]);
+  const { apiKey, body } = buildRequest(member, random);
+  cluster.note(member.id, `receives an invalid request: ${buildRequest.name}, API ${apiKey}`);
+  cluster.clientRequest(member, apiKey, body, (response) => {
     assert(
-      !JSON.stringify(answer).includes('"voteGranted":true'),
+      !JSON.stringify(response).includes('"voteGranted":true'),
       'an invalid request must not be granted a vote',
     );
   });
 }
 
-function ofAnotherCluster(member: SimProcess, random: Random): Request {
+function wrongClusterId(member: SimProcess, random: Random): Request {
   const epoch = member.machine.epoch + random.below(3);
   return random.pick([
-    vote(member, { clusterId: 'another', epoch, voter: directoryOf(member.id) }),
-    begin(member, 'another', epoch),
-    fetching(member, { clusterId: 'another', epoch, offset: 0, lastEpoch: 0 }),
+    voteRequest(member, { clusterId: 'another', epoch, voter: directoryIdOf(member.id) }),
+    beginQuorumEpochRequest(member, 'another', epoch),
+    fetchRequest(member, { clusterId: 'another', epoch, offset: 0, lastEpoch: 0 }),
   ]);
 }
 
-function ofThePast(member: SimProcess, random: Random): Request {
+function staleEpoch(member: SimProcess, random: Random): Request {
   const epoch = Math.max(0, member.machine.epoch - 1 - random.below(2));
-  if (epoch >= member.machine.epoch) return ofAnotherCluster(member, random);
+  if (epoch >= member.machine.epoch) return wrongClusterId(member, random);
   return random.pick([
-    vote(member, { clusterId: CLUSTER_ID, epoch, voter: member.disk.directoryId }),
-    begin(member, CLUSTER_ID, epoch),
-    fetching(member, { clusterId: CLUSTER_ID, epoch, offset: member.view.endOffset, lastEpoch: epoch }),
+    voteRequest(member, { clusterId: CLUSTER_ID, epoch, voter: member.disk.directoryId }),
+    beginQuorumEpochRequest(member, CLUSTER_ID, epoch),
+    fetchRequest(member, { clusterId: CLUSTER_ID, epoch, offset: member.view.endOffset, lastEpoch: epoch }),
   ]);
 }
 
 /** A Vote request addressed to a directory ID that the node does not have. */
-function forAnotherDirectory(member: SimProcess): Request {
-  return vote(member, {
+function wrongDirectoryId(member: SimProcess): Request {
+  return voteRequest(member, {
     clusterId: CLUSTER_ID,
     epoch: member.machine.epoch,
-    voter: directoryOf(member.id, 77),
+    voter: directoryIdOf(member.id, 77),
   });
 }
 
 /** A Fetch from an observer that claims a longer log than any node has. */
-function fromTheFuture(member: SimProcess, random: Random): Request {
+function offsetBeyondLogEnd(member: SimProcess, random: Random): Request {
   const { epoch } = member.machine;
   const offset = member.view.endOffset + random.between(1, 1_000_000);
-  return fetching(member, { clusterId: CLUSTER_ID, epoch, offset, lastEpoch: epoch });
+  return fetchRequest(member, { clusterId: CLUSTER_ID, epoch, offset, lastEpoch: epoch });
 }
 
 /** A Vote request for a partition other than the metadata log. */
-function ofAnotherTopic(member: SimProcess): Request {
-  const { apiKey, body } = vote(member, {
+function wrongTopic(member: SimProcess): Request {
+  const { apiKey, body } = voteRequest(member, {
     clusterId: CLUSTER_ID,
     epoch: member.machine.epoch,
     voter: member.disk.directoryId,
@@ -77,37 +83,42 @@ function ofAnotherTopic(member: SimProcess): Request {
   return { apiKey, body: JSON.parse(JSON.stringify(body).replaceAll(TOPIC, 'records')) as object };
 }
 
-function vote(
+function voteRequest(
   member: SimProcess,
-  given: { readonly clusterId: string; readonly epoch: number; readonly voter: string },
+  fields: { readonly clusterId: string; readonly epoch: number; readonly voter: string },
 ): Request {
   const partition = {
     partitionIndex: 0,
-    replicaEpoch: given.epoch,
-    replicaId: STRANGER,
-    replicaDirectoryId: directoryOf(STRANGER),
-    voterDirectoryId: given.voter,
-    lastOffsetEpoch: Math.max(0, given.epoch - 1),
+    replicaEpoch: fields.epoch,
+    replicaId: UNKNOWN_NODE_ID,
+    replicaDirectoryId: directoryIdOf(UNKNOWN_NODE_ID),
+    voterDirectoryId: fields.voter,
+    lastOffsetEpoch: Math.max(0, fields.epoch - 1),
     lastOffset: 1_000_000,
     preVote: false,
   };
   const topics = [{ topicName: TOPIC, partitions: [partition] }];
-  return { apiKey: ApiKey.VOTE, body: { clusterId: given.clusterId, voterId: member.id, topics } };
+  return { apiKey: ApiKey.VOTE, body: { clusterId: fields.clusterId, voterId: member.id, topics } };
 }
 
-function begin(member: SimProcess, clusterId: string, leaderEpoch: number): Request {
-  const partition = { partitionIndex: 0, voterDirectoryId: ZERO_UUID, leaderId: STRANGER, leaderEpoch };
+function beginQuorumEpochRequest(member: SimProcess, clusterId: string, leaderEpoch: number): Request {
+  const partition = {
+    partitionIndex: 0,
+    voterDirectoryId: ZERO_UUID,
+    leaderId: UNKNOWN_NODE_ID,
+    leaderEpoch,
+  };
   const topics = [{ topicName: TOPIC, partitions: [partition] }];
-  const leaderEndpoints = endpointsOf(STRANGER);
+  const leaderEndpoints = endpointsOf(UNKNOWN_NODE_ID);
   return {
     apiKey: ApiKey.BEGIN_QUORUM_EPOCH,
     body: { clusterId, voterId: member.id, topics, leaderEndpoints },
   };
 }
 
-function fetching(
+function fetchRequest(
   member: SimProcess,
-  given: {
+  fields: {
     readonly clusterId: string;
     readonly epoch: number;
     readonly offset: number;
@@ -116,18 +127,18 @@ function fetching(
 ): Request {
   const partition = {
     partition: 0,
-    currentLeaderEpoch: given.epoch,
-    fetchOffset: given.offset,
-    lastFetchedEpoch: given.lastEpoch,
+    currentLeaderEpoch: fields.epoch,
+    fetchOffset: fields.offset,
+    lastFetchedEpoch: fields.lastEpoch,
     partitionMaxBytes: 1 << 20,
-    replicaDirectoryId: directoryOf(STRANGER),
+    replicaDirectoryId: directoryIdOf(UNKNOWN_NODE_ID),
     highWatermark: member.machine.highWatermark,
   };
   return {
     apiKey: ApiKey.FETCH,
     body: {
-      clusterId: given.clusterId,
-      replicaState: { replicaId: STRANGER, replicaEpoch: -1 },
+      clusterId: fields.clusterId,
+      replicaState: { replicaId: UNKNOWN_NODE_ID, replicaEpoch: -1 },
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: 1 << 20,

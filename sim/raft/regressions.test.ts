@@ -10,12 +10,12 @@ const MUTANTS = join(import.meta.dirname, '..', 'mutants');
 const SEEDS = 3;
 
 suite('Raft mutant seeds', () => {
-  for (const name of readdirSync(MUTANTS).filter((one) => one.startsWith('raft-'))) {
+  for (const name of readdirSync(MUTANTS).filter((candidate) => candidate.startsWith('raft-'))) {
     test(`the seed that detects ${name} passes on unmodified code`, () => {
       const patch = readFileSync(join(MUTANTS, name), 'utf8');
       const seed = /^Seed: (\d+)$/m.exec(patch)?.[1];
       assert.ok(seed !== undefined, 'the patch has no Seed header');
-      const scenario = RAFT_SCENARIOS.find((one) => patch.includes(`\nScenario: ${one}\n`));
+      const scenario = RAFT_SCENARIOS.find((candidate) => patch.includes(`\nScenario: ${candidate}\n`));
       const { failure, events } = simulateRaft({ seed: Number(seed), scenario });
       assert.equal(failure, null);
       assert.ok(events > 1_000, 'the run has too few events');

@@ -1,7 +1,7 @@
 import { RaftViolation } from './invariants/invariant.ts';
 import type { RaftResult } from './run.ts';
 
-const KEPT_LINES = 60;
+const MAX_LINES = 60;
 
 /**
  * Returns the last trace lines before a failure. If the failure names specific nodes, only their lines and
@@ -13,5 +13,5 @@ export function describeFailure({ failure, lastLines }: RaftResult): readonly st
     nodeIds === null
       ? lastLines
       : lastLines.filter((line) => nodeIds.has(Number(/^ *[\d.]+ {2}n(\d+) /.exec(line)?.[1] ?? 0)));
-  return lines.slice(-KEPT_LINES);
+  return lines.slice(-MAX_LINES);
 }

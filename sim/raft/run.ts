@@ -1,10 +1,10 @@
 import { Random } from '../../src/base/random.ts';
 import { Trace } from '../trace.ts';
 import { Cluster } from './cluster.ts';
-import { drawMinority, heal, mustComeToRest } from './liveness.ts';
+import { drawMinority, heal, checkLiveness } from './liveness.ts';
 import type { SimNode } from './node.ts';
-import { MISHAPS, type MishapName } from './mishaps.ts';
-import { FAIR } from './network.ts';
+import { FAULTS, type FaultName } from './mishaps.ts';
+import { RELIABLE_NETWORK } from './network.ts';
 import { planRaftScenario, RAFT_SCENARIOS, type RaftScenario, type RaftScenarioName } from './scenario.ts';
 
 /** Default number of events to simulate before healing the cluster. */
@@ -37,7 +37,7 @@ export interface RaftResult {
   readonly hash: string;
   readonly failure: Error | null;
   /** Whether liveness could not be checked because a majority had lost their disks. */
-  readonly isStranded: boolean;
+  readonly hasLostQuorum: boolean;
   readonly lastLines: readonly string[];
 }
 
@@ -54,9 +54,9 @@ export function simulateRaft(run: RaftRun): RaftResult {
   const trace = new Trace(run.print);
   const cluster = new Cluster(run.seed, scenario.cluster, trace);
   let failure: Error | null = null;
-  let isStranded = false;
+  let hasLostQuorum = false;
   try {
-    isStranded = !live(cluster, scenario, run, random);
+    hasLostQuorum = !runScenario(cluster, scenario, run, random);
   } catch (error) {
     failure = error as Error;
   }
@@ -70,7 +70,7 @@ export function simulateRaft(run: RaftRun): RaftResult {
     epochs: Math.max(0, ...cluster.processes.map(({ machine }) => machine.epoch)),
     hash: trace.hash,
     failure,
-    isStranded,
+    hasLostQuorum,
     lastLines: trace.last(200),
   };
 }
@@ -85,46 +85,46 @@ function describeNode({ member, isPaused, disk }: SimNode): string {
 }
 
 /** Returns false if liveness could not be checked. */
-function live(cluster: Cluster, scenario: RaftScenario, run: RaftRun, random: Random): boolean {
+function runScenario(cluster: Cluster, scenario: RaftScenario, run: RaftRun, random: Random): boolean {
   const without = new Set(run.without);
-  const troubles = { isOn: true };
-  cluster.network.weather = without.has('weather') ? FAIR : scenario.weather;
-  scheduleMishaps(cluster, scenario, { random: random.fork(), without, troubles });
-  scheduleAppends(cluster, scenario, random.fork(), troubles);
+  const faultPhase = { isActive: true };
+  cluster.network.conditions = without.has('weather') ? RELIABLE_NETWORK : scenario.networkConditions;
+  scheduleFaults(cluster, scenario, { random: random.fork(), without, faultPhase });
+  scheduleAppends(cluster, scenario, random.fork(), faultPhase);
   const { events = DEFAULT_EVENTS } = run;
   while (cluster.events < events && cluster.nowMs < MAX_VIRTUAL_MS && cluster.step());
-  troubles.isOn = false;
+  faultPhase.isActive = false;
   if (random.chance(0.5)) {
     cluster.note(0, 'healing a majority');
     const minority = drawMinority(cluster);
     heal(cluster, minority);
-    mustComeToRest(cluster);
+    checkLiveness(cluster);
   }
   cluster.note(0, 'healing all nodes');
   heal(cluster);
-  return mustComeToRest(cluster);
+  return checkLiveness(cluster);
 }
 
-interface Troubles {
+interface FaultSchedule {
   readonly random: Random;
   readonly without: ReadonlySet<string>;
-  readonly troubles: { readonly isOn: boolean };
+  readonly faultPhase: { readonly isActive: boolean };
 }
 
-function scheduleMishaps(cluster: Cluster, scenario: RaftScenario, given: Troubles): void {
-  const { random, without, troubles } = given;
-  const entries = Object.entries(scenario.mishaps) as [MishapName, number][];
+function scheduleFaults(cluster: Cluster, scenario: RaftScenario, schedule: FaultSchedule): void {
+  const { random, without, faultPhase } = schedule;
+  const entries = Object.entries(scenario.faults) as [FaultName, number][];
   const total = entries.reduce((sum, [, weight]) => sum + weight, 0);
   const next = (): void => {
-    cluster.schedule(1 + random.below(2 * scenario.mishapEveryMs), () => {
-      if (!troubles.isOn) return;
+    cluster.schedule(1 + random.below(2 * scenario.faultEveryMs), () => {
+      if (!faultPhase.isActive) return;
       let roll = random.below(total);
       const drawn = entries.find(([, weight]) => (roll -= weight) < 0);
-      const own = random.fork();
+      const faultRandom = random.fork();
       if (drawn !== undefined && !without.has(drawn[0])) {
         cluster.events++;
         cluster.note(0, drawn[0]);
-        MISHAPS[drawn[0]](cluster, own);
+        FAULTS[drawn[0]](cluster, faultRandom);
       }
       next();
     });
@@ -136,16 +136,16 @@ function scheduleAppends(
   cluster: Cluster,
   scenario: RaftScenario,
   random: Random,
-  troubles: Troubles['troubles'],
+  faultPhase: FaultSchedule['faultPhase'],
 ): void {
   const next = (): void => {
     cluster.schedule(1 + random.below(2 * scenario.appendEveryMs), () => {
-      if (!troubles.isOn) return;
+      if (!faultPhase.isActive) return;
       const count = random.between(1, 3);
       // Every process that believes it is the leader appends, including deposed leaders.
       for (const member of cluster.processes) {
         if (member.isLeading) {
-          cluster.act(member, () => {
+          cluster.runOn(member, () => {
             if (member.isLeading) member.append(count);
           });
         }

@@ -1,26 +1,26 @@
 import type { Random } from '../../src/base/random.ts';
 import type { ClusterPlan } from './cluster.ts';
-import type { MishapName } from './mishaps.ts';
-import { FAIR, type NetworkWeather } from './network.ts';
+import type { FaultName } from './mishaps.ts';
+import { RELIABLE_NETWORK, type NetworkConditions } from './network.ts';
 
 /** All parameters of a run, fixed before it starts. */
 export interface RaftScenario {
   readonly name: RaftScenarioName;
   readonly cluster: ClusterPlan;
-  readonly weather: NetworkWeather;
+  readonly networkConditions: NetworkConditions;
   /** Relative weight of each fault. */
-  readonly mishaps: Readonly<Partial<Record<MishapName, number>>>;
+  readonly faults: Readonly<Partial<Record<FaultName, number>>>;
   /** Mean intervals in virtual milliseconds. */
-  readonly mishapEveryMs: number;
+  readonly faultEveryMs: number;
   readonly appendEveryMs: number;
 }
 
-type Weights = Readonly<Partial<Record<MishapName, number>>>;
+type Weights = Readonly<Partial<Record<FaultName, number>>>;
 
 interface Recipe {
-  readonly mishaps: Weights;
-  readonly weather?: NetworkWeather;
-  readonly mishapEveryMs?: number;
+  readonly faults: Weights;
+  readonly networkConditions?: NetworkConditions;
+  readonly faultEveryMs?: number;
   readonly appendEveryMs?: number;
   /** Chosen at random if omitted. */
   readonly kraftVersion?: 0 | 1;
@@ -28,8 +28,13 @@ interface Recipe {
   readonly freezeMs?: number;
 }
 
-const BAD: NetworkWeather = { dropChance: 0.08, duplicateChance: 0.05, lateChance: 0.05, lateMs: 1500 };
-const POOR: NetworkWeather = { dropChance: 0.02, duplicateChance: 0.02, lateChance: 0.03, lateMs: 600 };
+const VERY_LOSSY: NetworkConditions = {
+  dropChance: 0.08,
+  duplicateChance: 0.05,
+  lateChance: 0.05,
+  lateMs: 1500,
+};
+const LOSSY: NetworkConditions = { dropChance: 0.02, duplicateChance: 0.02, lateChance: 0.03, lateMs: 600 };
 
 const LOG: Weights = { snapshot: 3, 'drop-start': 2, burst: 2 };
 const NETWORK: Weights = {
@@ -75,37 +80,37 @@ const EVERYTHING = merge(LOG, NETWORK, CRASH, POWER, PAUSE, SKEW, DISK, MEMBERSH
 
 /** One scenario per fault category, followed by scenarios that target known pitfalls in Raft and KRaft. */
 const RECIPES = {
-  calm: { mishaps: LOG, mishapEveryMs: 500 },
-  network: { mishaps: merge(LOG, NETWORK), weather: BAD },
-  crash: { mishaps: merge(LOG, CRASH), weather: POOR },
-  power: { mishaps: merge(LOG, POWER), weather: POOR },
-  pause: { mishaps: merge(LOG, PAUSE, { crash: 1, start: 2 }) },
-  skew: { mishaps: merge(LOG, SKEW, { 'cut-leader': 1, 'heal-network': 2 }), weather: POOR },
-  disk: { mishaps: merge(LOG, DISK), kraftVersion: 1, weather: POOR },
+  calm: { faults: LOG, faultEveryMs: 500 },
+  network: { faults: merge(LOG, NETWORK), networkConditions: VERY_LOSSY },
+  crash: { faults: merge(LOG, CRASH), networkConditions: LOSSY },
+  power: { faults: merge(LOG, POWER), networkConditions: LOSSY },
+  pause: { faults: merge(LOG, PAUSE, { crash: 1, start: 2 }) },
+  skew: { faults: merge(LOG, SKEW, { 'cut-leader': 1, 'heal-network': 2 }), networkConditions: LOSSY },
+  disk: { faults: merge(LOG, DISK), kraftVersion: 1, networkConditions: LOSSY },
   membership: {
-    mishaps: merge(LOG, MEMBERSHIP, {
+    faults: merge(LOG, MEMBERSHIP, {
       'crash-leader': 1,
       blink: 1,
       start: 3,
       'cut-link': 1,
       'heal-network': 2,
     }),
-    weather: POOR,
+    networkConditions: LOSSY,
   },
   snapshots: {
-    mishaps: merge(
+    faults: merge(
       { snapshot: 12, 'drop-start': 10, burst: 6 },
       { cut: 3, 'heal-network': 4, blink: 2, resign: 1 },
     ),
-    weather: POOR,
+    networkConditions: LOSSY,
   },
-  everything: { mishaps: EVERYTHING, weather: POOR },
+  everything: { faults: EVERYTHING, networkConditions: LOSSY },
   /**
    * Raft paper, figure 8: leaders change before their entries reach a majority, so entries from older epochs
    * get replicated.
    */
   'figure-eight': {
-    mishaps: {
+    faults: {
       'power-leader': 4,
       'cut-leader': 3,
       'cut-link': 6,
@@ -114,14 +119,14 @@ const RECIPES = {
       start: 6,
       'heal-network': 5,
     },
-    mishapEveryMs: 400,
-    weather: BAD,
+    faultEveryMs: 400,
+    networkConditions: VERY_LOSSY,
   },
   /**
    * Ongaro 2015: two successive leaders each change the voter set before committing anything in their epoch.
    */
   'crossed-changes': {
-    mishaps: {
+    faults: {
       'change-voters': 8,
       'add-voter': 6,
       'cut-leader': 4,
@@ -131,12 +136,12 @@ const RECIPES = {
       start: 3,
     },
     kraftVersion: 1,
-    mishapEveryMs: 250,
-    weather: POOR,
+    faultEveryMs: 250,
+    networkConditions: LOSSY,
   },
   /** A voter does not know that it was removed and keeps starting elections. */
   'removed-voter': {
-    mishaps: {
+    faults: {
       'remove-voter': 4,
       'remove-leader': 3,
       'add-voter': 8,
@@ -149,7 +154,7 @@ const RECIPES = {
   },
   /** A voter loses power right after voting and is asked for its vote again. */
   'double-vote': {
-    mishaps: {
+    faults: {
       blink: 4,
       'trap-candidate': 6,
       'trap-leader': 2,
@@ -162,27 +167,27 @@ const RECIPES = {
   },
   /** A candidate wins an election on the strength of unsynced log entries, then loses them. */
   'short-candidate': {
-    mishaps: {
+    faults: {
       'trap-candidate': 8,
       'slow-log': 10,
       'mend-disks': 1,
       'crash-leader': 8,
       start: 10,
     },
-    mishapEveryMs: 400,
+    faultEveryMs: 400,
     appendEveryMs: 500,
   },
   /**
    * KIP-996: a voter that can send to all nodes but cannot hear the leader must not depose a healthy leader.
    */
-  'deaf-voter': { mishaps: { 'cut-one-way': 6, 'cut-link': 8, 'heal-network': 4, resign: 1, burst: 2 } },
+  'deaf-voter': { faults: { 'cut-one-way': 6, 'cut-link': 8, 'heal-network': 4, resign: 1, burst: 2 } },
   /** A leader resumes after a long pause, unaware that time has passed. */
   'resumed-leader': {
-    mishaps: { 'pause-leader': 6, resume: 5, 'slow-link': 3, 'heal-network': 2, jump: 2, burst: 3 },
+    faults: { 'pause-leader': 6, resume: 5, 'slow-link': 3, 'heal-network': 2, jump: 2, burst: 3 },
   },
   /** KIP-853: a voter returns with an empty disk and must not vote under its previous identity. */
   'empty-voter': {
-    mishaps: {
+    faults: {
       'lose-disk': 10,
       'add-voter': 5,
       'remove-voter': 3,
@@ -192,19 +197,19 @@ const RECIPES = {
       'heal-network': 4,
     },
     kraftVersion: 1,
-    mishapEveryMs: 500,
+    faultEveryMs: 500,
   },
   /** Only observers learn a candidate's epoch before it is lost, while the old leader keeps its majority. */
   'lost-candidate': {
-    mishaps: { 'strand-candidate': 8, burst: 1, blink: 1, start: 1 },
+    faults: { 'strand-candidate': 8, burst: 1, blink: 1, start: 1 },
     kraftVersion: 1,
-    mishapEveryMs: 5000,
+    faultEveryMs: 5000,
     // A follower wins pre-votes only if it has missed no append.
     appendEveryMs: 5000,
   },
   /** The leader changes and snapshots are replaced while a follower is fetching a snapshot. */
   'stale-snapshot': {
-    mishaps: {
+    faults: {
       snapshot: 10,
       'drop-start': 10,
       burst: 6,
@@ -216,15 +221,15 @@ const RECIPES = {
       'mend-disks': 2,
       blink: 2,
     },
-    mishapEveryMs: 150,
+    faultEveryMs: 150,
   },
   /**
    * Freezing a snapshot takes longer than the leader's check-quorum timeout. `slow-freezing.test.ts` covers
    * the case where another voter is down.
    */
   'huge-snapshots': {
-    mishaps: { snapshot: 24, 'drop-start': 24, burst: 4, cut: 2, 'heal-network': 1, crash: 2, start: 1 },
-    mishapEveryMs: 100,
+    faults: { snapshot: 24, 'drop-start': 24, burst: 4, cut: 2, 'heal-network': 1, crash: 2, start: 1 },
+    faultEveryMs: 100,
     freezeMs: 4000,
   },
   /**
@@ -232,7 +237,7 @@ const RECIPES = {
    * its log.
    */
   'half-installed': {
-    mishaps: {
+    faults: {
       'cut-leader': 8,
       burst: 14,
       snapshot: 12,
@@ -242,25 +247,25 @@ const RECIPES = {
       'slow-disk': 2,
       'mend-disks': 1,
     },
-    mishapEveryMs: 250,
+    faultEveryMs: 250,
   },
   /**
    * Logs diverge and responses from former leaders arrive late, so a deposed leader may ask a follower to
    * truncate.
    */
   'late-answers': {
-    mishaps: { 'cut-leader': 4, 'slow-link': 8, 'heal-network': 4, resign: 4, burst: 6, blink: 2 },
-    mishapEveryMs: 250,
-    weather: { dropChance: 0.02, duplicateChance: 0.2, lateChance: 0.25, lateMs: 1900 },
+    faults: { 'cut-leader': 4, 'slow-link': 8, 'heal-network': 4, resign: 4, burst: 6, blink: 2 },
+    faultEveryMs: 250,
+    networkConditions: { dropChance: 0.02, duplicateChance: 0.2, lateChance: 0.25, lateMs: 1900 },
   },
   /**
    * Requests with a wrong cluster ID, a stale epoch, a wrong directory ID or an offset beyond the log end
    * must be rejected, even during other faults.
    */
   nonsense: {
-    mishaps: merge(NETWORK, { nonsense: 40, resign: 2, blink: 2, start: 2, burst: 2 }),
-    mishapEveryMs: 60,
-    weather: POOR,
+    faults: merge(NETWORK, { nonsense: 40, resign: 2, blink: 2, start: 2, burst: 2 }),
+    faultEveryMs: 60,
+    networkConditions: LOSSY,
   },
 } as const satisfies Readonly<Record<string, Recipe>>;
 
@@ -287,19 +292,19 @@ export function planRaftScenario(name: RaftScenarioName, random: Random, nodes?:
       retryBackoffMs: random.pick([20, 100, 300]),
       freezeMs: recipe.freezeMs ?? 0,
     },
-    weather: recipe.weather ?? FAIR,
-    mishaps: recipe.mishaps,
-    mishapEveryMs: recipe.mishapEveryMs ?? 300,
+    networkConditions: recipe.networkConditions ?? RELIABLE_NETWORK,
+    faults: recipe.faults,
+    faultEveryMs: recipe.faultEveryMs ?? 300,
     appendEveryMs: recipe.appendEveryMs ?? random.pick([60, 150, 400]),
   };
 }
 
 function merge(...all: readonly Weights[]): Weights {
-  const out: Partial<Record<MishapName, number>> = {};
+  const merged: Partial<Record<FaultName, number>> = {};
   for (const weights of all) {
-    for (const [name, weight] of Object.entries(weights) as [MishapName, number][]) {
-      out[name] = Math.max(out[name] ?? 0, weight);
+    for (const [name, weight] of Object.entries(weights) as [FaultName, number][]) {
+      merged[name] = Math.max(merged[name] ?? 0, weight);
     }
   }
-  return out;
+  return merged;
 }

@@ -12,33 +12,33 @@ const MAX_RUNS = 400;
  */
 export function shrink(
   run: RaftRun,
-  found: RaftResult,
+  failed: RaftResult,
   note: (line: string) => void,
   simulate: (run: RaftRun) => RaftResult = simulateRaft,
 ): RaftRun {
-  const wanted = invariantOf(found);
+  const invariant = invariantOf(failed);
   let runs = 0;
-  let best: RaftRun = { ...run, scenario: found.scenario.name };
+  let best: RaftRun = { ...run, scenario: failed.scenario.name };
   let fewestEvents = run.events ?? DEFAULT_EVENTS;
   const attempt = (smaller: RaftRun): boolean => {
     if (++runs > MAX_RUNS) return false;
     const result = simulate({ ...smaller, print: undefined });
-    if (result.failure === null || invariantOf(result) !== wanted) return false;
+    if (result.failure === null || invariantOf(result) !== invariant) return false;
     best = smaller;
     fewestEvents = Math.min(fewestEvents, smaller.events ?? fewestEvents, result.events);
     return true;
   };
-  for (const kind of ['weather', ...Object.keys(found.scenario.mishaps)]) {
+  for (const kind of ['weather', ...Object.keys(failed.scenario.faults)]) {
     const without = [...(best.without ?? []), kind];
     if (attempt({ ...best, without })) note(`fails without ${without.join(', ')}`);
   }
-  let fails = fewestEvents;
-  if (attempt({ ...best, events: fails })) {
-    let passes = 0;
-    while (fails - passes > 1) {
-      const middle = (fails + passes) >> 1;
-      if (attempt({ ...best, events: middle })) fails = middle;
-      else passes = middle;
+  let failingEvents = fewestEvents;
+  if (attempt({ ...best, events: failingEvents })) {
+    let passingEvents = 0;
+    while (failingEvents - passingEvents > 1) {
+      const middle = (failingEvents + passingEvents) >> 1;
+      if (attempt({ ...best, events: middle })) failingEvents = middle;
+      else passingEvents = middle;
     }
   }
   note(`fails with ${best.events ?? DEFAULT_EVENTS} events; ${runs} runs`);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Trace } from '../trace.ts';
 import { Cluster } from './cluster.ts';
-import { mustComeToRest } from './liveness.ts';
+import { checkLiveness } from './liveness.ts';
 import type { SimProcess } from './node.ts';
 
 const PLAN = {
@@ -18,19 +18,19 @@ test('two of three voters keep a quorum while one takes longer than the check-qu
   const lines: string[] = [];
   const trace = new Trace((line) => lines.push(line));
   const cluster = new Cluster(1, { ...PLAN, freezeMs: 10_000 }, trace);
-  const leader = elected(cluster);
-  const [late, other] = cluster.processes.filter((one) => one !== leader);
-  assert.ok(late !== undefined && other !== undefined);
-  cluster.crash(late.id, false);
-  cluster.act(leader, () => leader.append(5));
-  run(cluster, 1000);
+  const leader = awaitLeader(cluster);
+  const [lagging, other] = cluster.processes.filter((member) => member !== leader);
+  assert.ok(lagging !== undefined && other !== undefined);
+  cluster.crash(lagging.id, false);
+  cluster.runOn(leader, () => leader.append(5));
+  runFor(cluster, 1000);
   assert.ok(leader.beginSnapshot());
-  run(cluster, 1000);
-  cluster.act(leader, () => assert.ok(leader.dropStart()));
-  cluster.start(late.id);
+  runFor(cluster, 1000);
+  cluster.runOn(leader, () => assert.ok(leader.deleteLogBeforeSnapshot()));
+  cluster.start(lagging.id);
   cluster.crash(other.id, false);
   lines.length = 0;
-  assert.ok(mustComeToRest(cluster));
+  assert.ok(checkLiveness(cluster));
   assert.equal(
     lines.filter((line) => line.includes('installs snapshot')).length,
     1,
@@ -39,12 +39,12 @@ test('two of three voters keep a quorum while one takes longer than the check-qu
   assert.ok(!lines.some((line) => line.includes('stops leading')), 'the leader must not resign');
 });
 
-function elected(cluster: Cluster): SimProcess {
+function awaitLeader(cluster: Cluster): SimProcess {
   while (cluster.leader === null || cluster.leader.machine.highWatermark <= 0) assert.ok(cluster.step());
   return cluster.leader;
 }
 
-function run(cluster: Cluster, forMs: number): void {
-  const untilMs = cluster.nowMs + forMs;
-  while (cluster.nowMs < untilMs) assert.ok(cluster.step());
+function runFor(cluster: Cluster, durationMs: number): void {
+  const endMs = cluster.nowMs + durationMs;
+  while (cluster.nowMs < endMs) assert.ok(cluster.step());
 }

@@ -8,11 +8,13 @@ import type { Cluster } from './cluster.ts';
  * majority must keep their disks. With kraft.version 0, voters are identified by node ID alone, so no
  * controller may lose its disk.
  */
-export function isExpendable(cluster: Cluster, id: number): boolean {
+export function canLoseDisk(cluster: Cluster, id: number): boolean {
   if (!cluster.canBecomeVoter(id)) return true;
-  const sets = allVoters(cluster);
-  const isNamed = sets.some(({ voters }) => voters.some((voter) => voter.voterDirectoryId === ZERO_UUID));
-  if (isNamed) return false;
+  const sets = allVoterSets(cluster);
+  const hasStaticVoters = sets.some(({ voters }) =>
+    voters.some((voter) => voter.voterDirectoryId === ZERO_UUID),
+  );
+  if (hasStaticVoters) return false;
   return sets.every((voters) =>
     hasMajority(voters, (voter) => voter.voterId !== id && hasDisk(cluster, voter)),
   );
@@ -28,9 +30,9 @@ export function isRemovable(cluster: Cluster, voters: VoterSet, id: number): boo
  * Whether the nodes not in `without` can elect a leader and commit, whichever of the latest voter sets takes
  * effect.
  */
-export function isAlive(cluster: Cluster, without: ReadonlySet<number> = new Set()): boolean {
-  const lives = (voter: Voter): boolean => !without.has(voter.voterId) && hasDisk(cluster, voter);
-  return latestVoters(cluster).every((voters) => hasMajority(voters, lives));
+export function hasQuorum(cluster: Cluster, without: ReadonlySet<number> = new Set()): boolean {
+  const isAvailable = (voter: Voter): boolean => !without.has(voter.voterId) && hasDisk(cluster, voter);
+  return latestVoterSets(cluster).every((voters) => hasMajority(voters, isAvailable));
 }
 
 /** Whether the node still has the directory that the voter entry refers to. */
@@ -39,22 +41,22 @@ export function hasDisk(cluster: Cluster, { voterId, voterDirectoryId }: Voter):
   return voterDirectoryId === ZERO_UUID || voterDirectoryId === directoryId;
 }
 
-function hasMajority(voters: VoterSet, holds: (voter: Voter) => boolean): boolean {
+function hasMajority(voters: VoterSet, predicate: (voter: Voter) => boolean): boolean {
   if (voters.size === 0) return true;
-  return voters.voters.filter(holds).length >= voters.majority;
+  return voters.voters.filter(predicate).length >= voters.majority;
 }
 
 /** Returns the last committed voter set and every set appended after it on any node. */
-function latestVoters(cluster: Cluster): readonly VoterSet[] {
+function latestVoterSets(cluster: Cluster): readonly VoterSet[] {
   const { committed } = cluster;
-  const facts = committed.at(committed.endOffset)?.facts;
-  const first = facts?.voters ?? cluster.configuredVoters;
-  return [first, ...loggedVoters(cluster, committed.endOffset)];
+  const quorumInfo = committed.at(committed.endOffset)?.facts;
+  const committedVoters = quorumInfo?.voters ?? cluster.configuredVoters;
+  return [committedVoters, ...loggedVoterSets(cluster, committed.endOffset)];
 }
 
 /** Returns every voter set found in any log, snapshot or config. */
-function allVoters(cluster: Cluster): readonly VoterSet[] {
-  const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoters(cluster, 0)];
+function allVoterSets(cluster: Cluster): readonly VoterSet[] {
+  const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoterSets(cluster, 0)];
   for (const { disk, member } of cluster.nodes.values()) {
     const snapshot = disk.latestSnapshot;
     if (snapshot !== null && snapshot.facts.voters !== null) sets.push(snapshot.facts.voters);
@@ -63,7 +65,7 @@ function allVoters(cluster: Cluster): readonly VoterSet[] {
   return sets;
 }
 
-function loggedVoters(cluster: Cluster, fromOffset: number): readonly VoterSet[] {
+function loggedVoterSets(cluster: Cluster, fromOffset: number): readonly VoterSet[] {
   const batches = new Set<Batch>();
   for (const { disk, member } of cluster.nodes.values()) {
     for (const log of [disk.written, member?.view]) {

@@ -13,7 +13,7 @@ export interface ClientHost {
   readonly ports: ClientPorts;
   readonly random: Random;
   /** Whether the client may temporarily receive corrupt records. */
-  readonly meetsDamage: boolean;
+  readonly expectsCorruption: boolean;
   readonly options: {
     readonly bootstrap: readonly string[];
     readonly clientId: string;
@@ -23,14 +23,14 @@ export interface ClientHost {
   };
 }
 
-export function clientHost(
+export function createClientHost(
   world: World,
   internet: VirtualInternet,
   name: string,
-  of: {
+  config: {
     readonly brokers: readonly string[];
     readonly requestTimeoutMs: number;
-    readonly meetsDamage: boolean;
+    readonly expectsCorruption: boolean;
     readonly security: PeerSecurity;
   },
 ): ClientHost {
@@ -40,19 +40,19 @@ export function clientHost(
     name,
     world,
     random,
-    meetsDamage: of.meetsDamage,
+    expectsCorruption: config.expectsCorruption,
     ports: { network: internet.host(name), clock, compute: new VirtualCompute(clock), random: random.fork() },
     options: {
-      bootstrap: of.brokers.map((broker) => `${broker}:${BROKER_PORT}`),
+      bootstrap: config.brokers.map((broker) => `${broker}:${BROKER_PORT}`),
       clientId: name,
-      requestTimeoutMs: of.requestTimeoutMs,
-      retryBackoffMs: Math.max(50, of.requestTimeoutMs / 60),
-      security: of.security,
+      requestTimeoutMs: config.requestTimeoutMs,
+      retryBackoffMs: Math.max(50, config.requestTimeoutMs / 60),
+      security: config.security,
     },
   };
 }
 
 /** Calls `step` after a random delay of up to twice `meanMs`. */
-export function later({ world, random }: ClientHost, meanMs: number, step: () => void): void {
+export function scheduleRandomly({ world, random }: ClientHost, meanMs: number, step: () => void): void {
   world.clock.schedule(world.clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, step);
 }

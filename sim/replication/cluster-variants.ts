@@ -4,7 +4,7 @@ import { aclRecords, SECURED_SETTINGS } from '../cluster/cluster-security.ts';
 import { cleanerSettings } from './compacted-topic.ts';
 import { topicsWithHighEpochs } from './high-epochs.ts';
 import type { ReplicatedClusterPlan } from './replicated-cluster.ts';
-import { isPromised } from './replication-scenario.ts';
+import { guaranteesDurability } from './replication-scenario.ts';
 
 /** Separate random stream, so that these draws do not affect the rest of the run. */
 const STREAM = 0x76617269;
@@ -20,13 +20,13 @@ const HIGH_EPOCHS_SHARE = 0.5;
 export function withVariants<P extends ReplicatedClusterPlan>(plan: P, seed: number, pauseMs = 50): P {
   const random = new Random(seed, STREAM);
   const hasElr = plan.features?.[ELR_FEATURE] === 1;
-  const isLossless = isPromised({ losses: plan.losses, hasElr }, { hasUncleanElections: false });
+  const isLossless = guaranteesDurability({ losses: plan.losses, hasElr }, { hasUncleanElections: false });
   const isSecured = random.chance(SECURED_SHARE);
   const deleteRetentionMs = random.pick([5 * pauseMs, 86_400_000]);
   const compaction = random.chance(COMPACTED_SHARE) && isLossless ? { pauseMs, deleteRetentionMs } : null;
   return {
     ...plan,
-    ...(isSecured ? { security: { intrudesEveryMs: 4 * pauseMs } } : {}),
+    ...(isSecured ? { security: { intruderEveryMs: 4 * pauseMs } } : {}),
     ...(compaction === null ? {} : { compaction }),
     settings: {
       ...plan.settings,

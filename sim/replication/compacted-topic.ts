@@ -5,7 +5,7 @@ import { readRecords } from '../../src/records/reader.ts';
 import { Violation } from '../checkers/checker.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import type { VirtualDisk } from '../virtual/disk.ts';
-import { type ClientHost, later } from './client-host.ts';
+import { type ClientHost, scheduleRandomly } from './client-host.ts';
 
 /**
  * A single-partition topic. Compaction leaves gaps in its offsets, so the checkers for other topics do not
@@ -14,7 +14,7 @@ import { type ClientHost, later } from './client-host.ts';
 export const COMPACTED_TOPIC = 'compacted';
 export const COMPACTED_MIN_INSYNC_REPLICAS = 2;
 
-const KEYS = 12;
+const KEY_COUNT = 12;
 const TOMBSTONE_SHARE = 0.25;
 const MAX_OUTSTANDING = 10;
 
@@ -65,7 +65,7 @@ export class CompactedTopicWriter {
   constructor(plan: CompactionPlan, host: ClientHost) {
     this.#plan = plan;
     this.#host = host;
-    const options = { acks: -1, idempotent: true, lingerMs: 0, createTopics: false } as const;
+    const options = { acks: -1, idempotent: true, lingerMs: 0, allowAutoCreateTopics: false } as const;
     this.#producer = new Producer(host.ports, { ...host.options, ...options });
   }
 
@@ -75,7 +75,7 @@ export class CompactedTopicWriter {
   }
 
   start(): void {
-    later(this.#host, this.#plan.pauseMs, () => {
+    scheduleRandomly(this.#host, this.#plan.pauseMs, () => {
       if (this.#isDraining) return;
       if (this.#producer.outstandingCount < MAX_OUTSTANDING) this.#write();
       this.start();
@@ -94,7 +94,7 @@ export class CompactedTopicWriter {
       const found = latestValues(node.machine.disk, log);
       for (const [key, expected] of this.#acknowledged) {
         const value = found.get(key) ?? null;
-        if (value === expected || this.#abandoned.some((one) => one.key === key && one.value === value))
+        if (value === expected || this.#abandoned.some((write) => write.key === key && write.value === value))
           continue;
         const detail = `${node.host} has ${value ?? 'nothing'} for ${key}; expected ${expected ?? 'a tombstone'}`;
         this.#host.world.fail(new Violation('every replica keeps the latest value of each key', detail));
@@ -104,7 +104,7 @@ export class CompactedTopicWriter {
 
   #write(): void {
     const { random, world } = this.#host;
-    const key = `k${random.below(KEYS)}`;
+    const key = `k${random.below(KEY_COUNT)}`;
     const value = random.chance(TOMBSTONE_SHARE) ? null : `v${this.#writes++}`;
     this.#producer.produce({ topic: COMPACTED_TOPIC, partition: 0, key, value }, (error, offset) => {
       world.note(`${COMPACTED_TOPIC}: ${key}=${value} ${error === null ? `at ${offset}` : 'abandoned'}`);
@@ -119,8 +119,9 @@ function latestValues(disk: VirtualDisk, log: PartitionLog): Map<string, string 
   const view = new BatchView();
   for (const { file } of log.segments) {
     const bytes = disk.readFile(file.path);
-    for (let at = 0; at < bytes.length; at += view.at(bytes, at).sizeBytes)
-      for (const { key, value } of readRecords(bytes, at)) values.set(String(key), value?.toString() ?? null);
+    for (let position = 0; position < bytes.length; position += view.at(bytes, position).sizeBytes)
+      for (const { key, value } of readRecords(bytes, position))
+        values.set(String(key), value?.toString() ?? null);
   }
   return values;
 }

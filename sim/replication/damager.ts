@@ -3,7 +3,7 @@ import { RECOVERY_POINT_FILE } from '../../src/log/file-names.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { DATA_DIRECTORY } from '../node.ts';
 import type { World } from '../world.ts';
-import type { ReplicaWatch } from './replica-watch.ts';
+import type { ReplicaMonitor } from './replica-watch.ts';
 import { isSameBatch } from './same-batch.ts';
 
 /**
@@ -11,46 +11,48 @@ import { isSameBatch } from './same-batch.ts';
  * only if another replica has it, so no data loss is inevitable. Batches that crash recovery would validate
  * and truncate are left intact.
  */
-export class Damager {
+export class CorruptionInjector {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
-  readonly #watch: ReplicaWatch;
+  readonly #watch: ReplicaMonitor;
   /** Batches that have been corrupted on some replica, keyed by partition and offset. */
-  readonly #damaged = new Set<string>();
+  readonly #corrupted = new Set<string>();
 
-  constructor(world: World, nodes: readonly ClusterNode[], watch: ReplicaWatch) {
+  constructor(world: World, nodes: readonly ClusterNode[], watch: ReplicaMonitor) {
     this.#world = world;
     this.#nodes = nodes;
     this.#watch = watch;
   }
 
   /** Corrupts one batch on a random replica, if it has an eligible batch. */
-  damage(): void {
+  corruptBatch(): void {
     const { random } = this.#world;
     const topics = [...(this.#watch.image?.topics.all() ?? [])];
     if (topics.length === 0) return;
     const topic = random.pick(topics);
     const [id, { replicas }] = random.pick([...topic.partitions]);
-    const node = this.#nodes.find((one) => one.id === random.pick(replicas));
+    const node = this.#nodes.find((candidate) => candidate.id === random.pick(replicas));
     const log = node?.machine.broker?.partition(topic.name, id)?.log ?? null;
     if (node === undefined || log === null || log.offline) return;
     const name = `${topic.name}-${id}`;
     const safeOffset = Math.min(recoveryPointOf(node, topic.name, id), log.highWatermark);
     const logs = this.#watch.logsOf(name);
-    const own = logs.get(node.id);
+    const replicaLog = logs.get(node.id);
     const others = [...logs].flatMap(([other, { batches }]) => (other === node.id ? [] : [batches]));
-    const sound = (own?.batches ?? []).flatMap((batch, place) => {
-      const isElsewhere = others.some((batches) => batches.some((one) => isSameBatch(one, batch)));
-      return batch.endOffset <= safeOffset && isElsewhere && !this.#damaged.has(`${name}@${batch.offset}`)
-        ? [place]
+    const eligible = (replicaLog?.batches ?? []).flatMap((batch, index) => {
+      const isReplicated = others.some((batches) =>
+        batches.some((candidate) => isSameBatch(candidate, batch)),
+      );
+      return batch.endOffset <= safeOffset && isReplicated && !this.#corrupted.has(`${name}@${batch.offset}`)
+        ? [index]
         : [];
     });
-    if (own === undefined || sound.length === 0) return;
-    const place = random.pick(sound);
-    const { offset = 0 } = own.batches[place] ?? {};
-    this.#damaged.add(`${name}@${offset}`);
-    node.machine.logCheck.injected('corruption');
-    own.damage(place, random, this.#world.clock.monotonicMs());
+    if (replicaLog === undefined || eligible.length === 0) return;
+    const index = random.pick(eligible);
+    const { offset = 0 } = replicaLog.batches[index] ?? {};
+    this.#corrupted.add(`${name}@${offset}`);
+    node.machine.logCheck.recordFault('corruption');
+    replicaLog.corrupt(index, random, this.#world.clock.monotonicMs());
     this.#world.note(`${node.host} has a corrupt byte in ${name}@${offset}`);
   }
 }

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
 import type { ClientHost } from './client-host.ts';
 
-const ALTER_REPLICA_LOG_DIRS = callOf(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
+const ALTER_REPLICA_LOG_DIRS = defineCall(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
 const TIMEOUT_MS = 5_000;
 
 /**
@@ -35,18 +35,18 @@ export class DirectoryMover {
     const broker = random.pick(replicas);
     const path = random.pick([DATA_DIRECTORY, SECOND_DIRECTORY]);
     const request = { dirs: [{ path, topics: [{ name, partitions: [partition] }] }] };
-    const what = `move ${name}-${partition} on broker ${broker} to ${path}`;
+    const description = `move ${name}-${partition} on broker ${broker} to ${path}`;
     // Describe the cluster first to learn the broker's address.
-    const known = this.#admin.describeCluster();
-    known
+    const described = this.#admin.describeCluster();
+    described
       .then(() => this.#admin.request(ALTER_REPLICA_LOG_DIRS, () => request, broker))
       .then(
         ({ results }) => {
           const errorCode = results[0]?.partitions[0]?.errorCode;
-          world.note(`${what}: ${errorCode === ErrorCode.NONE ? 'started' : errorCode}`);
+          world.note(`${description}: ${errorCode === ErrorCode.NONE ? 'started' : errorCode}`);
         },
         (error: Error) => {
-          if (error instanceof ClientError) world.note(`${what}: ${error.message}`);
+          if (error instanceof ClientError) world.note(`${description}: ${error.message}`);
           else world.fail(error);
         },
       );

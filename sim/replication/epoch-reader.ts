@@ -1,5 +1,5 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import { callOf, FETCH } from '../../src/client/apis.ts';
+import { defineCall, FETCH } from '../../src/client/apis.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { Cluster } from '../../src/client/cluster.ts';
 import {
@@ -8,15 +8,15 @@ import {
 } from '../../src/protocol/messages/offset-for-leader-epoch.ts';
 import { parseBatches } from '../actors/batches.ts';
 import { InlineCompute } from '../virtual/compute.ts';
-import { type ClientHost, later } from './client-host.ts';
-import { showRead } from './reader.ts';
+import { type ClientHost, scheduleRandomly } from './client-host.ts';
+import { reportRead } from './reader.ts';
 
-const END_OF_EPOCH = callOf(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
+const OFFSET_FOR_LEADER_EPOCH = defineCall(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
 const COMPUTE = new InlineCompute();
 const RETRY_MS = 50;
 const MAX_BYTES = 1_048_576;
 /** The last version that addresses topics by name. */
-const FETCH_BY_NAME = 12;
+const MAX_FETCH_VERSION_BY_NAME = 12;
 
 export interface EpochReaderPlan {
   readonly topic: string;
@@ -25,7 +25,7 @@ export interface EpochReaderPlan {
    * If true, every fetch carries the last fetched epoch, as replicas do (KIP-595). Otherwise the reader sends
    * OffsetForLeaderEpoch after each leader change, as Java consumers do (KIP-320).
    */
-  readonly namesLastEpoch: boolean;
+  readonly sendsLastFetchedEpoch: boolean;
   readonly pauseMs: number;
 }
 
@@ -41,7 +41,7 @@ export class EpochReader {
   /** Epoch of the last record read, or -1. */
   #lastEpoch = -1;
   /** The leader epoch in which the position was last validated. */
-  #comparedIn = -1;
+  #validatedEpoch = -1;
   #isStopped = false;
 
   constructor(plan: EpochReaderPlan, host: ClientHost) {
@@ -59,99 +59,100 @@ export class EpochReader {
     this.#cluster.close();
   }
 
-  #later(step: () => void, meanMs = RETRY_MS): void {
-    later(this.#host, meanMs, () => {
+  #schedule(step: () => void, meanMs = RETRY_MS): void {
+    scheduleRandomly(this.#host, meanMs, () => {
       if (!this.#isStopped) step();
     });
   }
 
   #refresh(): void {
     this.#cluster.refresh([this.#plan.topic], false, (error) =>
-      this.#later(() => (error === null ? this.#next() : this.#refresh())),
+      this.#schedule(() => (error === null ? this.#next() : this.#refresh())),
     );
   }
 
   #next(): void {
-    const { topic, partition, namesLastEpoch } = this.#plan;
+    const { topic, partition, sendsLastFetchedEpoch } = this.#plan;
     const leader = this.#cluster.metadata.leader(topic, partition);
     const currentLeaderEpoch = this.#cluster.metadata.leaderEpoch(topic, partition);
     if (leader < 0) this.#refresh();
-    else if (namesLastEpoch || this.#lastEpoch < 0 || this.#comparedIn === currentLeaderEpoch)
+    else if (sendsLastFetchedEpoch || this.#lastEpoch < 0 || this.#validatedEpoch === currentLeaderEpoch)
       this.#fetch(leader, currentLeaderEpoch);
-    else this.#compare(leader, currentLeaderEpoch);
+    else this.#validatePosition(leader, currentLeaderEpoch);
   }
 
   #fetch(leader: number, currentLeaderEpoch: number): void {
-    const { topic, partition, namesLastEpoch, pauseMs } = this.#plan;
-    const asked = {
+    const { topic, partition, sendsLastFetchedEpoch, pauseMs } = this.#plan;
+    const fetchPartition = {
       partition,
       currentLeaderEpoch,
       fetchOffset: this.#offset,
       partitionMaxBytes: MAX_BYTES,
-      ...(namesLastEpoch ? { lastFetchedEpoch: this.#lastEpoch } : {}),
+      ...(sendsLastFetchedEpoch ? { lastFetchedEpoch: this.#lastEpoch } : {}),
     };
     const request = {
       maxWaitMs: 100,
       minBytes: 1,
       maxBytes: MAX_BYTES,
-      topics: [{ topic, partitions: [asked] }],
+      topics: [{ topic, partitions: [fetchPartition] }],
     };
-    const options = { maxVersion: FETCH_BY_NAME };
+    const options = { maxVersion: MAX_FETCH_VERSION_BY_NAME };
     this.#cluster.send(
       leader,
       FETCH,
       () => request,
       options,
       (outcome) => {
-        const answer = outcome instanceof ClientError ? null : outcome.responses[0]?.partitions[0];
-        if (answer?.errorCode !== ErrorCode.NONE) return this.#refused(answer?.errorCode ?? null);
-        const { epoch, endOffset } = answer.divergingEpoch;
-        if (endOffset >= 0) this.#lost(epoch, endOffset);
-        else this.#take(answer.records ?? Buffer.alloc(0), answer.highWatermark);
-        return this.#later(() => this.#next(), pauseMs);
+        const result = outcome instanceof ClientError ? null : outcome.responses[0]?.partitions[0];
+        if (result?.errorCode !== ErrorCode.NONE) return this.#onError(result?.errorCode ?? null);
+        const { epoch, endOffset } = result.divergingEpoch;
+        if (endOffset >= 0) this.#reportDivergence(epoch, endOffset);
+        else this.#onRecords(result.records ?? Buffer.alloc(0), result.highWatermark);
+        return this.#schedule(() => this.#next(), pauseMs);
       },
     );
   }
 
-  #take(bytes: Buffer, highWatermark: number): void {
+  #onRecords(bytes: Buffer, highWatermark: number): void {
     const { nextOffset, records, leaderEpoch, problem } = parseBatches(bytes, this.#offset, COMPUTE);
-    const isExpected = this.#host.meetsDamage && problem?.startsWith('invalid CRC') === true;
+    const isExpected = this.#host.expectsCorruption && problem?.startsWith('invalid CRC') === true;
     if (problem !== null && !isExpected)
       this.#host.world.emit({ kind: 'unsound', partition: this.#name, detail: problem });
     if (records.length === 0) return;
-    showRead(this.#host, this.#name, this.#offset, { records, highWatermark });
+    reportRead(this.#host, this.#name, this.#offset, { records, highWatermark });
     this.#offset = nextOffset;
     this.#lastEpoch = leaderEpoch;
   }
 
   /** Validates the position by requesting the end offset of the last record's epoch. */
-  #compare(leader: number, currentLeaderEpoch: number): void {
+  #validatePosition(leader: number, currentLeaderEpoch: number): void {
     const { topic, partition } = this.#plan;
     const partitions = [{ partition, currentLeaderEpoch, leaderEpoch: this.#lastEpoch }];
     this.#cluster.send(
       leader,
-      END_OF_EPOCH,
+      OFFSET_FOR_LEADER_EPOCH,
       () => ({ replicaId: -1, topics: [{ topic, partitions }] }),
       {},
       (outcome) => {
-        const answer = outcome instanceof ClientError ? null : outcome.topics[0]?.partitions[0];
-        if (answer?.errorCode !== ErrorCode.NONE) return this.#refused(answer?.errorCode ?? null);
-        this.#comparedIn = currentLeaderEpoch;
-        const { leaderEpoch, endOffset } = answer;
-        if (leaderEpoch !== this.#lastEpoch || endOffset < this.#offset) this.#lost(leaderEpoch, endOffset);
+        const result = outcome instanceof ClientError ? null : outcome.topics[0]?.partitions[0];
+        if (result?.errorCode !== ErrorCode.NONE) return this.#onError(result?.errorCode ?? null);
+        this.#validatedEpoch = currentLeaderEpoch;
+        const { leaderEpoch, endOffset } = result;
+        if (leaderEpoch !== this.#lastEpoch || endOffset < this.#offset)
+          this.#reportDivergence(leaderEpoch, endOffset);
         return this.#next();
       },
     );
   }
 
-  #refused(errorCode: ErrorCode | null): void {
-    const why = errorCode === null ? 'no response' : errorName(errorCode);
-    this.#host.world.note(`${this.#host.name} at ${this.#name}@${this.#offset}: ${why}`);
-    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#lost(-1, -1);
+  #onError(errorCode: ErrorCode | null): void {
+    const reason = errorCode === null ? 'no response' : errorName(errorCode);
+    this.#host.world.note(`${this.#host.name} at ${this.#name}@${this.#offset}: ${reason}`);
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) this.#reportDivergence(-1, -1);
     this.#refresh();
   }
 
-  #lost(epoch: number, endOffset: number): void {
+  #reportDivergence(epoch: number, endOffset: number): void {
     const detail =
       `${this.#host.name} read epoch ${this.#lastEpoch} up to offset ${this.#offset}, but the leader ` +
       `reports that epoch ${epoch} ends at ${endOffset}`;

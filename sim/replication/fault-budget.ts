@@ -16,33 +16,34 @@ export class FaultBudget {
   /** Unclean shutdowns charged to each partition. */
   readonly #spent = new Map<string, number>();
   /** Nodes that have not re-registered since their unclean shutdown. */
-  readonly #away = new Set<number>();
+  readonly #unregistered = new Set<number>();
 
   /**
    * Charges an unclean shutdown of `node` to the budget. Returns false, without charging, if the budget is
    * exhausted.
    */
-  spend(node: number, partitions: readonly BudgetedPartition[]): boolean {
-    const own = partitions.filter(({ replicas }) => replicas.includes(node));
-    const isLeft = own.every(
+  trySpend(node: number, partitions: readonly BudgetedPartition[]): boolean {
+    const hosted = partitions.filter(({ replicas }) => replicas.includes(node));
+    const hasBudget = hosted.every(
       ({ name, minInsyncReplicas }) => (this.#spent.get(name) ?? 0) < minInsyncReplicas - 1,
     );
-    if (!isLeft) return false;
-    for (const { name } of own) this.#spent.set(name, (this.#spent.get(name) ?? 0) + 1);
-    this.#away.add(node);
+    if (!hasBudget) return false;
+    for (const { name } of hosted) this.#spent.set(name, (this.#spent.get(name) ?? 0) + 1);
+    this.#unregistered.add(node);
     return true;
   }
 
   /** Called when the controller has re-registered a node after its shutdown. */
-  returned(node: number): void {
-    this.#away.delete(node);
+  onReregistered(node: number): void {
+    this.#unregistered.delete(node);
   }
 
   /** Resets the budget of each partition whose replicas are all back in sync. */
   renew(partitions: readonly BudgetedPartition[]): void {
     for (const { name, replicas, isr } of partitions) {
-      const isWhole = isr.length === replicas.length && !replicas.some((node) => this.#away.has(node));
-      if (isWhole) this.#spent.delete(name);
+      const isFullyInSync =
+        isr.length === replicas.length && !replicas.some((node) => this.#unregistered.has(node));
+      if (isFullyInSync) this.#spent.delete(name);
     }
   }
 }

@@ -4,15 +4,15 @@ import { GroupAdmin } from '../../src/client/group-admin.ts';
 import { GroupMember } from '../../src/client/group-member.ts';
 import type { GroupLedger } from '../groups/ledger.ts';
 import type { ClientHost } from './client-host.ts';
-import { type GroupOffset, GroupOffsets, nameOf } from './group-offsets.ts';
-import { showFailure, showRead } from './reader.ts';
+import { type GroupOffset, GroupOffsets, partitionName } from './group-offsets.ts';
+import { reportFailure, reportRead } from './reader.ts';
 
 export interface GroupReaderPlan {
   readonly group: string;
   readonly topic: string;
   /** Approximate time between commits. */
   readonly commitEveryMs: number;
-  readonly isReset: boolean;
+  readonly resetsOffset: boolean;
 }
 
 const POLL_MS = 300;
@@ -51,7 +51,7 @@ export class GroupReader {
     this.#admin = new GroupAdmin(host.ports, { ...host.options, timeoutMs: TIMEOUT_MS });
     this.#consumer = new Consumer(host.ports, {
       ...host.options,
-      offsetReset: plan.isReset ? 'earliest' : 'error',
+      offsetReset: plan.resetsOffset ? 'earliest' : 'error',
     });
   }
 
@@ -78,8 +78,8 @@ export class GroupReader {
         await this.#readGeneration();
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        showFailure(this.#host, this.#plan, error);
-        await this.#pause(RETRY_MS);
+        reportFailure(this.#host, this.#plan, error);
+        await this.#sleep(RETRY_MS);
       }
     }
   }
@@ -87,25 +87,28 @@ export class GroupReader {
   /** Joins the group, then consumes and commits the assigned partitions until the next rebalance. */
   async #readGeneration(): Promise<void> {
     const assigned = await this.#member.join();
-    const positions = await this.#offsets.find(this.#admin, assigned);
+    const positions = await this.#offsets.fetch(this.#admin, assigned);
     this.#consumer.assign(
-      assigned.map((one) => ({ ...one, offset: positions.get(nameOf(one)) ?? 'earliest' })),
+      assigned.map((partition) => ({
+        ...partition,
+        offset: positions.get(partitionName(partition)) ?? 'earliest',
+      })),
     );
     const { clock } = this.#host.world;
-    const moved = new Map<string, GroupOffset>();
+    const uncommitted = new Map<string, GroupOffset>();
     let commitAtMs = clock.monotonicMs() + this.#plan.commitEveryMs;
     while (!this.#member.mustRejoin && !this.#isStopped) {
       for (const chunk of await this.#consumer.fetch(POLL_MS)) {
         const { topic, partition, records } = chunk;
-        const name = nameOf({ topic, partition });
-        showRead(this.#host, name, positions.get(name) ?? 0, chunk);
+        const name = partitionName({ topic, partition });
+        reportRead(this.#host, name, positions.get(name) ?? 0, chunk);
         const offset = (records.at(-1)?.offset ?? -1) + 1;
         positions.set(name, offset);
-        moved.set(name, { topic, partition, offset });
+        uncommitted.set(name, { topic, partition, offset });
       }
       if (clock.monotonicMs() < commitAtMs) continue;
-      if (moved.size > 0) await this.#commit([...moved.values()]);
-      moved.clear();
+      if (uncommitted.size > 0) await this.#commit([...uncommitted.values()]);
+      uncommitted.clear();
       commitAtMs = clock.monotonicMs() + this.#plan.commitEveryMs;
     }
   }
@@ -114,7 +117,7 @@ export class GroupReader {
     if (await this.#offsets.commit(offsets, () => this.#member.commit(offsets))) this.committed++;
   }
 
-  #pause(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     const { clock } = this.#host.world;
     return new Promise((resolve) => {
       clock.schedule(clock.monotonicMs() + ms, resolve);

@@ -3,28 +3,32 @@ import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, METADATA, PRODUCE } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerLinks } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/peer-links.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { Violation } from '../checkers/checker.ts';
 import { BROKER_PORT } from '../cluster/cluster-node.ts';
-import { securityOf } from '../cluster/cluster-security.ts';
+import { clientSecurityFor } from '../cluster/cluster-security.ts';
 import type { ClientHost } from './client-host.ts';
 
 const TIMEOUT_MS = 2_000;
 /** The last version of each API that addresses topics by name. */
-const PRODUCE_BY_NAME = 12;
-const DELETE_BY_NAME = 5;
+const MAX_PRODUCE_VERSION_BY_NAME = 12;
+const MAX_DELETE_TOPICS_VERSION_BY_NAME = 5;
 
 /** A user without ACLs. No broker may serve it, including one that is starting up or has stale metadata. */
 export class Intruder {
   readonly #host: ClientHost;
   readonly #brokers: readonly string[];
-  readonly #links: PeerLinks;
+  readonly #links: PeerConnections;
 
   constructor(host: ClientHost, brokers: readonly string[]) {
     this.#host = host;
     this.#brokers = brokers;
-    this.#links = new PeerLinks({ ...host.ports, ...host.options, security: securityOf('intruder') });
+    this.#links = new PeerConnections({
+      ...host.ports,
+      ...host.options,
+      security: clientSecurityFor('intruder'),
+    });
   }
 
   /** Sends a random request for the topic to a random broker. */
@@ -36,7 +40,12 @@ export class Intruder {
         const records = buildBatch({ records: [{ key: null, value: null, timestampMs: 0 }] }, ports.compute);
         const topicData = [{ name, partitionData: [{ index: 0, records }] }];
         const request = { transactionalId: null, acks: 1, timeoutMs, topicData };
-        return this.#send(PRODUCE, request, (r) => r.responses[0]?.partitionResponses, PRODUCE_BY_NAME);
+        return this.#send(
+          PRODUCE,
+          request,
+          (r) => r.responses[0]?.partitionResponses,
+          MAX_PRODUCE_VERSION_BY_NAME,
+        );
       }
       case 'describe': {
         const request = { topics: [{ topicId: ZERO_UUID, name }], allowAutoTopicCreation: true };
@@ -58,7 +67,7 @@ export class Intruder {
       }
       case 'delete': {
         const request = { topics: [], topicNames: [name], timeoutMs };
-        return this.#send(DELETE_TOPICS, request, (r) => r.responses, DELETE_BY_NAME);
+        return this.#send(DELETE_TOPICS, request, (r) => r.responses, MAX_DELETE_TOPICS_VERSION_BY_NAME);
       }
     }
   }
@@ -70,14 +79,14 @@ export class Intruder {
     maxVersion = call.maxVersion,
   ): void {
     const { world, random } = this.#host;
-    const to = { host: random.pick(this.#brokers), port: BROKER_PORT };
-    this.#links.send(to, call, request, { timeoutMs: TIMEOUT_MS, maxVersion }, (outcome) => {
+    const address = { host: random.pick(this.#brokers), port: BROKER_PORT };
+    this.#links.send(address, call, request, { timeoutMs: TIMEOUT_MS, maxVersion }, (outcome) => {
       if (outcome instanceof ClientError) return;
       if (resultsOf(outcome)?.some(({ errorCode }) => errorCode === ErrorCode.NONE) === true)
         world.fail(
           new Violation(
             'a user without ACLs is denied',
-            `${to.host} allowed an unauthorized ${call.name} request`,
+            `${address.host} allowed an unauthorized ${call.name} request`,
           ),
         );
     });

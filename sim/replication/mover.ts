@@ -1,13 +1,13 @@
 import { Admin } from '../../src/client/admin.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import {
-  alterEachConfigs,
-  type ChangedResource,
+  alterConfigsPerResource,
+  type ResourceChanges,
   type ConfigChange,
   ConfigOperation,
   ResourceType,
 } from '../../src/client/configs.ts';
-import { movePartitions, type PartitionMove } from '../../src/client/reassignments.ts';
+import { alterReassignments, type PartitionReassignment } from '../../src/client/reassignments.ts';
 import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { ClientHost } from './client-host.ts';
@@ -15,19 +15,19 @@ import type { ClientHost } from './client-host.ts';
 const CANCEL_SHARE = 0.2;
 const THROTTLE_SHARE = 0.2;
 /** Throttle rates in bytes per second, from less than one batch to more than the total write rate. */
-const RATES = [1_000, 30_000, 1_000_000];
+const THROTTLE_RATES = [1_000, 30_000, 1_000_000];
 const TIMEOUT_MS = 5_000;
 
 /**
  * Reassigns partitions to other brokers, including partitions that are already being reassigned. It
  * occasionally cancels a reassignment, or sets or clears a replication throttle.
  */
-export class Mover {
+export class PartitionReassigner {
   readonly #host: ClientHost;
   readonly #admin: Admin;
   readonly #brokers: readonly number[];
   /** Number of config changes in flight. */
-  #changes = 0;
+  #configChangesInFlight = 0;
 
   /** @param brokers IDs of all brokers */
   constructor(host: ClientHost, brokers: readonly number[]) {
@@ -45,18 +45,18 @@ export class Mover {
     const [partition, { replicas, addingReplicas }] = random.pick([...partitions]);
     const count = replicas.filter((id) => !addingReplicas.includes(id)).length;
     if (random.chance(THROTTLE_SHARE)) this.#throttle(topic);
-    const isCancelled = addingReplicas.length > 0 && random.chance(CANCEL_SHARE);
-    this.#send({ topic, partition, replicas: isCancelled ? null : this.#some(count) });
+    const isCanceled = addingReplicas.length > 0 && random.chance(CANCEL_SHARE);
+    this.#send({ topic, partition, replicas: isCanceled ? null : this.#pickBrokers(count) });
   }
 
   /** Throttles either all or none of a topic's replicas, and sets a new rate on all brokers. */
   #throttle(topic: string): void {
     const { random } = this.#host;
     const replicas = random.chance(0.5) ? '*' : '';
-    const rate = String(random.pick(RATES));
+    const rate = String(random.pick(THROTTLE_RATES));
     void this.#alter(`${topic}: throttle replicas '${replicas}' at ${rate} bytes/s`, [
-      { type: ResourceType.TOPIC, name: topic, changes: changes('replicas', replicas) },
-      { type: ResourceType.BROKER, name: '', changes: changes('rate', rate) },
+      { type: ResourceType.TOPIC, name: topic, throttleChanges: throttleChanges('replicas', replicas) },
+      { type: ResourceType.BROKER, name: '', throttleChanges: throttleChanges('rate', rate) },
     ]);
   }
 
@@ -66,42 +66,42 @@ export class Mover {
    */
   unthrottle(image: MetadataImage): boolean {
     // An earlier change that is still in flight could set the throttle again.
-    if (this.#changes > 0) return false;
-    const [{ name: rate }] = changes('rate', null);
+    if (this.#configChangesInFlight > 0) return false;
+    const [{ name: rate }] = throttleChanges('rate', null);
     if (!image.configs.of(ConfigResourceType.BROKER, '').has(rate)) return true;
-    const resource = { type: ResourceType.BROKER, name: '', changes: changes('rate', null) };
+    const resource = { type: ResourceType.BROKER, name: '', throttleChanges: throttleChanges('rate', null) };
     void this.#alter('remove the replication throttle', [resource]);
     return false;
   }
 
-  async #alter(what: string, resources: readonly ChangedResource[]): Promise<void> {
+  async #alter(description: string, resources: readonly ResourceChanges[]): Promise<void> {
     const { world } = this.#host;
-    this.#changes++;
+    this.#configChangesInFlight++;
     try {
-      await alterEachConfigs(this.#admin, resources);
-      world.note(what);
+      await alterConfigsPerResource(this.#admin, resources);
+      world.note(description);
     } catch (error) {
-      if (error instanceof ClientError) world.note(`${what}: ${error.message}`);
+      if (error instanceof ClientError) world.note(`${description}: ${error.message}`);
       else world.fail(error as Error);
     }
-    this.#changes--;
+    this.#configChangesInFlight--;
   }
 
-  #some(count: number): number[] {
-    const left = [...this.#brokers];
+  #pickBrokers(count: number): number[] {
+    const remaining = [...this.#brokers];
     return Array.from(
       { length: count },
-      () => left.splice(this.#host.random.below(left.length), 1)[0] as number,
+      () => remaining.splice(this.#host.random.below(remaining.length), 1)[0] as number,
     );
   }
 
-  #send(move: PartitionMove): void {
+  #send(move: PartitionReassignment): void {
     const { world } = this.#host;
-    const what = `reassign ${move.topic}-${move.partition} to ${move.replicas?.join() ?? 'its original replicas'}`;
-    movePartitions(this.#admin, [move]).then(
-      ([outcome]) => world.note(`${what}: ${outcome?.error?.message ?? 'started'}`),
+    const description = `reassign ${move.topic}-${move.partition} to ${move.replicas?.join() ?? 'its original replicas'}`;
+    alterReassignments(this.#admin, [move]).then(
+      ([outcome]) => world.note(`${description}: ${outcome?.error?.message ?? 'started'}`),
       (error: Error) => {
-        if (error instanceof ClientError) world.note(`${what}: ${error.message}`);
+        if (error instanceof ClientError) world.note(`${description}: ${error.message}`);
         else world.fail(error);
       },
     );
@@ -113,10 +113,10 @@ export class Mover {
 }
 
 /** Returns changes that set a throttle config for both leaders and followers. A null value deletes it. */
-function changes(what: 'replicas' | 'rate', value: string | null): [ConfigChange, ConfigChange] {
+function throttleChanges(suffix: 'replicas' | 'rate', value: string | null): [ConfigChange, ConfigChange] {
   const operation = value === null ? ConfigOperation.DELETE : ConfigOperation.SET;
   return [
-    { name: `leader.replication.throttled.${what}`, operation, value },
-    { name: `follower.replication.throttled.${what}`, operation, value },
+    { name: `leader.replication.throttled.${suffix}`, operation, value },
+    { name: `follower.replication.throttled.${suffix}`, operation, value },
   ];
 }

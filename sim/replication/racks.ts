@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import { RACK_AWARE } from '../../src/config/replica-selector.ts';
+import { RACK_AWARE_SELECTOR } from '../../src/config/replica-selector.ts';
 import type { ClusterPlan } from '../cluster/cluster-scenario.ts';
 import type { ReaderPlan } from './reader.ts';
 
@@ -17,14 +17,14 @@ export function drawRacks<Plan extends ClusterPlan & { readonly readers: readonl
   if (!random.chance(RACKS_SHARE)) return plan;
   const nodes = plan.nodes.map((node) => ({ ...node, rack: `rack${node.id}` }));
   const racks = nodes.filter(({ isBroker }) => isBroker).map(({ rack }) => rack);
-  const nearby = plan.readers.map((reader) => ({
+  const rackAwareReaders = plan.readers.map((reader) => ({
     ...reader,
-    nearby: { rack: random.pick(racks), metadataMaxAgeMs: random.pick([200, 1_000, 5_000]) },
+    rackAwareReaders: { rack: random.pick(racks), metadataMaxAgeMs: random.pick([200, 1_000, 5_000]) },
   }));
   return {
     ...plan,
     nodes,
-    settings: { ...plan.settings, 'replica.selector.class': RACK_AWARE },
-    readers: [...plan.readers, ...nearby],
+    settings: { ...plan.settings, 'replica.selector.class': RACK_AWARE_SELECTOR },
+    readers: [...plan.readers, ...rackAwareReaders],
   };
 }

@@ -2,7 +2,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer.ts';
 import { parseRecordKey, type RecordIdentity } from '../events.ts';
-import { type ClientHost, later } from './client-host.ts';
+import { type ClientHost, scheduleRandomly } from './client-host.ts';
 
 const POLL_MS = 1_000;
 const RETRY_MS = 50;
@@ -15,11 +15,11 @@ export interface ReaderPlan {
   /** Mean pause between polls. */
   readonly pauseMs: number;
   /** Whether an out-of-range offset resets the reader to the earliest offset instead of causing an error. */
-  readonly isReset: boolean;
+  readonly resetsOffset: boolean;
   /** Whether to read with `read_committed` isolation. Defaults to false. */
-  readonly isCommitted?: boolean;
+  readonly readCommitted?: boolean;
   /** Enables fetching from followers: the reader's rack, and how soon it goes back to the leader. */
-  readonly nearby?: { readonly rack: string; readonly metadataMaxAgeMs: number };
+  readonly rackAwareReaders?: { readonly rack: string; readonly metadataMaxAgeMs: number };
 }
 
 export interface ReadRecord {
@@ -50,9 +50,9 @@ export class Reader {
       maxWaitMs: plan.maxWaitMs,
       maxBytes: plan.maxBytes,
       partitionMaxBytes: plan.maxBytes,
-      offsetReset: plan.isReset ? 'earliest' : 'error',
-      isolationLevel: plan.isCommitted === true ? 'read_committed' : 'read_uncommitted',
-      ...plan.nearby,
+      offsetReset: plan.resetsOffset ? 'earliest' : 'error',
+      isolationLevel: plan.readCommitted === true ? 'read_committed' : 'read_uncommitted',
+      ...plan.rackAwareReaders,
     });
   }
 
@@ -63,7 +63,7 @@ export class Reader {
   /** Returns the offset up to which the partition has been read. */
   position(partition: number): number {
     const position = this.#positions.get(partition) ?? 0;
-    if (this.plan.isCommitted !== true) return position;
+    if (this.plan.readCommitted !== true) return position;
     // Include the aborted records and markers that the consumer skipped.
     return Math.max(position, this.#consumer.position(this.plan.topic, partition));
   }
@@ -85,24 +85,24 @@ export class Reader {
   #poll(): void {
     this.#consumer.poll(POLL_MS, (outcome) => {
       if (this.#isStopped) return;
-      if (outcome instanceof ClientError) showFailure(this.#host, this.plan, outcome);
-      else for (const chunk of outcome) this.#take(chunk);
+      if (outcome instanceof ClientError) reportFailure(this.#host, this.plan, outcome);
+      else for (const chunk of outcome) this.#onChunk(chunk);
       const pauseMs = outcome instanceof ClientError ? RETRY_MS : this.plan.pauseMs;
-      later(this.#host, pauseMs, () => {
+      scheduleRandomly(this.#host, pauseMs, () => {
         if (!this.#isStopped) this.#poll();
       });
     });
   }
 
-  #take(chunk: FetchedRecords): void {
+  #onChunk(chunk: FetchedRecords): void {
     const { topic, partition, records } = chunk;
     const name = `${topic}-${partition}`;
     const position = this.#positions.get(partition) ?? 0;
-    showRead(this.#host, name, position, chunk);
-    const read = identify(this.#host, name, records);
+    reportRead(this.#host, name, position, chunk);
+    const identified = identifyRecords(this.#host, name, records);
     this.#positions.set(partition, (records.at(-1)?.offset ?? position - 1) + 1);
-    if (this.#onRecords !== null) return this.#onRecords(partition, read);
-    for (const { offset, record } of read)
+    if (this.#onRecords !== null) return this.#onRecords(partition, identified);
+    for (const { offset, record } of identified)
       this.#host.world.emit({ kind: 'observed', partition: name, offset, record, durable: true });
   }
 }
@@ -110,19 +110,19 @@ export class Reader {
 /**
  * Traces a reader's error, and reports it to the checkers if it indicates unexpected data loss or corruption.
  */
-export function showFailure(
-  { world, name, meetsDamage }: ClientHost,
-  { topic, isReset }: Pick<ReaderPlan, 'topic' | 'isReset'>,
+export function reportFailure(
+  { world, name, expectsCorruption }: ClientHost,
+  { topic, resetsOffset }: Pick<ReaderPlan, 'topic' | 'resetsOffset'>,
   error: ClientError,
 ): void {
   world.note(`${name}: ${error.message}`);
   const isLost = error.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || error.reason === 'LOG_TRUNCATED';
-  if ((isLost && !isReset) || (error.reason === 'MALFORMED_RECORDS' && !meetsDamage))
+  if ((isLost && !resetsOffset) || (error.reason === 'MALFORMED_RECORDS' && !expectsCorruption))
     world.emit({ kind: 'unsound', partition: topic, detail: `${name}: ${error.message}` });
 }
 
 /** Reports a reader's position and the range it received to the checkers. */
-export function showRead(
+export function reportRead(
   { world, name: reader }: ClientHost,
   partition: string,
   position: number,
@@ -137,15 +137,15 @@ export function showRead(
   world.emit({ kind: 'read-on', reader, partition, position, first, end, count, highWatermark });
 }
 
-function identify(
+function identifyRecords(
   { world, name }: ClientHost,
   partition: string,
   records: FetchedRecords['records'],
 ): ReadRecord[] {
-  const read: ReadRecord[] = [];
+  const identified: ReadRecord[] = [];
   for (const { offset, key } of records) {
     const record = key === null ? null : parseRecordKey(key.toString());
-    if (record !== null) read.push({ offset, record });
+    if (record !== null) identified.push({ offset, record });
     else
       world.emit({
         kind: 'unsound',
@@ -153,5 +153,5 @@ function identify(
         detail: `${name}: the record at offset ${offset} was never produced`,
       });
   }
-  return read;
+  return identified;
 }

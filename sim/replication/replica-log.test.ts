@@ -24,24 +24,27 @@ function append(file: VirtualFile, ...batches: readonly Buffer[]): void {
 test('tracks a log across segments and truncations, and ignores an incomplete batch', () => {
   const disk = new VirtualDisk();
   const log = new ReplicaLog(disk, [DIRECTORY]);
-  const look = (): readonly [number, ...number[]] => [log.look(), ...log.batches.map(({ offset }) => offset)];
-  assert.deepEqual(look(), [0], 'the directory does not exist yet');
+  const refresh = (): readonly [number, ...number[]] => [
+    log.refresh(),
+    ...log.batches.map(({ offset }) => offset),
+  ];
+  assert.deepEqual(refresh(), [0], 'the directory does not exist yet');
 
   disk.makeDirectory(DIRECTORY);
   const first = disk.open(`${DIRECTORY}/${offsetFileName(0, '.log')}`, 'create');
   append(first, batch(0, 'a'), batch(2, 'b'), batch(4, 'c').subarray(0, 70));
-  assert.deepEqual(look(), [0, 0, 2]);
+  assert.deepEqual(refresh(), [0, 0, 2]);
 
   const sizeBytes = batch(0, 'a').length;
   first.truncate(2 * sizeBytes);
   append(first, batch(4, 'c'));
   const second = disk.open(`${DIRECTORY}/${offsetFileName(6, '.log')}`, 'create');
   append(second, batch(6, 'd'));
-  assert.deepEqual(look(), [2, 0, 2, 4, 6]);
+  assert.deepEqual(refresh(), [2, 0, 2, 4, 6]);
 
   disk.remove(`${DIRECTORY}/${offsetFileName(6, '.log')}`);
   first.truncate(sizeBytes);
   append(first, batch(2, 'b', 1));
-  assert.deepEqual(look(), [1, 0, 2], 'the same records in a different epoch are a different batch');
+  assert.deepEqual(refresh(), [1, 0, 2], 'the same records in a different epoch are a different batch');
   assert.equal(log.batches[1]?.leaderEpoch, 1);
 });

@@ -6,7 +6,7 @@ import type { FileNode, TreeNode } from '../virtual/disk-tree.ts';
 import type { LogBatch } from './replication-events.ts';
 import { isSameBatch } from './same-batch.ts';
 
-interface Place {
+interface BatchLocation {
   readonly file: FileNode;
   readonly position: number;
   readonly endPosition: number;
@@ -20,9 +20,9 @@ export class ReplicaLog {
   readonly #disk: VirtualDisk;
   readonly #directories: readonly string[];
   #batches: LogBatch[] = [];
-  #places: Place[] = [];
+  #locations: BatchLocation[] = [];
   /** The directory that held the log at the last refresh. */
-  #home: unknown = null;
+  #currentDirectory: unknown = null;
   readonly #header = Buffer.alloc(BATCH_HEADER_BYTES);
   readonly #view = new BatchView();
 
@@ -38,27 +38,32 @@ export class ReplicaLog {
   }
 
   /** Rereads the log from disk. Returns how many of the previously known batches are unchanged. */
-  look(): number {
-    const former = this.#home;
+  refresh(): number {
+    const previousDirectory = this.#currentDirectory;
     const segments = this.#segments();
-    if (former === null || this.#home === null || former === this.#home) return this.#follow(segments);
+    if (
+      previousDirectory === null ||
+      this.#currentDirectory === null ||
+      previousDirectory === this.#currentDirectory
+    )
+      return this.#scan(segments);
     // The log was moved, or lost and recreated, so compare it by content.
-    const before = this.#batches;
+    const previous = this.#batches;
     this.#batches = [];
-    this.#places = [];
-    this.#follow(segments);
-    const changed = before.findIndex((batch, i) => {
-      const now = this.#batches[i];
-      return now === undefined || !isSameBatch(now, batch);
+    this.#locations = [];
+    this.#scan(segments);
+    const changed = previous.findIndex((batch, i) => {
+      const current = this.#batches[i];
+      return current === undefined || !isSameBatch(current, batch);
     });
-    return changed < 0 ? before.length : changed;
+    return changed < 0 ? previous.length : changed;
   }
 
   /**
    * Returns the future log that is about to replace the current one, or null. Used when no directory has the
    * partition's name.
    */
-  #copy(): TreeNode | null {
+  #findFutureLog(): TreeNode | null {
     for (const path of this.#directories) {
       const parent = this.#disk.tree.find(path.slice(0, path.lastIndexOf('/')));
       const name = path.slice(path.lastIndexOf('/') + 1);
@@ -69,13 +74,13 @@ export class ReplicaLog {
     return null;
   }
 
-  #follow(segments: readonly FileNode[]): number {
-    while (this.#batches.length > 0 && !this.#isStillThere(segments)) {
+  #scan(segments: readonly FileNode[]): number {
+    while (this.#batches.length > 0 && !this.#isLastBatchIntact(segments)) {
       this.#batches.pop();
-      this.#places.pop();
+      this.#locations.pop();
     }
-    const kept = this.#batches.length;
-    const last = this.#places.at(-1);
+    const retained = this.#batches.length;
+    const last = this.#locations.at(-1);
     let index = last === undefined ? 0 : segments.indexOf(last.file);
     let position = last?.endPosition ?? 0;
     for (; index < segments.length; index++, position = 0) {
@@ -87,26 +92,26 @@ export class ReplicaLog {
         if (batch.offset < (this.#batches.at(-1)?.endOffset ?? 0)) break;
         const endPosition = position + this.#view.sizeBytes;
         this.#batches.push(batch);
-        this.#places.push({ file, position, endPosition });
+        this.#locations.push({ file, position, endPosition });
         position = endPosition;
       }
     }
-    return kept;
+    return retained;
   }
 
   /** Corrupts one byte of the records in the batch at `index`. */
-  damage(index: number, random: Random, nowMs: number): void {
-    const { file, position, endPosition } = this.#places[index] as Place;
-    const at = random.between(position + BATCH_HEADER_BYTES, endPosition - 1);
+  corrupt(index: number, random: Random, nowMs: number): void {
+    const { file, position, endPosition } = this.#locations[index] as BatchLocation;
+    const bytePosition = random.between(position + BATCH_HEADER_BYTES, endPosition - 1);
     const byte = Buffer.alloc(1);
-    file.content.read(at, byte, 0, 1);
-    file.content.write(at, Buffer.from([(byte[0] as number) ^ random.between(1, 255)]), nowMs);
+    file.content.read(bytePosition, byte, 0, 1);
+    file.content.write(bytePosition, Buffer.from([(byte[0] as number) ^ random.between(1, 255)]), nowMs);
   }
 
   #segments(): FileNode[] {
     const found = this.#directories.map((path) => this.#disk.tree.find(path));
-    const directory = found.find((node) => node?.kind === 'directory') ?? this.#copy();
-    this.#home = directory ?? null;
+    const directory = found.find((node) => node?.kind === 'directory') ?? this.#findFutureLog();
+    this.#currentDirectory = directory ?? null;
     if (directory?.kind !== 'directory') return [];
     const files: FileNode[] = [];
     for (const [name, node] of directory.entries)
@@ -114,12 +119,12 @@ export class ReplicaLog {
     return files.length < 2 ? files : files.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  #isStillThere(segments: readonly FileNode[]): boolean {
-    const { file, position } = this.#places.at(-1) as Place;
-    const before = this.#batches.at(-1) as LogBatch;
+  #isLastBatchIntact(segments: readonly FileNode[]): boolean {
+    const { file, position } = this.#locations.at(-1) as BatchLocation;
+    const previous = this.#batches.at(-1) as LogBatch;
     if (!segments.includes(file)) return false;
-    const now = this.#read(file, position);
-    return now !== null && isSameBatch(now, before);
+    const current = this.#read(file, position);
+    return current !== null && isSameBatch(current, previous);
   }
 
   /**
@@ -130,11 +135,11 @@ export class ReplicaLog {
     const { content } = file;
     if (content.read(position, this.#header, 0, BATCH_HEADER_BYTES) < BATCH_HEADER_BYTES) return null;
     const view = this.#view.at(this.#header, 0);
-    const isWhole =
+    const isComplete =
       view.sizeBytes >= BATCH_HEADER_BYTES &&
       view.sizeBytes > BATCH_OVERHEAD_BYTES &&
       position + view.sizeBytes <= content.sizeBytes;
-    if (!isWhole) return null;
+    if (!isComplete) return null;
     return {
       offset: view.baseOffset,
       endOffset: view.endOffset,

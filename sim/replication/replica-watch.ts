@@ -2,32 +2,34 @@ import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { directoryOf, type PartitionRegistration } from '../../src/metadata/partition-registration.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
-import { endOf } from '../checkers/replica-progress.ts';
+import { endOffsetOf } from '../checkers/replica-progress.ts';
 import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
 import type { World } from '../world.ts';
 import { COMPACTED_TOPIC } from './compacted-topic.ts';
 import { ReplicaLog } from './replica-log.ts';
-import type { LogBatch, ReplicaFacts } from './replication-events.ts';
+import type { LogBatch, ReplicaObservation } from './replication-events.ts';
 import { isSameBatch } from './same-batch.ts';
 
-type ReplicaState = { -readonly [K in Exclude<keyof ReplicaFacts, 'batches' | 'kept'>]: ReplicaFacts[K] };
+type ReplicaStatus = {
+  -readonly [K in Exclude<keyof ReplicaObservation, 'batches' | 'kept'>]: ReplicaObservation[K];
+};
 
-interface Watched {
+interface WatchedPartition {
   readonly logs: Map<number, ReplicaLog>;
   /** The last reported state, serialized for comparison. */
-  told: string;
+  lastReported: string;
 }
 
 /**
  * Observes all replicas from the outside, using the latest metadata, the disks, and each broker's leadership
  * state.
  */
-export class ReplicaWatch {
+export class ReplicaMonitor {
   readonly #world: World;
   readonly #nodes: readonly ClusterNode[];
-  readonly #partitions = new Map<string, Watched>();
+  readonly #partitions = new Map<string, WatchedPartition>();
   /** Nodes that have not re-registered since an unclean shutdown. */
-  readonly #away = new Map<number, { readonly hasLostData: boolean; offset: number }>();
+  readonly #unregistered = new Map<number, { readonly hasLostData: boolean; offset: number }>();
   /** The latest metadata image seen on any node, or null if there is none yet. */
   image: MetadataImage | null = null;
 
@@ -40,37 +42,37 @@ export class ReplicaWatch {
    * Records an unclean shutdown.
    * @param hasLostData whether the node lost unflushed data or its whole disk
    */
-  ended(node: number, hasLostData: boolean): void {
-    const former = this.#away.get(node)?.hasLostData ?? false;
-    this.#away.set(node, { hasLostData: hasLostData || former, offset: this.#offset });
+  onUncleanShutdown(node: number, hasLostData: boolean): void {
+    const hadLostData = this.#unregistered.get(node)?.hasLostData ?? false;
+    this.#unregistered.set(node, { hasLostData: hasLostData || hadLostData, offset: this.#offset });
   }
 
   /**
    * Reports every partition that changed since the last call to the checkers. Returns the nodes that have
    * re-registered since their unclean shutdown.
    */
-  look(): number[] {
+  refresh(): number[] {
     for (const { image } of this.#nodes)
       if (image !== null && image.provenance.offset > this.#offset) this.image = image;
-    const returned: number[] = [];
+    const reregistered: number[] = [];
     for (const { id, machine } of this.#nodes) {
-      const away = this.#away.get(id);
-      if (away === undefined) continue;
-      if (machine.state === 'down') away.offset = this.#offset;
-      else if ((this.image?.cluster.broker(id)?.epoch ?? -1) > away.offset) returned.push(id);
+      const shutdown = this.#unregistered.get(id);
+      if (shutdown === undefined) continue;
+      if (machine.state === 'down') shutdown.offset = this.#offset;
+      else if ((this.image?.cluster.broker(id)?.epoch ?? -1) > shutdown.offset) reregistered.push(id);
     }
-    for (const id of returned) this.#away.delete(id);
+    for (const id of reregistered) this.#unregistered.delete(id);
     for (const topic of this.image?.topics.all() ?? []) {
       if (topic.name === COMPACTED_TOPIC) continue;
-      for (const [id, partition] of topic.partitions) this.#lookAt(topic.name, id, partition);
+      for (const [id, partition] of topic.partitions) this.#refreshPartition(topic.name, id, partition);
     }
-    return returned;
+    return reregistered;
   }
 
   /** Returns the highest log end offset of any replica. */
   endOffset(partition: string): number {
     const logs = [...(this.#partitions.get(partition)?.logs.values() ?? [])];
-    return Math.max(0, ...logs.map(({ batches }) => endOf(batches)));
+    return Math.max(0, ...logs.map(({ batches }) => endOffsetOf(batches)));
   }
 
   /** Returns the on-disk logs of a partition's replicas, by node ID. */
@@ -79,15 +81,15 @@ export class ReplicaWatch {
   }
 
   /** Describes the first difference between the replicas of any partition, or returns null if all match. */
-  findUnequal(): string | null {
+  findDivergence(): string | null {
     for (const [partition, { logs }] of this.#partitions) {
       const [first, ...others] = logs;
       if (first === undefined) continue;
       for (const [node, { batches }] of others) {
-        const place = first[1].batches.findIndex((batch, i) => !isSame(batch, batches[i]));
-        if (place < 0 && batches.length === first[1].batches.length) continue;
-        const at = first[1].batches[place]?.offset ?? endOf(first[1].batches);
-        return `replicas ${node} and ${first[0]} of ${partition} diverge at offset ${at}`;
+        const index = first[1].batches.findIndex((batch, i) => !isSame(batch, batches[i]));
+        if (index < 0 && batches.length === first[1].batches.length) continue;
+        const divergingOffset = first[1].batches[index]?.offset ?? endOffsetOf(first[1].batches);
+        return `replicas ${node} and ${first[0]} of ${partition} diverge at offset ${divergingOffset}`;
       }
     }
     return null;
@@ -97,57 +99,57 @@ export class ReplicaWatch {
     return this.image?.provenance.offset ?? -1;
   }
 
-  #lookAt(topic: string, id: number, registration: PartitionRegistration): void {
+  #refreshPartition(topic: string, id: number, registration: PartitionRegistration): void {
     const { leaderEpoch, isr, elr, replicas } = registration;
     const name = `${topic}-${id}`;
     let watched = this.#partitions.get(name);
-    if (watched === undefined) this.#partitions.set(name, (watched = { logs: new Map(), told: '' }));
+    if (watched === undefined) this.#partitions.set(name, (watched = { logs: new Map(), lastReported: '' }));
     // A broker that is no longer a replica may delete its log.
     for (const node of watched.logs.keys()) if (!replicas.includes(node)) watched.logs.delete(node);
-    const facts: ReplicaFacts[] = [];
+    const observations: ReplicaObservation[] = [];
     const states: unknown[] = [];
     let changes = 0;
     for (const node of this.#nodes) {
       if (!replicas.includes(node.id)) continue;
       const log = logOf(watched, node, name);
-      const before = log.batches.length;
-      const kept = log.look();
-      if (kept !== before || log.batches.length !== before) changes++;
+      const previousCount = log.batches.length;
+      const retained = log.refresh();
+      if (retained !== previousCount || log.batches.length !== previousCount) changes++;
       const state = this.#stateOf(node, topic, id);
       // A lost replica cannot be elected, and a repair may be replacing its segments.
-      if (directoryOf(registration, node.id) === LOST_DIRECTORY) state.isAsRegistered = false;
+      if (directoryOf(registration, node.id) === LOST_DIRECTORY) state.isRegistrationCurrent = false;
       states.push(state);
-      facts.push({ ...state, batches: log.batches, kept });
+      observations.push({ ...state, batches: log.batches, retained });
     }
-    const told = JSON.stringify([leaderEpoch, isr, elr, states]);
-    if (changes === 0 && told === watched.told) return;
-    watched.told = told;
-    this.#world.emit({ kind: 'replicas', partition: name, leaderEpoch, isr, elr, replicas: facts });
+    const serialized = JSON.stringify([leaderEpoch, isr, elr, states]);
+    if (changes === 0 && serialized === watched.lastReported) return;
+    watched.lastReported = serialized;
+    this.#world.emit({ kind: 'replicas', partition: name, leaderEpoch, isr, elr, replicas: observations });
   }
 
-  #stateOf(node: ClusterNode, topic: string, id: number): ReplicaState {
+  #stateOf(node: ClusterNode, topic: string, id: number): ReplicaStatus {
     const partition = node.machine.broker?.partition(topic, id) ?? null;
     const hasLog = partition !== null && partition.log !== null;
     return {
       node: node.id,
       highWatermark: hasLog ? partition.highWatermark : null,
-      leadsIn: hasLog && partition.isLeader ? partition.leaderEpoch : null,
-      isAsRegistered: this.#away.get(node.id)?.hasLostData !== true,
+      leadershipEpoch: hasLog && partition.isLeader ? partition.leaderEpoch : null,
+      isRegistrationCurrent: this.#unregistered.get(node.id)?.hasLostData !== true,
       isFenced: this.image?.cluster.isUnfenced(node.id) !== true,
     };
   }
 }
 
-function logOf(watched: Watched, node: ClusterNode, partition: string): ReplicaLog {
+function logOf(watched: WatchedPartition, node: ClusterNode, partition: string): ReplicaLog {
   let log = watched.logs.get(node.id);
   if (log === undefined) {
-    const places = [DATA_DIRECTORY, SECOND_DIRECTORY].map((path) => `${path}/${partition}`);
-    log = new ReplicaLog(node.machine.disk, places);
+    const directories = [DATA_DIRECTORY, SECOND_DIRECTORY].map((path) => `${path}/${partition}`);
+    log = new ReplicaLog(node.machine.disk, directories);
     watched.logs.set(node.id, log);
   }
   return log;
 }
 
-function isSame(one: LogBatch, other: LogBatch | undefined): boolean {
-  return other !== undefined && isSameBatch(one, other);
+function isSame(batch: LogBatch, other: LogBatch | undefined): boolean {
+  return other !== undefined && isSameBatch(batch, other);
 }

@@ -2,9 +2,9 @@ import { Admin } from '../../src/client/admin.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import { ClusterMachines, type UncleanStop } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
-import { securityOf } from '../cluster/cluster-security.ts';
+import { clientSecurityFor } from '../cluster/cluster-security.ts';
 import type { World } from '../world.ts';
-import { type ClientHost, clientHost } from './client-host.ts';
+import { type ClientHost, createClientHost } from './client-host.ts';
 import {
   COMPACTED_MIN_INSYNC_REPLICAS,
   COMPACTED_TOPIC,
@@ -15,10 +15,10 @@ import {
 import { type BudgetedPartition, FaultBudget } from './fault-budget.ts';
 import { Intruder } from './intruder.ts';
 import { Reader, type ReadRecord } from './reader.ts';
-import { ReplicaWatch } from './replica-watch.ts';
+import { ReplicaMonitor } from './replica-watch.ts';
 import type { ReplicatedTopicPlan, ReplicationScenario } from './replication-scenario.ts';
 
-const CREATE_LIMIT_MS = 60_000;
+const CREATE_TIMEOUT_MS = 60_000;
 
 /** The scenario parameters that a replicated cluster needs. */
 export type ReplicatedClusterPlan = Pick<
@@ -33,9 +33,9 @@ export type ReplicatedClusterPlan = Pick<
   | 'replicationFactor'
   | 'requestTimeoutMs'
 > &
-  Partial<Pick<ReplicationScenario, 'damageEveryMs' | 'bootstrapRecords'>> & {
+  Partial<Pick<ReplicationScenario, 'corruptionEveryMs' | 'bootstrapRecords'>> & {
     /** If set, clients must authenticate and a user without ACLs periodically attempts requests. */
-    readonly security?: { readonly intrudesEveryMs: number };
+    readonly security?: { readonly intruderEveryMs: number };
     /** If set, the run also has a compacted topic. */
     readonly compaction?: CompactionPlan;
   };
@@ -52,11 +52,11 @@ export function topicConfigs(topic: ReplicatedTopicPlan): Record<string, string>
  */
 export class ReplicatedCluster {
   readonly machines: ClusterMachines;
-  readonly watch: ReplicaWatch;
+  readonly monitor: ReplicaMonitor;
   readonly #world: World;
   readonly #plan: ReplicatedClusterPlan;
   readonly #budget = new FaultBudget();
-  readonly #promised: ReadonlyMap<string, number>;
+  readonly #durableTopics: ReadonlyMap<string, number>;
   #compacted: CompactedTopicWriter | null = null;
 
   /**
@@ -66,36 +66,36 @@ export class ReplicatedCluster {
   constructor(
     world: World,
     plan: ReplicatedClusterPlan,
-    promised: ReadonlyMap<string, number>,
+    durableTopics: ReadonlyMap<string, number>,
     clients: readonly string[],
   ) {
     this.#world = world;
     this.#plan = plan;
-    this.#promised = new Map([...promised, [COMPACTED_TOPIC, COMPACTED_MIN_INSYNC_REPLICAS]]);
+    this.#durableTopics = new Map([...durableTopics, [COMPACTED_TOPIC, COMPACTED_MIN_INSYNC_REPLICAS]]);
     this.machines = new ClusterMachines(world, plan, clients, {
-      mayStop: (node, kind) => this.#mayStop(node, kind),
-      onCrash: (node, kind) => this.watch.ended(node.id, kind !== 'kill'),
-      onDataLoss: (node) => this.watch.ended(node.id, true),
-      look: () => this.#look(),
+      canCrash: (node, kind) => this.#canCrash(node, kind),
+      onCrash: (node, kind) => this.monitor.onUncleanShutdown(node.id, kind !== 'kill'),
+      onDataLoss: (node) => this.monitor.onUncleanShutdown(node.id, true),
+      inspect: () => this.#inspect(),
     });
-    this.watch = new ReplicaWatch(world, this.machines.nodes);
+    this.monitor = new ReplicaMonitor(world, this.machines.nodes);
   }
 
   /** Creates a client host. */
   host(name: string): ClientHost {
     const { brokers, internet } = this.machines;
-    return clientHost(this.#world, internet, name, {
+    return createClientHost(this.#world, internet, name, {
       brokers,
       requestTimeoutMs: this.#plan.requestTimeoutMs,
-      meetsDamage: (this.#plan.damageEveryMs ?? 0) > 0,
-      security: this.#plan.security === undefined ? UNSECURED : securityOf('app'),
+      expectsCorruption: (this.#plan.corruptionEveryMs ?? 0) > 0,
+      security: this.#plan.security === undefined ? UNSECURED : clientSecurityFor('app'),
     });
   }
 
   /** Creates the scenario's topics once all nodes are up, then starts the clients added by `withVariants`. */
   async createTopics({ ports, options }: ClientHost): Promise<void> {
-    const admin = new Admin(ports, { ...options, timeoutMs: CREATE_LIMIT_MS });
-    await this.machines.expect(() => this.machines.findUnhealed());
+    const admin = new Admin(ports, { ...options, timeoutMs: CREATE_TIMEOUT_MS });
+    await this.machines.expect(() => this.machines.findHealthProblem());
     const topics = this.#missingTopics();
     let isDone = false;
     admin.createTopics(topics).then(
@@ -106,7 +106,7 @@ export class ReplicatedCluster {
       },
       (error: Error) => this.#world.fail(error),
     );
-    await this.machines.drive(() => isDone, CREATE_LIMIT_MS);
+    await this.machines.drive(() => isDone, CREATE_TIMEOUT_MS);
     admin.close();
     this.#startVariantClients();
   }
@@ -114,15 +114,15 @@ export class ReplicatedCluster {
   /** Some topics may already exist from the bootstrap records. */
   #missingTopics() {
     const { topics, compaction, replicationFactor } = this.#plan;
-    const wanted = topics.map((topic) => ({
+    const required = topics.map((topic) => ({
       name: topic.name,
       numPartitions: topic.partitions,
       configs: topicConfigs(topic),
     }));
     if (compaction !== undefined)
-      wanted.push({ name: COMPACTED_TOPIC, numPartitions: 1, configs: compactedTopicConfigs(compaction) });
+      required.push({ name: COMPACTED_TOPIC, numPartitions: 1, configs: compactedTopicConfigs(compaction) });
     const existing = this.machines.nodes[0]?.image?.topics;
-    return wanted
+    return required
       .filter(({ name }) => existing?.byName(name) === undefined)
       .map((topic) => ({ ...topic, replicationFactor }));
   }
@@ -137,7 +137,7 @@ export class ReplicatedCluster {
     const host = this.host('intruder');
     const intruder = new Intruder(host, this.machines.brokers);
     this.machines.every(
-      security.intrudesEveryMs,
+      security.intruderEveryMs,
       () => intruder.attempt(host.random.pick(topics).name),
       host.random,
     );
@@ -148,7 +148,7 @@ export class ReplicatedCluster {
    * is none.
    */
   findOutOfSync(): string | null {
-    for (const topic of this.watch.image?.topics.all() ?? [])
+    for (const topic of this.monitor.image?.topics.all() ?? [])
       for (const [id, { leader, isr, replicas, addingReplicas, removingReplicas }] of topic.partitions) {
         if (leader < 0 || isr.length < replicas.length)
           return (
@@ -162,12 +162,12 @@ export class ReplicatedCluster {
   }
 
   /** Describes a reader that has not reached the log end, or returns null if there is none. */
-  findBehind(readers: readonly Reader[]): string | null {
+  findLaggingReader(readers: readonly Reader[]): string | null {
     for (const reader of readers) {
       const { topic, partitions } = reader.plan;
       for (let partition = 0; partition < partitions; partition++) {
         const name = `${topic}-${partition}`;
-        const [position, endOffset] = [reader.position(partition), this.watch.endOffset(name)];
+        const [position, endOffset] = [reader.position(partition), this.monitor.endOffset(name)];
         if (position < endOffset)
           return `${reader.name} is at offset ${position} of ${name}, which ends at ${endOffset}`;
       }
@@ -176,7 +176,7 @@ export class ReplicatedCluster {
   }
 
   /** Reads every topic from the beginning with a new reader and reports its contents to the checkers. */
-  async audit(auditor: ClientHost, isCommitted = false, topics = this.#plan.topics): Promise<void> {
+  async audit(auditor: ClientHost, readCommitted = false, topics = this.#plan.topics): Promise<void> {
     for (const topic of topics) {
       const found = Array.from({ length: topic.partitions }, (): ReadRecord[] => []);
       const plan = {
@@ -185,14 +185,14 @@ export class ReplicatedCluster {
         maxWaitMs: 100,
         maxBytes: 1_048_576,
         pauseMs: 1,
-        isReset: false,
-        isCommitted,
+        resetsOffset: false,
+        readCommitted,
       };
       const reader = new Reader(plan, auditor, (partition, records) => {
         found[partition]?.push(...records);
       });
       reader.start();
-      await this.machines.expect(() => this.findBehind([reader]));
+      await this.machines.expect(() => this.findLaggingReader([reader]));
       reader.stop();
       for (const [partition, records] of found.entries())
         this.#world.emit({ kind: 'audit', partition: `${topic.name}-${partition}`, start: 0, records });
@@ -201,7 +201,7 @@ export class ReplicatedCluster {
   }
 
   async #auditCompacted(writer: CompactedTopicWriter): Promise<void> {
-    const registration = () => this.watch.image?.topics.byName(COMPACTED_TOPIC)?.partitions.get(0);
+    const registration = () => this.monitor.image?.topics.byName(COMPACTED_TOPIC)?.partitions.get(0);
     const replicas = () =>
       this.machines.nodes.flatMap((node) => {
         const log = node.machine.broker?.partition(COMPACTED_TOPIC, 0)?.log ?? null;
@@ -220,17 +220,17 @@ export class ReplicatedCluster {
 
   // Fault budget
 
-  #mayStop(node: ClusterNode, kind: UncleanStop): boolean {
+  #canCrash(node: ClusterNode, kind: UncleanStop): boolean {
     if (this.#plan.losses !== 'losses' || !node.plan.isBroker) return true;
-    const isAllowed = this.#budget.spend(node.id, this.#budgeted());
+    const isAllowed = this.#budget.trySpend(node.id, this.#budgetedPartitions());
     if (isAllowed) this.#world.note(`${node.host} is allowed to crash: ${kind}`);
     return isAllowed;
   }
 
-  #budgeted(): BudgetedPartition[] {
+  #budgetedPartitions(): BudgetedPartition[] {
     const partitions: BudgetedPartition[] = [];
-    for (const topic of this.watch.image?.topics.all() ?? []) {
-      const minInsyncReplicas = this.#promised.get(topic.name);
+    for (const topic of this.monitor.image?.topics.all() ?? []) {
+      const minInsyncReplicas = this.#durableTopics.get(topic.name);
       if (minInsyncReplicas === undefined) continue;
       for (const [id, { replicas, isr }] of topic.partitions)
         partitions.push({ name: `${topic.name}-${id}`, replicas, isr, minInsyncReplicas });
@@ -238,8 +238,8 @@ export class ReplicatedCluster {
     return partitions;
   }
 
-  #look(): void {
-    for (const node of this.watch.look()) this.#budget.returned(node);
-    if (this.#plan.losses === 'losses') this.#budget.renew(this.#budgeted());
+  #inspect(): void {
+    for (const node of this.monitor.refresh()) this.#budget.onReregistered(node);
+    if (this.#plan.losses === 'losses') this.#budget.renew(this.#budgetedPartitions());
   }
 }

@@ -11,21 +11,21 @@ export interface LogBatch {
 }
 
 /** The observed state of one replica, read from its disk and, if it is up, from its broker. */
-export interface ReplicaFacts {
+export interface ReplicaObservation {
   readonly node: number;
   /** The replica's log, in order from offset 0. */
   readonly batches: readonly LogBatch[];
   /** Number of leading batches that are unchanged since the previous observation. */
-  readonly kept: number;
+  readonly retained: number;
   /** The broker's high watermark, or null if the broker is down or does not host the replica. */
   readonly highWatermark: number | null;
   /** The epoch in which this replica is the leader, or null if it is not. */
-  readonly leadsIn: number | null;
+  readonly leadershipEpoch: number | null;
   /**
    * False from a power failure or disk loss until the broker re-registers. In that window the metadata
    * describes the replica as it was before the failure.
    */
-  readonly isAsRegistered: boolean;
+  readonly isRegistrationCurrent: boolean;
   readonly isFenced: boolean;
 }
 
@@ -39,7 +39,7 @@ export type ReplicationEvent =
       readonly isr: readonly number[];
       readonly elr: readonly number[];
       /** Excludes replicas that have been removed from the assignment. */
-      readonly replicas: readonly ReplicaFacts[];
+      readonly replicas: readonly ReplicaObservation[];
     }
   /** A reader at `position` received the records in `[first, end)`. */
   | {
@@ -63,8 +63,8 @@ export function describeReplicationEvent(event: ReplicationEvent): string {
   }
   const { partition, leaderEpoch, isr, elr, replicas } = event;
   const states = replicas.map(
-    ({ node, batches, highWatermark, leadsIn }) =>
-      `${node}${leadsIn === null ? '' : `*${leadsIn}`}:${batches.at(-1)?.endOffset ?? 0}/${highWatermark ?? '-'}`,
+    ({ node, batches, highWatermark, leadershipEpoch }) =>
+      `${node}${leadershipEpoch === null ? '' : `*${leadershipEpoch}`}:${batches.at(-1)?.endOffset ?? 0}/${highWatermark ?? '-'}`,
   );
   return `${partition} epoch ${leaderEpoch} isr ${isr.join(',')} elr ${elr.join(',')} replicas ${states.join(' ')}`;
 }

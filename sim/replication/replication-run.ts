@@ -2,15 +2,15 @@ import { FaultEpisodes } from '../availability/fault-episodes.ts';
 import { GroupLedger } from '../groups/ledger.ts';
 import type { World } from '../world.ts';
 import type { ClientHost } from './client-host.ts';
-import { Damager } from './damager.ts';
+import { CorruptionInjector } from './damager.ts';
 import { EpochReader } from './epoch-reader.ts';
 import { GroupReader } from './group-reader.ts';
 import { DirectoryMover } from './directory-mover.ts';
-import { Mover } from './mover.ts';
-import { OffsetKeeper } from './offset-keeper.ts';
+import { PartitionReassigner } from './mover.ts';
+import { OffsetCommitter } from './offset-keeper.ts';
 import { Reader } from './reader.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
-import { promisedTopics, type ReplicationScenario } from './replication-scenario.ts';
+import { durableTopicsOf, type ReplicationScenario } from './replication-scenario.ts';
 import { Writer } from './writer.ts';
 
 /**
@@ -26,14 +26,14 @@ export class ReplicationRun {
   readonly #readers: readonly Reader[];
   readonly #groupReaders: readonly GroupReader[];
   readonly #epochReaders: readonly EpochReader[];
-  readonly #offsetKeepers: readonly OffsetKeeper[];
+  readonly #offsetCommitters: readonly OffsetCommitter[];
   readonly #admin: ClientHost;
   readonly #auditor: ClientHost;
-  readonly #mover: Mover | null;
-  readonly #movesEveryMs: number;
+  readonly #reassigner: PartitionReassigner | null;
+  readonly #reassignEveryMs: number;
   readonly #directoryMover: DirectoryMover | null;
   readonly #directoryMovesEveryMs: number;
-  readonly #damageEveryMs: number;
+  readonly #corruptionEveryMs: number;
 
   constructor(world: World, scenario: ReplicationScenario) {
     this.#world = world;
@@ -42,13 +42,13 @@ export class ReplicationRun {
     const writers = namesOf('writer', scenario.writers);
     const readers = namesOf('reader', scenario.readers);
     const epochReaders = namesOf('epochs', scenario.epochReaders);
-    const keepers = namesOf('keeper', scenario.offsetKeepers);
+    const committers = namesOf('keeper', scenario.offsetCommitters);
     const members = namesOf('member', scenario.groupReaders);
-    const clients = [...writers, ...readers, ...epochReaders, ...members, ...keepers];
+    const clients = [...writers, ...readers, ...epochReaders, ...members, ...committers];
     const cluster = (this.#cluster = new ReplicatedCluster(
       world,
       scenario,
-      promisedTopics(scenario),
+      durableTopicsOf(scenario),
       clients,
     ));
     const host = (name: string): ClientHost => cluster.host(name);
@@ -56,9 +56,10 @@ export class ReplicationRun {
     this.#admin = host('admin');
     this.#auditor = host('auditor');
     const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
-    this.#movesEveryMs = scenario.movesEveryMs;
-    this.#damageEveryMs = scenario.damageEveryMs;
-    this.#mover = scenario.movesEveryMs === 0 ? null : new Mover(host('mover'), brokers);
+    this.#reassignEveryMs = scenario.reassignEveryMs;
+    this.#corruptionEveryMs = scenario.corruptionEveryMs;
+    this.#reassigner =
+      scenario.reassignEveryMs === 0 ? null : new PartitionReassigner(host('mover'), brokers);
     this.#directoryMovesEveryMs = scenario.directoryMovesEveryMs;
     this.#directoryMover =
       scenario.directoryMovesEveryMs === 0 ? null : new DirectoryMover(host('directory-mover'));
@@ -67,8 +68,8 @@ export class ReplicationRun {
     this.#epochReaders = scenario.epochReaders.map(
       (plan, i) => new EpochReader(plan, host(epochReaders[i] as string)),
     );
-    this.#offsetKeepers = scenario.offsetKeepers.map(
-      (plan, i) => new OffsetKeeper(plan, host(keepers[i] as string), ledger),
+    this.#offsetCommitters = scenario.offsetCommitters.map(
+      (plan, i) => new OffsetCommitter(plan, host(committers[i] as string), ledger),
     );
     this.#groupReaders = scenario.groupReaders.map(
       (plan, i) => new GroupReader(plan, host(members[i] as string), ledger),
@@ -81,7 +82,7 @@ export class ReplicationRun {
       ...this.#readers,
       ...this.#epochReaders,
       ...this.#groupReaders,
-      ...this.#offsetKeepers,
+      ...this.#offsetCommitters,
     ];
   }
 
@@ -100,17 +101,17 @@ export class ReplicationRun {
   async #injectRandomFaults(events: number): Promise<void> {
     const { clock } = this.#world;
     const { machines } = this.#cluster;
-    machines.planFaults();
-    machines.every(this.#movesEveryMs, () => {
-      const { image } = this.#cluster.watch;
-      if (image !== null) this.#mover?.move(image);
+    machines.scheduleFaults();
+    machines.every(this.#reassignEveryMs, () => {
+      const { image } = this.#cluster.monitor;
+      if (image !== null) this.#reassigner?.move(image);
     });
     machines.every(this.#directoryMovesEveryMs, () => {
-      const { image } = this.#cluster.watch;
+      const { image } = this.#cluster.monitor;
       if (image !== null) this.#directoryMover?.move(image);
     });
-    const damager = new Damager(this.#world, machines.nodes, this.#cluster.watch);
-    machines.every(this.#damageEveryMs, () => damager.damage());
+    const injector = new CorruptionInjector(this.#world, machines.nodes, this.#cluster.monitor);
+    machines.every(this.#corruptionEveryMs, () => injector.corruptBatch());
     const end = clock.eventsRun + events;
     await machines.drive(() => clock.eventsRun >= end, Number.POSITIVE_INFINITY);
   }
@@ -121,33 +122,33 @@ export class ReplicationRun {
     const { machines } = this.#cluster;
     await machines.heal();
     await machines.expect(() => {
-      const { image } = this.#cluster.watch;
-      return image === null || this.#mover?.unthrottle(image) === false
+      const { image } = this.#cluster.monitor;
+      return image === null || this.#reassigner?.unthrottle(image) === false
         ? 'replicas are still throttled'
         : null;
     });
-    this.#mover?.close();
+    this.#reassigner?.close();
     this.#directoryMover?.close();
-    const before = this.#writers.map(({ acknowledged }) => acknowledged);
-    const committed = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
+    const acknowledgedBefore = this.#writers.map(({ acknowledged }) => acknowledged);
+    const committedBefore = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
     await machines.expect(() => {
-      const idle = this.#writers.find(({ acknowledged }, i) => acknowledged === before[i]);
-      if (idle !== undefined) return `no write from ${idle.name} has been acknowledged`;
-      const now = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
-      return this.#groupReaders.length > 0 && now === committed
+      const stalled = this.#writers.find(({ acknowledged }, i) => acknowledged === acknowledgedBefore[i]);
+      if (stalled !== undefined) return `no write from ${stalled.name} has been acknowledged`;
+      const committedNow = this.#groupReaders.reduce((sum, reader) => sum + reader.committed, 0);
+      return this.#groupReaders.length > 0 && committedNow === committedBefore
         ? 'no group member has committed an offset'
         : null;
     });
     for (const writer of this.#writers) writer.drain();
-    for (const keeper of this.#offsetKeepers) keeper.finish();
+    for (const committer of this.#offsetCommitters) committer.finish();
     await machines.expect(() => {
       const busy = this.#writers.find(({ isDrained }) => !isDrained);
       if (busy !== undefined) return `${busy.name} still has outstanding writes`;
-      const unread = this.#offsetKeepers.find(({ isFinished }) => !isFinished);
-      if (unread !== undefined) return `${unread.name} cannot fetch its committed offsets`;
-      return this.#cluster.findOutOfSync() ?? this.#cluster.findBehind(this.#readers);
+      const unfinished = this.#offsetCommitters.find(({ isFinished }) => !isFinished);
+      if (unfinished !== undefined) return `${unfinished.name} cannot fetch its committed offsets`;
+      return this.#cluster.findOutOfSync() ?? this.#cluster.findLaggingReader(this.#readers);
     });
     for (const client of this.#clients) client.stop();
-    await machines.expect(() => this.#cluster.watch.findUnequal());
+    await machines.expect(() => this.#cluster.monitor.findDivergence());
   }
 }

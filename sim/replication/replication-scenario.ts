@@ -7,7 +7,7 @@ import type { ClusterFaults, ClusterNodePlan, ClusterPlan } from '../cluster/clu
 import type { EpochReaderPlan } from './epoch-reader.ts';
 import type { GroupReaderPlan } from './group-reader.ts';
 import { drawRacks } from './racks.ts';
-import type { OffsetKeeperPlan } from './offset-keeper.ts';
+import type { OffsetCommitterPlan } from './offset-keeper.ts';
 import type { ReaderPlan } from './reader.ts';
 import type { WriterPlan } from './writer.ts';
 
@@ -21,13 +21,13 @@ export const REASSIGNMENT_SCENARIO = 'reassignments' as const;
 export const DIRECTORY_SCENARIO = 'directories' as const;
 
 /** Adds on-disk corruption of records. */
-export const DAMAGE_SCENARIO = 'damage' as const;
+export const CORRUPTION_SCENARIO = 'damage' as const;
 
 export const REPLICATION_SCENARIOS = [
   REPLICATION_SCENARIO,
   REASSIGNMENT_SCENARIO,
   DIRECTORY_SCENARIO,
-  DAMAGE_SCENARIO,
+  CORRUPTION_SCENARIO,
 ] as const;
 
 export type ReplicationScenarioName = (typeof REPLICATION_SCENARIOS)[number];
@@ -42,7 +42,7 @@ const OFFSETS_TOPIC = '__consumer_offsets';
  * - `losses`: also unflushed data or whole disks, within `FaultBudget`. No acknowledged record may be lost.
  * - `ruin`: unlimited data loss. The cluster only has to recover.
  */
-export type Losses = 'kills' | 'losses' | 'ruin';
+export type LossModel = 'kills' | 'losses' | 'ruin';
 
 export interface ReplicatedTopicPlan {
   readonly name: string;
@@ -54,32 +54,32 @@ export interface ReplicatedTopicPlan {
 /** All parameters of a run, fixed before it starts. */
 export interface ReplicationScenario extends ClusterPlan {
   readonly replicationFactor: number;
-  readonly losses: Losses;
+  readonly losses: LossModel;
   readonly hasElr: boolean;
   readonly topics: readonly ReplicatedTopicPlan[];
   /** `min.insync.replicas` of `__consumer_offsets`. */
   readonly offsetsMinInsyncReplicas: number;
   readonly requestTimeoutMs: number;
   /** Mean time between partition reassignments; 0 disables them. */
-  readonly movesEveryMs: number;
+  readonly reassignEveryMs: number;
   /** Mean time between replica moves to another log directory; 0 disables them. */
   readonly directoryMovesEveryMs: number;
   /** Mean time between batch corruptions; 0 disables them. */
-  readonly damageEveryMs: number;
+  readonly corruptionEveryMs: number;
   /** If set, these faults are injected one at a time instead of `faults`. See `FaultEpisodes`. */
   readonly episodes?: readonly EpisodeKind[];
   readonly writers: readonly WriterPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly epochReaders: readonly EpochReaderPlan[];
   readonly groupReaders: readonly GroupReaderPlan[];
-  readonly offsetKeepers: readonly OffsetKeeperPlan[];
+  readonly offsetCommitters: readonly OffsetCommitterPlan[];
 }
 
 /**
  * Whether acknowledged records in the topic must never be lost. If nodes can lose data, this requires
  * eligible leader replicas; without them the last in-sync replica is re-elected regardless of what it lost.
  */
-export function isPromised(
+export function guaranteesDurability(
   { losses, hasElr }: Pick<ReplicationScenario, 'losses' | 'hasElr'>,
   { hasUncleanElections }: Pick<ReplicatedTopicPlan, 'hasUncleanElections'>,
 ): boolean {
@@ -92,10 +92,10 @@ export function topicOf(partition: string): string {
 }
 
 /** Returns `min.insync.replicas` for each topic that must not lose acknowledged records. */
-export function promisedTopics(scenario: ReplicationScenario): Map<string, number> {
-  const promised = scenario.topics.filter((topic) => isPromised(scenario, topic));
-  const topics = new Map(promised.map(({ name, minInsyncReplicas }) => [name, minInsyncReplicas]));
-  if (isPromised(scenario, { hasUncleanElections: false }))
+export function durableTopicsOf(scenario: ReplicationScenario): Map<string, number> {
+  const durable = scenario.topics.filter((topic) => guaranteesDurability(scenario, topic));
+  const topics = new Map(durable.map(({ name, minInsyncReplicas }) => [name, minInsyncReplicas]));
+  if (guaranteesDurability(scenario, { hasUncleanElections: false }))
     topics.set(OFFSETS_TOPIC, scenario.offsetsMinInsyncReplicas);
   return topics;
 }
@@ -109,8 +109,8 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
   const hasElr = random.chance(0.7);
   const replicationFactor = REPLICATION_FACTOR;
   // If nodes can lose data, a single in-sync replica is not enough.
-  const leastInSync = losses === 'losses' ? Math.min(2, replicationFactor) : 1;
-  const drawMinInsync = (): number => random.between(leastInSync, replicationFactor);
+  const lowestMinInsync = losses === 'losses' ? Math.min(2, replicationFactor) : 1;
+  const drawMinInsync = (): number => random.between(lowestMinInsync, replicationFactor);
   const topics = Array.from({ length: random.between(1, 2) }, (_, i) => ({
     name: `t${i}`,
     partitions: random.between(1, 3),
@@ -134,9 +134,9 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
     topics,
     offsetsMinInsyncReplicas,
     requestTimeoutMs: random.pick([1_000, 3_000]),
-    movesEveryMs: 0,
+    reassignEveryMs: 0,
     directoryMovesEveryMs: 0,
-    damageEveryMs: 0,
+    corruptionEveryMs: 0,
     writers,
     readers: topics.map((topic) => ({
       topic: topic.name,
@@ -144,14 +144,14 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
       maxWaitMs: random.pick([100, 500]),
       maxBytes: random.pick([1_000, 100_000, 1_048_576]),
       pauseMs: random.pick([5, 50]),
-      isReset: !isPromised(cluster, topic),
+      resetsOffset: !guaranteesDurability(cluster, topic),
     })),
     epochReaders: topics
-      .filter((topic) => isPromised(cluster, topic))
+      .filter((topic) => guaranteesDurability(cluster, topic))
       .map((topic) => ({
         topic: topic.name,
         partition: random.below(topic.partitions),
-        namesLastEpoch: random.chance(0.5),
+        sendsLastFetchedEpoch: random.chance(0.5),
         pauseMs: random.pick([5, 50]),
       })),
     groupReaders: drawGroupReaders(
@@ -159,7 +159,7 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
       topics.filter(({ name }) => writers.some(({ topic }) => topic === name)),
       random,
     ),
-    offsetKeepers: random.chance(0.6)
+    offsetCommitters: random.chance(0.6)
       ? [{ topic: random.pick(topics).name, pauseMs: random.pick([10, 50]) }]
       : [],
   };
@@ -169,8 +169,8 @@ function drawReplicationScenario(brokers: number | undefined, random: Random): R
 /** Like `drawReplicationScenario`, with extra brokers and partition reassignments. */
 function drawReassignmentScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   const count = brokers ?? random.between(REPLICATION_FACTOR + 1, REPLICATION_FACTOR + 2);
-  const movesEveryMs = random.pick([100, 500, 2_000]);
-  return { ...drawReplicationScenario(count, random), movesEveryMs };
+  const reassignEveryMs = random.pick([100, 500, 2_000]);
+  return { ...drawReplicationScenario(count, random), reassignEveryMs };
 }
 
 /** Like `drawReplicationScenario`, with two log directories per broker, one of which may fail. */
@@ -184,7 +184,7 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
       'log.dirs': `${DATA_DIRECTORY},${SECOND_DIRECTORY}`,
       'metadata.log.dir': DATA_DIRECTORY,
     },
-    movesEveryMs: random.pick([0, 0, 500]),
+    reassignEveryMs: random.pick([0, 0, 500]),
     directoryMovesEveryMs: random.pick([50, 200, 1_000]),
   };
 }
@@ -193,7 +193,7 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
  * Like `drawReplicationScenario`, with corrupt batches. Nodes lose no other data, so every record must be
  * recoverable.
  */
-function drawDamageScenario(brokers: number | undefined, random: Random): ReplicationScenario {
+function drawCorruptionScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   for (;;) {
     const scenario = drawReplicationScenario(brokers, random);
     if (scenario.losses !== 'kills') continue;
@@ -205,7 +205,7 @@ function drawDamageScenario(brokers: number | undefined, random: Random): Replic
       'log.flush.offset.checkpoint.interval.ms': '100',
       'log.initial.task.delay.ms': '100',
     };
-    return { ...scenario, settings, damageEveryMs: random.pick([100, 400, 1_500]) };
+    return { ...scenario, settings, corruptionEveryMs: random.pick([100, 400, 1_500]) };
   }
 }
 
@@ -217,8 +217,8 @@ export function drawReplicationRun(
 ): ReplicationScenario {
   if (name === REASSIGNMENT_SCENARIO) return drawReassignmentScenario(brokers, random);
   if (name === DIRECTORY_SCENARIO) return drawDirectoryScenario(brokers, random);
-  return name === DAMAGE_SCENARIO
-    ? drawDamageScenario(brokers, random)
+  return name === CORRUPTION_SCENARIO
+    ? drawCorruptionScenario(brokers, random)
     : drawReplicationScenario(brokers, random);
 }
 
@@ -254,36 +254,36 @@ function drawGroupReaders(
     topic: topic.name,
     commitEveryMs: random.pick([50, 500]),
     // Without a durability guarantee, consumed records or the group's committed offsets may be lost.
-    isReset: !isPromised(cluster, topic),
+    resetsOffset: !guaranteesDurability(cluster, topic),
   };
   return Array.from({ length: random.between(0, 2) }, () => plan);
 }
 
-export function drawFaults(losses: Losses, random: Random): ClusterFaults {
+export function drawFaults(losses: LossModel, random: Random): ClusterFaults {
   return {
     stopEveryMs: random.pick([200, 500, 1_500]),
     powerShare: losses === 'kills' ? 0 : 0.5,
     killShare: losses === 'kills' ? random.pick([0.5, 0.9]) : random.pick([0.2, 0.4]),
     diskLossShare: random.pick([0, 0.4]),
     downMs: random.pick([[50], [50, 1_000], [3_000]]),
-    cutEveryMs: random.pick([0, 1_000, 3_000]),
+    partitionEveryMs: random.pick([0, 1_000, 3_000]),
     isolateEveryMs: random.pick([0, 1_000, 2_000]),
     freezeEveryMs: random.pick([0, 0, 2_000]),
     dropConnectionEveryMs: random.pick([0, 500, 3_000]),
     disk: random.pick(['fast', 'fast', 'fast', 'busy', 'slow'] as const),
-    diskTroubleEveryMs: 0,
-    diskTroubles: [],
+    diskFaultEveryMs: 0,
+    diskFaults: [],
     changeVotersEveryMs: 0,
   };
 }
 
 /** Generates the settings shared by all nodes. */
 export function drawSettings(
-  of: Pick<ReplicationScenario, 'replicationFactor' | 'offsetsMinInsyncReplicas' | 'faults'>,
+  plan: Pick<ReplicationScenario, 'replicationFactor' | 'offsetsMinInsyncReplicas' | 'faults'>,
   random: Random,
 ): Record<string, string> {
   // If a controller flush takes longer than the session timeout, all brokers are fenced repeatedly.
-  const isSlow = of.faults.disk === 'slow';
+  const isSlow = plan.faults.disk === 'slow';
   return {
     'controller.quorum.election.timeout.ms': '1000',
     'controller.quorum.election.backoff.max.ms': '1000',
@@ -303,8 +303,8 @@ export function drawSettings(
     'auto.leader.rebalance.enable': random.pick(['true', 'false']),
     'leader.imbalance.check.interval.seconds': '1',
     'offsets.topic.num.partitions': '1',
-    'offsets.topic.replication.factor': String(of.replicationFactor),
-    'min.insync.replicas': String(of.offsetsMinInsyncReplicas),
+    'offsets.topic.replication.factor': String(plan.replicationFactor),
+    'min.insync.replicas': String(plan.offsetsMinInsyncReplicas),
     'group.initial.rebalance.delay.ms': '0',
     'auto.create.topics.enable': 'false',
   };
@@ -313,7 +313,7 @@ export function drawSettings(
 /** Generates one or three controllers, some of which may also be brokers, and `brokers` brokers in total. */
 export function drawNodes(brokers: number, random: Random): ClusterNodePlan[] {
   const controllers = random.pick([1, 1, 3]);
-  const alone = random.between(0, controllers);
-  const ids = Array.from({ length: brokers + alone }, (_, i) => i + 1);
-  return ids.map((id) => ({ id, isController: id <= controllers, isBroker: id > alone }));
+  const dedicatedControllers = random.between(0, controllers);
+  const ids = Array.from({ length: brokers + dedicatedControllers }, (_, i) => i + 1);
+  return ids.map((id) => ({ id, isController: id <= controllers, isBroker: id > dedicatedControllers }));
 }

@@ -1,11 +1,8 @@
 import type { LogBatch } from './replication-events.ts';
 
 /** Whether both batches contain the same records at the same offsets. */
-export function isSameBatch(one: LogBatch, other: LogBatch): boolean {
+export function isSameBatch(a: LogBatch, b: LogBatch): boolean {
   return (
-    one.offset === other.offset &&
-    one.crc === other.crc &&
-    one.endOffset === other.endOffset &&
-    one.leaderEpoch === other.leaderEpoch
+    a.offset === b.offset && a.crc === b.crc && a.endOffset === b.endOffset && a.leaderEpoch === b.leaderEpoch
   );
 }

@@ -3,7 +3,7 @@ import { Producer } from '../../src/client/producer.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { drawLargeValueBytes, largeValue } from '../batch-sizes.ts';
 import { type RecordIdentity, recordKey } from '../events.ts';
-import { type ClientHost, later } from './client-host.ts';
+import { type ClientHost, scheduleRandomly } from './client-host.ts';
 
 export interface WriterPlan {
   readonly id: number;
@@ -26,7 +26,7 @@ export interface WriterPlan {
 
 const MAX_BATCH_BYTES = 1_000_000;
 /** Limits how many records pile up while a partition has no leader. */
-const MOST_OUTSTANDING = 60;
+const MAX_OUTSTANDING = 60;
 
 /** An application that produces numbered records with the built-in client and reports the outcome of each. */
 export class Writer {
@@ -51,7 +51,7 @@ export class Writer {
       compression: plan.codec,
       lingerMs: plan.lingerMs,
       deliveryTimeoutMs: plan.deliveryTimeoutMs,
-      createTopics: false,
+      allowAutoCreateTopics: false,
     });
   }
 
@@ -65,9 +65,9 @@ export class Writer {
   }
 
   start(): void {
-    later(this.#host, this.plan.pauseMs, () => {
+    scheduleRandomly(this.#host, this.plan.pauseMs, () => {
       if (this.#isDraining) return;
-      if (this.#producer.outstandingCount < MOST_OUTSTANDING) this.#burst();
+      if (this.#producer.outstandingCount < MAX_OUTSTANDING) this.#burst();
       this.start();
     });
   }
@@ -87,7 +87,7 @@ export class Writer {
     const partition = random.below(partitions);
     if (largeShare > 0 && random.chance(largeShare))
       return this.#produce(partition, largeValue(random, drawLargeValueBytes(random, MAX_BATCH_BYTES)));
-    for (let left = random.between(1, burst); left > 0; left--)
+    for (let remaining = random.between(1, burst); remaining > 0; remaining--)
       this.#produce(partition, random.bytes(random.below(valueBytes + 1)));
   }
 
@@ -97,11 +97,11 @@ export class Writer {
     const record = { producer: this.plan.id, number };
     const { topic } = this.plan;
     this.#producer.produce({ topic, partition, key: recordKey(record), value }, (error, offset) =>
-      this.#told(`${topic}-${partition}`, record, error, offset),
+      this.#onDelivery(`${topic}-${partition}`, record, error, offset),
     );
   }
 
-  #told(partition: string, record: RecordIdentity, error: ClientError | null, offset: number): void {
+  #onDelivery(partition: string, record: RecordIdentity, error: ClientError | null, offset: number): void {
     const { world } = this.#host;
     if (error === null) this.acknowledged++;
     else world.note(`${this.#host.name} failed to produce ${recordKey(record)}: ${error.message}`);

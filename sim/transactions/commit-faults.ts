@@ -19,7 +19,7 @@ export type CommitFault = (typeof COMMIT_FAULTS)[number];
 /** The progress of a commit, as seen by the producer. */
 export type CommitStage = 'requested' | 'decided';
 
-const SHARE_OF_COMMITS = 0.5;
+const FAULT_PROBABILITY = 0.5;
 const STALL_MS = [10, 100] as const;
 const DOWN_MS = [50, 1_000, 3_000] as const;
 const FETCHER_CLIENT_ID_PREFIX = 'replica-fetcher-';
@@ -45,10 +45,10 @@ export class CommitFaults {
 
   /** Randomly injects a fault, provided that all replicas of the coordinator's partition are in sync. */
   onCommit(transactionalId: string, stage: CommitStage): void {
-    const dueStage = this.#fault === 'coordinator-dies' ? 'requested' : 'decided';
-    if (stage !== dueStage || this.#lift !== null || !this.#random.chance(SHARE_OF_COMMITS)) return;
-    const { machines, watch } = this.#cluster;
-    const partitions = watch.image?.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions;
+    const triggerStage = this.#fault === 'coordinator-dies' ? 'requested' : 'decided';
+    if (stage !== triggerStage || this.#lift !== null || !this.#random.chance(FAULT_PROBABILITY)) return;
+    const { machines, monitor } = this.#cluster;
+    const partitions = monitor.image?.topics.byName(TRANSACTION_STATE_TOPIC)?.partitions;
     const state = partitions?.get(partitionFor(transactionalId, partitions.size));
     if (state === undefined || state.isr.length < state.replicas.length) return;
     const followers = state.isr.filter((id) => id !== state.leader);
@@ -85,11 +85,11 @@ export class CommitFaults {
   }
 
   /** Keeps a fault active, and calls `onExpiry` after `durationMs` unless `stop` has lifted it first. */
-  #hold(lift: () => void, durationMs: number, then: () => void): void {
+  #hold(lift: () => void, durationMs: number, onExpiry: () => void): void {
     const { clock } = this.#world;
     this.#lift = lift;
     clock.schedule(clock.monotonicMs() + durationMs, () => {
-      if (this.#lift === lift) then();
+      if (this.#lift === lift) onExpiry();
     });
   }
 }

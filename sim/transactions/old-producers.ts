@@ -12,7 +12,7 @@ import { TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { ClientHost } from '../replication/client-host.ts';
 import { InlineCompute } from '../virtual/compute.ts';
-import { PatientClient } from './patient-client.ts';
+import { RetryingClient } from './patient-client.ts';
 
 /** The client ID that is allowed to write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client';
@@ -27,12 +27,12 @@ const INIT_VERSION = 5;
  * start.
  * @param epochs initial producer epoch by transactional ID
  */
-export async function ageProducers(
+export async function seedProducerEpochs(
   host: ClientHost,
   epochs: ReadonlyMap<string, number>,
   statePartitions: number,
 ): Promise<void> {
-  const client = new PatientClient({ ...host, options: { ...host.options, clientId: ADMIN_CLIENT_ID } });
+  const client = new RetryingClient({ ...host, options: { ...host.options, clientId: ADMIN_CLIENT_ID } });
   let producerId = FIRST_PRODUCER_ID;
   for (const [transactionalId, producerEpoch] of epochs) {
     const partition = partitionFor(transactionalId, statePartitions);
@@ -40,10 +40,10 @@ export async function ageProducers(
     while (partitionFor(`neighbor-${neighbor}`, statePartitions) !== partition) neighbor++;
     // The first call creates the topic. The second makes the coordinator notice the externally written record
     // and reload.
-    await initialize(client, `neighbor-${neighbor}`);
+    await initProducerId(client, `neighbor-${neighbor}`);
     const records = stateBatch(transactionalId, producerId++, producerEpoch, host.world.clock.wallMs());
-    await client.ask({
-      of: { kind: 'leader', topic: TRANSACTION_STATE_TOPIC, partition },
+    await client.send({
+      destination: { kind: 'leader', topic: TRANSACTION_STATE_TOPIC, partition },
       call: PRODUCE,
       request: {
         transactionalId: null,
@@ -52,23 +52,23 @@ export async function ageProducers(
         topicData: [{ name: TRANSACTION_STATE_TOPIC, partitionData: [{ index: partition, records }] }],
       },
       maxVersion: PRODUCE_VERSION,
-      patienceMs: TIMEOUT_MS,
-      codeOf: ({ responses }) =>
+      retryTimeoutMs: TIMEOUT_MS,
+      errorCodeOf: ({ responses }) =>
         responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
     });
-    await initialize(client, `neighbor-${neighbor}`);
+    await initProducerId(client, `neighbor-${neighbor}`);
   }
   client.close();
 }
 
-async function initialize(client: PatientClient, transactionalId: string): Promise<void> {
-  await client.ask({
-    of: { kind: 'transaction', key: transactionalId },
+async function initProducerId(client: RetryingClient, transactionalId: string): Promise<void> {
+  await client.send({
+    destination: { kind: 'transaction', key: transactionalId },
     call: INIT_PRODUCER_ID,
     request: { transactionalId, transactionTimeoutMs: TIMEOUT_MS, producerId: NONE, producerEpoch: NONE },
     maxVersion: INIT_VERSION,
-    patienceMs: TIMEOUT_MS,
-    codeOf: ({ errorCode }) => errorCode,
+    retryTimeoutMs: TIMEOUT_MS,
+    errorCodeOf: ({ errorCode }) => errorCode,
   });
 }
 

@@ -6,14 +6,14 @@ import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
 import { Violation } from '../checkers/checker.ts';
 import { FIND_COORDINATOR } from '../groups/calls.ts';
 import type { ClientHost } from '../replication/client-host.ts';
-import { ERRORS_FIT_THE_API, fitsApi } from './client-errors.ts';
+import { EXPECTED_ERRORS_INVARIANT, isExpectedError } from './client-errors.ts';
 
 const RETRY_MS = 30;
 /** Default time for which a request is retried. */
-const PATIENCE_MS = 6_000;
-const LAST_VERSION_WITH_ONE_KEY = 3;
+const DEFAULT_RETRY_TIMEOUT_MS = 6_000;
+const LAST_SINGLE_KEY_VERSION = 3;
 
-const PASSING: ReadonlySet<number> = new Set([
+const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.NOT_COORDINATOR,
@@ -31,42 +31,42 @@ const PASSING: ReadonlySet<number> = new Set([
 ]);
 
 /** A request failed with a non-retriable error, or its retries timed out. */
-export class Refusal extends Error {
+export class RequestFailedError extends Error {
   readonly errorCode: ErrorCode | null;
   /** Whether the first attempt failed, in which case no earlier attempt can have taken effect. */
-  readonly isFirst: boolean;
+  readonly isFirstAttempt: boolean;
 
   /** @param errorCode null if the retries timed out */
-  constructor(api: string, errorCode: ErrorCode | null, isFirst: boolean) {
+  constructor(api: string, errorCode: ErrorCode | null, isFirstAttempt: boolean) {
     super(`${api}: ${errorCode === null ? 'timed out' : errorName(errorCode)}`);
     this.errorCode = errorCode;
-    this.isFirst = isFirst;
+    this.isFirstAttempt = isFirstAttempt;
   }
 }
 
 /** The destination of a request: a coordinator or a partition leader. */
-export type Answerer =
+export type Destination =
   | { readonly kind: 'group' | 'transaction'; readonly key: string }
   | { readonly kind: 'leader'; readonly topic: string; readonly partition: number };
 
 /** A request, its destination, and how to extract the error code from its response. */
-export interface Question<Request, Response> {
-  readonly of: Answerer;
+export interface RoutedRequest<Request, Response> {
+  readonly destination: Destination;
   readonly call: Call<Request, Response>;
   readonly request: Request;
   readonly maxVersion: number;
-  readonly codeOf: (response: Response) => number;
+  readonly errorCodeOf: (response: Response) => number;
   /** How long to keep retrying. */
-  readonly patienceMs?: number | undefined;
+  readonly retryTimeoutMs?: number | undefined;
 }
 
 /** Routes each request to its coordinator or leader and retries on retriable errors, as real clients do. */
-export class PatientClient {
+export class RetryingClient {
   readonly #host: ClientHost;
   readonly #cluster: Cluster;
   readonly #coordinators = new Map<string, number>();
   /** Number of requests that got no response and may therefore still take effect. */
-  unanswered = 0;
+  lostResponses = 0;
 
   constructor(host: ClientHost) {
     this.#host = host;
@@ -78,7 +78,7 @@ export class PatientClient {
   }
 
   /** Sleeps for a random time averaging `meanMs`. */
-  pause(meanMs: number): Promise<void> {
+  sleep(meanMs: number): Promise<void> {
     const { world, random } = this.#host;
     return new Promise((resolve) => {
       world.clock.schedule(world.clock.monotonicMs() + random.below(2 * meanMs * 1000 + 1) / 1000, resolve);
@@ -89,34 +89,35 @@ export class PatientClient {
    * Sends a request, retrying until it succeeds.
    * @throws RequestFailedError on a non-retriable error or a timeout
    */
-  async ask<Request, Response>(question: Question<Request, Response>): Promise<Response> {
+  async send<Request, Response>(routed: RoutedRequest<Request, Response>): Promise<Response> {
     const { clock } = this.#host.world;
-    const { call, codeOf, patienceMs = PATIENCE_MS } = question;
-    const deadlineMs = clock.monotonicMs() + patienceMs;
-    for (let isFirst = true; ; ) {
-      const node = await this.#find(question.of);
+    const { call, errorCodeOf, retryTimeoutMs = DEFAULT_RETRY_TIMEOUT_MS } = routed;
+    const deadlineMs = clock.monotonicMs() + retryTimeoutMs;
+    for (let isFirstAttempt = true; ; ) {
+      const node = await this.#resolve(routed.destination);
       if (node >= 0) {
-        const response = await this.#send(node, question);
-        const code = response === null ? null : (codeOf(response) as ErrorCode);
+        const response = await this.#sendOnce(node, routed);
+        const code = response === null ? null : (errorCodeOf(response) as ErrorCode);
         if (response !== null && code === ErrorCode.NONE) return response;
-        if (code !== null && !fitsApi(call.name, code))
+        if (code !== null && !isExpectedError(call.name, code))
           throw new Violation(
-            ERRORS_FIT_THE_API,
+            EXPECTED_ERRORS_INVARIANT,
             `${this.#host.name} got ${errorName(code)} for ${call.name}`,
           );
-        if (code !== null && !PASSING.has(code)) throw new Refusal(call.name, code, isFirst);
-        if (code !== ErrorCode.CONCURRENT_TRANSACTIONS) this.#forget(question.of);
-        isFirst = false;
+        if (code !== null && !RETRIABLE_ERRORS.has(code))
+          throw new RequestFailedError(call.name, code, isFirstAttempt);
+        if (code !== ErrorCode.CONCURRENT_TRANSACTIONS) this.#invalidate(routed.destination);
+        isFirstAttempt = false;
       }
-      if (clock.monotonicMs() >= deadlineMs) throw new Refusal(call.name, null, false);
-      await this.pause(RETRY_MS);
+      if (clock.monotonicMs() >= deadlineMs) throw new RequestFailedError(call.name, null, false);
+      await this.sleep(RETRY_MS);
     }
   }
 
   /** Resolves to null if there is no response. */
-  #send<Request, Response>(
+  #sendOnce<Request, Response>(
     node: number,
-    { call, request, maxVersion }: Pick<Question<Request, Response>, 'call' | 'request' | 'maxVersion'>,
+    { call, request, maxVersion }: Pick<RoutedRequest<Request, Response>, 'call' | 'request' | 'maxVersion'>,
   ): Promise<Response | null> {
     return new Promise((resolve) => {
       this.#cluster.send(
@@ -125,7 +126,7 @@ export class PatientClient {
         () => request,
         { maxVersion },
         (outcome) => {
-          if (outcome instanceof ClientError) this.unanswered++;
+          if (outcome instanceof ClientError) this.lostResponses++;
           resolve(outcome instanceof ClientError ? null : outcome);
         },
       );
@@ -133,16 +134,17 @@ export class PatientClient {
   }
 
   /** Returns the destination's node ID, or -1 if it is unknown. */
-  async #find(of: Answerer): Promise<number> {
+  async #resolve(destination: Destination): Promise<number> {
     const { metadata } = this.#cluster;
-    if (of.kind === 'leader') {
-      if (metadata.leader(of.topic, of.partition) < 0) await this.#refresh([of.topic]);
-      return metadata.leader(of.topic, of.partition);
+    if (destination.kind === 'leader') {
+      if (metadata.leader(destination.topic, destination.partition) < 0)
+        await this.#refresh([destination.topic]);
+      return metadata.leader(destination.topic, destination.partition);
     }
-    const name = `${of.kind} ${of.key}`;
-    const known = this.#coordinators.get(name);
-    if (known !== undefined) return known;
-    const node = await this.#findCoordinator(of);
+    const name = `${destination.kind} ${destination.key}`;
+    const cached = this.#coordinators.get(name);
+    if (cached !== undefined) return cached;
+    const node = await this.#findCoordinator(destination);
     if (node < 0) return node;
     if (!metadata.brokers.has(node)) await this.#refresh([]);
     if (!metadata.brokers.has(node)) return -1;
@@ -150,13 +152,13 @@ export class PatientClient {
     return node;
   }
 
-  #findCoordinator({ kind, key }: Exclude<Answerer, { kind: 'leader' }>): Promise<number> {
+  #findCoordinator({ kind, key }: Exclude<Destination, { kind: 'leader' }>): Promise<number> {
     return new Promise((resolve) => {
       this.#cluster.send(
         'any',
         FIND_COORDINATOR,
         () => ({ key, keyType: kind === 'group' ? 0 : 1, coordinatorKeys: [] }),
-        { maxVersion: LAST_VERSION_WITH_ONE_KEY },
+        { maxVersion: LAST_SINGLE_KEY_VERSION },
         (outcome) =>
           resolve(
             outcome instanceof ClientError || outcome.errorCode !== ErrorCode.NONE ? -1 : outcome.nodeId,
@@ -179,9 +181,9 @@ export class PatientClient {
     return leaderEpoch < 0 ? null : { topic, partition, leaderEpoch };
   }
 
-  #forget(of: Answerer): void {
-    if (of.kind === 'leader') this.#cluster.metadata.forget(of.topic);
-    else this.#coordinators.delete(`${of.kind} ${of.key}`);
+  #invalidate(destination: Destination): void {
+    if (destination.kind === 'leader') this.#cluster.metadata.evict(destination.topic);
+    else this.#coordinators.delete(`${destination.kind} ${destination.key}`);
   }
 
   #refresh(topics: readonly string[]): Promise<void> {

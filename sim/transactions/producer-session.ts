@@ -13,7 +13,7 @@ import { Violation } from '../checkers/checker.ts';
 import { recordKey, type RecordIdentity } from '../events.ts';
 import { OFFSET_FETCH } from '../groups/calls.ts';
 import { InlineCompute } from '../virtual/compute.ts';
-import type { PatientClient, Question } from './patient-client.ts';
+import type { RetryingClient, RoutedRequest } from './patient-client.ts';
 import {
   ADD_OFFSETS_TO_TXN,
   ADD_PARTITIONS_TO_TXN,
@@ -22,26 +22,26 @@ import {
   WRITE_TXN_MARKERS,
 } from '../../src/client/transaction-apis.ts';
 
-export interface Place {
+export interface TopicPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
-export function isSamePlace(one: Place, other: Place): boolean {
-  return one.topic === other.topic && one.partition === other.partition;
+export function isSamePartition(a: TopicPartition, b: TopicPartition): boolean {
+  return a.topic === b.topic && a.partition === b.partition;
 }
 
 /** Records for one partition. */
 export interface Batch {
-  readonly place: Place;
+  readonly topicPartition: TopicPartition;
   readonly records: readonly RecordIdentity[];
 }
 
 /** Sends a prepared request that arrives late. */
-export type Straggler = (through: PatientClient) => Promise<unknown>;
+export type Straggler = (client: RetryingClient) => Promise<unknown>;
 
 /** A partition for which a group commits offsets. */
-export interface GroupPlace extends Place {
+export interface GroupTopicPartition extends TopicPartition {
   readonly group: string;
 }
 
@@ -52,32 +52,32 @@ export interface ProducerPlan {
    * Whether to use the protocol from before KIP-890, in which the client adds partitions itself and keeps its
    * epoch across transactions.
    */
-  readonly isFirstProtocol: boolean;
+  readonly isLegacyProtocol: boolean;
   /** Maximum Produce version with the legacy protocol. */
-  readonly oldProduceVersion: number;
+  readonly legacyProduceVersion: number;
   /** How long a batch is retried. */
   readonly deliveryTimeoutMs: number;
 }
 
-const NOBODY: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
+const NO_PRODUCER: ProducerIdentity = { producerId: -1, producerEpoch: -1 };
 const COMPUTE = new InlineCompute();
 const PRODUCE_TIMEOUT_MS = 3_000;
 /**
  * Maximum request versions for the legacy protocol and for the KIP-890 protocol, in which brokers add
  * partitions.
  */
-const FIRST_PROTOCOL = { addOffsets: 4, commitOffsets: 4, end: 4 } as const;
-const SECOND_PROTOCOL = { produce: 12, addOffsets: 4, commitOffsets: 5, end: 5 } as const;
-const LAST_ADDITION_BY_CLIENTS = 3;
+const LEGACY_VERSIONS = { addOffsets: 4, commitOffsets: 4, end: 4 } as const;
+const KIP_890_VERSIONS = { produce: 12, addOffsets: 4, commitOffsets: 5, end: 5 } as const;
+const LAST_CLIENT_ADD_PARTITIONS_VERSION = 3;
 const INIT_VERSION = 5;
-const FETCH_WITH_STABLE = 7;
-const MARKERS_WITH_VERSION = 2;
-const VERSION_WITH_NEW_EPOCHS = 2;
+const STABLE_OFFSET_FETCH_VERSION = 7;
+const WRITE_TXN_MARKERS_VERSION = 2;
+const KIP_890_TRANSACTION_VERSION = 2;
 const MAX_EPOCH = 0x7fff;
 
 /** The information needed to write a completed transaction's markers. */
 interface EndedTransaction {
-  readonly places: readonly Place[];
+  readonly partitions: readonly TopicPartition[];
   readonly isCommitted: boolean;
   /** Null if the producer ID in the markers is unknown. */
   readonly identity: ProducerIdentity | null;
@@ -85,45 +85,45 @@ interface EndedTransaction {
 
 /** One session of a transactional producer, starting with InitProducerId. */
 export class ProducerSession {
-  readonly #client: PatientClient;
+  readonly #client: RetryingClient;
   readonly #transactionalId: string;
-  readonly #isFirstProtocol: boolean;
+  readonly #isLegacyProtocol: boolean;
   readonly #deliveryTimeoutMs: number;
-  readonly #oldProduceVersion: number;
+  readonly #legacyProduceVersion: number;
   /** Next sequence number for each partition. */
   readonly #sequences = new Map<string, number>();
   /** Partitions added to the open transaction. */
   readonly #added = new Set<string>();
-  #identity = NOBODY;
+  #identity = NO_PRODUCER;
   /** Partitions that the open transaction has written to. */
-  #places: Place[] = [];
-  #last: EndedTransaction | null = null;
+  #partitions: TopicPartition[] = [];
+  #previousTransaction: EndedTransaction | null = null;
 
-  constructor(client: PatientClient, plan: ProducerPlan) {
+  constructor(client: RetryingClient, plan: ProducerPlan) {
     this.#client = client;
     this.#transactionalId = plan.transactionalId;
-    this.#isFirstProtocol = plan.isFirstProtocol;
+    this.#isLegacyProtocol = plan.isLegacyProtocol;
     this.#deliveryTimeoutMs = plan.deliveryTimeoutMs;
-    this.#oldProduceVersion = plan.oldProduceVersion;
+    this.#legacyProduceVersion = plan.legacyProduceVersion;
   }
 
   /**
    * Obtains a producer ID and epoch, fencing all other producers with this transactional ID.
    * @param expected the previous identity when resuming, or null
    */
-  async begin(timeoutMs: number, expected: ProducerIdentity | null): Promise<void> {
-    const answer = await this.#client.ask({
-      of: this.#coordinator,
+  async initialize(timeoutMs: number, expected: ProducerIdentity | null): Promise<void> {
+    const response = await this.#client.send({
+      destination: this.#coordinator,
       call: INIT_PRODUCER_ID,
       request: {
         transactionalId: this.#transactionalId,
         transactionTimeoutMs: timeoutMs,
-        ...(expected ?? NOBODY),
+        ...(expected ?? NO_PRODUCER),
       },
       maxVersion: INIT_VERSION,
-      codeOf: ({ errorCode }) => errorCode,
+      errorCodeOf: ({ errorCode }) => errorCode,
     });
-    this.#become(answer);
+    this.#setIdentity(response);
   }
 
   get identity(): ProducerIdentity {
@@ -131,8 +131,12 @@ export class ProducerSession {
   }
 
   /** Writes the records to a partition as one batch. Returns the base offset, or -1 for a duplicate. */
-  async produce({ topic, partition }: Place, records: readonly RecordIdentity[], timestampMs: number) {
-    await this.#join({ topic, partition });
+  async produce(
+    { topic, partition }: TopicPartition,
+    records: readonly RecordIdentity[],
+    timestampMs: number,
+  ) {
+    await this.#enlist({ topic, partition });
     return await this.#write({ topic, partition }, records, timestampMs);
   }
 
@@ -140,9 +144,11 @@ export class ProducerSession {
    * Whether the previous transaction wrote to this partition, in which case its marker may still be in
    * flight.
    */
-  hasJustWritten({ topic, partition }: Place): boolean {
+  previousTransactionWroteTo({ topic, partition }: TopicPartition): boolean {
     return (
-      this.#last?.places.some((place) => place.topic === topic && place.partition === partition) === true
+      this.#previousTransaction?.partitions.some(
+        (topicPartition) => topicPartition.topic === topic && topicPartition.partition === partition,
+      ) === true
     );
   }
 
@@ -150,8 +156,12 @@ export class ProducerSession {
    * Sends a batch of the previous transaction after it has ended, simulating a long-delayed request.
    * @throws RequestFailedError when the broker rejects it, as a correct broker does
    */
-  async produceLate(place: Place, records: readonly RecordIdentity[], timestampMs: number): Promise<void> {
-    await this.#write(place, records, timestampMs);
+  async produceLate(
+    topicPartition: TopicPartition,
+    records: readonly RecordIdentity[],
+    timestampMs: number,
+  ): Promise<void> {
+    await this.#write(topicPartition, records, timestampMs);
   }
 
   /**
@@ -159,14 +169,14 @@ export class ProducerSession {
    * an epoch per transaction, brokers must not apply them to the next transaction.
    */
   async repeatMarkers(): Promise<void> {
-    const last = this.#last;
+    const last = this.#previousTransaction;
     if (last === null || last.identity === null) return;
     const state = await this.#client.partitionOf(TRANSACTION_STATE_TOPIC, this.#transactionalId);
     if (state === null) return;
     const { identity } = last;
-    const repeated = last.places.map(({ topic, partition }) =>
-      this.#client.ask({
-        of: { kind: 'leader', topic, partition },
+    const repeated = last.partitions.map(({ topic, partition }) =>
+      this.#client.send({
+        destination: { kind: 'leader', topic, partition },
         call: WRITE_TXN_MARKERS,
         request: {
           markers: [
@@ -176,13 +186,13 @@ export class ProducerSession {
               transactionResult: last.isCommitted,
               topics: [{ name: topic, partitionIndexes: [partition] }],
               coordinatorEpoch: state.leaderEpoch,
-              transactionVersion: VERSION_WITH_NEW_EPOCHS,
+              transactionVersion: KIP_890_TRANSACTION_VERSION,
             },
           ],
         },
-        maxVersion: MARKERS_WITH_VERSION,
-        patienceMs: 0,
-        codeOf: ({ markers }) =>
+        maxVersion: WRITE_TXN_MARKERS_VERSION,
+        retryTimeoutMs: 0,
+        errorCodeOf: ({ markers }) =>
           markers[0]?.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
       }),
     );
@@ -195,33 +205,40 @@ export class ProducerSession {
    * @param batches the request is sent to the leader of the first batch's partition
    */
   async prepareStraggler(batches: readonly Batch[], timestampMs: number): Promise<Straggler> {
-    for (const { place } of batches) await this.#join(place);
-    const question = { ...this.#produceRequest(batches, timestampMs), patienceMs: 0 };
-    return (through) => through.ask(question);
+    for (const { topicPartition } of batches) await this.#enlist(topicPartition);
+    const request = { ...this.#produceRequest(batches, timestampMs), retryTimeoutMs: 0 };
+    return (client) => client.send(request);
   }
 
   /** Partitions that the open transaction has written to. */
-  get places(): readonly Place[] {
-    return this.#places.filter(({ topic }) => topic !== GROUP_METADATA_TOPIC);
+  get partitions(): readonly TopicPartition[] {
+    return this.#partitions.filter(({ topic }) => topic !== GROUP_METADATA_TOPIC);
   }
 
-  async #join(place: Place): Promise<void> {
-    if (this.#isFirstProtocol && !this.#added.has(`${place.topic}-${place.partition}`))
-      await this.#add(place);
-    if (!this.#places.some((known) => isSamePlace(known, place))) this.#places.push(place);
+  async #enlist(topicPartition: TopicPartition): Promise<void> {
+    if (this.#isLegacyProtocol && !this.#added.has(`${topicPartition.topic}-${topicPartition.partition}`))
+      await this.#addPartition(topicPartition);
+    if (!this.#partitions.some((known) => isSamePartition(known, topicPartition)))
+      this.#partitions.push(topicPartition);
   }
 
-  async #write(place: Place, records: readonly RecordIdentity[], timestampMs: number): Promise<number> {
-    const answer = await this.#client.ask(this.#produceRequest([{ place, records }], timestampMs));
-    return answer.responses[0]?.partitionResponses[0]?.baseOffset ?? -1;
+  async #write(
+    topicPartition: TopicPartition,
+    records: readonly RecordIdentity[],
+    timestampMs: number,
+  ): Promise<number> {
+    const response = await this.#client.send(
+      this.#produceRequest([{ topicPartition, records }], timestampMs),
+    );
+    return response.responses[0]?.partitionResponses[0]?.baseOffset ?? -1;
   }
 
   /** Builds a Produce request, consuming the next sequence numbers. */
   #produceRequest(
     batches: readonly Batch[],
     timestampMs: number,
-  ): Question<InputOf<typeof ProduceRequest>, ProduceResponse> {
-    const topicData = batches.map(({ place: { topic, partition }, records }) => {
+  ): RoutedRequest<InputOf<typeof ProduceRequest>, ProduceResponse> {
+    const topicData = batches.map(({ topicPartition: { topic, partition }, records }) => {
       const name = `${topic}-${partition}`;
       const baseSequence = this.#sequences.get(name) ?? 0;
       this.#sequences.set(name, baseSequence + records.length);
@@ -238,19 +255,19 @@ export class ProducerSession {
       return { name: topic, partitionData: [{ index: partition, records: buildBatch(input, COMPUTE) }] };
     });
     return {
-      of: { kind: 'leader', ...(batches[0] as Batch).place },
+      destination: { kind: 'leader', ...(batches[0] as Batch).topicPartition },
       call: PRODUCE,
       request: { transactionalId: this.#transactionalId, acks: -1, timeoutMs: PRODUCE_TIMEOUT_MS, topicData },
       maxVersion: this.#versions.produce,
-      patienceMs: this.#deliveryTimeoutMs,
-      codeOf: ({ responses }) =>
+      retryTimeoutMs: this.#deliveryTimeoutMs,
+      errorCodeOf: ({ responses }) =>
         responses[0]?.partitionResponses[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
     };
   }
 
-  async #add({ topic, partition }: Place): Promise<void> {
-    await this.#client.ask({
-      of: this.#coordinator,
+  async #addPartition({ topic, partition }: TopicPartition): Promise<void> {
+    await this.#client.send({
+      destination: this.#coordinator,
       call: ADD_PARTITIONS_TO_TXN,
       request: {
         transactions: [],
@@ -259,48 +276,48 @@ export class ProducerSession {
         v3AndBelowProducerEpoch: this.#identity.producerEpoch,
         v3AndBelowTopics: [{ name: topic, partitions: [partition] }],
       },
-      maxVersion: LAST_ADDITION_BY_CLIENTS,
-      codeOf: ({ resultsByTopicV3AndBelow: [result] }) =>
+      maxVersion: LAST_CLIENT_ADD_PARTITIONS_VERSION,
+      errorCodeOf: ({ resultsByTopicV3AndBelow: [result] }) =>
         result?.resultsByPartition[0]?.partitionErrorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
     });
     this.#added.add(`${topic}-${partition}`);
   }
 
   /** Adds a group's offset commit to the transaction. */
-  async sendOffset(place: GroupPlace, offset: number): Promise<void> {
-    const { group } = place;
+  async sendOffset(topicPartition: GroupTopicPartition, offset: number): Promise<void> {
+    const { group } = topicPartition;
     const transactionalId = this.#transactionalId;
-    if (this.#isFirstProtocol)
-      await this.#client.ask({
-        of: this.#coordinator,
+    if (this.#isLegacyProtocol)
+      await this.#client.send({
+        destination: this.#coordinator,
         call: ADD_OFFSETS_TO_TXN,
         request: { transactionalId, ...this.#identity, groupId: group },
         maxVersion: this.#versions.addOffsets,
-        codeOf: ({ errorCode }) => errorCode,
+        errorCodeOf: ({ errorCode }) => errorCode,
       });
     const offsets = await this.#client.partitionOf(GROUP_METADATA_TOPIC, group);
-    if (offsets !== null) this.#places.push(offsets);
-    await this.#client.ask(this.#offsetRequest(place, offset));
+    if (offsets !== null) this.#partitions.push(offsets);
+    await this.#client.send(this.#offsetRequest(topicPartition, offset));
   }
 
   /** Like `prepareStraggler`, for a retry of `sendOffset`. */
-  prepareOffsetStraggler(place: GroupPlace, offset: number): Straggler {
-    const question = { ...this.#offsetRequest(place, offset), patienceMs: 0 };
-    return (through) => through.ask(question);
+  prepareOffsetStraggler(topicPartition: GroupTopicPartition, offset: number): Straggler {
+    const request = { ...this.#offsetRequest(topicPartition, offset), retryTimeoutMs: 0 };
+    return (client) => client.send(request);
   }
 
   #offsetRequest(
-    { group, topic, partition }: GroupPlace,
+    { group, topic, partition }: GroupTopicPartition,
     offset: number,
-  ): Question<InputOf<typeof TxnOffsetCommitRequest>, TxnOffsetCommitResponse> {
+  ): RoutedRequest<InputOf<typeof TxnOffsetCommitRequest>, TxnOffsetCommitResponse> {
     const transactionalId = this.#transactionalId;
     const partitions = [{ partitionIndex: partition, committedOffset: offset, committedMetadata: '' }];
     return {
-      of: { kind: 'group', key: group },
+      destination: { kind: 'group', key: group },
       call: TXN_OFFSET_COMMIT,
       request: { transactionalId, groupId: group, ...this.#identity, topics: [{ name: topic, partitions }] },
       maxVersion: this.#versions.commitOffsets,
-      codeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+      errorCodeOf: ({ topics }) => topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
     };
   }
 
@@ -308,29 +325,29 @@ export class ProducerSession {
    * Commits or aborts the open transaction.
    * @param retryTimeoutMs see `RoutedRequest`
    */
-  async end(committed: boolean, patienceMs?: number): Promise<void> {
-    const answer = await this.#client.ask({
-      of: this.#coordinator,
+  async end(committed: boolean, retryTimeoutMs?: number): Promise<void> {
+    const response = await this.#client.send({
+      destination: this.#coordinator,
       call: END_TXN,
       request: { transactionalId: this.#transactionalId, ...this.#identity, committed },
       maxVersion: this.#versions.end,
-      patienceMs,
-      codeOf: ({ errorCode }) => errorCode,
+      retryTimeoutMs,
+      errorCodeOf: ({ errorCode }) => errorCode,
     });
     this.#added.clear();
     // After epoch exhaustion, the response has a new producer ID that differs from the one in the markers.
-    const isKnown = answer.producerId === this.#identity.producerId;
-    const { producerId, producerEpoch } = answer;
-    this.#last = {
-      places: this.#places,
+    const isSameProducerId = response.producerId === this.#identity.producerId;
+    const { producerId, producerEpoch } = response;
+    this.#previousTransaction = {
+      partitions: this.#partitions,
       isCommitted: committed,
-      identity: isKnown ? { producerId, producerEpoch } : null,
+      identity: isSameProducerId ? { producerId, producerEpoch } : null,
     };
-    this.#places = [];
-    if (!this.#isFirstProtocol) this.#become(answer);
+    this.#partitions = [];
+    if (!this.#isLegacyProtocol) this.#setIdentity(response);
   }
 
-  #become({ producerId, producerEpoch }: ProducerIdentity): void {
+  #setIdentity({ producerId, producerEpoch }: ProducerIdentity): void {
     if (producerEpoch === MAX_EPOCH)
       throw new Violation(
         'a producer can always be fenced',
@@ -339,7 +356,7 @@ export class ProducerSession {
     this.#identity = { producerId, producerEpoch };
     this.#sequences.clear();
     this.#added.clear();
-    this.#places = [];
+    this.#partitions = [];
   }
 
   get #coordinator() {
@@ -347,7 +364,9 @@ export class ProducerSession {
   }
 
   get #versions() {
-    return this.#isFirstProtocol ? { ...FIRST_PROTOCOL, produce: this.#oldProduceVersion } : SECOND_PROTOCOL;
+    return this.#isLegacyProtocol
+      ? { ...LEGACY_VERSIONS, produce: this.#legacyProduceVersion }
+      : KIP_890_VERSIONS;
   }
 }
 
@@ -356,19 +375,20 @@ export class ProducerSession {
  * offset.
  */
 export async function committedOffset(
-  client: PatientClient,
-  { group, topic, partition }: GroupPlace,
+  client: RetryingClient,
+  { group, topic, partition }: GroupTopicPartition,
 ): Promise<number> {
-  const answer = await client.ask({
-    of: { kind: 'group', key: group },
+  const response = await client.send({
+    destination: { kind: 'group', key: group },
     call: OFFSET_FETCH,
     request: {
       groupId: group,
       topics: [{ name: topic, partitionIndexes: [partition] }],
       requireStable: true,
     },
-    maxVersion: FETCH_WITH_STABLE,
-    codeOf: ({ errorCode, topics }) => errorCode || (topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE),
+    maxVersion: STABLE_OFFSET_FETCH_VERSION,
+    errorCodeOf: ({ errorCode, topics }) =>
+      errorCode || (topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE),
   });
-  return Math.max(0, answer.topics[0]?.partitions[0]?.committedOffset ?? 0);
+  return Math.max(0, response.topics[0]?.partitions[0]?.committedOffset ?? 0);
 }

@@ -1,6 +1,6 @@
 import { Admin } from '../../src/client/admin.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { type ClientHost, later } from '../replication/client-host.ts';
+import { type ClientHost, scheduleRandomly } from '../replication/client-host.ts';
 import type { ReplicatedTopicPlan } from '../replication/replication-scenario.ts';
 
 const CREATE_TIMEOUT_MS = 1_000;
@@ -39,7 +39,7 @@ export class TopicCreator {
   #createFrom(index: number): void {
     const topic = this.#plan.topics[index];
     if (topic === undefined) return;
-    later(this.#host, this.#plan.everyMs, () => {
+    scheduleRandomly(this.#host, this.#plan.everyMs, () => {
       if (this.#isStopped) return;
       this.#create(topic).catch((error: Error) => this.#host.world.fail(error));
       this.#createFrom(index + 1);

@@ -1,5 +1,5 @@
 /** The range of input offsets that a transaction consumed. Each offset belongs to exactly one transaction. */
-export interface Consumed {
+export interface ConsumedRange {
   readonly group: string;
   readonly from: number;
   /** Exclusive. This is the offset that the group commits. */
@@ -7,12 +7,12 @@ export interface Consumed {
 }
 
 /** A transaction as seen by its producer. */
-export interface TransactionFacts {
+export interface TransactionSummary {
   /** Unique within the run. */
   readonly id: number;
   /** The partition (`topic-partition`) and key of each record. */
   readonly records: readonly { readonly partition: string; readonly key: string }[];
-  readonly consumed: Consumed | null;
+  readonly consumed: ConsumedRange | null;
 }
 
 /** Events emitted by transactional producers. */
@@ -20,7 +20,7 @@ export type TransactionEvent =
   /**
    * A producer is about to request a commit. No record of the transaction may be visible before this event.
    */
-  | { readonly kind: 'commit-asked'; readonly transaction: TransactionFacts }
+  | { readonly kind: 'commit-asked'; readonly transaction: TransactionSummary }
   /**
    * The coordinator confirmed the commit, or rejected its first attempt, in which case it can never commit.
    */

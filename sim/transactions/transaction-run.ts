@@ -3,14 +3,14 @@ import { Reader } from '../replication/reader.ts';
 import { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { World } from '../world.ts';
 import { CommitFaults, type CommitStage } from './commit-faults.ts';
-import { ageProducers } from './old-producers.ts';
-import { PatientClient, Refusal } from './patient-client.ts';
-import { committedOffset, type GroupPlace, type Place } from './producer-session.ts';
+import { seedProducerEpochs } from './old-producers.ts';
+import { RetryingClient, RequestFailedError } from './patient-client.ts';
+import { committedOffset, type GroupTopicPartition, type TopicPartition } from './producer-session.ts';
 import { TopicCreator } from './topic-creator.ts';
 import type { TransactionScenario } from './transaction-scenario.ts';
 import { Transactor } from './transactor.ts';
 
-const WARM_UP_LIMIT_MS = 5_000;
+const WARM_UP_TIMEOUT_MS = 5_000;
 
 /**
  * Simulates transactions. Applications write to replicated partitions and commit or abort while nodes stop,
@@ -28,23 +28,26 @@ export class TransactionRun {
   readonly #auditor: ClientHost;
   /** Null outside the fault injection phase, and in runs without commit faults. */
   #commitFaults: CommitFaults | null = null;
-  #transactions = 0;
+  #lastTransactionId = 0;
 
   constructor(world: World, scenario: TransactionScenario) {
     this.#world = world;
     this.#scenario = scenario;
     const transactors = scenario.transactors.map(({ transactionalId, id }) => `${transactionalId}.${id}`);
     const readers = scenario.readers.map(
-      ({ topic, nearby }) => `reader-${topic}${nearby === undefined ? '' : '-nearby'}`,
+      ({ topic, rackAwareReaders }) => `reader-${topic}${rackAwareReaders === undefined ? '' : '-nearby'}`,
     );
-    const cluster = new ReplicatedCluster(world, scenario, scenario.promised, [...transactors, ...readers]);
+    const cluster = new ReplicatedCluster(world, scenario, scenario.durableTopics, [
+      ...transactors,
+      ...readers,
+    ]);
     this.#cluster = cluster;
     this.#admin = cluster.host('admin');
     this.#auditor = cluster.host('auditor');
     this.#creator = new TopicCreator(scenario.newTopics, cluster.host('creator'));
     const context = {
-      nextId: (): number => ++this.#transactions,
-      newestPlace: (): Place | null => {
+      nextId: (): number => ++this.#lastTransactionId,
+      newestPartition: (): TopicPartition | null => {
         const topic = this.#creator.created.at(-1);
         return topic === undefined ? null : { topic: topic.name, partition: 0 };
       },
@@ -62,12 +65,15 @@ export class TransactionRun {
     const { machines } = this.#cluster;
     await machines.start();
     await this.#cluster.createTopics(this.#admin);
-    await this.#ageProducers();
+    await this.#seedProducerEpochs();
     for (const client of [...this.#transactors, ...this.#readers]) client.start();
     if (this.#scenario.warmsUp)
-      await machines.drive(() => this.#transactors.some(({ committed }) => committed > 0), WARM_UP_LIMIT_MS);
+      await machines.drive(
+        () => this.#transactors.some(({ committed }) => committed > 0),
+        WARM_UP_TIMEOUT_MS,
+      );
     this.#creator.start();
-    machines.planFaults();
+    machines.scheduleFaults();
     const { commitFault } = this.#scenario;
     if (commitFault !== undefined)
       this.#commitFaults = new CommitFaults(this.#world, this.#cluster, commitFault);
@@ -79,10 +85,10 @@ export class TransactionRun {
     if (this.#world.failure === null) await this.#auditOffsets();
   }
 
-  async #ageProducers(): Promise<void> {
+  async #seedProducerEpochs(): Promise<void> {
     const { initialEpochs, statePartitions } = this.#scenario;
     let isDone = false;
-    ageProducers(this.#admin, initialEpochs, statePartitions).then(
+    seedProducerEpochs(this.#admin, initialEpochs, statePartitions).then(
       () => (isDone = true),
       (error: Error) => this.#world.fail(error),
     );
@@ -99,10 +105,10 @@ export class TransactionRun {
     this.#commitFaults?.stop();
     this.#commitFaults = null;
     await machines.heal();
-    const before = this.#committed();
+    const committedBefore = this.#commitCounts();
     await machines.expect(() => {
-      for (const [transactionalId, committed] of this.#committed())
-        if (committed === before.get(transactionalId))
+      for (const [transactionalId, committed] of this.#commitCounts())
+        if (committed === committedBefore.get(transactionalId))
           return `${transactionalId} has not committed a transaction`;
       return null;
     });
@@ -110,14 +116,18 @@ export class TransactionRun {
     await machines.expect(() => {
       const busy = this.#transactors.find(({ isFinished }) => !isFinished);
       if (busy !== undefined) return `${busy.name} has not finished`;
-      return this.#cluster.findOutOfSync() ?? this.#findUnstable() ?? this.#cluster.findBehind(this.#readers);
+      return (
+        this.#cluster.findOutOfSync() ??
+        this.#findOpenTransaction() ??
+        this.#cluster.findLaggingReader(this.#readers)
+      );
     });
     for (const client of [...this.#transactors, ...this.#readers]) client.stop();
-    await machines.expect(() => this.#cluster.watch.findUnequal());
+    await machines.expect(() => this.#cluster.monitor.findDivergence());
   }
 
   /** Returns the number of acknowledged commits per transactional ID. */
-  #committed(): Map<string, number> {
+  #commitCounts(): Map<string, number> {
     const committed = new Map<string, number>();
     for (const { plan, committed: count } of this.#transactors)
       committed.set(plan.transactionalId, (committed.get(plan.transactionalId) ?? 0) + count);
@@ -125,10 +135,10 @@ export class TransactionRun {
   }
 
   /** Describes a partition that still has an open transaction, or returns null if there is none. */
-  #findUnstable(): string | null {
-    for (const topic of this.#cluster.watch.image?.topics.all() ?? [])
+  #findOpenTransaction(): string | null {
+    for (const topic of this.#cluster.monitor.image?.topics.all() ?? [])
       for (const [id, { leader }] of topic.partitions) {
-        const node = this.#cluster.machines.nodes.find((one) => one.id === leader);
+        const node = this.#cluster.machines.nodes.find((candidate) => candidate.id === leader);
         const partition = node?.machine.broker?.partition(topic.name, id) ?? null;
         if (partition === null) return `leader ${leader} does not host ${topic.name}-${id}`;
         const { lastStableOffset, highWatermark } = partition;
@@ -142,19 +152,19 @@ export class TransactionRun {
   }
 
   async #auditOffsets(): Promise<void> {
-    const places = new Map<string, GroupPlace>();
-    for (const { input } of this.#scenario.transactors) if (input !== null) places.set(input.group, input);
-    const client = new PatientClient(this.#auditor);
+    const inputs = new Map<string, GroupTopicPartition>();
+    for (const { input } of this.#scenario.transactors) if (input !== null) inputs.set(input.group, input);
+    const client = new RetryingClient(this.#auditor);
     const groups = new Map<string, number>();
-    for (const [group, place] of places)
-      committedOffset(client, place).then(
+    for (const [group, input] of inputs)
+      committedOffset(client, input).then(
         (offset) => groups.set(group, offset),
         (error: Error) => {
-          if (!(error instanceof Refusal)) this.#world.fail(error);
+          if (!(error instanceof RequestFailedError)) this.#world.fail(error);
         },
       );
     await this.#cluster.machines.expect(() =>
-      groups.size < places.size ? 'cannot fetch the committed offsets of all groups' : null,
+      groups.size < inputs.size ? 'cannot fetch the committed offsets of all groups' : null,
     );
     client.close();
     if (this.#world.failure === null) this.#world.emit({ kind: 'offsets-audited', groups });

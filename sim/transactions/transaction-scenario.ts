@@ -12,7 +12,7 @@ import {
   REPLICATION_FACTOR,
 } from '../replication/replication-scenario.ts';
 import { COMMIT_FAULTS, type CommitFault } from './commit-faults.ts';
-import type { Place } from './producer-session.ts';
+import type { TopicPartition } from './producer-session.ts';
 import type { NewTopicsPlan } from './topic-creator.ts';
 import type { TransactorPlan } from './transactor.ts';
 
@@ -22,18 +22,18 @@ export const TRANSACTION_SCENARIO = 'transactions' as const;
 const INPUT = 'in';
 const OUTPUT = 'out';
 const STATE_TOPICS = ['__consumer_offsets', '__transaction_state'] as const;
-const VERSION_WITH_SECOND_PROTOCOL = 2;
+const KIP_890_TRANSACTION_VERSION = 2;
 const GRAY_SHARE = 0.3;
 const COMMIT_FAULTS_SHARE = 0.25;
-const NO_OUTAGES = { stopEveryMs: 0, cutEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
-const MOST_NEW_TOPICS = 20;
+const NO_OUTAGES = { stopEveryMs: 0, partitionEveryMs: 0, isolateEveryMs: 0, freezeEveryMs: 0 } as const;
+const MAX_NEW_TOPICS = 20;
 /** The highest epoch that can be assigned to a producer. */
 const LAST_EPOCH = 0x7ffe;
 
 /** All parameters of a run, fixed before it starts. No acknowledged record may be lost in this scenario. */
 export interface TransactionScenario extends ReplicatedClusterPlan {
   /** `min.insync.replicas` of every topic. */
-  readonly promised: ReadonlyMap<string, number>;
+  readonly durableTopics: ReadonlyMap<string, number>;
   readonly transactors: readonly TransactorPlan[];
   readonly readers: readonly ReaderPlan[];
   readonly newTopics: NewTopicsPlan;
@@ -56,9 +56,9 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
   const minInsyncReplicas = losses === 'losses' ? 2 : random.between(1, 2);
   const hasElr = losses === 'losses' || random.chance(0.7);
   const version = random.pick([0, 1, 2, 2, 2, 2]);
-  const usual = drawFaults(losses, random);
+  const baseFaults = drawFaults(losses, random);
   const isGray = random.chance(GRAY_SHARE);
-  const faults = isGray ? withGrayFaults(usual, random) : usual;
+  const faults = isGray ? withGrayFaults(baseFaults, random) : baseFaults;
   const topics = [INPUT, OUTPUT].map((name) => ({
     name,
     partitions: random.between(1, 3),
@@ -66,7 +66,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     hasUncleanElections: false,
   }));
   const plan = { replicationFactor, offsetsMinInsyncReplicas: minInsyncReplicas, faults };
-  const newTopics = Array.from({ length: isGray || random.chance(0.5) ? MOST_NEW_TOPICS : 0 }, (_, i) => ({
+  const newTopics = Array.from({ length: isGray || random.chance(0.5) ? MAX_NEW_TOPICS : 0 }, (_, i) => ({
     name: `new-${i}`,
     partitions: 1,
     minInsyncReplicas,
@@ -90,7 +90,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': random.pick(['100', '1000']),
     },
     topics,
-    promised: new Map(
+    durableTopics: new Map(
       [INPUT, OUTPUT, ...STATE_TOPICS, ...newTopics.map(({ name }) => name)].map((name) => [
         name,
         minInsyncReplicas,
@@ -112,17 +112,19 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       maxWaitMs: random.pick([100, 500]),
       maxBytes: random.pick([1_000, 1_048_576]),
       pauseMs: random.pick([5, 50]),
-      isReset: false,
-      isCommitted: true,
+      resetsOffset: false,
+      readCommitted: true,
     })),
   };
-  const racked = drawRacks(scenario, random);
-  return random.chance(COMMIT_FAULTS_SHARE) ? withCommitFaults(racked, random.pick(COMMIT_FAULTS)) : racked;
+  const withRacks = drawRacks(scenario, random);
+  return random.chance(COMMIT_FAULTS_SHARE)
+    ? withCommitFaults(withRacks, random.pick(COMMIT_FAULTS))
+    : withRacks;
 }
 
 /** Injects faults during commits instead of at random times. Nodes lose no data. */
 function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFault): TransactionScenario {
-  const calm: TransactionScenario = {
+  const base: TransactionScenario = {
     ...scenario,
     commitFault,
     losses: 'kills',
@@ -132,15 +134,15 @@ function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFaul
   if (commitFault === 'coordinator-dies') {
     // Disable commit retries, which would reach the next coordinator before anything else could abort the
     // transaction.
-    return { ...calm, transactors: calm.transactors.map((plan) => ({ ...plan, commitPatienceMs: 0 })) };
+    return { ...base, transactors: base.transactors.map((plan) => ({ ...plan, commitRetryTimeoutMs: 0 })) };
   }
   // A single coordinator survives all faults but cannot append while any of its followers is out of sync.
   const settings = {
-    ...calm.settings,
+    ...base.settings,
     'transaction.state.log.num.partitions': '1',
     'transaction.state.log.min.isr': String(REPLICATION_FACTOR),
   };
-  return { ...calm, statePartitions: 1, settings };
+  return { ...base, statePartitions: 1, settings };
 }
 
 /**
@@ -173,38 +175,38 @@ function drawTransactors(
   version: number,
   random: Random,
 ): TransactorPlan[] {
-  const places = topics.flatMap(({ name, partitions }) =>
-    Array.from({ length: partitions }, (_, partition): Place => ({ topic: name, partition })),
+  const allPartitions = topics.flatMap(({ name, partitions }) =>
+    Array.from({ length: partitions }, (_, partition): TopicPartition => ({ topic: name, partition })),
   );
   const plans: TransactorPlan[] = [];
   const add = (
     transactionalId: string,
-    of: Pick<TransactorPlan, 'outputs' | 'input' | 'fetchesInput'>,
+    workload: Pick<TransactorPlan, 'outputs' | 'input' | 'fetchesInput'>,
   ): void => {
-    const rivals = random.pick([1, 1, 2]);
-    for (let i = 0; i < rivals; i++)
+    const instances = random.pick([1, 1, 2]);
+    for (let i = 0; i < instances; i++)
       plans.push({
         id: plans.length,
         transactionalId,
-        isFirstProtocol: version < VERSION_WITH_SECOND_PROTOCOL || random.chance(0.3),
-        oldProduceVersion: random.pick([7, 9, 11]),
+        isLegacyProtocol: version < KIP_890_TRANSACTION_VERSION || random.chance(0.3),
+        legacyProduceVersion: random.pick([7, 9, 11]),
         deliveryTimeoutMs: random.pick([500, 6_000]),
         timeoutMs: random.pick([500, 2_000, 6_000]),
-        ...of,
+        ...workload,
         pauseMs: random.pick([1, 10, 50]),
         burst: random.pick([1, 5]),
         abortShare: random.pick([0.1, 0.4]),
         stragglerShare: random.pick([0, 0.5, 1]),
         newTopicShare: random.pick([0.3, 1]),
-        vanishShare: random.pick([0.02, 0.1, 0.2]),
+        crashShare: random.pick([0.02, 0.1, 0.2]),
       });
   };
   // All groups share one partition of `__consumer_offsets`.
   for (let i = random.between(1, 4); i > 0; i--) {
     const input = random.chance(0.6) ? { group: `writer-${i}`, topic: OUTPUT, partition: 0 } : null;
-    add(`writer-${i}`, { outputs: places, input, fetchesInput: false });
+    add(`writer-${i}`, { outputs: allPartitions, input, fetchesInput: false });
   }
-  const outputs = places.filter(({ topic }) => topic === OUTPUT);
+  const outputs = allPartitions.filter(({ topic }) => topic === OUTPUT);
   add('loop', { outputs, input: { group: 'loop', topic: INPUT, partition: 0 }, fetchesInput: true });
   return plans;
 }

@@ -4,28 +4,28 @@ import type { ProducerIdentity } from '../../src/coordinator/transaction/transac
 import { parseRecordKey, type RecordIdentity, recordKey } from '../events.ts';
 import type { ClientHost } from '../replication/client-host.ts';
 import type { CommitStage } from './commit-faults.ts';
-import { PatientClient, Refusal } from './patient-client.ts';
+import { RetryingClient, RequestFailedError } from './patient-client.ts';
 import {
   type Batch,
   committedOffset,
-  type GroupPlace,
-  isSamePlace,
-  type Place,
+  type GroupTopicPartition,
+  isSamePartition,
+  type TopicPartition,
   type ProducerPlan,
   ProducerSession,
   type Straggler,
 } from './producer-session.ts';
-import type { Consumed } from './transaction-events.ts';
+import type { ConsumedRange } from './transaction-events.ts';
 
 export interface TransactorPlan extends ProducerPlan {
   /** Producer ID used in the record keys. */
   readonly id: number;
   readonly timeoutMs: number;
-  readonly outputs: readonly Place[];
+  readonly outputs: readonly TopicPartition[];
   /**
    * The partition whose offsets are committed in each transaction, or null for a produce-only application.
    */
-  readonly input: GroupPlace | null;
+  readonly input: GroupTopicPartition | null;
   /** If false, the offset of `input` is advanced by one per transaction without fetching. */
   readonly fetchesInput: boolean;
   /** Fraction of transactions that also write to the newest topic. */
@@ -42,11 +42,11 @@ export interface TransactorPlan extends ProducerPlan {
    * Fraction of transactions during which the application crashes with requests in flight. It restarts either
    * immediately or after about the transaction timeout.
    */
-  readonly vanishShare: number;
+  readonly crashShare: number;
   /**
    * How long a commit is retried before the application restarts. Defaults to the timeout of other requests.
    */
-  readonly commitPatienceMs?: number;
+  readonly commitRetryTimeoutMs?: number;
 }
 
 /** State shared by all transactors in a run. */
@@ -54,12 +54,12 @@ export interface TransactorContext {
   /** Allocates the next transaction number. */
   readonly nextId: () => number;
   /** Returns a partition of the most recently created topic, or null if none has been created yet. */
-  readonly newestPlace: () => Place | null;
+  readonly newestPartition: () => TopicPartition | null;
   /** Called before EndTxn is sent for a commit, and after it has succeeded. */
   readonly onCommit: (transactionalId: string, stage: CommitStage) => void;
 }
 
-interface Written {
+interface WrittenRecord {
   readonly partition: string;
   readonly offset: number;
   readonly record: RecordIdentity;
@@ -69,23 +69,23 @@ interface Written {
  * Initial restart backoff. It doubles with each consecutive failure, because competing producers would
  * otherwise fence each other forever.
  */
-const RESTART_MS = 150;
+const RESTART_BACKOFF_MS = 150;
 const MAX_DOUBLINGS = 5;
 const POLL_MS = 200;
-const MOST_BATCHES = 4;
+const MAX_BATCHES = 4;
 /** Fraction of transactions that are followed by a delayed batch or marker. */
 const LATE_SHARE = 0.1;
 /** Delay by which the next transaction is open, or about to be. */
 const LATE_MS = 50;
 /** Matches `max.in.flight.requests.per.connection`. */
-const MOST_STRAGGLERS = 5;
+const MAX_STRAGGLERS = 5;
 /** Mean gaps between stragglers, chosen so that together they span the duration of an abort. */
 const STRAGGLER_GAPS_MS = [1, 2, 5] as const;
 
 /** The application crashed with an open transaction. */
-class Vanished extends Error {}
+class SimulatedCrash extends Error {}
 /** The producer needs a new epoch before its next transaction. */
-class EpochSpoiled extends Error {}
+class EpochBumpRequired extends Error {}
 
 /**
  * An application that writes to several partitions per transaction, optionally as a consume-transform-produce
@@ -94,15 +94,15 @@ class EpochSpoiled extends Error {}
 export class Transactor {
   readonly plan: TransactorPlan;
   readonly #host: ClientHost;
-  readonly #client: PatientClient;
+  readonly #client: RetryingClient;
   /** Sends stragglers over separate connections. */
-  readonly #secondClient: PatientClient;
+  readonly #stragglerClient: RetryingClient;
   readonly #consumer: Consumer;
   readonly #context: TransactorContext;
   /** The next record number for each partition. */
-  readonly #numbers = new Map<string, number>();
+  readonly #nextRecordNumbers = new Map<string, number>();
   /** The identity to resume with when restarting without having been fenced. */
-  #former: ProducerIdentity | null = null;
+  #previousIdentity: ProducerIdentity | null = null;
   /** Consecutive failures since the last commit. */
   #failures = 0;
   #isFinishing = false;
@@ -116,8 +116,8 @@ export class Transactor {
     this.plan = plan;
     this.#host = host;
     this.#context = context;
-    this.#secondClient = new PatientClient(host);
-    this.#client = new PatientClient(host);
+    this.#stragglerClient = new RetryingClient(host);
+    this.#client = new RetryingClient(host);
     this.#consumer = new Consumer(host.ports, {
       ...host.options,
       isolationLevel: 'read_committed',
@@ -142,7 +142,7 @@ export class Transactor {
   stop(): void {
     this.#isStopped = true;
     this.#client.close();
-    this.#secondClient.close();
+    this.#stragglerClient.close();
     this.#consumer.close();
   }
 
@@ -152,45 +152,48 @@ export class Transactor {
       try {
         await this.#runSession();
       } catch (error) {
-        if (error instanceof EpochSpoiled) continue;
-        const isKnown = error instanceof Refusal || error instanceof Vanished || error instanceof ClientError;
-        if (!isKnown) throw error;
+        if (error instanceof EpochBumpRequired) continue;
+        const isExpected =
+          error instanceof RequestFailedError ||
+          error instanceof SimulatedCrash ||
+          error instanceof ClientError;
+        if (!isExpected) throw error;
         world.note(`${this.name} restarts: ${error.message}`);
-        if (error instanceof Vanished)
-          await this.#client.pause(this.#host.random.chance(0.5) ? this.plan.timeoutMs : 1);
-        else await this.#client.pause(RESTART_MS * 2 ** Math.min(this.#failures++, MAX_DOUBLINGS));
+        if (error instanceof SimulatedCrash)
+          await this.#client.sleep(this.#host.random.chance(0.5) ? this.plan.timeoutMs : 1);
+        else await this.#client.sleep(RESTART_BACKOFF_MS * 2 ** Math.min(this.#failures++, MAX_DOUBLINGS));
       }
     }
     this.isFinished = true;
   }
 
   async #runSession(): Promise<void> {
-    const { transactionalId, isFirstProtocol, timeoutMs, input, pauseMs } = this.plan;
+    const { transactionalId, isLegacyProtocol, timeoutMs, input, pauseMs } = this.plan;
     const session = new ProducerSession(this.#client, this.plan);
-    const former = this.#former;
-    this.#former = null;
-    await session.begin(timeoutMs, former);
+    const previousIdentity = this.#previousIdentity;
+    this.#previousIdentity = null;
+    await session.initialize(timeoutMs, previousIdentity);
     const { producerId, producerEpoch } = session.identity;
     this.#host.world.note(
       `${this.name} is producer ${producerId}, epoch ${producerEpoch}, of ${transactionalId}`,
     );
     while (!this.#isFinishing && !this.#isStopped) {
-      const unanswered = this.#client.unanswered;
-      const consumed = input === null ? null : await this.#read(input);
+      const lostResponsesBefore = this.#client.lostResponses;
+      const consumed = input === null ? null : await this.#consume(input);
       if (consumed === null || consumed.to > consumed.from) await this.#runTransaction(session, consumed);
       const isLate = this.#host.random.chance(LATE_SHARE);
-      if (isLate) await this.#comeLate(session);
+      if (isLate) await this.#sendDelayedRequest(session);
       // With the legacy protocol, a request that is still in flight could land in the next transaction.
-      if (isFirstProtocol && (isLate || this.#client.unanswered > unanswered)) {
-        this.#former = session.identity;
+      if (isLegacyProtocol && (isLate || this.#client.lostResponses > lostResponsesBefore)) {
+        this.#previousIdentity = session.identity;
         return;
       }
-      await this.#client.pause(pauseMs);
+      await this.#client.sleep(pauseMs);
     }
   }
 
   /** Consumes from the group's committed offset. */
-  async #read(input: GroupPlace): Promise<Consumed> {
+  async #consume(input: GroupTopicPartition): Promise<ConsumedRange> {
     const { topic, partition, group } = input;
     const from = await committedOffset(this.#client, input);
     if (!this.plan.fetchesInput) return { group, from, to: from + 1 };
@@ -207,25 +210,25 @@ export class Transactor {
     return { group, from, to: last + 1 };
   }
 
-  async #runTransaction(session: ProducerSession, consumed: Consumed | null): Promise<void> {
+  async #runTransaction(session: ProducerSession, consumed: ConsumedRange | null): Promise<void> {
     const { random } = this.#host;
-    const { abortShare, vanishShare, input } = this.plan;
+    const { abortShare, crashShare, input } = this.plan;
     const writing = this.#write(session);
-    if (random.chance(vanishShare)) {
-      writing.catch((error: Error) => this.#ignoreRefusal('request failed after a crash', error));
-      throw new Vanished('crashed during a transaction');
+    if (random.chance(crashShare)) {
+      writing.catch((error: Error) => this.#ignoreRequestFailure('request failed after a crash', error));
+      throw new SimulatedCrash('crashed during a transaction');
     }
-    let written: Written[];
+    let written: WrittenRecord[];
     try {
       written = await writing;
       if (input !== null && consumed !== null) await session.sendOffset(input, consumed.to);
     } catch (error) {
-      if (!(error instanceof Refusal)) throw error;
+      if (!(error instanceof RequestFailedError)) throw error;
       this.#host.world.note(`${this.name} aborts: ${error.message}`);
       await session.end(false);
       // Requests that were already sent may still arrive.
-      if (this.plan.isFirstProtocol) this.#former = session.identity;
-      if (this.plan.isFirstProtocol) throw error;
+      if (this.plan.isLegacyProtocol) this.#previousIdentity = session.identity;
+      if (this.plan.isLegacyProtocol) throw error;
       return;
     }
     if (!random.chance(abortShare)) await this.#commit(session, written, consumed);
@@ -234,14 +237,17 @@ export class Transactor {
   }
 
   /** Aborts without waiting for the last requests. Each must either land before the marker or be rejected. */
-  async #abortWithStragglers(session: ProducerSession, consumed: Consumed | null): Promise<void> {
+  async #abortWithStragglers(session: ProducerSession, consumed: ConsumedRange | null): Promise<void> {
     const { random, world } = this.#host;
-    const place = random.pick(session.places);
+    const topicPartition = random.pick(session.partitions);
     const sends: Straggler[] = [];
-    for (let i = random.between(1, MOST_STRAGGLERS); i > 0; i--) {
+    for (let i = random.between(1, MAX_STRAGGLERS); i > 0; i--) {
       const other = random.pick(this.plan.outputs);
-      const places = isSamePlace(place, other) || random.chance(0.5) ? [place] : [place, other];
-      const batches = places.map((one) => this.#nextBatch(one, 1));
+      const partitions =
+        isSamePartition(topicPartition, other) || random.chance(0.5)
+          ? [topicPartition]
+          : [topicPartition, other];
+      const batches = partitions.map((target) => this.#nextBatch(target, 1));
       sends.push(await session.prepareStraggler(batches, world.clock.wallMs()));
     }
     const { input } = this.plan;
@@ -251,32 +257,32 @@ export class Transactor {
     let sent = Promise.resolve();
     for (const send of sends)
       sent = sent
-        .then(() => this.#client.pause(gapMs))
+        .then(() => this.#client.sleep(gapMs))
         .then(
           () =>
-            void send(this.#secondClient).catch((error: Error) =>
-              this.#ignoreRefusal('straggler failed', error),
+            void send(this.#stragglerClient).catch((error: Error) =>
+              this.#ignoreRequestFailure('straggler failed', error),
             ),
         );
     await Promise.all([session.end(false), sent]);
-    if (!this.plan.isFirstProtocol) return;
+    if (!this.plan.isLegacyProtocol) return;
     // Only a new epoch keeps the stragglers out of the next transaction.
-    this.#former = session.identity;
-    throw new EpochSpoiled('aborted with requests in flight');
+    this.#previousIdentity = session.identity;
+    throw new EpochBumpRequired('aborted with requests in flight');
   }
 
-  #ignoreRefusal(what: string, error: Error): void {
+  #ignoreRequestFailure(description: string, error: Error): void {
     const { world } = this.#host;
-    if (error instanceof Refusal) world.note(`${this.name} ${what}: ${error.message}`);
+    if (error instanceof RequestFailedError) world.note(`${this.name} ${description}: ${error.message}`);
     else world.fail(error);
   }
 
-  #nextBatch(place: Place, count: number): Batch {
-    const name = `${place.topic}-${place.partition}`;
-    const first = this.#numbers.get(name) ?? 0;
-    this.#numbers.set(name, first + count);
+  #nextBatch(topicPartition: TopicPartition, count: number): Batch {
+    const name = `${topicPartition.topic}-${topicPartition.partition}`;
+    const first = this.#nextRecordNumbers.get(name) ?? 0;
+    this.#nextRecordNumbers.set(name, first + count);
     return {
-      place,
+      topicPartition,
       records: Array.from({ length: count }, (_, i) => ({ producer: this.plan.id, number: first + i })),
     };
   }
@@ -286,34 +292,36 @@ export class Transactor {
    * batch is indistinguishable from the earlier ones until the marker arrives, so it goes to a partition that
    * the transaction did not write to.
    */
-  async #comeLate(session: ProducerSession): Promise<void> {
+  async #sendDelayedRequest(session: ProducerSession): Promise<void> {
     const { world, random } = this.#host;
-    const unlessRefused = (error: Error): void => this.#ignoreRefusal('delayed request failed', error);
-    if (!this.plan.isFirstProtocol) {
-      const repeated = this.#client.pause(LATE_MS).then(() => session.repeatMarkers());
-      repeated.catch(unlessRefused);
+    const onError = (error: Error): void => this.#ignoreRequestFailure('delayed request failed', error);
+    if (!this.plan.isLegacyProtocol) {
+      const repeated = this.#client.sleep(LATE_MS).then(() => session.repeatMarkers());
+      repeated.catch(onError);
       return;
     }
-    const places = this.plan.outputs.filter((place) => !session.hasJustWritten(place));
-    if (places.length === 0) return;
-    const { place, records } = this.#nextBatch(random.pick(places), 1);
-    await session.produceLate(place, records, world.clock.wallMs()).catch(unlessRefused);
+    const partitions = this.plan.outputs.filter(
+      (topicPartition) => !session.previousTransactionWroteTo(topicPartition),
+    );
+    if (partitions.length === 0) return;
+    const { topicPartition, records } = this.#nextBatch(random.pick(partitions), 1);
+    await session.produceLate(topicPartition, records, world.clock.wallMs()).catch(onError);
   }
 
   /** Writes to several partitions concurrently. */
-  async #write(session: ProducerSession): Promise<Written[]> {
+  async #write(session: ProducerSession): Promise<WrittenRecord[]> {
     const { random, world } = this.#host;
     const { outputs, burst } = this.plan;
-    const places = new Set(
-      Array.from({ length: random.between(1, MOST_BATCHES) }, () => random.pick(outputs)),
+    const partitions = new Set(
+      Array.from({ length: random.between(1, MAX_BATCHES) }, () => random.pick(outputs)),
     );
-    const newest = this.#context.newestPlace();
-    if (newest !== null && random.chance(this.plan.newTopicShare)) places.add(newest);
+    const newest = this.#context.newestPartition();
+    if (newest !== null && random.chance(this.plan.newTopicShare)) partitions.add(newest);
     const outcomes = await Promise.allSettled(
-      [...places].map(async (place): Promise<Written[]> => {
-        const partition = `${place.topic}-${place.partition}`;
-        const { records } = this.#nextBatch(place, random.between(1, burst));
-        const offset = await session.produce(place, records, world.clock.wallMs());
+      [...partitions].map(async (topicPartition): Promise<WrittenRecord[]> => {
+        const partition = `${topicPartition.topic}-${topicPartition.partition}`;
+        const { records } = this.#nextBatch(topicPartition, random.between(1, burst));
+        const offset = await session.produce(topicPartition, records, world.clock.wallMs());
         return records.map((record, i) => ({ partition, record, offset: offset < 0 ? -1 : offset + i }));
       }),
     );
@@ -325,19 +333,19 @@ export class Transactor {
 
   async #commit(
     session: ProducerSession,
-    written: readonly Written[],
-    consumed: Consumed | null,
+    written: readonly WrittenRecord[],
+    consumed: ConsumedRange | null,
   ): Promise<void> {
     const { world } = this.#host;
     const id = this.#context.nextId();
     const records = written.map(({ partition, record }) => ({ partition, key: recordKey(record) }));
     world.emit({ kind: 'commit-asked', transaction: { id, records, consumed } });
-    const { transactionalId, commitPatienceMs } = this.plan;
+    const { transactionalId, commitRetryTimeoutMs } = this.plan;
     this.#context.onCommit(transactionalId, 'requested');
     try {
-      await session.end(true, commitPatienceMs);
+      await session.end(true, commitRetryTimeoutMs);
     } catch (error) {
-      if (error instanceof Refusal && error.isFirst)
+      if (error instanceof RequestFailedError && error.isFirstAttempt)
         world.emit({ kind: 'commit-told', id, isCommitted: false });
       throw error;
     }

@@ -5,16 +5,16 @@ import { VirtualClock } from './clock.ts';
 
 test('events run in time order, with ties broken by scheduling order', () => {
   fc.assert(
-    fc.property(fc.array(fc.record({ atMs: fc.nat(20), cancelled: fc.boolean() })), (events) => {
+    fc.property(fc.array(fc.record({ atMs: fc.nat(20), canceled: fc.boolean() })), (events) => {
       const clock = new VirtualClock();
       const ran: number[] = [];
       const handles = events.map((event, index) => clock.schedule(event.atMs, () => ran.push(index)));
       events.forEach((event, index) => {
-        if (event.cancelled) clock.cancel(handles[index] as object);
+        if (event.canceled) clock.cancel(handles[index] as object);
       });
       const expected = events
         .map((event, index) => ({ ...event, index }))
-        .filter((event) => !event.cancelled)
+        .filter((event) => !event.canceled)
         .sort((a, b) => a.atMs - b.atMs || a.index - b.index)
         .map((event) => event.index);
       assert.equal(clock.pendingEvents, expected.length);

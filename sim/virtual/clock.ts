@@ -29,7 +29,7 @@ export class VirtualClock implements Clock {
 
   /** Number of scheduled events, excluding canceled ones. */
   get pendingEvents(): number {
-    return this.#queue.live;
+    return this.#queue.pendingCount;
   }
 
   wallMs(): number {
@@ -58,7 +58,7 @@ export class VirtualClock implements Clock {
    */
   step(): boolean {
     assert(!this.#running, 'an event must not step the clock');
-    const event = this.#queue.take();
+    const event = this.#queue.pop();
     if (event === null) return false;
     assert(event.atMs >= this.#nowMs, 'virtual time must not go backward');
     this.#nowMs = event.atMs;
@@ -78,7 +78,7 @@ export class VirtualClock implements Clock {
    */
   runUntil(timeMs: number): number {
     const before = this.#eventsRun;
-    for (let next = this.#queue.first(); next !== null && next.atMs <= timeMs; next = this.#queue.first()) {
+    for (let next = this.#queue.peek(); next !== null && next.atMs <= timeMs; next = this.#queue.peek()) {
       this.step();
     }
     if (Number.isFinite(timeMs)) this.#nowMs = Math.max(this.#nowMs, timeMs);
@@ -98,7 +98,7 @@ export class VirtualClock implements Clock {
   runUntilTrue(condition: () => boolean, limitMs = 60_000): boolean {
     const endMs = this.#nowMs + limitMs;
     while (!condition()) {
-      const next = this.#queue.first();
+      const next = this.#queue.peek();
       if (next === null || next.atMs > endMs) return false;
       this.step();
     }
@@ -110,9 +110,9 @@ export class VirtualClock implements Clock {
    * @returns the number of events run
    */
   runUntilIdle(maxEvents = 1_000_000): number {
-    let run = 0;
-    while (this.step()) assert(++run <= maxEvents, 'the event queue did not become idle');
-    return run;
+    let count = 0;
+    while (this.step()) assert(++count <= maxEvents, 'the event queue did not become idle');
+    return count;
   }
 
   /**
@@ -122,13 +122,13 @@ export class VirtualClock implements Clock {
   async driveUntilTrue(condition: () => boolean, limitMs = 60_000): Promise<boolean> {
     const endMs = this.#nowMs + limitMs;
     for (let idle = 0; ; ) {
-      await new PromiseRounds();
+      await new MicrotaskDelay();
       if (condition()) return true;
-      const next = this.#queue.first();
+      const next = this.#queue.peek();
       if (next !== null && next.atMs <= endMs) {
         idle = 0;
         this.step();
-      } else if (++idle > IDLE_TURNS) return false;
+      } else if (++idle > MAX_IDLE_WAITS) return false;
     }
   }
 
@@ -156,21 +156,21 @@ export class VirtualClock implements Clock {
 }
 
 /** Number of microtask rounds between two events. */
-const PROMISE_ROUNDS = 8;
+const MICROTASK_ROUNDS = 8;
 /** Number of extra waits once no event is pending, because a long promise chain may still be settling. */
-const IDLE_TURNS = 32;
+const MAX_IDLE_WAITS = 32;
 
 /**
  * A thenable that resolves after `MICROTASK_ROUNDS` microtask rounds. Each round resolves the same promise
  * with this object again. Allocating a promise per round would cost more than the event itself, especially
  * under Node's test runner, which tracks every promise.
  */
-class PromiseRounds {
-  #left = PROMISE_ROUNDS;
+class MicrotaskDelay {
+  #remaining = MICROTASK_ROUNDS;
 
   // oxlint-disable-next-line unicorn/no-thenable -- being awaited is all that it is for
   then(resolve: (value: unknown) => void): void {
-    resolve(--this.#left > 0 ? this : undefined);
+    resolve(--this.#remaining > 0 ? this : undefined);
   }
 }
 
@@ -225,23 +225,23 @@ interface Event {
 /** A binary heap ordered by (time, sequence). Canceled events are removed lazily when they reach the top. */
 class EventQueue {
   readonly #heap: Event[] = [];
-  live = 0;
+  pendingCount = 0;
 
   add(atMs: number, sequence: number, callback: () => void): Event {
     const event: Event = { atMs, sequence, callback, state: 'waiting' };
     this.#heap.push(event);
-    this.#up(this.#heap.length - 1);
-    this.live++;
+    this.#siftUp(this.#heap.length - 1);
+    this.pendingCount++;
     return event;
   }
 
   cancel(event: Event): void {
     if (event.state !== 'waiting') return;
     event.state = 'canceled';
-    this.live--;
+    this.pendingCount--;
   }
 
-  first(): Event | null {
+  peek(): Event | null {
     for (;;) {
       const top = this.#heap[0];
       if (top === undefined) return null;
@@ -250,12 +250,12 @@ class EventQueue {
     }
   }
 
-  take(): Event | null {
-    const top = this.first();
+  pop(): Event | null {
+    const top = this.peek();
     if (top === null) return null;
     this.#removeTop();
     top.state = 'done';
-    this.live--;
+    this.pendingCount--;
     return top;
   }
 
@@ -263,35 +263,35 @@ class EventQueue {
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     this.#heap[0] = last;
-    this.#down(0);
+    this.#siftDown(0);
   }
 
-  #up(index: number): void {
+  #siftUp(index: number): void {
     const heap = this.#heap;
     const event = heap[index] as Event;
-    let at = index;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
+    let slot = index;
+    while (slot > 0) {
+      const parent = (slot - 1) >> 1;
       if (!isBefore(event, heap[parent] as Event)) break;
-      heap[at] = heap[parent] as Event;
-      at = parent;
+      heap[slot] = heap[parent] as Event;
+      slot = parent;
     }
-    heap[at] = event;
+    heap[slot] = event;
   }
 
-  #down(index: number): void {
+  #siftDown(index: number): void {
     const heap = this.#heap;
     const event = heap[index] as Event;
-    let at = index;
+    let slot = index;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * slot + 1;
       if (child >= heap.length) break;
       if (child + 1 < heap.length && isBefore(heap[child + 1] as Event, heap[child] as Event)) child++;
       if (!isBefore(heap[child] as Event, event)) break;
-      heap[at] = heap[child] as Event;
-      at = child;
+      heap[slot] = heap[child] as Event;
+      slot = child;
     }
-    heap[at] = event;
+    heap[slot] = event;
   }
 }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../src/io/clock.ts';
 import { type CompressionCodec, type ComputeCallback, ComputeError } from '../../src/io/compute.ts';
 import { AddonCompute } from '../../src/io/node/addon/compute.ts';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
-import { compressNow, decompressNow } from '../../src/io/node/compression.ts';
+import { compressSync, decompressSync } from '../../src/io/node/compression.ts';
 import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 
 /** Inputs up to this size are processed inline, as in the real implementations. */
@@ -44,7 +44,7 @@ export class VirtualCompute extends FastCompute {
     done: ComputeCallback,
   ): void {
     // Reading the input at completion time exposes callers that modify it too early.
-    this.#after(end - start, () => decompressNow(codec, buffer.subarray(start, end), maxOutputBytes), done);
+    this.#submit(end - start, () => decompressSync(codec, buffer.subarray(start, end), maxOutputBytes), done);
   }
 
   override compress(
@@ -53,16 +53,16 @@ export class VirtualCompute extends FastCompute {
     level: number | null,
     done: ComputeCallback,
   ): void {
-    this.#after(input.length, () => compressNow(codec, input, level), done);
+    this.#submit(input.length, () => compressSync(codec, input, level), done);
   }
 
-  #after(inputBytes: number, work: () => Buffer, done: ComputeCallback): void {
+  #submit(inputBytes: number, work: () => Buffer, done: ComputeCallback): void {
     if (inputBytes <= INLINE_INPUT_BYTES) {
       run(work, done);
       return;
     }
-    const tookMs = (inputBytes / (1024 * 1024)) * MS_PER_MEGABYTE;
-    this.#clock.schedule(this.#clock.monotonicMs() + tookMs, () => run(work, done));
+    const durationMs = (inputBytes / (1024 * 1024)) * MS_PER_MEGABYTE;
+    this.#clock.schedule(this.#clock.monotonicMs() + durationMs, () => run(work, done));
   }
 }
 
@@ -76,7 +76,7 @@ export class InlineCompute extends FastCompute {
     maxOutputBytes: number,
     done: ComputeCallback,
   ): void {
-    run(() => decompressNow(codec, buffer.subarray(start, end), maxOutputBytes), done);
+    run(() => decompressSync(codec, buffer.subarray(start, end), maxOutputBytes), done);
   }
 }
 

@@ -7,7 +7,7 @@ interface Change {
   readonly position: number;
   readonly end: number;
   /** Previous contents of the range, up to the old file size. The remainder is implicitly zero. */
-  readonly before: Buffer | null;
+  readonly previousBytes: Buffer | null;
   readonly sizeBefore: number;
   readonly sizeAfter: number;
   readonly atMs: number;
@@ -50,7 +50,7 @@ export class FileContent {
     assert(position <= this.#size, 'a write must not leave a hole');
     const end = position + data.length;
     const sizeAfter = Math.max(this.#size, end);
-    this.#remember(position, end, sizeAfter, atMs);
+    this.#recordChange(position, end, sizeAfter, atMs);
     this.#reserve(end);
     data.copy(this.#bytes, position);
     this.#size = sizeAfter;
@@ -59,7 +59,7 @@ export class FileContent {
   /** Shrinks the file, or extends it with zeros. */
   truncate(sizeBytes: number, atMs: number): void {
     if (sizeBytes === this.#size) return;
-    this.#remember(Math.min(sizeBytes, this.#size), Math.max(sizeBytes, this.#size), sizeBytes, atMs);
+    this.#recordChange(Math.min(sizeBytes, this.#size), Math.max(sizeBytes, this.#size), sizeBytes, atMs);
     this.#setSize(sizeBytes);
   }
 
@@ -69,7 +69,7 @@ export class FileContent {
   }
 
   /** Marks the changes made before `mark` as durable. */
-  flushed(mark: number): void {
+  completeFlush(mark: number): void {
     const covered = mark - this.#firstSequence;
     if (covered <= 0) return;
     this.#changes.splice(0, covered);
@@ -80,7 +80,7 @@ export class FileContent {
   writeBack(timeMs: number): void {
     let covered = 0;
     while (covered < this.#changes.length && (this.#changes[covered] as Change).atMs < timeMs) covered++;
-    if (covered > 0) this.flushed(this.#firstSequence + covered);
+    if (covered > 0) this.completeFlush(this.#firstSequence + covered);
   }
 
   /** Simulates a power loss by undoing a random subset of the unflushed changes. */
@@ -88,10 +88,10 @@ export class FileContent {
     const count = this.#changes.length;
     if (count === 0) return;
     const granuleBytes = random.chance(0.5) ? SECTOR_BYTES : PAGE_BYTES;
-    const way = random.below(8);
-    if (way === 0) this.#takeBackTo(0);
-    else if (way <= 4) this.#tearOne(random, random.below(count), granuleBytes);
-    else if (way <= 6) this.#scatter(random, granuleBytes);
+    const roll = random.below(8);
+    if (roll === 0) this.#undoTo(0);
+    else if (roll <= 4) this.#tearWrite(random, random.below(count), granuleBytes);
+    else if (roll <= 6) this.#reorderWrites(random, granuleBytes);
     this.#firstSequence += count;
     this.#changes = [];
   }
@@ -100,18 +100,18 @@ export class FileContent {
    * Simulates a torn write. Earlier changes survive, later ones are lost, and change `tornIndex` survives up
    * to a random boundary.
    */
-  #tearOne(random: Random, torn: number, granuleBytes: number): void {
-    const change = this.#changes[torn] as Change;
-    if (change.sizeAfter < change.sizeBefore) return this.#takeBackTo(torn);
+  #tearWrite(random: Random, tornIndex: number, granuleBytes: number): void {
+    const change = this.#changes[tornIndex] as Change;
+    if (change.sizeAfter < change.sizeBefore) return this.#undoTo(tornIndex);
     const granules = [
       Math.floor(change.position / granuleBytes),
       Math.ceil(change.end / granuleBytes),
     ] as const;
     const boundary = granuleBytes * random.between(...granules);
     const keptEnd = Math.min(Math.max(boundary, change.position), change.end);
-    this.#takeBackTo(torn + 1);
+    this.#undoTo(tornIndex + 1);
     const kept = Buffer.from(this.#bytes.subarray(change.position, keptEnd));
-    this.#takeBackTo(torn);
+    this.#undoTo(tornIndex);
     this.#setSize(Math.max(this.#size, keptEnd));
     kept.copy(this.#bytes, change.position);
   }
@@ -120,7 +120,7 @@ export class FileContent {
    * Simulates reordered writes. Each sector or page, and the file size, reverts to an independently chosen
    * version.
    */
-  #scatter(random: Random, granuleBytes: number): void {
+  #reorderWrites(random: Random, granuleBytes: number): void {
     const versions = new Map<number, number>();
     const versionOf = (granule: number): number => {
       let version = versions.get(granule);
@@ -133,41 +133,42 @@ export class FileContent {
     ];
     for (let i = this.#changes.length - 1; i >= 0; i--) {
       const change = this.#changes[i] as Change;
-      for (let at = change.position; at < change.end; ) {
-        const granule = Math.floor(at / granuleBytes);
+      for (let position = change.position; position < change.end; ) {
+        const granule = Math.floor(position / granuleBytes);
         const end = Math.min(change.end, (granule + 1) * granuleBytes);
-        if (versionOf(granule) <= i) this.#restore(change, at, end);
-        at = end;
+        if (versionOf(granule) <= i) this.#restore(change, position, end);
+        position = end;
       }
     }
     this.#setSize(random.pick(sizes));
   }
 
   /** Undoes all but the first `version` changes. */
-  #takeBackTo(version: number): void {
-    const sizeNow =
+  #undoTo(version: number): void {
+    const restoredSize =
       version === this.#changes.length ? this.#size : (this.#changes[version] as Change).sizeBefore;
     for (let i = this.#changes.length - 1; i >= version; i--) {
       const change = this.#changes[i] as Change;
       this.#restore(change, change.position, change.end);
     }
     this.#changes.length = version;
-    this.#setSize(sizeNow);
+    this.#setSize(restoredSize);
   }
 
   /** Restores the contents that `[start, end)` had before the change. */
   #restore(change: Change, start: number, end: number): void {
     this.#reserve(end);
-    const before = change.before ?? NO_BYTES;
-    const known = Math.min(Math.max(change.position + before.length, start), end);
-    if (known > start) before.copy(this.#bytes, start, start - change.position, known - change.position);
-    this.#bytes.fill(0, known, end);
+    const previousBytes = change.previousBytes ?? NO_BYTES;
+    const savedEnd = Math.min(Math.max(change.position + previousBytes.length, start), end);
+    if (savedEnd > start)
+      previousBytes.copy(this.#bytes, start, start - change.position, savedEnd - change.position);
+    this.#bytes.fill(0, savedEnd, end);
   }
 
-  #remember(position: number, end: number, sizeAfter: number, atMs: number): void {
+  #recordChange(position: number, end: number, sizeAfter: number, atMs: number): void {
     const overlap = Math.min(this.#size, end);
-    const before = overlap > position ? Buffer.from(this.#bytes.subarray(position, overlap)) : null;
-    this.#changes.push({ position, end, before, sizeBefore: this.#size, sizeAfter, atMs });
+    const previousBytes = overlap > position ? Buffer.from(this.#bytes.subarray(position, overlap)) : null;
+    this.#changes.push({ position, end, previousBytes, sizeBefore: this.#size, sizeAfter, atMs });
   }
 
   /** Bytes past the file size are always zero, so growing the file needs no fill. */

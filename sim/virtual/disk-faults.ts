@@ -36,7 +36,7 @@ export interface DiskFault {
 /** The active faults of a virtual disk. */
 export class DiskFaults {
   readonly #random: Random;
-  readonly #faults = new Map<number, { readonly fault: DiskFault; left: number }>();
+  readonly #faults = new Map<number, { readonly fault: DiskFault; remaining: number }>();
   #nextId = 1;
 
   constructor(random: Random) {
@@ -46,7 +46,7 @@ export class DiskFaults {
   /** Activates a fault and returns a function that removes it. */
   add(fault: DiskFault): () => void {
     const id = this.#nextId++;
-    this.#faults.set(id, { fault, left: fault.times ?? Number.POSITIVE_INFINITY });
+    this.#faults.set(id, { fault, remaining: fault.times ?? Number.POSITIVE_INFINITY });
     return () => void this.#faults.delete(id);
   }
 
@@ -55,24 +55,24 @@ export class DiskFaults {
   }
 
   /** Whether any fault matches the operation. Does not trigger the fault. */
-  threaten(operation: DiskOperation, path: string): boolean {
-    return [...this.#faults.values()].some(({ fault }) => concerns(fault, operation, path));
+  mayFail(operation: DiskOperation, path: string): boolean {
+    return [...this.#faults.values()].some(({ fault }) => appliesTo(fault, operation, path));
   }
 
   /** Returns the error code for this call, or null if it succeeds. */
-  strike(operation: DiskOperation, path: string): string | null {
+  trigger(operation: DiskOperation, path: string): string | null {
     for (const [id, entry] of this.#faults) {
       const { fault } = entry;
-      if (!concerns(fault, operation, path)) continue;
+      if (!appliesTo(fault, operation, path)) continue;
       if (fault.probability !== undefined && !this.#random.chance(fault.probability)) continue;
-      if (--entry.left <= 0) this.#faults.delete(id);
+      if (--entry.remaining <= 0) this.#faults.delete(id);
       return fault.code ?? 'EIO';
     }
     return null;
   }
 }
 
-function concerns(fault: DiskFault, operation: DiskOperation, path: string): boolean {
+function appliesTo(fault: DiskFault, operation: DiskOperation, path: string): boolean {
   if (fault.pathPrefix !== undefined && !path.startsWith(fault.pathPrefix)) return false;
   if (fault.matches?.(path) === false) return false;
   if (fault.operation === undefined) return true;

@@ -15,24 +15,24 @@ export interface FileOwner {
   readonly leases: LeaseTable;
   readonly tree: DirectoryTree;
   /** Returns the injected error code for this call, or null if it succeeds. */
-  fault(operation: DiskOperation, path: string): string | null;
+  triggerFault(operation: DiskOperation, path: string): string | null;
   /** @throws DiskError if an injected fault fails this call */
-  strike(operation: DiskOperation, path: string): void;
+  throwOnFault(operation: DiskOperation, path: string): void;
   /** Runs `complete` after the operation's latency, unless the machine crashes first. */
-  later(operation: 'append' | 'flush', path: string, complete: () => void): void;
+  afterLatency(operation: 'append' | 'flush', path: string, complete: () => void): void;
   freeBytes(path: string): number;
   /** @throws DiskError `ENOSPC` if `growthBytes` exceeds the free space */
-  requireRoom(growthBytes: number, path: string): void;
+  requireSpace(growthBytes: number, path: string): void;
   /** Returns how many of `lengthBytes` a single write accepts, simulating short writes. */
-  shortened(lengthBytes: number): number;
+  acceptedBytes(lengthBytes: number): number;
   renameNode(node: TreeNode, from: string, to: string): void;
   /** Simulates kernel writeback of the file's older changes. */
   writeBack(node: FileNode): void;
   /** Whether a read would block on the disk inside `nonBlocking`. */
   isCold(node: FileNode): boolean;
-  warm(node: FileNode, done: () => void): void;
+  prefetch(node: FileNode, done: () => void): void;
   /** Called once a handle is closed and has no leases or pending operations. */
-  forget(file: VirtualFile): void;
+  releaseFile(file: VirtualFile): void;
 }
 
 /**
@@ -68,57 +68,57 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   }
 
   append(parts: readonly Buffer[], done: DiskCallback): void {
-    this.#check(true);
+    this.#checkUsable(true);
     this.#writer.append(parts, done);
   }
 
   write(position: number, data: Buffer): void {
-    this.#check(true);
+    this.#checkUsable(true);
     assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
-    this.#strike('write');
+    this.#throwOnFault('write');
     this.node.content.write(position, data, this.#disk.nowMs);
     this.#touch();
   }
 
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
-    this.#check(false);
+    this.#checkUsable(false);
     assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
     if (this.#disk.isCold(this.node))
-      throw new ColdRead(this.path, (done) => this.#disk.warm(this.node, done));
-    this.#strike('read');
+      throw new ColdRead(this.path, (done) => this.#disk.prefetch(this.node, done));
+    this.#throwOnFault('read');
     return this.node.content.read(position, target, targetStart, lengthBytes);
   }
 
   truncate(sizeBytes: number): void {
-    this.#check(true);
+    this.#checkUsable(true);
     assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
     for (const lease of this.#leases) {
       if (lease.position + lease.lengthBytes > sizeBytes) lease.revoke();
     }
-    this.#strike('truncate');
-    this.#disk.requireRoom(sizeBytes - this.node.content.sizeBytes, this.path);
+    this.#throwOnFault('truncate');
+    this.#disk.requireSpace(sizeBytes - this.node.content.sizeBytes, this.path);
     this.node.content.truncate(sizeBytes, this.#disk.nowMs);
-    this.#writer.resized(sizeBytes);
+    this.#writer.resetSize(sizeBytes);
     this.#touch();
   }
 
   preallocate(lengthBytes: number): void {
-    this.#check(true);
+    this.#checkUsable(true);
     assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
     assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
-    this.#strike('truncate');
-    this.#disk.requireRoom(lengthBytes - this.node.content.sizeBytes, this.path);
+    this.#throwOnFault('truncate');
+    this.#disk.requireSpace(lengthBytes - this.node.content.sizeBytes, this.path);
     this.node.content.truncate(lengthBytes, this.#disk.nowMs);
     this.#touch();
   }
 
   flush(done: DiskCallback): void {
-    this.#check(false);
+    this.#checkUsable(false);
     this.#writer.flush(done);
   }
 
   lease(position: number, lengthBytes: number): Lease {
-    this.#check(false);
+    this.#checkUsable(false);
     assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
     const lease = new Lease(this.#disk.leases, this, position, lengthBytes);
     this.#leases.add(lease);
@@ -126,13 +126,13 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   }
 
   renameTo(path: string): void {
-    this.#check(false);
+    this.#checkUsable(false);
     this.#disk.renameNode(this.node, this.path, path);
   }
 
   unlink(): void {
-    this.#check(false);
-    this.#disk.strike('remove', this.path);
+    this.#checkUsable(false);
+    this.#disk.throwOnFault('remove', this.path);
     if (this.node.parent !== null) this.#disk.tree.remove(this.node);
     this.close();
   }
@@ -141,7 +141,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     if (!this.#open) return;
     assert(!this.#writer.appending, 'cannot close a file with appends in flight');
     this.#open = false;
-    this.#writer.whenIdle(() => this.#forgetIfDone());
+    this.#writer.whenIdle(() => this.#releaseIfUnused());
   }
 
   /** Calls back once no append or flush on this handle is in flight. */
@@ -153,13 +153,13 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     assert(this.#boot === this.#disk.boot, 'cannot read a lease after a crash');
-    this.#strike('read');
+    this.#throwOnFault('read');
     return this.node.content.read(position, target, targetStart, lengthBytes);
   }
 
   leaseEnded(lease: Lease): void {
     this.#leases.delete(lease);
-    this.#forgetIfDone();
+    this.#releaseIfUnused();
   }
 
   writeParts(
@@ -167,13 +167,13 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     position: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
-    this.#disk.later('append', this.path, () => {
-      const code = this.#disk.fault('append', this.path);
+    this.#disk.afterLatency('append', this.path, () => {
+      const code = this.#disk.triggerFault('append', this.path);
       if (code !== null) return done(code, 0);
       const data = Buffer.concat(parts);
-      const room = this.#disk.freeBytes(this.path);
-      if (room === 0) return done('ENOSPC', 0);
-      const written = data.subarray(0, Math.min(room, this.#disk.shortened(data.length)));
+      const freeBytes = this.#disk.freeBytes(this.path);
+      if (freeBytes === 0) return done('ENOSPC', 0);
+      const written = data.subarray(0, Math.min(freeBytes, this.#disk.acceptedBytes(data.length)));
       this.node.content.write(position, written, this.#disk.nowMs);
       this.#touch();
       done(null, written.length);
@@ -182,21 +182,21 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
 
   sync(done: (code: string | null) => void): void {
     const mark = this.node.content.flushMark();
-    this.#disk.later('flush', this.path, () => {
-      const code = this.#disk.fault('flush', this.path);
-      if (code === null) this.node.content.flushed(mark);
+    this.#disk.afterLatency('flush', this.path, () => {
+      const code = this.#disk.triggerFault('flush', this.path);
+      if (code === null) this.node.content.completeFlush(mark);
       done(code);
     });
   }
 
-  cut(sizeBytes: number): string | null {
-    const code = this.#disk.fault('cut', this.path);
+  rollbackTo(sizeBytes: number): string | null {
+    const code = this.#disk.triggerFault('cut', this.path);
     if (code === null) this.node.content.truncate(sizeBytes, this.#disk.nowMs);
     return code;
   }
 
-  #strike(operation: DiskOperation): void {
-    this.#disk.strike(operation, this.path);
+  #throwOnFault(operation: DiskOperation): void {
+    this.#disk.throwOnFault(operation, this.path);
   }
 
   #touch(): void {
@@ -204,11 +204,11 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
     this.#disk.writeBack(this.node);
   }
 
-  #forgetIfDone(): void {
-    if (!this.#open && this.#leases.size === 0 && !this.#writer.busy) this.#disk.forget(this);
+  #releaseIfUnused(): void {
+    if (!this.#open && this.#leases.size === 0 && !this.#writer.busy) this.#disk.releaseFile(this);
   }
 
-  #check(writing: boolean): void {
+  #checkUsable(writing: boolean): void {
     if (this.#boot !== this.#disk.boot)
       throw new MachineDown(`${this.#lastPath} was opened before the crash`);
     assert(this.#open, `${this.#lastPath} is closed`);

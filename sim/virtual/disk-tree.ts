@@ -47,7 +47,7 @@ export class DirectoryTree {
   find(path: string): TreeNode | null {
     assert(path.startsWith('/'), `a path must be absolute: ${path}`);
     let node: TreeNode = this.root;
-    for (const name of namesOf(path)) {
+    for (const name of splitPath(path)) {
       if (node.kind !== 'directory') return null;
       const next = node.entries.get(name);
       if (next === undefined) return null;
@@ -60,8 +60,8 @@ export class DirectoryTree {
    * Returns the parent directory and base name of `path`.
    * @throws DiskError
    */
-  place(path: string, operation: string): { directory: DirectoryNode; name: string } {
-    const names = namesOf(path);
+  resolveParent(path: string, operation: string): { directory: DirectoryNode; name: string } {
+    const names = splitPath(path);
     const name = names.pop();
     assert(name !== undefined, 'the root has no parent directory');
     const directory = this.find(`/${names.join('/')}`);
@@ -71,7 +71,7 @@ export class DirectoryTree {
   }
 
   createFile(path: string, nowMs: number): FileNode {
-    const { directory, name } = this.place(path, 'create');
+    const { directory, name } = this.resolveParent(path, 'create');
     if (directory.entries.has(name)) throw new DiskError('EEXIST', path, 'create');
     const content = new FileContent();
     const file: FileNode = {
@@ -82,22 +82,22 @@ export class DirectoryTree {
       parent: null,
       name,
     };
-    this.#enter(directory, name, file);
+    this.#link(directory, name, file);
     return file;
   }
 
   /** Also creates missing parent directories. */
   createDirectories(path: string, nowMs: number): void {
-    let at = this.root;
-    for (const name of namesOf(path)) {
-      let next = at.entries.get(name);
+    let current = this.root;
+    for (const name of splitPath(path)) {
+      let next = current.entries.get(name);
       if (next === undefined) {
         next = newDirectory(this.#nextInode++, null, name);
         next.modifiedMs = nowMs;
-        this.#enter(at, name, next);
+        this.#link(current, name, next);
       }
       if (next.kind !== 'directory') throw new DiskError('ENOTDIR', path, 'create directory');
-      at = next;
+      current = next;
     }
   }
 
@@ -117,20 +117,20 @@ export class DirectoryTree {
    * @throws DiskError
    */
   rename(node: TreeNode, to: string): void {
-    const { directory, name } = this.place(to, 'rename to');
+    const { directory, name } = this.resolveParent(to, 'rename to');
     const replaced = directory.entries.get(name) ?? null;
     if (replaced === node) return;
     if (replaced !== null && (replaced.kind === 'directory' || node.kind === 'directory')) {
       throw new DiskError('EEXIST', to, 'rename to');
     }
-    const { parent, name: formerName } = node;
+    const { parent, name: oldName } = node;
     assert(parent !== null, 'cannot rename an unlinked node');
     detach(node);
     if (replaced !== null) detach(replaced);
     attach(node, directory, name);
     this.#record(parent === directory ? [parent] : [parent, directory], () => {
       detach(node);
-      attach(node, parent, formerName);
+      attach(node, parent, oldName);
       if (replaced !== null) attach(replaced, directory, name);
     });
   }
@@ -144,17 +144,17 @@ export class DirectoryTree {
    * Marks the changes to `directory` made before `mark` as durable. A cross-directory rename also makes the
    * earlier changes to its other directory durable.
    */
-  flushed(directory: DirectoryNode, mark: number): void {
+  completeFlush(directory: DirectoryNode, mark: number): void {
     const durable = new Set([directory]);
-    const kept: EntryChange[] = [];
+    const unflushed: EntryChange[] = [];
     for (const change of this.#changes.toReversed()) {
-      if (change.sequence < mark && change.directories.some((one) => durable.has(one))) {
-        for (const one of change.directories) durable.add(one);
+      if (change.sequence < mark && change.directories.some((affected) => durable.has(affected))) {
+        for (const affected of change.directories) durable.add(affected);
       } else {
-        kept.push(change);
+        unflushed.push(change);
       }
     }
-    this.#changes = kept.reverse();
+    this.#changes = unflushed.reverse();
   }
 
   /**
@@ -162,11 +162,15 @@ export class DirectoryTree {
    * same directory.
    */
   crash(random: Random, lossProbability: number): void {
-    const broken = new Set<DirectoryNode>();
+    const lossyDirectories = new Set<DirectoryNode>();
     const lost: EntryChange[] = [];
     for (const change of this.#changes) {
-      if (!change.directories.some((one) => broken.has(one)) && !random.chance(lossProbability)) continue;
-      for (const one of change.directories) broken.add(one);
+      if (
+        !change.directories.some((affected) => lossyDirectories.has(affected)) &&
+        !random.chance(lossProbability)
+      )
+        continue;
+      for (const affected of change.directories) lossyDirectories.add(affected);
       lost.push(change);
     }
     for (const change of lost.toReversed()) change.undo();
@@ -182,7 +186,7 @@ export class DirectoryTree {
     }
   }
 
-  #enter(directory: DirectoryNode, name: string, node: TreeNode): void {
+  #link(directory: DirectoryNode, name: string, node: TreeNode): void {
     attach(node, directory, name);
     this.#record([directory], () => detach(node));
   }
@@ -195,7 +199,8 @@ export class DirectoryTree {
 /** Returns a node's absolute path. For an unlinked node, returns the part of the path that is still known. */
 export function pathOf(node: TreeNode): string {
   const names: string[] = [];
-  for (let at: TreeNode | null = node; at !== null && at.name !== ''; at = at.parent) names.push(at.name);
+  for (let current: TreeNode | null = node; current !== null && current.name !== ''; current = current.parent)
+    names.push(current.name);
   return `/${names.reverse().join('/')}`;
 }
 
@@ -204,7 +209,7 @@ export function sortedNames(directory: DirectoryNode): string[] {
   return [...directory.entries.keys()].sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
 }
 
-function namesOf(path: string): string[] {
+function splitPath(path: string): string[] {
   return path.split('/').filter((name) => name !== '');
 }
 

@@ -24,26 +24,26 @@ test('flushed data survives every crash, and unflushed data is lost, kept or tor
     const durable = new Random(seed).bytes(1000);
     file.append([durable], () => {});
     file.flush((error) => assert.equal(error, null));
-    const later = new Random(seed + 1).bytes(20_000);
-    file.append([later.subarray(0, 5000)], () => {});
-    file.append([later.subarray(5000)], () => {});
+    const unflushed = new Random(seed + 1).bytes(20_000);
+    file.append([unflushed.subarray(0, 5000)], () => {});
+    file.append([unflushed.subarray(5000)], () => {});
     disk.crash();
     const survived = disk.readFile('/f');
     assert.deepEqual(survived.subarray(0, 1000), durable);
     const tail = survived.subarray(1000);
-    assert.ok(tail.length <= later.length);
-    if (tail.equals(later)) outcomes.add('all');
+    assert.ok(tail.length <= unflushed.length);
+    if (tail.equals(unflushed)) outcomes.add('all');
     else if (tail.length === 0) outcomes.add('nothing');
-    else if (tail.equals(later.subarray(0, tail.length))) outcomes.add('prefix');
+    else if (tail.equals(unflushed.subarray(0, tail.length))) outcomes.add('prefix');
     else outcomes.add('holes');
-    for (let at = 1024; at < survived.length; at += 512) {
-      const sector = survived.subarray(at, at + 512);
-      const kept = later.subarray(at - 1000, at - 1000 + sector.length);
+    for (let position = 1024; position < survived.length; position += 512) {
+      const sector = survived.subarray(position, position + 512);
+      const kept = unflushed.subarray(position - 1000, position - 1000 + sector.length);
       // One sector spans the append boundary at byte 6000, and its two parts are separate changes.
-      const torn = at < 6000 && at + 512 > 6000;
+      const torn = position < 6000 && position + 512 > 6000;
       assert.ok(
         torn || sector.equals(kept) || sector.every((byte) => byte === 0),
-        `seed ${seed}, sector at ${at}`,
+        `seed ${seed}, sector at ${position}`,
       );
     }
   }
@@ -75,9 +75,9 @@ test('a crash preserves the last flush after any sequence of writes, truncations
       disk.crash();
       const after = disk.readFile('/f');
       if (clean || steps.length === 0) assert.deepEqual(after, durable);
-      const known = new Set([0, ...before, ...durable]);
-      for (let i = 1; i < fill; i++) known.add(i);
-      assert.ok(after.every((byte) => known.has(byte)));
+      const allowedBytes = new Set([0, ...before, ...durable]);
+      for (let i = 1; i < fill; i++) allowedBytes.add(i);
+      assert.ok(after.every((byte) => allowedBytes.has(byte)));
       disk.crash();
       assert.deepEqual(disk.readFile('/f'), after, 'data that survived a crash must be durable');
     }),

@@ -6,7 +6,7 @@ import {
   type DiskCallback,
   DiskError,
   type DiskLock,
-  type ListedDirectories,
+  type SubdirectoryListing,
   type OpenMode,
 } from '../../src/io/disk.ts';
 import type { Clock } from '../../src/io/clock.ts';
@@ -18,21 +18,21 @@ import { type FileOwner, VirtualFile } from './disk-file.ts';
 import { type DirectoryNode, DirectoryTree, type FileNode, sortedNames, type TreeNode } from './disk-tree.ts';
 
 /** Time to load a file into the page cache. */
-const WARM_MS = 1;
+const PREFETCH_MS = 1;
 
 /** Time for a worker thread to list a directory and its subdirectories. */
-const LIST_INSIDE_MS = 2;
+const LIST_SUBDIRECTORIES_MS = 2;
 
 /** Time for a worker thread to create a directory. */
 const MAKE_DIRECTORY_MS = 0.1;
 
 /** An inclusive range in milliseconds. */
-export type Span = readonly [number, number];
+export type LatencyRange = readonly [number, number];
 
 export interface DiskLatency {
-  readonly appendMs: Span;
-  readonly flushMs: Span;
-  readonly flushDirectoryMs: Span;
+  readonly appendMs: LatencyRange;
+  readonly flushMs: LatencyRange;
+  readonly flushDirectoryMs: LatencyRange;
   /** Probability that an append completes synchronously. */
   readonly inlineAppends: number;
 }
@@ -81,9 +81,9 @@ export class VirtualDisk implements Disk, FileOwner {
   flushDelayMs: ((path: string) => number) | null = null;
   /** Files that are not in the page cache; see `evict`. */
   readonly #cold = new Set<FileNode>();
-  #waitless = false;
+  #isNonBlocking = false;
   /** Number of reads that blocked on a file that was not in the page cache. */
-  readsWaitedFor = 0;
+  blockingReads = 0;
   /** Incremented on every crash. Callbacks from an earlier boot are dropped. */
   boot = 0;
   #powerLosses = 0;
@@ -138,38 +138,38 @@ export class VirtualDisk implements Disk, FileOwner {
   /** Whether a read would block on the disk inside `nonBlocking`. */
   isCold(file: FileNode): boolean {
     if (!this.#cold.has(file)) return false;
-    if (!this.#waitless) this.readsWaitedFor++;
-    return this.#waitless;
+    if (!this.#isNonBlocking) this.blockingReads++;
+    return this.#isNonBlocking;
   }
 
   /** Loads a file into the page cache asynchronously. */
-  warm(file: FileNode, done: () => void): void {
+  prefetch(file: FileNode, done: () => void): void {
     const { boot } = this;
-    this.clock.schedule(this.clock.monotonicMs() + WARM_MS, () => {
+    this.clock.schedule(this.clock.monotonicMs() + PREFETCH_MS, () => {
       if (boot !== this.boot) return;
       this.#cold.delete(file);
       done();
     });
   }
 
-  withoutWaiting<T>(work: () => T): T {
-    assert(!this.#waitless, 'nonBlocking calls must not be nested');
-    this.#waitless = true;
+  nonBlocking<T>(work: () => T): T {
+    assert(!this.#isNonBlocking, 'nonBlocking calls must not be nested');
+    this.#isNonBlocking = true;
     try {
       return work();
     } finally {
-      this.#waitless = false;
+      this.#isNonBlocking = false;
     }
   }
 
   open(path: string, mode: OpenMode): VirtualFile {
-    this.strike('open', path);
-    const found = this.tree.find(path);
-    if (found?.kind === 'directory') throw new DiskError('EISDIR', path, 'open');
-    if (found !== null && mode === 'create') throw new DiskError('EEXIST', path, 'create');
-    if (found === null && (mode === 'read' || mode === 'read-write'))
+    this.throwOnFault('open', path);
+    const existing = this.tree.find(path);
+    if (existing?.kind === 'directory') throw new DiskError('EISDIR', path, 'open');
+    if (existing !== null && mode === 'create') throw new DiskError('EEXIST', path, 'create');
+    if (existing === null && (mode === 'read' || mode === 'read-write'))
       throw new DiskError('ENOENT', path, 'open');
-    const file = new VirtualFile(this, found ?? this.tree.createFile(path, this.wallMs), mode !== 'read');
+    const file = new VirtualFile(this, existing ?? this.tree.createFile(path, this.wallMs), mode !== 'read');
     this.#files.add(file);
     return file;
   }
@@ -179,7 +179,7 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   list(path: string): DirectoryEntry[] {
-    this.strike('list', path);
+    this.throwOnFault('list', path);
     const directory = this.#find(path, 'list');
     if (directory.kind !== 'directory') throw new DiskError('ENOTDIR', path, 'list');
     return entriesOf(directory);
@@ -189,40 +189,41 @@ export class VirtualDisk implements Disk, FileOwner {
    * Lists the directories as of the call, the stalest result that the contract allows. Directories that match
    * a fault are omitted, so the fault hits the caller's fallback listing.
    */
-  listInside(path: string, done: (found: ListedDirectories) => void): void {
-    const known = new Map<string, DirectoryEntry[]>();
-    const add = (name: string, at: string): void => {
-      const node = this.tree.find(at);
-      if (node?.kind === 'directory' && !this.faults.threaten('list', at)) known.set(name, entriesOf(node));
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
+    const listings = new Map<string, DirectoryEntry[]>();
+    const add = (name: string, directoryPath: string): void => {
+      const node = this.tree.find(directoryPath);
+      if (node?.kind === 'directory' && !this.faults.mayFail('list', directoryPath))
+        listings.set(name, entriesOf(node));
     };
     add('', path);
-    for (const { name } of known.get('') ?? []) add(name, `${path}/${name}`);
-    const tell = (): void => done((name) => known.get(name) ?? null);
-    if ((this.#options.latency ?? 'inline') === 'inline') return tell();
+    for (const { name } of listings.get('') ?? []) add(name, `${path}/${name}`);
+    const complete = (): void => done((name) => listings.get(name) ?? null);
+    if ((this.#options.latency ?? 'inline') === 'inline') return complete();
     const { boot } = this;
-    this.clock.schedule(this.nowMs + LIST_INSIDE_MS, () => {
-      if (boot === this.boot) tell();
+    this.clock.schedule(this.nowMs + LIST_SUBDIRECTORIES_MS, () => {
+      if (boot === this.boot) complete();
     });
   }
 
   makeDirectory(path: string): void {
-    this.strike('makeDirectory', path);
+    this.throwOnFault('makeDirectory', path);
     this.tree.createDirectories(path, this.wallMs);
   }
 
-  makeDirectoryLater(path: string, done: DiskCallback): void {
-    const make = (): void => {
-      const code = this.faults.strike('makeDirectory', path);
+  makeDirectoryAsync(path: string, done: DiskCallback): void {
+    const create = (): void => {
+      const code = this.faults.trigger('makeDirectory', path);
       const parent = this.tree.find(path.slice(0, Math.max(1, path.lastIndexOf('/'))));
       if (code !== null || parent === null)
         return done(new DiskError(code ?? 'ENOENT', path, 'create directory'));
       this.tree.createDirectories(path, this.wallMs);
       return done(null);
     };
-    if ((this.#options.latency ?? 'inline') === 'inline') return make();
+    if ((this.#options.latency ?? 'inline') === 'inline') return create();
     const { boot } = this;
     this.clock.schedule(this.nowMs + MAKE_DIRECTORY_MS, () => {
-      if (boot === this.boot) make();
+      if (boot === this.boot) create();
     });
   }
 
@@ -231,14 +232,14 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   remove(path: string): void {
-    this.strike('remove', path);
+    this.throwOnFault('remove', path);
     const node = this.#find(path, 'remove');
     if (node.kind === 'directory') throw new DiskError('EISDIR', path, 'remove');
     this.tree.remove(node);
   }
 
   removeTree(path: string): void {
-    this.strike('remove', path);
+    this.throwOnFault('remove', path);
     const node = this.tree.find(path);
     if (node !== null) this.tree.remove(node);
   }
@@ -255,11 +256,11 @@ export class VirtualDisk implements Disk, FileOwner {
   }
 
   flushDirectory(path: string, done: DiskCallback): void {
-    this.#tasks.run(path, (ended) => this.#flushDirectory(path, callThen(done, ended)));
+    this.#tasks.run(path, (onFinished) => this.#flushDirectory(path, callThen(done, onFinished)));
   }
 
   replaceFile(path: string, content: Buffer, done: DiskCallback): void {
-    this.#tasks.run(path, (ended) => this.#replace(path, content, callThen(done, ended)));
+    this.#tasks.run(path, (onFinished) => this.#replace(path, content, callThen(done, onFinished)));
   }
 
   lock(path: string): DiskLock {
@@ -292,15 +293,15 @@ export class VirtualDisk implements Disk, FileOwner {
 
   close(done: () => void): void {
     const files = [...this.#files];
-    let waiting = files.length + 1;
-    const one = (): void => {
-      if (--waiting > 0) return;
+    let pending = files.length + 1;
+    const onIdle = (): void => {
+      if (--pending > 0) return;
       for (const file of files) file.close();
       this.leases.close();
       done();
     };
-    for (const file of files) file.whenIdle(one);
-    this.#tasks.whenIdle(one);
+    for (const file of files) file.whenIdle(onIdle);
+    this.#tasks.whenIdle(onIdle);
   }
 
   /** Number of handles that are open or still have leases, for leak checks in tests. */
@@ -318,26 +319,26 @@ export class VirtualDisk implements Disk, FileOwner {
     return this.clock.wallMs();
   }
 
-  fault(operation: DiskOperation, path: string): string | null {
-    return this.faults.strike(operation, path);
+  triggerFault(operation: DiskOperation, path: string): string | null {
+    return this.faults.trigger(operation, path);
   }
 
-  strike(operation: DiskOperation, path: string): void {
-    const code = this.faults.strike(operation, path);
+  throwOnFault(operation: DiskOperation, path: string): void {
+    const code = this.faults.trigger(operation, path);
     if (code !== null) throw new DiskError(code, path, operation);
   }
 
-  requireRoom(growthBytes: number, path: string): void {
+  requireSpace(growthBytes: number, path: string): void {
     if (growthBytes > 0 && growthBytes > this.freeBytes(path))
       throw new DiskError('ENOSPC', path, 'truncate');
   }
 
   renameNode(node: TreeNode, from: string, to: string): void {
-    this.strike('rename', from);
+    this.throwOnFault('rename', from);
     this.tree.rename(node, to);
   }
 
-  shortened(lengthBytes: number): number {
+  acceptedBytes(lengthBytes: number): number {
     if (lengthBytes < 2 || !this.#random.chance(this.#options.shortWrites ?? 0)) return lengthBytes;
     return this.#random.between(1, lengthBytes - 1);
   }
@@ -347,14 +348,14 @@ export class VirtualDisk implements Disk, FileOwner {
     if (writeBackMs !== undefined) node.content.writeBack(this.nowMs - writeBackMs);
   }
 
-  later(operation: 'append' | 'flush' | 'flushDirectory', path: string, complete: () => void): void {
+  afterLatency(operation: 'append' | 'flush' | 'flushDirectory', path: string, complete: () => void): void {
     const latency = this.#options.latency ?? 'inline';
     if (latency === 'inline' || (operation === 'append' && this.#random.chance(latency.inlineAppends))) {
       complete();
       return;
     }
-    const [leastMs, mostMs] = latency[`${operation}Ms`];
-    const delayMs = leastMs + this.#random.below(Math.round((mostMs - leastMs) * 1000) + 1) / 1000;
+    const [minMs, maxMs] = latency[`${operation}Ms`];
+    const delayMs = minMs + this.#random.below(Math.round((maxMs - minMs) * 1000) + 1) / 1000;
     const { boot } = this;
     const extraMs = operation === 'append' ? 0 : (this.flushDelayMs?.(path) ?? 0);
     this.clock.schedule(this.nowMs + delayMs + extraMs, () => {
@@ -362,18 +363,18 @@ export class VirtualDisk implements Disk, FileOwner {
     });
   }
 
-  forget(file: VirtualFile): void {
+  releaseFile(file: VirtualFile): void {
     this.#files.delete(file);
   }
 
   #flushDirectory(path: string, done: DiskCallback): void {
     const mark = this.tree.flushMark();
     const directory = this.tree.find(path);
-    this.later('flushDirectory', path, () => {
-      const code = directory === null ? 'ENOENT' : this.faults.strike('flushDirectory', path);
+    this.afterLatency('flushDirectory', path, () => {
+      const code = directory === null ? 'ENOENT' : this.faults.trigger('flushDirectory', path);
       if (code !== null) return done(new DiskError(code, path, 'flush directory'));
       assert(directory?.kind === 'directory', 'the flushed path is not a directory');
-      this.tree.flushed(directory, mark);
+      this.tree.completeFlush(directory, mark);
       done(null);
     });
   }

@@ -8,7 +8,7 @@ import type {
   SendPart,
 } from '../../src/io/network.ts';
 import type { BudgetGate } from '../../src/io/receive-budget.ts';
-import { type ReceiveShared, ReceiveSide, type ReceiveSource } from '../../src/io/receive-side.ts';
+import { type SharedReceiveState, ReceiveSide, type ReceiveSource } from '../../src/io/receive-side.ts';
 import { SendQueue } from '../../src/io/send-queue.ts';
 import type { Packet, Pipe } from './pipe.ts';
 
@@ -16,15 +16,15 @@ import type { Packet, Pipe } from './pipe.ts';
 export interface EndpointOwner {
   readonly clock: Clock;
   readonly random: Random;
-  readonly shared: ReceiveShared;
+  readonly shared: SharedReceiveState;
   /** TCP window size: the number of bytes a sender can have outstanding before the receiver reads them. */
   readonly windowBytes: number;
   /** Time after which an unresponsive peer is detected. */
   readonly keepAliveMs: number;
   /** False once the host has crashed, after which no handlers are called. */
   readonly alive: boolean;
-  gateOf(limits: ConnectionLimits): BudgetGate;
-  forget(endpoint: Endpoint): void;
+  budgetGateFor(limits: ConnectionLimits): BudgetGate;
+  removeEndpoint(endpoint: Endpoint): void;
 }
 
 const MAX_PACKET_BYTES = 48 * 1024;
@@ -48,26 +48,26 @@ export class Endpoint implements ReceiveSource {
   readonly #receive: ReceiveSide;
   readonly #queue: SendQueue;
   #peer: Endpoint | null = null;
-  #out: Pipe | null = null;
+  #outbound: Pipe | null = null;
   #state: 'connecting' | 'open' | 'draining' | 'closed' = 'connecting';
-  #told = false;
+  #wasOpened = false;
   /** Whether the connection is in the listener's backlog, so its handler has not been notified yet. */
-  waits = false;
+  isInBacklog = false;
   /** True on the side that initiated the connection. */
   isInitiator = false;
   /** Client ID from the first request sent. Null until then, and always null on the accepting side. */
   clientId: string | null = null;
   /** Simulates a middlebox that dropped the connection: no packets arrive and neither side is notified. */
   isBlackholed = false;
-  #drainOwed = false;
-  #pumpBooked = false;
+  #isDrainPending = false;
+  #isSendScheduled = false;
   /** Bytes sent that the peer has not read yet. */
   #windowUsedBytes = 0;
   #reading = false;
   #activeMs: number;
   /** The kernel's receive buffer. A null entry marks the end of the stream. */
-  readonly #arrived: (Buffer | null)[] = [];
-  #feedBooked = false;
+  readonly #receiveBuffer: (Buffer | null)[] = [];
+  #isReadScheduled = false;
 
   constructor(
     id: ConnectionId,
@@ -83,10 +83,10 @@ export class Endpoint implements ReceiveSource {
     this.#receive = new ReceiveSide(id, options.limits, options.handler, {
       source: this,
       shared: owner.shared,
-      gate: owner.gateOf(options.limits),
+      gate: owner.budgetGateFor(options.limits),
     });
     this.#queue = new SendQueue((range) =>
-      this.cut('range', `${range.path} was truncated or its lease expired`),
+      this.abort('range', `${range.path} was truncated or its lease expired`),
     );
   }
 
@@ -104,9 +104,9 @@ export class Endpoint implements ReceiveSource {
   }
 
   /** Connects this endpoint to its peer through the outbound pipe. */
-  join(peer: Endpoint, out: Pipe): void {
+  attach(peer: Endpoint, outbound: Pipe): void {
     this.#peer = peer;
-    this.#out = out;
+    this.#outbound = outbound;
   }
 
   /**
@@ -121,25 +121,25 @@ export class Endpoint implements ReceiveSource {
 
   /** Retries delivery after the link may have been unblocked. */
   unblock(): void {
-    this.#out?.unblock();
+    this.#outbound?.unblock();
   }
 
   /** Called when the connection is established on this side. */
-  opened(): void {
+  onEstablished(): void {
     if (this.#state !== 'connecting') return;
     this.#state = 'open';
-    this.waits = false;
-    this.#told = true;
-    this.#pump();
+    this.isInBacklog = false;
+    this.#wasOpened = true;
+    this.#sendQueued();
     this.#handler.onOpen(this.id, this.remote);
   }
 
   send(parts: readonly SendPart[]): number {
     if (this.isInitiator) this.clientId ??= clientIdOf(parts[0]);
     this.#queue.push(parts);
-    if (this.#state === 'open') this.#pump();
+    if (this.#state === 'open') this.#sendQueued();
     const { unsentBytes } = this.#queue;
-    if (unsentBytes > 0) this.#drainOwed = true;
+    if (unsentBytes > 0) this.#isDrainPending = true;
     return unsentBytes;
   }
 
@@ -148,13 +148,13 @@ export class Endpoint implements ReceiveSource {
   }
 
   setLimits(limits: ConnectionLimits): void {
-    this.#receive.setLimits(limits, this.#owner.gateOf(limits));
+    this.#receive.setLimits(limits, this.#owner.budgetGateFor(limits));
   }
 
   close(how: 'drain' | 'now'): void {
     if (this.closed || (this.#state === 'draining' && how === 'drain')) return;
     if (how === 'now' || this.#queue.unsentBytes === 0 || this.#state === 'connecting') {
-      this.cut('local', '');
+      this.abort('local', '');
       return;
     }
     this.#state = 'draining';
@@ -165,14 +165,15 @@ export class Endpoint implements ReceiveSource {
   onPacket(packet: Packet): void {
     if (!this.#owner.alive || this.closed) {
       // As in TCP, data sent to a closed socket triggers a reset.
-      if (packet.kind === 'data') this.#out?.transmit({ kind: 'reset', detail: 'connection reset by peer' });
+      if (packet.kind === 'data')
+        this.#outbound?.transmit({ kind: 'reset', detail: 'connection reset by peer' });
       return;
     }
-    if (packet.kind === 'open') this.opened();
-    else if (packet.kind === 'reset') this.cut('reset', packet.detail);
+    if (packet.kind === 'open') this.onEstablished();
+    else if (packet.kind === 'reset') this.abort('reset', packet.detail);
     else {
-      this.#arrived.push(packet.kind === 'data' ? packet.bytes : null);
-      this.#feed();
+      this.#receiveBuffer.push(packet.kind === 'data' ? packet.bytes : null);
+      this.#readBuffered();
     }
   }
 
@@ -180,28 +181,30 @@ export class Endpoint implements ReceiveSource {
    * Closes the endpoint after a host crash without notifying its handler. With `silent` (a power loss), the
    * peer only notices after the keepalive timeout.
    */
-  die(silent: boolean): void {
+  onHostCrash(silent: boolean): void {
     if (this.closed) return;
     this.#state = 'closed';
     this.#receive.close();
     this.#queue.close();
     if (!silent) {
-      this.#out?.transmit({ kind: 'reset', detail: 'connection reset by peer' });
+      this.#outbound?.transmit({ kind: 'reset', detail: 'connection reset by peer' });
       return;
     }
     const { clock, keepAliveMs } = this.#owner;
-    clock.schedule(clock.monotonicMs() + keepAliveMs, () => this.#peer?.cut('reset', 'keepalive timed out'));
+    clock.schedule(clock.monotonicMs() + keepAliveMs, () =>
+      this.#peer?.abort('reset', 'keepalive timed out'),
+    );
   }
 
   // `ReceiveSource` implementation.
 
   setReading(reading: boolean): void {
     this.#reading = reading;
-    if (!reading || this.#arrived.length === 0 || this.#feedBooked) return;
-    this.#feedBooked = true;
+    if (!reading || this.#receiveBuffer.length === 0 || this.#isReadScheduled) return;
+    this.#isReadScheduled = true;
     this.#owner.clock.defer(() => {
-      this.#feedBooked = false;
-      this.#feed();
+      this.#isReadScheduled = false;
+      this.#readBuffered();
     });
   }
 
@@ -211,54 +214,56 @@ export class Endpoint implements ReceiveSource {
     });
   }
 
-  cut(reason: CloseReason, detail: string): void {
+  abort(reason: CloseReason, detail: string): void {
     if (this.closed) return;
     // As in TCP, closing with unread data resets the connection.
-    const rude = this.#arrived.some((bytes) => bytes !== null) || reason === 'range';
+    const sendsReset = this.#receiveBuffer.some((bytes) => bytes !== null) || reason === 'range';
     this.#state = 'closed';
     this.#receive.close();
     this.#queue.close();
     if (reason !== 'reset') {
-      this.#out?.transmit(rude ? { kind: 'reset', detail: 'connection reset by peer' } : { kind: 'end' });
+      this.#outbound?.transmit(
+        sendsReset ? { kind: 'reset', detail: 'connection reset by peer' } : { kind: 'end' },
+      );
     }
     this.#owner.clock.defer(() => {
-      if (this.#owner.alive && !this.waits) this.#handler.onClose(this.id, reason, detail);
-      this.#owner.forget(this);
+      if (this.#owner.alive && !this.isInBacklog) this.#handler.onClose(this.id, reason, detail);
+      this.#owner.removeEndpoint(this);
     });
   }
 
   /** Whether `onOpen` has been called. */
   get wasOpened(): boolean {
-    return this.#told;
+    return this.#wasOpened;
   }
 
   /** Passes buffered data to the receiver while reading is enabled. Called from the event loop. */
-  #feed(): void {
+  #readBuffered(): void {
     while (this.#reading && !this.closed && this.#owner.alive) {
-      const bytes = this.#arrived.shift();
+      const bytes = this.#receiveBuffer.shift();
       if (bytes === undefined) return;
       if (bytes === null) {
-        this.#receive.ended();
+        this.#receive.onEnd();
         continue;
       }
       this.#activeMs = this.#owner.clock.monotonicMs();
-      this.#peer?.windowOpens(bytes.length);
-      this.#receive.arrived(bytes);
+      this.#peer?.onPeerRead(bytes.length);
+      this.#receive.onData(bytes);
     }
   }
 
   /** Called when the peer has read `bytes` bytes, which reopens the window. */
-  windowOpens(bytes: number): void {
+  onPeerRead(bytes: number): void {
     this.#windowUsedBytes -= bytes;
     this.#activeMs = this.#owner.clock.monotonicMs();
-    if (this.closed || this.#pumpBooked || !this.#worthSending) return;
-    if (this.#queue.unsentBytes === 0 && !this.#drainOwed && this.#state !== 'draining') return;
-    this.#pumpBooked = true;
+    if (this.closed || this.#isSendScheduled || !this.#hasUsableWindow) return;
+    if (this.#queue.unsentBytes === 0 && !this.#isDrainPending && this.#state !== 'draining') return;
+    this.#isSendScheduled = true;
     this.#owner.clock.defer(() => {
-      this.#pumpBooked = false;
+      this.#isSendScheduled = false;
       if (!this.#owner.alive || this.closed) return;
-      this.#pump();
-      this.#tellDrained();
+      this.#sendQueued();
+      this.#notifyIfDrained();
     });
   }
 
@@ -266,35 +271,35 @@ export class Endpoint implements ReceiveSource {
    * Avoids silly window syndrome, as TCP does: sending into a nearly full window would produce ever smaller
    * packets.
    */
-  get #worthSending(): boolean {
+  get #hasUsableWindow(): boolean {
     return this.#windowUsedBytes <= 0.75 * this.#owner.windowBytes;
   }
 
-  #pump(): void {
+  #sendQueued(): void {
     const { random, windowBytes } = this.#owner;
-    if (!this.#worthSending) return;
+    if (!this.#hasUsableWindow) return;
     try {
       while (!this.closed && this.#windowUsedBytes < windowBytes) {
-        const mostBytes = random.chance(0.2) ? random.between(1, 16) : random.between(1, MAX_PACKET_BYTES);
+        const maxBytes = random.chance(0.2) ? random.between(1, 16) : random.between(1, MAX_PACKET_BYTES);
         const bytes = this.#queue.take(
-          Math.min(mostBytes, windowBytes - this.#windowUsedBytes),
+          Math.min(maxBytes, windowBytes - this.#windowUsedBytes),
           (lengthBytes) => Buffer.alloc(lengthBytes),
         );
         if (bytes === null) return;
         this.#windowUsedBytes += bytes.length;
-        this.#out?.transmit({ kind: 'data', bytes: Buffer.from(bytes) });
+        this.#outbound?.transmit({ kind: 'data', bytes: Buffer.from(bytes) });
       }
     } catch (error) {
-      this.cut('range', String(error));
+      this.abort('range', String(error));
     }
   }
 
-  #tellDrained(): void {
+  #notifyIfDrained(): void {
     if (this.closed || this.#queue.unsentBytes > 0) return;
     if (this.#state === 'draining') {
-      this.cut('local', '');
-    } else if (this.#drainOwed) {
-      this.#drainOwed = false;
+      this.abort('local', '');
+    } else if (this.#isDrainPending) {
+      this.#isDrainPending = false;
       this.#handler.onDrain(this.id);
     }
   }

@@ -3,7 +3,7 @@ import { HostClock, type VirtualClock } from './clock.ts';
 
 interface Timer {
   handle: TimerHandle | null;
-  cancelled: boolean;
+  canceled: boolean;
 }
 
 /**
@@ -12,14 +12,14 @@ interface Timer {
  */
 export class MachineClock implements Clock {
   readonly #clock: VirtualClock;
-  #held: (() => void)[] | null = null;
+  #suspended: (() => void)[] | null = null;
 
   constructor(clock: VirtualClock) {
     this.#clock = clock;
   }
 
   get isFrozen(): boolean {
-    return this.#held !== null;
+    return this.#suspended !== null;
   }
 
   wallMs(): number {
@@ -31,10 +31,10 @@ export class MachineClock implements Clock {
   }
 
   schedule(deadlineMs: number, callback: () => void): TimerHandle {
-    const timer: Timer = { handle: null, cancelled: false };
+    const timer: Timer = { handle: null, canceled: false };
     timer.handle = this.#clock.schedule(deadlineMs, () =>
       this.#run(() => {
-        if (!timer.cancelled) callback();
+        if (!timer.canceled) callback();
       }),
     );
     return timer;
@@ -42,7 +42,7 @@ export class MachineClock implements Clock {
 
   cancel(handle: TimerHandle): void {
     const timer = handle as Timer;
-    timer.cancelled = true;
+    timer.canceled = true;
     if (timer.handle !== null) this.#clock.cancel(timer.handle);
   }
 
@@ -57,17 +57,17 @@ export class MachineClock implements Clock {
 
   /** Suspends all callbacks until `thaw`. */
   freeze(): void {
-    this.#held ??= [];
+    this.#suspended ??= [];
   }
 
   thaw(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    for (const step of held) this.defer(step);
+    const suspended = this.#suspended ?? [];
+    this.#suspended = null;
+    for (const callback of suspended) this.defer(callback);
   }
 
-  #run(step: () => void): void {
-    if (this.#held === null) step();
-    else this.#held.push(step);
+  #run(callback: () => void): void {
+    if (this.#suspended === null) callback();
+    else this.#suspended.push(callback);
   }
 }

@@ -23,28 +23,28 @@ class Echo implements NetworkHandler {
 
   onOpen(connection: ConnectionId): void {
     this.connection = connection;
-    this.#note(`open ${connection}`);
+    this.#record(`open ${connection}`);
     this.network.setCredits(connection, 1_000_000);
   }
 
   onFrames(frames: FrameTable): void {
     for (let i = 0; i < frames.count; i++) {
       const bytes = Buffer.from(frames.buffer(i).subarray(frames.start(i), frames.end(i)));
-      this.#note(`frame ${bytes.length}`);
+      this.#record(`frame ${bytes.length}`);
       if (this.#echo) sendFrame(this.network, frames.connection(i), bytes);
     }
   }
 
   onClose(connection: ConnectionId, reason: CloseReason): void {
-    this.#note(`close ${connection} ${reason}`);
+    this.#record(`close ${connection} ${reason}`);
   }
 
   onDrain(): void {
-    this.#note('drain');
+    this.#record('drain');
   }
 
-  #note(what: string): void {
-    this.log.push(`${this.network.clock.monotonicMs()} ${this.#name} ${what}`);
+  #record(event: string): void {
+    this.log.push(`${this.network.clock.monotonicMs()} ${this.#name} ${event}`);
   }
 
   /** The logged events without their times. */
@@ -59,7 +59,7 @@ function sendFrame(network: VirtualNetwork, connection: ConnectionId, bytes: Buf
   network.send(connection, [prefix, bytes]);
 }
 
-function world(seed: number) {
+function setUp(seed: number) {
   const clock = new VirtualClock();
   const internet = new VirtualInternet({
     clock,
@@ -76,7 +76,7 @@ function world(seed: number) {
 
 test('a run is determined by its seed', () => {
   const run = (seed: number): string[] => {
-    const { clock, server, client, connect } = world(seed);
+    const { clock, server, client, connect } = setUp(seed);
     for (let i = 0; i < 3; i++) connect();
     clock.runFor(10);
     for (let i = 1; i <= 30; i++) sendFrame(client.network, 1 + (i % 3), Buffer.alloc(i * 1000, i));
@@ -88,7 +88,7 @@ test('a run is determined by its seed', () => {
 });
 
 test('a blocked link delays packets until it is healed', () => {
-  const { clock, internet, server, client, connect } = world(3);
+  const { clock, internet, server, client, connect } = setUp(3);
   connect();
   clock.runFor(10);
   internet.block('b1', 'c1', 'one-way');
@@ -102,7 +102,7 @@ test('a blocked link delays packets until it is healed', () => {
 });
 
 test('a sender times out if its link stays blocked', () => {
-  const { clock, internet, client, connect } = world(4);
+  const { clock, internet, client, connect } = setUp(4);
   connect();
   clock.runFor(10);
   internet.block('c1', 'b1');
@@ -113,7 +113,7 @@ test('a sender times out if its link stays blocked', () => {
 });
 
 test('a process crash resets connections, and new connections fail until the restart', () => {
-  const { clock, internet, server, client, connect } = world(5);
+  const { clock, internet, server, client, connect } = setUp(5);
   connect();
   clock.runFor(10);
   server.network.crash('process');
@@ -122,30 +122,30 @@ test('a process crash resets connections, and new connections fail until the res
   clock.runFor(10);
   assert.deepEqual(client.events, ['open 1', 'close 1 reset', 'close 2 connect']);
   assert.deepEqual(server.events, ['open 1'], 'a crashed host must receive no events');
-  const again = new Echo(internet.host('b1'), 'server', true);
-  again.network.listen({ host: '', port: 9092, limits: LIMITS, handler: again });
+  const restarted = new Echo(internet.host('b1'), 'server', true);
+  restarted.network.listen({ host: '', port: 9092, limits: LIMITS, handler: restarted });
   connect();
   clock.runFor(10);
   assert.deepEqual(client.events.at(-1), 'open 3');
 });
 
 test('peers do not notice a power loss until they time out or the host reboots', () => {
-  for (const back of [true, false]) {
-    const { clock, internet, server, client, connect } = world(6);
+  for (const reboots of [true, false]) {
+    const { clock, internet, server, client, connect } = setUp(6);
     connect();
     clock.runFor(10);
     server.network.crash('power');
     sendFrame(client.network, 1, Buffer.alloc(10));
     clock.runFor(100);
     assert.deepEqual(client.events, ['open 1']);
-    if (back) internet.host('b1');
-    clock.runFor(back ? 100 : 2000);
+    if (reboots) internet.host('b1');
+    clock.runFor(reboots ? 100 : 2000);
     assert.deepEqual(client.events, ['open 1', 'close 1 reset']);
   }
 });
 
 test('a dropped connection is closed exactly once on each side', () => {
-  const { clock, internet, server, client, connect } = world(7);
+  const { clock, internet, server, client, connect } = setUp(7);
   connect();
   clock.runFor(10);
   internet.dropConnections('c1', 'b1');

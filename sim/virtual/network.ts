@@ -16,7 +16,7 @@ import { BudgetGate } from '../../src/io/receive-budget.ts';
 import { releaseParts } from '../../src/io/send-queue.ts';
 import type { VirtualClock } from './clock.ts';
 import { Endpoint, type EndpointOwner } from './endpoint.ts';
-import { Pipe, type PipeSurroundings } from './pipe.ts';
+import { Pipe, type PipeEnvironment } from './pipe.ts';
 
 export interface VirtualInternetOptions {
   readonly clock: VirtualClock;
@@ -32,7 +32,7 @@ export interface VirtualInternetOptions {
 }
 
 /** The hosts of a simulation and the links between them, which can be slowed down or blocked. */
-export class VirtualInternet implements PipeSurroundings {
+export class VirtualInternet implements PipeEnvironment {
   readonly clock: VirtualClock;
   readonly stallTimeoutMs: number;
   readonly connectTimeoutMs: number;
@@ -42,7 +42,7 @@ export class VirtualInternet implements PipeSurroundings {
   readonly #random: Random;
   readonly #hosts = new Map<string, VirtualNetwork>();
   readonly #blocked = new Set<string>();
-  readonly #dark = new Set<string>();
+  readonly #poweredOff = new Set<string>();
   readonly #frozen = new Set<string>();
   /** See `stallResponses`. */
   readonly #stalls = new Set<(clientId: string, server: string) => boolean>();
@@ -67,7 +67,7 @@ export class VirtualInternet implements PipeSurroundings {
     assert(!this.#hosts.has(name), `${name} is already up`);
     const network = new VirtualNetwork(this, name, this.#random.fork(), options);
     this.#hosts.set(name, network);
-    this.#dark.delete(name);
+    this.#poweredOff.delete(name);
     this.#unblockAll();
     return network;
   }
@@ -77,14 +77,14 @@ export class VirtualInternet implements PipeSurroundings {
    * sender times out.
    */
   block(from: string, to: string, direction: 'one-way' | 'both' = 'both'): void {
-    this.#blocked.add(wayOf(from, to));
-    if (direction === 'both') this.#blocked.add(wayOf(to, from));
+    this.#blocked.add(linkKey(from, to));
+    if (direction === 'both') this.#blocked.add(linkKey(to, from));
   }
 
   /** Unblocks both directions between two hosts, or all links if no hosts are given. */
-  heal(one?: string, other?: string): void {
-    if (one === undefined || other === undefined) this.#blocked.clear();
-    else for (const way of [wayOf(one, other), wayOf(other, one)]) this.#blocked.delete(way);
+  heal(hostA?: string, hostB?: string): void {
+    if (hostA === undefined || hostB === undefined) this.#blocked.clear();
+    else for (const link of [linkKey(hostA, hostB), linkKey(hostB, hostA)]) this.#blocked.delete(link);
     this.#unblockAll();
   }
 
@@ -122,14 +122,14 @@ export class VirtualInternet implements PipeSurroundings {
   }
 
   /** Resets all connections between two hosts. */
-  dropConnections(one: string, other: string): void {
-    this.find(one)?.dropConnectionsTo(other);
-    this.find(other)?.dropConnectionsTo(one);
+  dropConnections(hostA: string, hostB: string): void {
+    this.find(hostA)?.dropConnectionsTo(hostB);
+    this.find(hostB)?.dropConnectionsTo(hostA);
   }
 
   drawLatencyMs(): number {
-    const [leastMs, mostMs] = this.latencyMs;
-    return leastMs + this.#random.below(Math.round((mostMs - leastMs) * 1000) + 1) / 1000;
+    const [minMs, maxMs] = this.latencyMs;
+    return minMs + this.#random.below(Math.round((maxMs - minMs) * 1000) + 1) / 1000;
   }
 
   /** Returns a host's network, or null if the host is down. */
@@ -139,14 +139,14 @@ export class VirtualInternet implements PipeSurroundings {
 
   isBlocked(from: string, to: string): boolean {
     if (this.#frozen.size > 0 && (this.#frozen.has(from) || this.#frozen.has(to))) return true;
-    return this.#blocked.has(wayOf(from, to)) || this.#dark.has(to);
+    return this.#blocked.has(linkKey(from, to)) || this.#poweredOff.has(to);
   }
 
   /** Removes a host whose process has exited or whose machine has lost power. */
-  forget(network: VirtualNetwork, dark: boolean): void {
+  removeHost(network: VirtualNetwork, isPoweredOff: boolean): void {
     if (this.#hosts.get(network.name) !== network) return;
     this.#hosts.delete(network.name);
-    if (dark) this.#dark.add(network.name);
+    if (isPoweredOff) this.#poweredOff.add(network.name);
   }
 
   #unblockAll(): void {
@@ -160,12 +160,12 @@ interface VirtualListener {
   readonly handler: NetworkHandler;
   accepting: boolean;
   /** Connections waiting to be accepted. */
-  readonly waiting: Endpoint[];
+  readonly backlog: Endpoint[];
 }
 
-const FIRST_FREE_PORT = 32_768;
+const FIRST_EPHEMERAL_PORT = 32_768;
 /** Fill byte for recycled frames. */
-const RECYCLED = 0xdf;
+const POISON_BYTE = 0xdf;
 
 /**
  * The network port of one host. Peers are addressed by host name; `localhost`, `127.0.0.1` and `::1` refer to
@@ -183,9 +183,9 @@ export class VirtualNetwork implements Network, EndpointOwner {
   readonly #listeners = new Map<number, VirtualListener>();
   readonly #gates = new Map<ReceiveBudget, BudgetGate>();
   #nextId = 1;
-  #nextPort = FIRST_FREE_PORT;
+  #nextPort = FIRST_EPHEMERAL_PORT;
   #alive = true;
-  #whenEmpty: (() => void) | null = null;
+  #onAllClosed: (() => void) | null = null;
 
   constructor(
     internet: VirtualInternet,
@@ -215,24 +215,24 @@ export class VirtualNetwork implements Network, EndpointOwner {
     handler: NetworkHandler;
     backlog?: number;
   }): Listener {
-    const port = options.port === 0 ? this.#freePort() : options.port;
+    const port = options.port === 0 ? this.#allocatePort() : options.port;
     if (this.#listeners.has(port)) {
-      const where = `${options.host || 'all addresses'}, port ${port}`;
+      const address = `${options.host || 'all addresses'}, port ${port}`;
       throw new BrokerError(
         'LISTEN_FAILED',
-        `cannot listen on ${where}: EADDRINUSE, the port is already in use`,
+        `cannot listen on ${address}: EADDRINUSE, the port is already in use`,
       );
     }
     const { limits, handler } = options;
-    const listener: VirtualListener = { port, limits, handler, accepting: true, waiting: [] };
+    const listener: VirtualListener = { port, limits, handler, accepting: true, backlog: [] };
     this.#listeners.set(port, listener);
     const close = (): void => {
       if (this.#listeners.get(port) === listener) this.#listeners.delete(port);
-      for (const endpoint of listener.waiting.splice(0)) endpoint.close('now');
+      for (const endpoint of listener.backlog.splice(0)) endpoint.close('now');
     };
     const setAccepting = (accepting: boolean): void => {
       listener.accepting = accepting;
-      if (accepting) this.clock.defer(() => this.#acceptWaiting(listener));
+      if (accepting) this.clock.defer(() => this.#acceptBacklog(listener));
     };
     return { host: options.host, port, setAccepting, close };
   }
@@ -247,26 +247,26 @@ export class VirtualNetwork implements Network, EndpointOwner {
     const endpoint = this.#add({ host, port }, options);
     endpoint.isInitiator = true;
     const target = isLocal(host) ? this.name : host;
-    const localPort = this.#freePort();
-    const refuse = (detail: string): void => endpoint.cut('connect', detail);
-    const knock = new Pipe(this.#internet, {
+    const localPort = this.#allocatePort();
+    const failConnect = (detail: string): void => endpoint.abort('connect', detail);
+    const handshake = new Pipe(this.#internet, {
       isBlocked: () => this.#internet.isBlocked(this.name, target),
-      gaveUp: () => refuse(`connection to ${host}:${port} timed out`),
-      arrive: () => {
-        knock.close();
+      onTimeout: () => failConnect(`connection to ${host}:${port} timed out`),
+      deliver: () => {
+        handshake.close();
         if (endpoint.closed || !this.#alive) return;
         const remote = this.#internet.find(target);
         if (remote?.accept(port, endpoint, { host: this.name, port: localPort }, this) !== true) {
-          refuse(`ECONNREFUSED ${host}:${port}`);
+          failConnect(`ECONNREFUSED ${host}:${port}`);
         }
       },
     });
     const lookupMs = this.#internet.lookupDelaysMs.get(this.name) ?? 0;
-    const open = (): void => knock.transmit({ kind: 'open' });
+    const open = (): void => handshake.transmit({ kind: 'open' });
     if (lookupMs === 0) open();
     else this.clock.schedule(this.clock.monotonicMs() + lookupMs, open);
     this.clock.schedule(this.clock.monotonicMs() + lookupMs + this.#internet.connectTimeoutMs, () => {
-      if (!endpoint.wasOpened) refuse(`connection to ${host}:${port} timed out`);
+      if (!endpoint.wasOpened) failConnect(`connection to ${host}:${port} timed out`);
     });
     return endpoint.id;
   }
@@ -288,7 +288,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
 
   /** Poisons the frame to expose any use after recycling. */
   recycle(frame: Buffer): void {
-    frame.fill(RECYCLED);
+    frame.fill(POISON_BYTE);
   }
 
   unsentBytes(connection: ConnectionId): number {
@@ -296,7 +296,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
   }
 
   /** A host's name is also its address. */
-  addressOf(host: string, done: (address: string | null) => void): void {
+  resolveHost(host: string, done: (address: string | null) => void): void {
     const lookupMs = this.#internet.lookupDelaysMs.get(this.name) ?? 0;
     this.clock.schedule(this.clock.monotonicMs() + lookupMs, () => done(isLocal(host) ? this.name : host));
   }
@@ -313,11 +313,11 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#listeners.clear();
     for (const endpoint of this.#endpoints.values()) endpoint.close('now');
     for (const gate of this.#gates.values()) gate.close();
-    this.#whenEmpty = () => {
-      this.#internet.forget(this, false);
+    this.#onAllClosed = () => {
+      this.#internet.removeHost(this, false);
       if (this.#alive) done();
     };
-    this.clock.defer(() => this.#checkEmpty());
+    this.clock.defer(() => this.#finishShutdownIfIdle());
   }
 
   /**
@@ -329,9 +329,9 @@ export class VirtualNetwork implements Network, EndpointOwner {
     this.#alive = false;
     this.#listeners.clear();
     for (const gate of this.#gates.values()) gate.close();
-    for (const endpoint of this.#endpoints.values()) endpoint.die(kind === 'power');
+    for (const endpoint of this.#endpoints.values()) endpoint.onHostCrash(kind === 'power');
     this.#endpoints.clear();
-    this.#internet.forget(this, kind === 'power');
+    this.#internet.removeHost(this, kind === 'power');
   }
 
   // Methods called by `VirtualInternet` and `Endpoint`.
@@ -346,31 +346,31 @@ export class VirtualNetwork implements Network, EndpointOwner {
     const listener = this.#listeners.get(port);
     if (listener === undefined) return false;
     const server = this.#add(from, listener);
-    const toClient = this.#pipe(server, client, network);
-    server.join(client, toClient);
-    client.join(server, network.#pipe(client, server, this));
+    const toClient = this.#createPipe(server, client, network);
+    server.attach(client, toClient);
+    client.attach(server, network.#createPipe(client, server, this));
     toClient.transmit({ kind: 'open' });
-    if (!listener.accepting || listener.waiting.length > 0) {
-      server.waits = true;
-      listener.waiting.push(server);
+    if (!listener.accepting || listener.backlog.length > 0) {
+      server.isInBacklog = true;
+      listener.backlog.push(server);
       return true;
     }
-    server.opened();
+    server.onEstablished();
     return true;
   }
 
-  #acceptWaiting(listener: VirtualListener): void {
+  #acceptBacklog(listener: VirtualListener): void {
     while (listener.accepting && this.#alive) {
-      const endpoint = listener.waiting.shift();
+      const endpoint = listener.backlog.shift();
       if (endpoint === undefined) return;
-      endpoint.opened();
+      endpoint.onEstablished();
     }
   }
 
   /** Resets this host's side of all connections to `host`. */
   dropConnectionsTo(host: string): void {
     for (const endpoint of this.#endpoints.values()) {
-      if (endpoint.remote.host === host) endpoint.cut('reset', 'the connection was dropped');
+      if (endpoint.remote.host === host) endpoint.abort('reset', 'the connection was dropped');
     }
   }
 
@@ -384,7 +384,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     );
     const ends = dropped.flatMap((endpoint) => endpoint.blackhole());
     return () => {
-      for (const endpoint of ends) endpoint.cut('reset', 'the connection was dropped');
+      for (const endpoint of ends) endpoint.abort('reset', 'the connection was dropped');
     };
   }
 
@@ -393,16 +393,16 @@ export class VirtualNetwork implements Network, EndpointOwner {
     for (const endpoint of this.#endpoints.values()) endpoint.unblock();
   }
 
-  gateOf(limits: ConnectionLimits): BudgetGate {
+  budgetGateFor(limits: ConnectionLimits): BudgetGate {
     let gate = this.#gates.get(limits.budget);
     if (gate === undefined)
       this.#gates.set(limits.budget, (gate = new BudgetGate(limits.budget, this.clock)));
     return gate;
   }
 
-  forget(endpoint: Endpoint): void {
+  removeEndpoint(endpoint: Endpoint): void {
     this.#endpoints.delete(endpoint.id);
-    this.#checkEmpty();
+    this.#finishShutdownIfIdle();
   }
 
   #add(
@@ -416,24 +416,24 @@ export class VirtualNetwork implements Network, EndpointOwner {
   }
 
   /** Creates the pipe from a local endpoint to its peer. */
-  #pipe(from: Endpoint, to: Endpoint, remote: VirtualNetwork): Pipe {
+  #createPipe(from: Endpoint, to: Endpoint, remote: VirtualNetwork): Pipe {
     return new Pipe(this.#internet, {
       isBlocked: () => this.#internet.isBlocked(this.name, remote.name) || this.#internet.isStalled(to),
-      arrive: (packet) => to.onPacket(packet),
-      gaveUp: () => from.cut('reset', 'the peer did not respond in time'),
+      deliver: (packet) => to.onPacket(packet),
+      onTimeout: () => from.abort('reset', 'the peer did not respond in time'),
     });
   }
 
-  #freePort(): number {
+  #allocatePort(): number {
     while (this.#listeners.has(this.#nextPort)) this.#nextPort++;
     return this.#nextPort++;
   }
 
-  #checkEmpty(): void {
-    const whenEmpty = this.#whenEmpty;
-    if (this.#endpoints.size > 0 || whenEmpty === null) return;
-    this.#whenEmpty = null;
-    whenEmpty();
+  #finishShutdownIfIdle(): void {
+    const onAllClosed = this.#onAllClosed;
+    if (this.#endpoints.size > 0 || onAllClosed === null) return;
+    this.#onAllClosed = null;
+    onAllClosed();
   }
 }
 
@@ -441,6 +441,6 @@ function isLocal(host: string): boolean {
   return host === 'localhost' || host === '127.0.0.1' || host === '::1' || host === '';
 }
 
-function wayOf(from: string, to: string): string {
+function linkKey(from: string, to: string): string {
   return `${from} > ${to}`;
 }

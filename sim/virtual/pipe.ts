@@ -8,7 +8,7 @@ export type Packet =
   | { readonly kind: 'reset'; readonly detail: string };
 
 /** The network parameters that a `Pipe` depends on. */
-export interface PipeSurroundings {
+export interface PipeEnvironment {
   readonly clock: VirtualClock;
   /** Returns a random latency for the next packet. */
   drawLatencyMs(): number;
@@ -21,29 +21,32 @@ export interface PipeSurroundings {
  * link is blocked.
  */
 export class Pipe {
-  readonly #around: PipeSurroundings;
+  readonly #environment: PipeEnvironment;
   readonly #isBlocked: () => boolean;
-  readonly #arrive: (packet: Packet) => void;
-  readonly #gaveUp: () => void;
+  readonly #deliver: (packet: Packet) => void;
+  readonly #onTimeout: () => void;
   readonly #packets: { readonly packet: Packet; readonly dueMs: number }[] = [];
-  #armed = false;
+  #isDeliveryScheduled = false;
   #blockedSinceMs: number | null = null;
   #closed = false;
 
   constructor(
-    around: PipeSurroundings,
-    ends: { isBlocked: () => boolean; arrive: (packet: Packet) => void; gaveUp: () => void },
+    environment: PipeEnvironment,
+    callbacks: { isBlocked: () => boolean; deliver: (packet: Packet) => void; onTimeout: () => void },
   ) {
-    this.#around = around;
-    this.#isBlocked = ends.isBlocked;
-    this.#arrive = ends.arrive;
-    this.#gaveUp = ends.gaveUp;
+    this.#environment = environment;
+    this.#isBlocked = callbacks.isBlocked;
+    this.#deliver = callbacks.deliver;
+    this.#onTimeout = callbacks.onTimeout;
   }
 
   transmit(packet: Packet): void {
     if (this.#closed) return;
-    this.#packets.push({ packet, dueMs: this.#around.clock.monotonicMs() + this.#around.drawLatencyMs() });
-    this.#arm();
+    this.#packets.push({
+      packet,
+      dueMs: this.#environment.clock.monotonicMs() + this.#environment.drawLatencyMs(),
+    });
+    this.#scheduleDelivery();
   }
 
   /** Drops all packets in flight and any sent later. */
@@ -56,32 +59,32 @@ export class Pipe {
   unblock(): void {
     if (this.#blockedSinceMs === null || this.#isBlocked()) return;
     this.#blockedSinceMs = null;
-    this.#arm();
+    this.#scheduleDelivery();
   }
 
-  #arm(): void {
+  #scheduleDelivery(): void {
     const first = this.#packets[0];
-    if (first === undefined || this.#armed || this.#blockedSinceMs !== null) return;
-    this.#armed = true;
-    this.#around.clock.schedule(first.dueMs, () => {
-      this.#armed = false;
+    if (first === undefined || this.#isDeliveryScheduled || this.#blockedSinceMs !== null) return;
+    this.#isDeliveryScheduled = true;
+    this.#environment.clock.schedule(first.dueMs, () => {
+      this.#isDeliveryScheduled = false;
       if (this.#closed) return;
       if (this.#isBlocked()) {
         this.#block();
         return;
       }
       const next = this.#packets.shift();
-      if (next !== undefined) this.#arrive(next.packet);
-      this.#arm();
+      if (next !== undefined) this.#deliver(next.packet);
+      this.#scheduleDelivery();
     });
   }
 
   #block(): void {
-    const { clock, stallTimeoutMs } = this.#around;
+    const { clock, stallTimeoutMs } = this.#environment;
     const sinceMs = clock.monotonicMs();
     this.#blockedSinceMs = sinceMs;
     clock.schedule(sinceMs + stallTimeoutMs, () => {
-      if (!this.#closed && this.#blockedSinceMs === sinceMs) this.#gaveUp();
+      if (!this.#closed && this.#blockedSinceMs === sinceMs) this.#onTimeout();
     });
   }
 }

@@ -12,13 +12,13 @@ test('a simulated host salts passwords like a real one, but synchronously, and i
     const expected = await new Promise((resolve) => {
       nodeSecrets.saltPassword(hash, 'password', salting, resolve);
     });
-    const found: Buffer[] = [];
+    const results: Buffer[] = [];
     const draws = [1, 2].map(() => {
       const { secrets } = virtualSecurityPorts(clock, 'n1');
-      secrets.saltPassword(hash, 'password', salting, (salted) => found.push(salted));
+      secrets.saltPassword(hash, 'password', salting, (salted) => results.push(salted));
       return secrets.random(20).toString('hex');
     });
-    assert.deepEqual(found, [expected, expected]);
+    assert.deepEqual(results, [expected, expected]);
     assert.equal(draws[0], draws[1]);
   }
 });

@@ -57,8 +57,8 @@ export class CharacterSets {
   }
 
   /** Returns the character class equivalent to `.`. */
-  dot(matchesAll: boolean): string {
-    return matchesAll
+  dot(dotAll: boolean): string {
+    return dotAll
       ? `[${this.range(0, MAX_CODE_POINT, false)}]`
       : `[^${this.#ranges(LINE_TERMINATORS, false)}]`;
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RE2JS } from 're2js';
-import { translateJavaRegex, wholeMatchRegExp } from './java-regex.ts';
+import { translateJavaRegex, fullMatchRegExp } from './java-regex.ts';
 
 /** Each case is a pattern, a string that matches it in Java, and a string that does not. */
 const CASES = [
@@ -24,12 +24,16 @@ const CASES = [
 ] as const;
 
 test('translated patterns match the same strings as in Java, in both engines', () => {
-  for (const [pattern, good, bad] of CASES) {
+  for (const [pattern, matching, nonMatching] of CASES) {
     const { re2 } = translateJavaRegex(pattern);
-    const whole = wholeMatchRegExp(pattern);
-    assert.deepEqual([whole.test(good), whole.test(bad)], [true, false], pattern);
+    const regex = fullMatchRegExp(pattern);
+    assert.deepEqual([regex.test(matching), regex.test(nonMatching)], [true, false], pattern);
     if (re2 !== null)
-      assert.deepEqual([RE2JS.matches(re2, good), RE2JS.matches(re2, bad)], [true, false], pattern);
+      assert.deepEqual(
+        [RE2JS.matches(re2, matching), RE2JS.matches(re2, nonMatching)],
+        [true, false],
+        pattern,
+      );
   }
 });
 

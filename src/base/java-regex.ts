@@ -27,7 +27,7 @@ export function translateJavaRegex(pattern: string): JavaRegex {
  * Compiles a pattern that must match the entire input, like Java's `matches()`.
  * @throws Error if the pattern is invalid or uses unsupported syntax
  */
-export function wholeMatchRegExp(pattern: string): RegExp {
+export function fullMatchRegExp(pattern: string): RegExp {
   return new RegExp(`^(?:${translateJavaRegex(pattern).javascript})$`, 'v');
 }
 
@@ -51,7 +51,9 @@ class Translator {
     this.#dialect = dialect;
     this.#sets = new CharacterSets(dialect);
     this.#rest = pattern.replace(/\\Q(.*?)(?:\\E|$)|\\./gs, (escape, quoted?: string) =>
-      quoted === undefined ? escape : quoted.replace(/[^]/gu, (one) => `\\x{${codeOf(one).toString(16)}}`),
+      quoted === undefined
+        ? escape
+        : quoted.replace(/[^]/gu, (character) => `\\x{${codePointOf(character).toString(16)}}`),
     );
   }
 
@@ -61,21 +63,21 @@ class Translator {
     return text;
   }
 
-  #take(token: RegExp): RegExpExecArray | null {
-    const found = token.exec(this.#rest);
-    if (found !== null) this.#rest = this.#rest.slice(found[0].length);
-    return found;
+  #consume(token: RegExp): RegExpExecArray | null {
+    const match = token.exec(this.#rest);
+    if (match !== null) this.#rest = this.#rest.slice(match[0].length);
+    return match;
   }
 
   #alternatives(): string {
     let text = '';
     while (this.#rest !== '' && !this.#rest.startsWith(')'))
-      text += this.#take(/^\|/) === null ? this.#quantified(this.#atom()) : '|';
+      text += this.#consume(/^\|/) === null ? this.#quantified(this.#atom()) : '|';
     return text;
   }
 
   #quantified(atom: string): string {
-    const [, quantifier, mode = ''] = this.#take(/^([*+?]|\{\d+(?:,\d*)?\})([?+]?)/) ?? [];
+    const [, quantifier, mode = ''] = this.#consume(/^([*+?]|\{\d+(?:,\d*)?\})([?+]?)/) ?? [];
     if (quantifier === undefined) return atom;
     return mode === '+' ? this.#atomic(`(?:${atom})${quantifier}`) : `(?:${atom})${quantifier}${mode}`;
   }
@@ -88,12 +90,12 @@ class Translator {
   }
 
   #atom(): string {
-    if (this.#take(/^\(/)) return this.#nested(() => this.#group());
-    if (this.#take(/^\[/)) return this.#nested(() => this.#characterClass());
-    if (this.#take(/^\./)) return this.#sets.dot(this.#flags.includes('s'));
-    const anchor = this.#take(/^(?:[$^]|\\[AzZbB])/)?.[0];
+    if (this.#consume(/^\(/)) return this.#nested(() => this.#group());
+    if (this.#consume(/^\[/)) return this.#nested(() => this.#characterClass());
+    if (this.#consume(/^\./)) return this.#sets.dot(this.#flags.includes('s'));
+    const anchor = this.#consume(/^(?:[$^]|\\[AzZbB])/)?.[0];
     if (anchor !== undefined) return this.#anchor(anchor);
-    const reference = this.#take(/^\\(?:([1-9])|k<(\w+)>)/);
+    const reference = this.#consume(/^\\(?:([1-9])|k<(\w+)>)/);
     if (reference !== null) return this.#backreference(reference[1], reference[2]);
     if (/^[*+?{]/.test(this.#rest)) throw new Error(`dangling ${this.#rest[0]}`);
     const predefined = this.#predefined();
@@ -125,30 +127,30 @@ class Translator {
       /^\d/.test(this.#rest) &&
       group * 10 + Number(this.#rest[0]) <= this.groupCount
     )
-      group = group * 10 + Number(this.#take(/^\d/)?.[0]);
+      group = group * 10 + Number(this.#consume(/^\d/)?.[0]);
     this.needsBacktracking = true;
     return `\\k<g${group}>`;
   }
 
   #group(): string {
     const outer = this.#flags;
-    const [, on = '', off = '', end] = this.#take(/^\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/) ?? [];
+    const [, on = '', off = '', end] = this.#consume(/^\?([a-zA-Z]*)(?:-([a-zA-Z]*))?([:)])/) ?? [];
     const unsupported = /[^ims]/.exec(on)?.[0];
     if (unsupported !== undefined) throw new Error(`the flag (?${unsupported}) is not supported`);
     this.#flags = (outer + on).replace(/./g, (flag) => (off.includes(flag) ? '' : flag));
     if (end === ')') return '';
-    const kind = end === ':' ? '?:' : this.#take(/^\?(?:<?[=!]|>)/)?.[0];
+    const kind = end === ':' ? '?:' : this.#consume(/^\?(?:<?[=!]|>)/)?.[0];
     const opening = kind ?? this.#capture();
     if (kind !== undefined && kind !== '?:') this.needsBacktracking = true;
     const inner = this.#alternatives();
-    if (!this.#take(/^\)/)) throw new Error('unclosed group');
+    if (!this.#consume(/^\)/)) throw new Error('unclosed group');
     this.#flags = outer;
     return kind === '?>' ? this.#atomic(inner) : `(${opening}${inner})`;
   }
 
   #capture(): string {
     const group = ++this.groupCount;
-    const name = this.#take(/^\?P?<([a-zA-Z]\w*)>/)?.[1];
+    const name = this.#consume(/^\?P?<([a-zA-Z]\w*)>/)?.[1];
     if (name !== undefined && this.groupNames.has(name)) throw new Error(`two groups are named ${name}`);
     if (name !== undefined) this.groupNames.set(name, group);
     return this.#dialect === 'javascript' ? `?<g${group}>` : '';
@@ -158,10 +160,10 @@ class Translator {
    * Parses a class after its opening bracket. Negation applies to the entire class, as in Java 9 and later.
    */
   #characterClass(): string {
-    const negation = this.#take(/^\^/)?.[0] ?? '';
+    const negation = this.#consume(/^\^/)?.[0] ?? '';
     const operands = [this.#classMembers()];
-    while (this.#take(/^&&/)) operands.push(this.#classMembers());
-    if (!this.#take(/^\]/)) throw new Error('unclosed character class');
+    while (this.#consume(/^&&/)) operands.push(this.#classMembers());
+    if (!this.#consume(/^\]/)) throw new Error('unclosed character class');
     if (operands.length === 1) return `[${negation}${operands[0]}]`;
     this.needsBacktracking = true;
     return `[${negation}${operands.map((members) => `[${members}]`).join('&&')}]`;
@@ -176,7 +178,7 @@ class Translator {
   }
 
   #classMember(): string {
-    if (this.#take(/^\[/)) {
+    if (this.#consume(/^\[/)) {
       this.needsBacktracking = true;
       return this.#nested(() => this.#characterClass());
     }
@@ -184,14 +186,14 @@ class Translator {
     if (predefined?.isNegated === true) this.needsBacktracking = true;
     if (predefined !== null) return predefined.isNegated ? `[^${predefined.members}]` : predefined.members;
     const first = this.#codePoint();
-    const last = this.#take(/^-(?![\][])/) === null ? first : this.#codePoint();
+    const last = this.#consume(/^-(?![\][])/) === null ? first : this.#codePoint();
     if (last < first) throw new Error('illegal character range');
     return this.#sets.range(first, last, this.#flags.includes('i'));
   }
 
   #predefined(): { readonly members: string; readonly isNegated: boolean } | null {
     const [, letter, property, braced, single] =
-      this.#take(/^\\(?:([dhsvw])|(p)(?:\{([^}]*)\}|(\w)))/i) ?? [];
+      this.#consume(/^\\(?:([dhsvw])|(p)(?:\{([^}]*)\}|(\w)))/i) ?? [];
     const kind = letter ?? property;
     if (kind === undefined) return null;
     const name = letter === undefined ? (braced ?? single ?? '') : `\\${letter.toLowerCase()}`;
@@ -201,19 +203,19 @@ class Translator {
   }
 
   #codePoint(): number {
-    const hex = this.#take(/^\\(?:x([\da-fA-F]{2})|x\{([\da-fA-F]{1,6})\}|u([\da-fA-F]{4}))/);
+    const hex = this.#consume(/^\\(?:x([\da-fA-F]{2})|x\{([\da-fA-F]{1,6})\}|u([\da-fA-F]{4}))/);
     if (hex !== null) return Number.parseInt(hex[1] ?? hex[2] ?? hex[3] ?? '', 16);
-    const octal = this.#take(/^\\0([0-3][0-7]{2}|[0-7]{1,2})/)?.[1];
+    const octal = this.#consume(/^\\0([0-3][0-7]{2}|[0-7]{1,2})/)?.[1];
     if (octal !== undefined) return Number.parseInt(octal, 8);
-    const [, backslash, character = ''] = this.#take(/^(\\?)([^])/u) ?? [];
+    const [, backslash, character = ''] = this.#consume(/^(\\?)([^])/u) ?? [];
     if (character === '' || (backslash === '' && character === '\\')) throw new Error('unexpected end');
-    if (backslash === '' || !/[a-zA-Z\d]/.test(character)) return codeOf(character);
+    if (backslash === '' || !/[a-zA-Z\d]/.test(character)) return codePointOf(character);
     const control = CONTROL_ESCAPES[character];
     if (control === undefined) throw new Error(`\\${character} is not supported`);
     return control;
   }
 }
 
-function codeOf(character: string): number {
+function codePointOf(character: string): number {
   return character.codePointAt(0) ?? 0;
 }

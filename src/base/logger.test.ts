@@ -5,13 +5,13 @@ import { codePoint } from '../../test/harness/code-points.ts';
 import { BrokerError } from './broker-error.ts';
 import { createLogger, MAX_FIELD_LENGTH, MAX_FIELDS, nullLogger, type LoggerOptions } from './logger.ts';
 
-const AT = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
+const NOW_MS = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
 
 function capture(options: Partial<LoggerOptions> = {}) {
   const lines: string[] = [];
   const logger = createLogger({
     sink: (line) => lines.push(line),
-    wallMs: () => AT,
+    wallMs: () => NOW_MS,
     format: 'human',
     ...options,
   });
@@ -105,9 +105,9 @@ test('any input produces a single line of bounded length in both formats', () =>
 
 test('long values are truncated with a count of dropped characters, and the number of fields is limited', () => {
   const { lines, logger } = capture();
-  const many = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`f${i}`, i]));
+  const manyFields = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`f${i}`, i]));
   logger.info('Long', { value: 'x'.repeat(MAX_FIELD_LENGTH + 7) });
-  logger.info('Many', many);
+  logger.info('Many', manyFields);
   assert.ok(lines[0]?.endsWith(`x…(+7)`));
   assert.equal(lines[1]?.split(' f').length, MAX_FIELDS + 1);
 });
@@ -117,9 +117,9 @@ test('operational errors are logged with their causes, and unexpected errors wit
   const cause = Object.assign(new Error('open /x: EACCES'), { code: 'EACCES' });
   logger.error('Failed', { error: new BrokerError('DIRECTORY', 'Cannot write', { cause }) });
   logger.error('Bug', { error: new TypeError('x is undefined') });
-  const [operating, bug] = lines.map((line) => JSON.parse(line) as Record<string, string>);
-  assert.equal(operating?.['error'], 'Cannot write (because open /x: EACCES)');
-  assert.equal(operating?.['errorStack'], undefined);
+  const [operational, bug] = lines.map((line) => JSON.parse(line) as Record<string, string>);
+  assert.equal(operational?.['error'], 'Cannot write (because open /x: EACCES)');
+  assert.equal(operational?.['errorStack'], undefined);
   assert.equal(bug?.['error'], 'TypeError: x is undefined');
   assert.match(bug?.['errorStack'] ?? '', /^at .*logger\.test\.ts/);
 });
@@ -142,16 +142,16 @@ test('circular values, buffers and out-of-range timestamps are logged without th
 });
 
 test('the color option wraps the time, level and field names in ANSI codes', () => {
-  const { lines, logger } = capture({ colour: true });
+  const { lines, logger } = capture({ color: true });
   logger.error('No', { a: 1 });
   assert.equal(lines[0], '\x1b[2m2026-01-02T03:04:05.678Z\x1b[0m \x1b[31mERROR\x1b[0m No \x1b[2ma=\x1b[0m1');
 });
 
 test('the event code is written last and does not count toward the field limit', () => {
   const { lines, logger } = capture();
-  const many = Object.fromEntries(Array.from({ length: MAX_FIELDS + 5 }, (_, i) => [`f${i}`, i]));
+  const manyFields = Object.fromEntries(Array.from({ length: MAX_FIELDS + 5 }, (_, i) => [`f${i}`, i]));
   logger.info('Ready', { event: 'node.ready', connectTo: 'h:1' });
-  logger.child(many).info('Ready', { event: 'node.ready' });
+  logger.child(manyFields).info('Ready', { event: 'node.ready' });
   assert.match(lines[0] ?? '', / Ready connectTo=h:1 event=node\.ready$/);
   assert.ok(lines[1]?.endsWith(` f${MAX_FIELDS - 1}=${MAX_FIELDS - 1} event=node.ready`));
 });

@@ -40,7 +40,7 @@ export interface LoggerOptions {
   /** Minimum level to log. Defaults to `info`. */
   readonly level?: LogLevel;
   /** Enables ANSI colors in the `human` format. Intended for terminals. */
-  readonly colour?: boolean;
+  readonly color?: boolean;
 }
 
 /** In UTF-16 code units. Longer messages are truncated. */
@@ -52,7 +52,7 @@ export const MAX_FIELDS = 32;
 
 export function createLogger(options: LoggerOptions): Logger {
   const threshold = LOG_LEVELS.indexOf(options.level ?? 'info');
-  const format = options.format === 'json' ? jsonLine : options.colour ? colouredLine : humanLine;
+  const format = options.format === 'json' ? jsonLine : options.color ? coloredLine : humanLine;
   return new LineLogger({}, (level, message, inherited, fields) => {
     if (LOG_LEVELS.indexOf(level) < threshold) return;
     options.sink(format(isoTime(options.wallMs()), level, message, flatten({ ...inherited, ...fields })));
@@ -169,37 +169,37 @@ type FlatFields = readonly [string, FlatValue][];
 
 function humanLine(time: string, level: LogLevel, message: string, fields: FlatFields): string {
   let line = `${time} ${level.toUpperCase().padEnd(5)} ${printable(message, MAX_MESSAGE_LENGTH)}`;
-  for (const [name, value] of fields) line += ` ${name}=${quoted(value)}`;
+  for (const [name, value] of fields) line += ` ${name}=${quoteIfNeeded(value)}`;
   return line;
 }
 
-const COLOURS: Record<LogLevel, string> = {
+const COLORS: Record<LogLevel, string> = {
   debug: '\x1b[2m',
   info: '\x1b[32m',
   warn: '\x1b[33m',
   error: '\x1b[31m',
 };
 const DIM = '\x1b[2m';
-const PLAIN = '\x1b[0m';
+const RESET = '\x1b[0m';
 
-function colouredLine(time: string, level: LogLevel, message: string, fields: FlatFields): string {
-  const name = `${COLOURS[level]}${level.toUpperCase().padEnd(5)}${PLAIN}`;
-  let line = `${DIM}${time}${PLAIN} ${name} ${printable(message, MAX_MESSAGE_LENGTH)}`;
-  for (const [field, value] of fields) line += ` ${DIM}${field}=${PLAIN}${quoted(value)}`;
+function coloredLine(time: string, level: LogLevel, message: string, fields: FlatFields): string {
+  const name = `${COLORS[level]}${level.toUpperCase().padEnd(5)}${RESET}`;
+  let line = `${DIM}${time}${RESET} ${name} ${printable(message, MAX_MESSAGE_LENGTH)}`;
+  for (const [field, value] of fields) line += ` ${DIM}${field}=${RESET}${quoteIfNeeded(value)}`;
   return line;
 }
 
 /** Quotes a string that is empty or contains whitespace, quotes or `=`. */
-function quoted(value: FlatValue): string {
+function quoteIfNeeded(value: FlatValue): string {
   if (typeof value !== 'string') return String(value);
   return /^[^\s"=]+$/.test(value) ? value : `"${value.replaceAll('"', '\\"')}"`;
 }
 
 /** Built-in keys of a JSON line. A field with a conflicting name gets a trailing underscore. */
-const OWN_NAMES = new Set(['time', 'level', 'message']);
+const RESERVED_KEYS = new Set(['time', 'level', 'message']);
 
 function jsonLine(time: string, level: LogLevel, message: string, fields: FlatFields): string {
   const line: Record<string, FlatValue> = { time, level, message: printable(message, MAX_MESSAGE_LENGTH) };
-  for (const [name, value] of fields) line[OWN_NAMES.has(name) ? `${name}_` : name] = value;
+  for (const [name, value] of fields) line[RESERVED_KEYS.has(name) ? `${name}_` : name] = value;
   return JSON.stringify(line);
 }

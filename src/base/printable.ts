@@ -11,9 +11,9 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\
  * escapes unprintable characters (`\n`, `\u001b`), and appends the number of code units dropped.
  */
 export function printable(text: string, maxLength: number): string {
-  const cut = text.length > maxLength ? text.slice(0, maxLength) : text;
-  const safe = cut.replace(UNPRINTABLE, escapeCharacter);
-  return cut === text ? safe : `${safe}…(+${text.length - maxLength})`;
+  const truncated = text.length > maxLength ? text.slice(0, maxLength) : text;
+  const escaped = truncated.replace(UNPRINTABLE, escapeCharacter);
+  return truncated === text ? escaped : `${escaped}…(+${text.length - maxLength})`;
 }
 
 function escapeCharacter(character: string): string {
@@ -33,7 +33,7 @@ export function isOperatingError(error: Error): boolean {
   return typeof code === 'string' && !code.startsWith('ERR_');
 }
 
-const MAX_CAUSES = 4;
+const MAX_CAUSE_DEPTH = 4;
 
 /**
  * Formats an error and its causes, skipping causes that the message already includes. Unexpected errors are
@@ -42,10 +42,10 @@ const MAX_CAUSES = 4;
 export function describeError(error: Error): string {
   let text = '';
   let current: unknown = error;
-  for (let depth = 0; depth < MAX_CAUSES && current instanceof Error; depth++) {
-    const named = isOperatingError(current) ? current.message : `${current.name}: ${current.message}`;
-    if (depth === 0) text = named;
-    else if (!text.includes(named)) text += ` (because ${named})`;
+  for (let depth = 0; depth < MAX_CAUSE_DEPTH && current instanceof Error; depth++) {
+    const description = isOperatingError(current) ? current.message : `${current.name}: ${current.message}`;
+    if (depth === 0) text = description;
+    else if (!text.includes(description)) text += ` (because ${description})`;
     current = current.cause;
   }
   return text;

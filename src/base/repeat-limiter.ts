@@ -15,12 +15,12 @@ export interface RepeatLimiter {
   flush(): void;
 }
 
-interface Repeats {
+interface RepeatCounter {
   readonly level: LogLevel;
   readonly message: string;
   readonly event: unknown;
   readonly startedMs: number;
-  lines: number;
+  count: number;
 }
 
 const DEFAULT_MAX_MESSAGES = 256;
@@ -33,26 +33,26 @@ const DEFAULT_MAX_MESSAGES = 256;
  */
 export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimiter {
   /** Ordered by interval start time, because a new interval is always inserted at the end. */
-  const open = new Map<string, Repeats>();
+  const counters = new Map<string, RepeatCounter>();
   const maxMessages = limits.maxMessages ?? DEFAULT_MAX_MESSAGES;
 
-  function close(key: string, repeats: Repeats): void {
-    open.delete(key);
-    const suppressed = repeats.lines - limits.maxPerInterval;
+  function close(key: string, counter: RepeatCounter): void {
+    counters.delete(key);
+    const suppressed = counter.count - limits.maxPerInterval;
     if (suppressed > 0) {
-      target[repeats.level]('Suppressed repeated log lines', {
+      target[counter.level]('Suppressed repeated log lines', {
         event: 'logger.repeats_suppressed',
-        line: repeats.message,
+        line: counter.message,
         suppressed,
-        suppressedEvent: repeats.event,
+        suppressedEvent: counter.event,
       });
     }
   }
 
   function closeExpired(nowMs: number): void {
-    for (const [key, repeats] of open) {
-      if (nowMs - repeats.startedMs < limits.intervalMs) return;
-      close(key, repeats);
+    for (const [key, counter] of counters) {
+      if (nowMs - counter.startedMs < limits.intervalMs) return;
+      close(key, counter);
     }
   }
 
@@ -60,22 +60,22 @@ export function limitRepeats(target: Logger, limits: RepeatLimits): RepeatLimite
     const nowMs = limits.monotonicMs();
     closeExpired(nowMs);
     const key = `${level} ${message}`;
-    let repeats = open.get(key);
-    if (repeats === undefined) {
-      for (const [oldest, oldestRepeats] of open) {
-        if (open.size < maxMessages) break;
-        close(oldest, oldestRepeats);
+    let counter = counters.get(key);
+    if (counter === undefined) {
+      for (const [oldestKey, oldestCounter] of counters) {
+        if (counters.size < maxMessages) break;
+        close(oldestKey, oldestCounter);
       }
-      repeats = { level, message, event: fields?.['event'], startedMs: nowMs, lines: 0 };
-      open.set(key, repeats);
+      counter = { level, message, event: fields?.['event'], startedMs: nowMs, count: 0 };
+      counters.set(key, counter);
     }
-    if (++repeats.lines <= limits.maxPerInterval) target[level](message, { ...inherited, ...fields });
+    if (++counter.count <= limits.maxPerInterval) target[level](message, { ...inherited, ...fields });
   }
 
   return {
     logger: new LineLogger({}, write),
     flush() {
-      for (const [key, repeats] of open) close(key, repeats);
+      for (const [key, counter] of counters) close(key, counter);
     },
   };
 }

@@ -62,18 +62,18 @@ test('for random input, the rate exceeds the limit during the delay and is withi
     const random = new Random(seed);
     const sampleMs = 1 + random.below(2000);
     const rate = new SteadyRate(1 + random.below(12), sampleMs);
-    const bound = 1 + random.below(1e6);
+    const limit = 1 + random.below(1e6);
     let nowMs = random.below(1e6);
     for (let i = 0; i < 50; i++) {
       nowMs += random.below(2 * sampleMs);
-      rate.record(random.below(2) === 0 ? random.below(3 * bound) : random.below(100), nowMs);
-      const waitMs = rate.delayMs(bound, nowMs);
-      assert.equal(waitMs === 0, rate.perSecond(nowMs) <= bound * (1 + 1e-9), `seed ${seed}`);
+      rate.record(random.below(2) === 0 ? random.below(3 * limit) : random.below(100), nowMs);
+      const waitMs = rate.delayMs(limit, nowMs);
+      assert.equal(waitMs === 0, rate.perSecond(nowMs) <= limit * (1 + 1e-9), `seed ${seed}`);
       if (waitMs === 0 || random.below(3) > 0) continue;
       if (waitMs > 2)
-        assert.ok(rate.perSecond(nowMs + waitMs - 1) > bound, `seed ${seed}: the delay was too long`);
+        assert.ok(rate.perSecond(nowMs + waitMs - 1) > limit, `seed ${seed}: the delay was too long`);
       nowMs += Math.ceil(waitMs);
-      assert.ok(rate.perSecond(nowMs) <= bound * (1 + 1e-9), `seed ${seed}: the delay was too short`);
+      assert.ok(rate.perSecond(nowMs) <= limit * (1 + 1e-9), `seed ${seed}: the delay was too short`);
     }
   }
 });

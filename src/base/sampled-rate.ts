@@ -6,7 +6,7 @@ interface Sample {
 }
 
 /** A sliding window of fixed-length samples, as used by Kafka to measure quotas. */
-class Samples {
+class SampleWindow {
   readonly sampleMs: number;
   /** Total length of all samples. */
   readonly windowMs: number;
@@ -23,7 +23,7 @@ class Samples {
   record(value: number, nowMs: number): void {
     let sample = this.list.at(-1);
     if (sample === undefined || nowMs - sample.startMs >= this.sampleMs) {
-      this.forget(nowMs);
+      this.evictExpired(nowMs);
       sample = { startMs: nowMs, lastMs: nowMs, sum: 0 };
       this.list.push(sample);
     }
@@ -33,7 +33,7 @@ class Samples {
   }
 
   /** Evicts samples that have left the window, and returns the oldest remaining sample. */
-  forget(nowMs: number): Sample | undefined {
+  evictExpired(nowMs: number): Sample | undefined {
     let oldest = this.list[0];
     while (oldest !== undefined && nowMs - oldest.lastMs >= this.windowMs) {
       this.list.shift();
@@ -52,12 +52,12 @@ class Samples {
  */
 export class SampledRate {
   readonly #sampleCount: number;
-  readonly #samples: Samples;
+  readonly #samples: SampleWindow;
 
   /** @param sampleCount number of samples in the window (`quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
     this.#sampleCount = sampleCount;
-    this.#samples = new Samples(sampleCount, sampleMs);
+    this.#samples = new SampleWindow(sampleCount, sampleMs);
   }
 
   /** `nowMs` must not decrease between calls. */
@@ -71,7 +71,7 @@ export class SampledRate {
    */
   delayMs(perSecond: number, nowMs: number): number {
     const { sampleMs } = this.#samples;
-    const oldest = this.#samples.forget(nowMs);
+    const oldest = this.#samples.evictExpired(nowMs);
     if (oldest === undefined) return 0;
     const elapsedMs = nowMs - oldest.startMs;
     // Pad the window with empty samples; otherwise the rate would be overestimated after an idle period.
@@ -86,11 +86,11 @@ export class SampledRate {
  * A rate measured from the start of the oldest sample, which allows no bursts. Used to throttle replication.
  */
 export class SteadyRate {
-  readonly #samples: Samples;
+  readonly #samples: SampleWindow;
 
   /** @param sampleCount number of samples in the window (`replication.quota.window.num`) */
   constructor(sampleCount: number, sampleMs: number) {
-    this.#samples = new Samples(sampleCount, sampleMs);
+    this.#samples = new SampleWindow(sampleCount, sampleMs);
   }
 
   /** `nowMs` must not decrease between calls. */
@@ -99,7 +99,7 @@ export class SteadyRate {
   }
 
   perSecond(nowMs: number): number {
-    const oldest = this.#samples.forget(nowMs);
+    const oldest = this.#samples.evictExpired(nowMs);
     if (oldest === undefined) return 0;
     return (this.#samples.sum * 1000) / Math.max(nowMs - oldest.startMs, this.#samples.sampleMs);
   }
@@ -110,16 +110,16 @@ export class SteadyRate {
    */
   delayMs(perSecond: number, nowMs: number): number {
     const { list, sampleMs, windowMs } = this.#samples;
-    this.#samples.forget(nowMs);
+    this.#samples.evictExpired(nowMs);
     let { sum } = this.#samples;
     let fromMs = nowMs;
     // The rate decays over time, and also drops each time the oldest sample expires.
     for (const sample of list) {
       const neededMs = (sum * 1000) / perSecond;
       const reachedMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);
-      const forgottenMs = sample.lastMs + windowMs;
-      if (reachedMs < forgottenMs) return reachedMs - nowMs;
-      fromMs = Math.max(fromMs, forgottenMs);
+      const expiryMs = sample.lastMs + windowMs;
+      if (reachedMs < expiryMs) return reachedMs - nowMs;
+      fromMs = Math.max(fromMs, expiryMs);
       sum -= sample.sum;
     }
     return fromMs - nowMs;

@@ -4,7 +4,7 @@ import {
   STEP_BUDGET_MS,
   type Steps,
   type StepsCallback,
-  type TurnClock,
+  type StepClock,
 } from './steps.ts';
 
 interface Task {
@@ -17,12 +17,12 @@ interface Task {
  * loop no longer than a single task would. In contrast, `runSteps` gives each task its own slice.
  */
 export class StepRunner {
-  readonly #clock: TurnClock;
+  readonly #clock: StepClock;
   readonly #ready: Task[] = [];
   #running = false;
   #deferred = false;
 
-  constructor(clock: TurnClock) {
+  constructor(clock: StepClock) {
     this.#clock = clock;
   }
 
@@ -35,10 +35,10 @@ export class StepRunner {
   }
 
   #wake(): void {
-    if (!this.#running && !this.#deferred) this.#turn();
+    if (!this.#running && !this.#deferred) this.#runSlice();
   }
 
-  #turn(): void {
+  #runSlice(): void {
     this.#running = true;
     const deadlineMs = this.#clock.monotonicMs() + STEP_BUDGET_MS;
     let steps = 0;
@@ -49,7 +49,7 @@ export class StepRunner {
       this.#deferred = true;
       this.#clock.defer(() => {
         this.#deferred = false;
-        this.#turn();
+        this.#runSlice();
       });
       break;
     }

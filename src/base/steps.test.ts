@@ -19,18 +19,18 @@ function* count(to: number, seen: number[]): Steps<string> {
 test('runSteps runs to completion and yields to the event loop in between', () => {
   const clock = new VirtualClock();
   const seen: number[] = [];
-  const others: number[] = [];
+  const progressAtDefer: number[] = [];
   let value: string | undefined;
   runSteps(clock, count(1000, seen), (error, result) => {
     assert.equal(error, null);
     value = result;
   });
-  clock.defer(() => others.push(seen.length));
+  clock.defer(() => progressAtDefer.push(seen.length));
   assert.ok(seen.length < 1000);
   clock.runUntilIdle();
   assert.equal(value, 'done');
   assert.equal(seen.length, 1000);
-  assert.ok((others[0] ?? 1000) < 1000);
+  assert.ok((progressAtDefer[0] ?? 1000) < 1000);
 });
 
 test('runSteps yields when its time slice is used up', () => {
@@ -98,7 +98,7 @@ test('SmallFileWriter persists the latest content and calls each waiter only aft
       () => '/f',
       () => String(content),
     );
-    const lift = disk.faults.add({ operation: 'append', code: 'ENOSPC', probability: 0.2 });
+    const removeFault = disk.faults.add({ operation: 'append', code: 'ENOSPC', probability: 0.2 });
     let waiting = 0;
     for (let i = 1; i < 40; i++) {
       const roll = random.below(4);
@@ -106,17 +106,17 @@ test('SmallFileWriter persists the latest content and calls each waiter only aft
         content = i;
         writer.save();
       } else if (roll === 2) {
-        const wanted = content;
+        const expected = content;
         waiting++;
         writer.whenSaved((error) => {
           waiting--;
-          if (error === null && wanted > 0) assert.ok(Number(disk.readFile('/f')) >= wanted);
+          if (error === null && expected > 0) assert.ok(Number(disk.readFile('/f')) >= expected);
         });
       } else {
         clock.runFor(random.below(10));
       }
     }
-    lift();
+    removeFault();
     clock.runUntilIdle();
     let failure: DiskError | null | undefined;
     writer.whenSaved((error) => {

@@ -15,7 +15,7 @@ import { assert } from './assert.ts';
 export type Steps<T> = Generator<Wait | undefined, T, void>;
 
 /** The subset of `Clock` needed to schedule steps. */
-export interface TurnClock {
+export interface StepClock {
   monotonicMs(): number;
   /** Runs `callback` in a later event loop iteration. */
   defer(callback: () => void): void;
@@ -57,8 +57,13 @@ export function runStep<T>(steps: Steps<T>, done: StepsCallback<T>): Wait | 'rea
  * rethrow anything that is not an operational error.
  * @param firstSliceFactor lengthens the first time slice, for latency-sensitive work that usually fits in it
  */
-export function runSteps<T>(clock: TurnClock, steps: Steps<T>, done: StepsCallback<T>, patience = 1): void {
-  let turn = patience;
+export function runSteps<T>(
+  clock: StepClock,
+  steps: Steps<T>,
+  done: StepsCallback<T>,
+  firstSliceFactor = 1,
+): void {
+  let sliceFactor = firstSliceFactor;
   let running = false;
   let resumed = false;
   const advance = (): void => {
@@ -66,17 +71,17 @@ export function runSteps<T>(clock: TurnClock, steps: Steps<T>, done: StepsCallba
     resumed = true;
     if (running) return;
     running = true;
-    const deadlineMs = clock.monotonicMs() + turn * STEP_BUDGET_MS;
-    const maxPoints = turn * MAX_STEPS_PER_SLICE;
-    turn = 1;
-    let points = 0;
+    const deadlineMs = clock.monotonicMs() + sliceFactor * STEP_BUDGET_MS;
+    const maxSteps = sliceFactor * MAX_STEPS_PER_SLICE;
+    sliceFactor = 1;
+    let stepCount = 0;
     while (resumed) {
       const next = runStep(steps, done);
       if (next === 'done') break;
       if (next !== 'ready') {
         resumed = false;
         next(advance);
-      } else if (++points >= maxPoints || clock.monotonicMs() >= deadlineMs) {
+      } else if (++stepCount >= maxSteps || clock.monotonicMs() >= deadlineMs) {
         resumed = false;
         clock.defer(advance);
       }

@@ -6,7 +6,7 @@ export type TimelineKey = string | number;
  * that dense IDs fill the trie evenly.
  */
 export function hashKey(key: TimelineKey): number {
-  return typeof key === 'string' ? hashText(key) : hashNumber(key);
+  return typeof key === 'string' ? hashString(key) : hashNumber(key);
 }
 
 /**
@@ -21,7 +21,7 @@ export function compareKeys(a: TimelineKey, b: TimelineKey): number {
  * FNV-1a over the code units, with a final mix so that the low bits (the first trie level) depend on all
  * input.
  */
-function hashText(text: string): number {
+function hashString(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -33,5 +33,5 @@ function hashNumber(value: number): number {
   if (Number.isSafeInteger(value)) {
     return (value ^ Math.imul(Math.floor(value / 0x1_0000_0000), 0x9e3779b1)) >>> 0;
   }
-  return hashText(String(value));
+  return hashString(String(value));
 }

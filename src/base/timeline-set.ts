@@ -59,12 +59,15 @@ export class PersistentSet<K extends TimelineKey> implements Iterable<K> {
 /** The copy-on-write counterpart of `PersistentSet`. */
 export class MutableSet<K extends TimelineKey> {
   readonly #members: MutableMap<K, true>;
-  readonly #frozen: (members: PersistentMap<K, true>) => PersistentSet<K>;
+  readonly #toPersistent: (members: PersistentMap<K, true>) => PersistentSet<K>;
 
   /** Use `PersistentSet.toMutable`. */
-  constructor(members: MutableMap<K, true>, frozen: (members: PersistentMap<K, true>) => PersistentSet<K>) {
+  constructor(
+    members: MutableMap<K, true>,
+    toPersistent: (members: PersistentMap<K, true>) => PersistentSet<K>,
+  ) {
     this.#members = members;
-    this.#frozen = frozen;
+    this.#toPersistent = toPersistent;
   }
 
   get size(): number {
@@ -81,6 +84,6 @@ export class MutableSet<K extends TimelineKey> {
 
   /** Returns an immutable snapshot of the current members in O(1). */
   freeze(): PersistentSet<K> {
-    return this.#frozen(this.#members.freeze());
+    return this.#toPersistent(this.#members.freeze());
   }
 }

@@ -17,7 +17,7 @@ export type TrieNode = Branch | Collision;
 /** A token, compared by identity, that grants the right to update a node in place. */
 export type TrieOwner = object;
 
-const BITS_A_LEVEL = 5;
+const BITS_PER_LEVEL = 5;
 const HASH_BITS = 32;
 
 class Branch {
@@ -55,9 +55,9 @@ class Collision {
 }
 
 /** Shared by all branches that have no pairs or no children, which is the common case. Never mutated. */
-const NONE: never[] = [];
+const EMPTY_ARRAY: never[] = [];
 
-export const EMPTY_TRIE: TrieNode = new Branch(0, 0, NONE, NONE, null);
+export const EMPTY_TRIE: TrieNode = new Branch(0, 0, EMPTY_ARRAY, EMPTY_ARRAY, null);
 
 /**
  * The size change (+1, 0 or -1) made by the last `trieSet` or `trieDelete`. Shared, so read it immediately.
@@ -70,17 +70,17 @@ export const ABSENT: unique symbol = Symbol('absent');
 /** Returns the value for `key`, or `ABSENT`. */
 export function trieGet(root: TrieNode, hash: number, key: TimelineKey): unknown {
   let node = root;
-  for (let shift = 0; node instanceof Branch; shift += BITS_A_LEVEL) {
+  for (let shift = 0; node instanceof Branch; shift += BITS_PER_LEVEL) {
     const bit = bitAt(hash, shift);
     if ((node.pairMap & bit) !== 0) {
-      const at = 2 * rank(node.pairMap, bit);
-      return node.pairs[at] === key ? node.pairs[at + 1] : ABSENT;
+      const index = 2 * rank(node.pairMap, bit);
+      return node.pairs[index] === key ? node.pairs[index + 1] : ABSENT;
     }
     if ((node.childMap & bit) === 0) return ABSENT;
     node = node.children[rank(node.childMap, bit)] as TrieNode;
   }
-  for (let at = 0; at < node.pairs.length; at += 2) {
-    if (node.pairs[at] === key) return node.pairs[at + 1];
+  for (let index = 0; index < node.pairs.length; index += 2) {
+    if (node.pairs[index] === key) return node.pairs[index + 1];
   }
   return ABSENT;
 }
@@ -98,7 +98,7 @@ export function trieSet(
   hashOf: (key: TimelineKey) => number,
 ): TrieNode {
   trieChange.size = 0;
-  return setBelow(root, 0, { hash, key, value, owner, hashOf });
+  return setInNode(root, 0, { hash, key, value, owner, hashOf });
 }
 
 /** Returns the trie without `key`, or `root` itself if the key is absent. */
@@ -109,7 +109,7 @@ export function trieDelete(
   owner: TrieOwner | null,
 ): TrieNode {
   trieChange.size = 0;
-  return deleteBelow(root, 0, hash, key, owner);
+  return deleteInNode(root, 0, hash, key, owner);
 }
 
 /** Iterates over the pairs of a trie. The trie must not be updated in place during iteration. */
@@ -159,30 +159,30 @@ interface Insertion {
   readonly hashOf: (key: TimelineKey) => number;
 }
 
-function setBelow(node: TrieNode, shift: number, insertion: Insertion): TrieNode {
+function setInNode(node: TrieNode, shift: number, insertion: Insertion): TrieNode {
   if (node instanceof Collision) return setInCollision(node, insertion);
   const { hash, key, value, owner } = insertion;
   const bit = bitAt(hash, shift);
   if ((node.pairMap & bit) !== 0) {
-    const at = 2 * rank(node.pairMap, bit);
-    const present = node.pairs[at] as TimelineKey;
-    if (present !== key) return splitPair(node, shift, bit, insertion);
-    if (Object.is(node.pairs[at + 1], value)) return node;
-    const target = owned(node, owner);
-    target.pairs[at + 1] = value;
+    const index = 2 * rank(node.pairMap, bit);
+    const existingKey = node.pairs[index] as TimelineKey;
+    if (existingKey !== key) return splitPair(node, shift, bit, insertion);
+    if (Object.is(node.pairs[index + 1], value)) return node;
+    const target = ensureOwned(node, owner);
+    target.pairs[index + 1] = value;
     return target;
   }
   if ((node.childMap & bit) !== 0) {
-    const at = rank(node.childMap, bit);
-    const child = node.children[at] as TrieNode;
-    const changed = setBelow(child, shift + BITS_A_LEVEL, insertion);
-    if (changed === child) return node;
-    const target = owned(node, owner);
-    target.children[at] = changed;
+    const index = rank(node.childMap, bit);
+    const child = node.children[index] as TrieNode;
+    const updatedChild = setInNode(child, shift + BITS_PER_LEVEL, insertion);
+    if (updatedChild === child) return node;
+    const target = ensureOwned(node, owner);
+    target.children[index] = updatedChild;
     return target;
   }
   trieChange.size = 1;
-  const target = owned(node, owner);
+  const target = ensureOwned(node, owner);
   target.pairs = target.pairs.toSpliced(2 * rank(node.pairMap, bit), 0, key, value);
   target.pairMap |= bit;
   return target;
@@ -190,25 +190,25 @@ function setBelow(node: TrieNode, shift: number, insertion: Insertion): TrieNode
 
 /** Moves the existing pair and the new pair, which both map to `bit`, into a new child. */
 function splitPair(node: Branch, shift: number, bit: number, insertion: Insertion): TrieNode {
-  const at = 2 * rank(node.pairMap, bit);
-  const present = node.pairs[at] as TimelineKey;
-  const first: Insertion = {
+  const index = 2 * rank(node.pairMap, bit);
+  const existingKey = node.pairs[index] as TimelineKey;
+  const existing: Insertion = {
     ...insertion,
-    hash: insertion.hashOf(present),
-    key: present,
-    value: node.pairs[at + 1],
+    hash: insertion.hashOf(existingKey),
+    key: existingKey,
+    value: node.pairs[index + 1],
   };
-  const child = joined(first, insertion, shift + BITS_A_LEVEL);
+  const child = mergePairs(existing, insertion, shift + BITS_PER_LEVEL);
   trieChange.size = 1;
-  const target = owned(node, insertion.owner);
-  target.pairs = target.pairs.length === 2 ? NONE : target.pairs.toSpliced(at, 2);
+  const target = ensureOwned(node, insertion.owner);
+  target.pairs = target.pairs.length === 2 ? EMPTY_ARRAY : target.pairs.toSpliced(index, 2);
   target.pairMap &= ~bit;
   target.children = target.children.toSpliced(rank(node.childMap, bit), 0, child);
   target.childMap |= bit;
   return target;
 }
 
-function joined(a: Insertion, b: Insertion, shift: number): TrieNode {
+function mergePairs(a: Insertion, b: Insertion, shift: number): TrieNode {
   if (shift >= HASH_BITS) {
     const [low, high] = compareKeys(a.key, b.key) < 0 ? [a, b] : [b, a];
     return new Collision([low.key, low.value, high.key, high.value], b.owner);
@@ -216,29 +216,29 @@ function joined(a: Insertion, b: Insertion, shift: number): TrieNode {
   const bitOfA = bitAt(a.hash, shift);
   const bitOfB = bitAt(b.hash, shift);
   if (bitOfA === bitOfB) {
-    return new Branch(0, bitOfA, NONE, [joined(a, b, shift + BITS_A_LEVEL)], b.owner);
+    return new Branch(0, bitOfA, EMPTY_ARRAY, [mergePairs(a, b, shift + BITS_PER_LEVEL)], b.owner);
   }
   const [low, high] = bitOfA >>> 0 < bitOfB >>> 0 ? [a, b] : [b, a];
-  return new Branch(bitOfA | bitOfB, 0, [low.key, low.value, high.key, high.value], NONE, b.owner);
+  return new Branch(bitOfA | bitOfB, 0, [low.key, low.value, high.key, high.value], EMPTY_ARRAY, b.owner);
 }
 
 function setInCollision(node: Collision, insertion: Insertion): TrieNode {
   const { key, value, owner } = insertion;
-  let at = 0;
-  while (at < node.pairs.length && compareKeys(node.pairs[at] as TimelineKey, key) < 0) at += 2;
-  const present = at < node.pairs.length && node.pairs[at] === key;
-  if (present && Object.is(node.pairs[at + 1], value)) return node;
+  let index = 0;
+  while (index < node.pairs.length && compareKeys(node.pairs[index] as TimelineKey, key) < 0) index += 2;
+  const exists = index < node.pairs.length && node.pairs[index] === key;
+  if (exists && Object.is(node.pairs[index + 1], value)) return node;
   const target = owner !== null && node.owner === owner ? node : new Collision(node.pairs.slice(), owner);
-  if (present) {
-    target.pairs[at + 1] = value;
+  if (exists) {
+    target.pairs[index + 1] = value;
   } else {
-    target.pairs = target.pairs.toSpliced(at, 0, key, value);
+    target.pairs = target.pairs.toSpliced(index, 0, key, value);
     trieChange.size = 1;
   }
   return target;
 }
 
-function deleteBelow(
+function deleteInNode(
   node: TrieNode,
   shift: number,
   hash: number,
@@ -248,57 +248,65 @@ function deleteBelow(
   if (node instanceof Collision) return deleteInCollision(node, key, owner);
   const bit = bitAt(hash, shift);
   if ((node.pairMap & bit) !== 0) {
-    const at = 2 * rank(node.pairMap, bit);
-    if (node.pairs[at] !== key) return node;
+    const index = 2 * rank(node.pairMap, bit);
+    if (node.pairs[index] !== key) return node;
     trieChange.size = -1;
-    const target = owned(node, owner);
-    target.pairs = target.pairs.toSpliced(at, 2);
+    const target = ensureOwned(node, owner);
+    target.pairs = target.pairs.toSpliced(index, 2);
     target.pairMap &= ~bit;
     return target;
   }
   if ((node.childMap & bit) === 0) return node;
-  const at = rank(node.childMap, bit);
-  const child = node.children[at] as TrieNode;
-  const changed = deleteBelow(child, shift + BITS_A_LEVEL, hash, key, owner);
+  const index = rank(node.childMap, bit);
+  const child = node.children[index] as TrieNode;
+  const updatedChild = deleteInNode(child, shift + BITS_PER_LEVEL, hash, key, owner);
   // Check the size rather than identity, because a child that we own is updated in place.
   if (trieChange.size === 0) return node;
-  const target = owned(node, owner);
-  if (changed.pairs.length === 2 && (changed instanceof Collision || changed.children.length === 0)) {
-    target.children = target.children.toSpliced(at, 1);
+  const target = ensureOwned(node, owner);
+  if (
+    updatedChild.pairs.length === 2 &&
+    (updatedChild instanceof Collision || updatedChild.children.length === 0)
+  ) {
+    target.children = target.children.toSpliced(index, 1);
     target.childMap &= ~bit;
-    target.pairs = target.pairs.toSpliced(2 * rank(node.pairMap, bit), 0, changed.pairs[0], changed.pairs[1]);
+    target.pairs = target.pairs.toSpliced(
+      2 * rank(node.pairMap, bit),
+      0,
+      updatedChild.pairs[0],
+      updatedChild.pairs[1],
+    );
     target.pairMap |= bit;
   } else {
     assert(
-      changed.pairs.length > 0 || (changed as Branch).children.length > 0,
+      updatedChild.pairs.length > 0 || (updatedChild as Branch).children.length > 0,
       'a trie child must not be empty',
     );
-    target.children[at] = changed;
+    target.children[index] = updatedChild;
   }
   return target;
 }
 
 function deleteInCollision(node: Collision, key: TimelineKey, owner: TrieOwner | null): TrieNode {
-  const at = node.pairs.indexOf(key);
+  const index = node.pairs.indexOf(key);
   // `indexOf` may have matched a value. Keys are at even indexes only.
-  const position = at % 2 === 0 ? at : keyPosition(node, key);
+  const position = index % 2 === 0 ? index : keyPosition(node, key);
   if (position < 0) return node;
   trieChange.size = -1;
   return new Collision(node.pairs.toSpliced(position, 2), owner);
 }
 
 function keyPosition(node: Collision, key: TimelineKey): number {
-  for (let at = 0; at < node.pairs.length; at += 2) if (node.pairs[at] === key) return at;
+  for (let index = 0; index < node.pairs.length; index += 2) if (node.pairs[index] === key) return index;
   return -1;
 }
 
-function owned(node: Branch, owner: TrieOwner | null): Branch {
+function ensureOwned(node: Branch, owner: TrieOwner | null): Branch {
   if (owner !== null && node.owner === owner) return node;
   return new Branch(node.pairMap, node.childMap, copyOf(node.pairs), copyOf(node.children), owner);
 }
 
 function copyOf<T>(list: T[]): T[] {
-  return list.length === 0 ? NONE : list.slice();
+  return list.length === 0 ? EMPTY_ARRAY : list.slice();
 }
 
 function bitAt(hash: number, shift: number): number {

@@ -9,7 +9,7 @@ import { Timeline } from './timeline.ts';
 type Key = string | number;
 
 /** Produces few distinct hashes, to exercise every trie level and the collision nodes. */
-const CROWDED: KeyHash = (key) => (hashKey(key) % 5 === 0 ? 7 : (hashKey(key) & 3) << 30);
+const COLLIDING_HASH: KeyHash = (key) => (hashKey(key) % 5 === 0 ? 7 : (hashKey(key) & 3) << 30);
 
 const keys = fc.oneof(
   fc.integer({ min: -3, max: 40 }),
@@ -27,7 +27,7 @@ function sorted<V>(pairs: Iterable<[Key, V]>): [Key, V][] {
 
 for (const [name, hash] of [
   ['the default hash', hashKey],
-  ['a colliding hash', CROWDED],
+  ['a colliding hash', COLLIDING_HASH],
 ] as const) {
   test(`a persistent map behaves like a Map and never modifies older versions, with ${name}`, () => {
     fc.assert(
@@ -167,7 +167,7 @@ test('a timeline can roll back to any retained snapshot', () => {
       const map = timeline.createMap<Key, number>();
       const cell = timeline.createValue(0);
       let model = { map: new Map<Key, number>(), cell: 0 };
-      let held: { position: number; model: typeof model }[] = [];
+      let retained: { position: number; model: typeof model }[] = [];
       let position = 0;
       for (const step of steps) {
         if (step.kind === 'set') {
@@ -179,24 +179,24 @@ test('a timeline can roll back to any retained snapshot', () => {
         } else if (step.kind === 'snapshot') {
           position += 1 + step.skip;
           timeline.snapshot(position);
-          held.push({ position, model: { map: new Map(model.map), cell: model.cell } });
-        } else if (held.length > 0) {
-          const at = step.pick % held.length;
-          const target = held[at] as (typeof held)[number];
+          retained.push({ position, model: { map: new Map(model.map), cell: model.cell } });
+        } else if (retained.length > 0) {
+          const index = step.pick % retained.length;
+          const target = retained[index] as (typeof retained)[number];
           if (step.kind === 'rollback') {
             timeline.rollbackTo(target.position);
-            held = held.slice(0, at + 1);
+            retained = retained.slice(0, index + 1);
             model = { map: new Map(target.model.map), cell: target.model.cell };
           } else {
             timeline.releaseBelow(target.position);
-            held = held.slice(at);
+            retained = retained.slice(index);
           }
         }
-        assert.equal(timeline.snapshotCount, held.length);
-        assert.equal(timeline.newestPosition, held.at(-1)?.position ?? null);
+        assert.equal(timeline.snapshotCount, retained.length);
+        assert.equal(timeline.newestPosition, retained.at(-1)?.position ?? null);
         assert.deepEqual(sorted(map.view()), sorted(model.map));
         assert.equal(cell.value, model.cell);
-        for (const { position } of held) assert.ok(timeline.hasSnapshot(position));
+        for (const { position } of retained) assert.ok(timeline.hasSnapshot(position));
       }
     }),
     { numRuns: 300 },

@@ -7,7 +7,7 @@ import { Timer, TimerWheel } from './timer-wheel.ts';
 class ManualClock {
   nowMs = 1000.25;
   #scheduled: { deadlineMs: number; callback: () => void }[] = [];
-  wakes = 0;
+  wakeups = 0;
 
   monotonicMs(): number {
     return this.nowMs;
@@ -34,7 +34,7 @@ class ManualClock {
       if (first === undefined || first.deadlineMs > targetMs) break;
       this.#scheduled.shift();
       this.nowMs = Math.max(this.nowMs, first.deadlineMs);
-      this.wakes++;
+      this.wakeups++;
       first.callback();
     }
     this.nowMs = targetMs;
@@ -46,18 +46,18 @@ class Probe extends Timer {
   fired = 0;
   deadlineMs = 0;
   readonly clock: ManualClock;
-  readonly andThen: (() => void) | undefined;
+  readonly onFired: (() => void) | undefined;
 
-  constructor(clock: ManualClock, andThen?: () => void) {
+  constructor(clock: ManualClock, onFired?: () => void) {
     super();
     this.clock = clock;
-    this.andThen = andThen;
+    this.onFired = onFired;
   }
 
   override onDeadline(): void {
     this.fired++;
     this.firedAtMs = this.clock.nowMs;
-    this.andThen?.();
+    this.onFired?.();
   }
 }
 
@@ -131,7 +131,7 @@ test('an empty wheel does not keep waking up', () => {
   wheel.schedule(probe, clock.nowMs + 10);
   wheel.cancel(probe);
   clock.runTo(clock.nowMs + 1_000_000);
-  assert.ok(clock.wakes <= 1);
+  assert.ok(clock.wakeups <= 1);
 });
 
 test('closing the wheel cancels all timers and the clock timer', () => {

@@ -91,7 +91,7 @@ export class TimerWheel {
     else this.#count++;
     timer.tick = Math.ceil(deadlineMs);
     if (!this.#firing) this.#catchUp();
-    const wakeTick = this.#place(timer);
+    const wakeTick = this.#insert(timer);
     if (wakeTick < this.#armedTick && !this.#firing) this.#arm(wakeTick);
   }
 
@@ -123,7 +123,7 @@ export class TimerWheel {
   }
 
   /** Links a timer into its slot and returns the tick at which that slot must be processed. */
-  #place(timer: Timer): number {
+  #insert(timer: Timer): number {
     const current = this.#current;
     const tick = Math.min(Math.max(timer.tick, current + 1), current + MAX_DELTA_TICKS);
     let level = 0;
@@ -199,39 +199,39 @@ export class TimerWheel {
     this.#clearOccupied(slot);
     while (timer !== null) {
       const next: Timer | null = timer.nextTimer;
-      this.#place(timer);
+      this.#insert(timer);
       timer = next;
     }
   }
 
-  readonly #found = { slot: -1, tick: 0 };
+  readonly #nextSlotResult = { slot: -1, tick: 0 };
 
   /**
    * Returns the next occupied slot and its first tick (infinity if the wheel is empty). Higher levels win
    * ties.
    */
   #nextSlot(): { slot: number; tick: number } {
-    const found = this.#found;
-    found.slot = -1;
-    found.tick = Number.POSITIVE_INFINITY;
+    const result = this.#nextSlotResult;
+    result.slot = -1;
+    result.tick = Number.POSITIVE_INFINITY;
     let width = 1;
     for (let level = 0; level < LEVELS; level++) {
       const block = Math.floor(this.#current / width);
-      const distance = this.#distance(level, block % SLOTS);
+      const distance = this.#distanceToOccupied(level, block % SLOTS);
       if (distance > 0) {
         const tick = (block + distance) * width;
-        if (tick <= found.tick) {
-          found.tick = tick;
-          found.slot = level * SLOTS + ((block + distance) % SLOTS);
+        if (tick <= result.tick) {
+          result.tick = tick;
+          result.slot = level * SLOTS + ((block + distance) % SLOTS);
         }
       }
       width *= SLOTS;
     }
-    return found;
+    return result;
   }
 
   /** Returns the distance (1..64) from `index` to the next occupied slot, or 0 if the level is empty. */
-  #distance(level: number, index: number): number {
+  #distanceToOccupied(level: number, index: number): number {
     const low = this.#occupied[level * 2] as number;
     const high = this.#occupied[level * 2 + 1] as number;
     if ((low | high) === 0) return 0;

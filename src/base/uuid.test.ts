@@ -22,9 +22,9 @@ test("the string form of a UUID matches Kafka's", () => {
 });
 
 test('any 16 bytes round-trip through the string form, cached or not', () => {
-  const sixteen = fc.uint8Array({ minLength: 16, maxLength: 16 });
+  const uuidBytes = fc.uint8Array({ minLength: 16, maxLength: 16 });
   fc.assert(
-    fc.property(sixteen, fc.nat(3), (bytes, offset) => {
+    fc.property(uuidBytes, fc.nat(3), (bytes, offset) => {
       const buffer = Buffer.concat([Buffer.alloc(offset), bytes]);
       const text = uuidFromBytes(buffer, offset);
       assert.equal(text, Buffer.from(bytes).toString('base64url'));
@@ -39,7 +39,7 @@ test('any 16 bytes round-trip through the string form, cached or not', () => {
 });
 
 test('invalid UUIDs fail validation and cannot be written', () => {
-  const bad = [
+  const invalid = [
     '',
     'A',
     `${ZERO_UUID}A`,
@@ -47,19 +47,19 @@ test('invalid UUIDs fail validation and cannot be written', () => {
     'AAAAAAAAAAAAAAAAAAAAAB',
     '+AAAAAAAAAAAAAAAAAAAAA',
   ];
-  bad.push('éAAAAAAAAAAAAAAAAAAAAA', 'AAAAAAAAAAAAAAAAAAAAA=', 'AAAAAAAAAAAAAAAAAAAA A');
-  for (const text of bad) {
+  invalid.push('éAAAAAAAAAAAAAAAAAAAAA', 'AAAAAAAAAAAAAAAAAAAAA=', 'AAAAAAAAAAAAAAAAAAAA A');
+  for (const text of invalid) {
     assert.equal(isValidUuid(text), false, text);
     assert.throws(() => writeUuid(Buffer.alloc(16), 0, text), /invalid UUID/);
   }
 });
 
 test('random UUIDs are version 4, never start with a dash, and are determined by the seed', () => {
-  const texts = Array.from({ length: 1000 }, (_, seed) => randomUuid(new Random(seed)));
-  assert.equal(new Set(texts).size, 1000);
-  for (const text of texts) {
+  const uuids = Array.from({ length: 1000 }, (_, seed) => randomUuid(new Random(seed)));
+  assert.equal(new Set(uuids).size, 1000);
+  for (const text of uuids) {
     assert.ok(isValidUuid(text) && !text.startsWith('-'));
     assert.equal(Buffer.from(text, 'base64url').readUInt8(6) >> 4, 4);
   }
-  assert.equal(randomUuid(new Random(7)), texts[7]);
+  assert.equal(randomUuid(new Random(7)), uuids[7]);
 });

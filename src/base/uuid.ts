@@ -31,35 +31,35 @@ for (let i = 0; i < 64; i++) DIGITS[ALPHABET.charCodeAt(i)] = i;
  */
 const CACHE_SLOTS = 1024;
 const cacheWords = new Int32Array(CACHE_SLOTS * 4);
-const cacheTexts: Uuid[] = Array.from({ length: CACHE_SLOTS }, () => ZERO_UUID);
+const cacheStrings: Uuid[] = Array.from({ length: CACHE_SLOTS }, () => ZERO_UUID);
 
 /** Decodes the UUID at `position`. The caller must ensure that 16 bytes are available. */
 export function uuidFromBytes(buffer: Buffer, position: number): Uuid {
-  const a = word(buffer, position);
-  const b = word(buffer, position + 4);
-  const c = word(buffer, position + 8);
-  const d = word(buffer, position + 12);
+  const a = readWord(buffer, position);
+  const b = readWord(buffer, position + 4);
+  const c = readWord(buffer, position + 8);
+  const d = readWord(buffer, position + 12);
   if ((a | b | c | d) === 0) return ZERO_UUID;
   const slot = slotOf(a, b, c, d);
-  const at = slot * 4;
+  const wordIndex = slot * 4;
   if (
-    cacheWords[at] === a &&
-    cacheWords[at + 1] === b &&
-    cacheWords[at + 2] === c &&
-    cacheWords[at + 3] === d
+    cacheWords[wordIndex] === a &&
+    cacheWords[wordIndex + 1] === b &&
+    cacheWords[wordIndex + 2] === c &&
+    cacheWords[wordIndex + 3] === d
   ) {
-    return cacheTexts[slot] as Uuid;
+    return cacheStrings[slot] as Uuid;
   }
   const text = buffer.toString('base64url', position, position + UUID_BYTES);
-  cacheWords[at] = a;
-  cacheWords[at + 1] = b;
-  cacheWords[at + 2] = c;
-  cacheWords[at + 3] = d;
-  cacheTexts[slot] = text;
+  cacheWords[wordIndex] = a;
+  cacheWords[wordIndex + 1] = b;
+  cacheWords[wordIndex + 2] = c;
+  cacheWords[wordIndex + 3] = d;
+  cacheStrings[slot] = text;
   return text;
 }
 
-function word(buffer: Buffer, position: number): number {
+function readWord(buffer: Buffer, position: number): number {
   return (
     ((buffer[position] as number) << 24) |
     ((buffer[position + 1] as number) << 16) |
@@ -78,7 +78,7 @@ function slotOf(a: number, b: number, c: number, d: number): number {
  * @throws AssertionFailure if `text` is not a UUID; validate user input with `isValidUuid` first
  */
 export function writeUuid(buffer: Buffer, position: number, text: Uuid): number {
-  if (text.length !== TEXT_LENGTH) throw notUuid(text);
+  if (text.length !== TEXT_LENGTH) throw invalidUuidError(text);
   let bits = 0;
   let bad = 0;
   for (let i = 0; i < 20; i += 4) {
@@ -95,12 +95,12 @@ export function writeUuid(buffer: Buffer, position: number, text: Uuid): number 
   const y = digit(text, 20);
   const z = digit(text, 21);
   bad |= y | z;
-  if (bad > 63 || (z & 0x0f) !== 0) throw notUuid(text);
+  if (bad > 63 || (z & 0x0f) !== 0) throw invalidUuidError(text);
   buffer[position++] = (y << 2) | (z >>> 4);
   return position;
 }
 
-function notUuid(text: string): AssertionFailure {
+function invalidUuidError(text: string): AssertionFailure {
   return new AssertionFailure(`invalid UUID: ${JSON.stringify(text)}`);
 }
 

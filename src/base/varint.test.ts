@@ -24,7 +24,7 @@ const vectors = readVectors<{ varlong?: string; hex: string; unsignedVarintHex?:
 ).filter((vector) => vector.varlong !== undefined);
 
 /** Calls `write` at position 3 of a larger buffer and returns the written bytes as hex. */
-function written(write: (buffer: Buffer, position: number) => number): string {
+function encodeToHex(write: (buffer: Buffer, position: number) => number): string {
   const buffer = Buffer.alloc(20);
   const end = write(buffer, 3);
   return buffer.subarray(3, end).toString('hex');
@@ -38,14 +38,14 @@ test("varint and varlong encodings match Kafka's", () => {
     const bytes = Buffer.from(hex, 'hex');
     assert.equal(readVarlongWide(bytes, 0, bytes.length), wide);
     assert.equal(
-      written((buffer, position) => writeVarlongWide(buffer, position, wide)),
+      encodeToHex((buffer, position) => writeVarlongWide(buffer, position, wide)),
       hex,
     );
     if (Number.isSafeInteger(value)) {
       assert.equal(readVarlong(bytes, 0, bytes.length), value);
       assert.equal(varintEnd(), bytes.length);
       assert.equal(
-        written((buffer, position) => writeVarlong(buffer, position, value)),
+        encodeToHex((buffer, position) => writeVarlong(buffer, position, value)),
         hex,
       );
       assert.equal(varlongSize(value), bytes.length);
@@ -53,7 +53,7 @@ test("varint and varlong encodings match Kafka's", () => {
     if (value === (value | 0)) {
       assert.equal(readVarint(bytes, 0, bytes.length), value);
       assert.equal(
-        written((buffer, position) => writeVarint(buffer, position, value)),
+        encodeToHex((buffer, position) => writeVarint(buffer, position, value)),
         hex,
       );
       assert.equal(varintSize(value), bytes.length);
@@ -62,7 +62,7 @@ test("varint and varlong encodings match Kafka's", () => {
     const unsigned = Buffer.from(unsignedVarintHex, 'hex');
     assert.equal(readUnsignedVarint(unsigned, 0, unsigned.length), value);
     assert.equal(
-      written((buffer, position) => writeUnsignedVarint(buffer, position, value)),
+      encodeToHex((buffer, position) => writeUnsignedVarint(buffer, position, value)),
       unsignedVarintHex,
     );
     assert.equal(unsignedVarintSize(value), unsigned.length);
@@ -96,23 +96,23 @@ test('values round-trip and have the predicted size', () => {
 
 test('readVarlong accepts the safe integer limits and returns NaN beyond them', () => {
   for (const value of [Number.MAX_SAFE_INTEGER, Number.MIN_SAFE_INTEGER]) {
-    const hex = written((buffer, position) => writeVarlongWide(buffer, position, BigInt(value)));
+    const hex = encodeToHex((buffer, position) => writeVarlongWide(buffer, position, BigInt(value)));
     assert.equal(
-      written((buffer, position) => writeVarlong(buffer, position, value)),
+      encodeToHex((buffer, position) => writeVarlong(buffer, position, value)),
       hex,
     );
     assert.equal(readVarlong(Buffer.from(hex, 'hex'), 0, hex.length / 2), value);
   }
   for (const value of [2n ** 53n, -(2n ** 53n) - 1n, 2n ** 60n]) {
-    const hex = written((buffer, position) => writeVarlongWide(buffer, position, value));
+    const hex = encodeToHex((buffer, position) => writeVarlongWide(buffer, position, value));
     assert.ok(Number.isNaN(readVarlong(Buffer.from(hex, 'hex'), 0, hex.length / 2)));
   }
 });
 
 test('truncated and overlong encodings are rejected', () => {
-  const cut = Buffer.from('808080', 'hex');
-  const endless = Buffer.alloc(20, 0x80);
-  for (const bytes of [cut, endless]) {
+  const truncated = Buffer.from('808080', 'hex');
+  const overlong = Buffer.alloc(20, 0x80);
+  for (const bytes of [truncated, overlong]) {
     assert.ok(Number.isNaN(readUnsignedVarint(bytes, 0, bytes.length)));
     assert.ok(Number.isNaN(readVarint(bytes, 0, bytes.length)));
     assert.ok(Number.isNaN(readVarlong(bytes, 0, bytes.length)));

@@ -29,27 +29,27 @@ const PRIME_MX1 = 0x1656_6791_9e37_79f9n;
 const PRIME_MX2 = 0x9fb2_1c65_1e98_df25n;
 
 const STRIPE_BYTES = 64;
-const STRIPES_A_BLOCK = (SECRET_BYTES - STRIPE_BYTES) / 8;
-const BLOCK_BYTES = STRIPE_BYTES * STRIPES_A_BLOCK;
+const STRIPES_PER_BLOCK = (SECRET_BYTES - STRIPE_BYTES) / 8;
+const BLOCK_BYTES = STRIPE_BYTES * STRIPES_PER_BLOCK;
 
 /** Returns the hash as an unsigned 64-bit integer. */
 export function xxh3(input: Buffer): bigint {
   const { length } = input;
-  if (length <= 16) return upTo16(input);
-  if (length <= 128) return upTo128(input);
-  return length <= 240 ? upTo240(input) : long(input);
+  if (length <= 16) return hashUpTo16(input);
+  if (length <= 128) return hashUpTo128(input);
+  return length <= 240 ? hashUpTo240(input) : hashLong(input);
 }
 
-function upTo16(input: Buffer): bigint {
+function hashUpTo16(input: Buffer): bigint {
   const { length } = input;
   if (length > 8) {
     const low = read64(input, 0) ^ secret64(24) ^ secret64(32);
     const high = read64(input, length - 8) ^ secret64(40) ^ secret64(48);
-    return avalanche((BigInt(length) + swap64(low) + high + folded(low, high)) & MASK_64);
+    return avalanche((BigInt(length) + swap64(low) + high + multiplyFold(low, high)) & MASK_64);
   }
   if (length >= 4) {
-    const both = (read32(input, length - 4) + (read32(input, 0) << 32n)) & MASK_64;
-    let hash = both ^ secret64(8) ^ secret64(16);
+    const input64 = (read32(input, length - 4) + (read32(input, 0) << 32n)) & MASK_64;
+    let hash = input64 ^ secret64(8) ^ secret64(16);
     hash ^= rotl64(hash, 49n) ^ rotl64(hash, 24n);
     hash = (hash * PRIME_MX2) & MASK_64;
     hash ^= (hash >> 35n) + BigInt(length);
@@ -64,26 +64,26 @@ function upTo16(input: Buffer): bigint {
   return avalanche64(combined ^ read32(SECRET, 0) ^ read32(SECRET, 4));
 }
 
-function upTo128(input: Buffer): bigint {
+function hashUpTo128(input: Buffer): bigint {
   const { length } = input;
   let sum = BigInt(length) * PRIME64_1;
   for (let i = (length - 1) >> 5; i >= 0; i--) {
-    sum += mixed(input, 16 * i, 32 * i);
-    sum += mixed(input, length - 16 * (i + 1), 32 * i + 16);
+    sum += mix16(input, 16 * i, 32 * i);
+    sum += mix16(input, length - 16 * (i + 1), 32 * i + 16);
   }
   return avalanche(sum & MASK_64);
 }
 
-function upTo240(input: Buffer): bigint {
+function hashUpTo240(input: Buffer): bigint {
   const { length } = input;
   let sum = BigInt(length) * PRIME64_1;
-  for (let i = 0; i < 8; i++) sum += mixed(input, 16 * i, 16 * i);
+  for (let i = 0; i < 8; i++) sum += mix16(input, 16 * i, 16 * i);
   sum = avalanche(sum & MASK_64);
-  for (let i = 8; i < length >> 4; i++) sum += mixed(input, 16 * i, 16 * (i - 8) + 3);
-  return avalanche((sum + mixed(input, length - 16, 119)) & MASK_64);
+  for (let i = 8; i < length >> 4; i++) sum += mix16(input, 16 * i, 16 * (i - 8) + 3);
+  return avalanche((sum + mix16(input, length - 16, 119)) & MASK_64);
 }
 
-function long(input: Buffer): bigint {
+function hashLong(input: Buffer): bigint {
   const { length } = input;
   const view = viewOf(input);
   const lanes = BigUint64Array.of(
@@ -98,16 +98,17 @@ function long(input: Buffer): bigint {
   );
   const blocks = Math.floor((length - 1) / BLOCK_BYTES);
   for (let block = 0; block < blocks; block++) {
-    for (let i = 0; i < STRIPES_A_BLOCK; i++)
+    for (let i = 0; i < STRIPES_PER_BLOCK; i++)
       accumulate(lanes, view, block * BLOCK_BYTES + i * STRIPE_BYTES, i * 8);
     scramble(lanes);
   }
-  const rest = Math.floor((length - 1 - blocks * BLOCK_BYTES) / STRIPE_BYTES);
-  for (let i = 0; i < rest; i++) accumulate(lanes, view, blocks * BLOCK_BYTES + i * STRIPE_BYTES, i * 8);
+  const remainingStripes = Math.floor((length - 1 - blocks * BLOCK_BYTES) / STRIPE_BYTES);
+  for (let i = 0; i < remainingStripes; i++)
+    accumulate(lanes, view, blocks * BLOCK_BYTES + i * STRIPE_BYTES, i * 8);
   accumulate(lanes, view, length - STRIPE_BYTES, SECRET_BYTES - STRIPE_BYTES - 7);
   let sum = BigInt(length) * PRIME64_1;
   for (let i = 0; i < 4; i++) {
-    sum += folded(
+    sum += multiplyFold(
       (lanes[2 * i] as bigint) ^ secret64(11 + 16 * i),
       (lanes[2 * i + 1] as bigint) ^ secret64(19 + 16 * i),
     );
@@ -145,15 +146,15 @@ function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
   return new DataView(buffer, byteOffset, length);
 }
 
-function mixed(input: Buffer, position: number, secretPosition: number): bigint {
-  return folded(
+function mix16(input: Buffer, position: number, secretPosition: number): bigint {
+  return multiplyFold(
     read64(input, position) ^ secret64(secretPosition),
     read64(input, position + 8) ^ secret64(secretPosition + 8),
   );
 }
 
 /** Returns the XOR of the high and low halves of the 128-bit product. */
-function folded(a: bigint, b: bigint): bigint {
+function multiplyFold(a: bigint, b: bigint): bigint {
   const product = a * b;
   return (product & MASK_64) ^ (product >> 64n);
 }

@@ -3,11 +3,11 @@ import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { formatEndpoint, isWildcard } from '../config/listeners.ts';
-import { isOwnHost } from '../io/node/host-info.ts';
+import { isLocalHost } from '../io/node/host-info.ts';
 import { createPorts } from '../io/node/ports.ts';
 import { exit, lineSink } from '../io/node/process.ts';
-import { LiveContext } from '../io/node/tls/live-context.ts';
-import type { TlsSettings, TlsSide } from '../io/tls.ts';
+import { ReloadingContext } from '../io/node/tls/live-context.ts';
+import type { TlsSettings, TlsEndpoint } from '../io/tls.ts';
 import { predictStartup } from '../node/startup-prediction.ts';
 import { EXIT_USAGE } from './exit-codes.ts';
 import { openListenerWarnings } from './open-listeners.ts';
@@ -16,7 +16,7 @@ import { openListenerWarnings } from './open-listeners.ts';
  * Prints the configured settings, or the problems that would prevent startup, and exits.
  * @param options `createsCertificates` is true with `--secure`, where the keystores may not exist yet
  */
-export async function check(
+export async function checkConfig(
   config: BrokerConfig,
   options: { readonly warnings: readonly string[]; readonly createsCertificates: boolean },
 ): Promise<never> {
@@ -26,9 +26,9 @@ export async function check(
     ...options.warnings,
     ...(await openListenerWarnings(config)),
   ]);
-  const loadTls = (side: TlsSide<TlsSettings>, isServer: boolean): void => {
+  const loadTls = (side: TlsEndpoint<TlsSettings>, isServer: boolean): void => {
     if (options.createsCertificates) return;
-    const { identity } = new LiveContext({
+    const { identity } = new ReloadingContext({
       settings: () => side.settings(),
       report: (_level, message, details) => warnings.add(`${message} (${Object.values(details).join(', ')})`),
     }).current;
@@ -46,7 +46,8 @@ export async function check(
     err(`odradek: ${line}`);
   if (prediction.problems.length > 0) exit(EXIT_USAGE);
   const out = lineSink('stdout');
-  for (const { name, text, origin } of config.given) out(`${name} = ${printable(text, 1000)} (${origin})`);
+  for (const { name, text, origin } of config.explicitSettings)
+    out(`${name} = ${printable(text, 1000)} (${origin})`);
   return exit(0);
 }
 
@@ -57,7 +58,7 @@ export async function check(
 async function addressWarnings({ listeners }: BrokerConfig): Promise<string[]> {
   const lines = await Promise.all(
     [...listeners.broker, ...listeners.controller].map(async (endpoint) =>
-      isWildcard(endpoint.host) || (await isOwnHost(endpoint.host)) === true
+      isWildcard(endpoint.host) || (await isLocalHost(endpoint.host)) === true
         ? []
         : [`${formatEndpoint(endpoint)} is not an address of this machine, so startup would fail here`],
     ),

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { durationMs, parseAddresses, settingsOf, UsageError, wholeNumber } from './command-options.ts';
+import {
+  parseDurationMs,
+  parseAddresses,
+  parseKeyValuePairs,
+  UsageError,
+  parseInteger,
+} from './command-options.ts';
 
-const parse = (...texts: string[]) => parseAddresses('-b', texts);
+const parse = (...values: string[]) => parseAddresses('-b', values);
 
 test('parses comma-separated and repeated bootstrap servers, defaulting to port 9092', () => {
   assert.deepEqual(parse(), []);
@@ -12,16 +18,16 @@ test('parses comma-separated and repeated bootstrap servers, defaulting to port 
 
 test('durations require a unit', () => {
   assert.deepEqual(
-    ['500ms', '30s', '1.5m', '2h', '7d'].map((text) => durationMs('--x', text)),
+    ['500ms', '30s', '1.5m', '2h', '7d'].map((text) => parseDurationMs('--x', text)),
     [500, 30_000, 90_000, 7_200_000, 604_800_000],
   );
-  for (const bad of ['5', '', 's', '-1s', '1w']) assert.throws(() => durationMs('--x', bad), UsageError);
+  for (const bad of ['5', '', 's', '-1s', '1w']) assert.throws(() => parseDurationMs('--x', bad), UsageError);
 });
 
 test('integers must be in range and key-value pairs must contain "="', () => {
-  assert.equal(wholeNumber('--n', '12', 1, 20), 12);
+  assert.equal(parseInteger('--n', '12', 1, 20), 12);
   for (const bad of ['0', '21', '1.5', 'x', ''])
-    assert.throws(() => wholeNumber('--n', bad, 1, 20), UsageError);
-  assert.deepEqual(settingsOf('--config', ['a=b=c', 'd=']), { a: 'b=c', d: '' });
-  assert.throws(() => settingsOf('--config', ['a']), /invalid --config "a": expected name=value/);
+    assert.throws(() => parseInteger('--n', bad, 1, 20), UsageError);
+  assert.deepEqual(parseKeyValuePairs('--config', ['a=b=c', 'd=']), { a: 'b=c', d: '' });
+  assert.throws(() => parseKeyValuePairs('--config', ['a']), /invalid --config "a": expected name=value/);
 });

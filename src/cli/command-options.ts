@@ -26,13 +26,13 @@ export const DEFAULT_ADDRESS = `127.0.0.1:${DEFAULT_PORT}`;
 const MAX_TIMEOUT_MS = 2_147_483_647;
 
 /** Adds the options in `ConnectionFlags`, except `--bootstrap-controller`. */
-export function withConnection(command: Command): Command {
+export function withConnectionOptions(command: Command): Command {
   return command
     .option(
       '-b, --bootstrap-server <host:port>',
       'brokers to connect to, comma-separated or repeated (default: from the profile, or ' +
         `${DEFAULT_ADDRESS})`,
-      collected,
+      collectValues,
     )
     .option(
       '--profile <name>',
@@ -48,26 +48,26 @@ export function withConnection(command: Command): Command {
 }
 
 /** Adds all options in `ConnectionFlags`, including `--bootstrap-controller`. */
-export function withControllers(command: Command): Command {
-  return withConnection(command).option(
+export function withControllerOptions(command: Command): Command {
+  return withConnectionOptions(command).option(
     '--bootstrap-controller <host:port>',
     'controllers to connect to instead of brokers, comma-separated or repeated',
-    collected,
+    collectValues,
   );
 }
 
-export function withConfirmation(command: Command): Command {
+export function withConfirmationOption(command: Command): Command {
   return command.option('-y, --yes', 'skip the confirmation prompt');
 }
 
 /** Option parser that collects the values of a repeatable option. */
-export function collected(value: string, former: readonly string[] | undefined): readonly string[] {
-  return [...(former ?? []), value];
+export function collectValues(value: string, previous: readonly string[] | undefined): readonly string[] {
+  return [...(previous ?? []), value];
 }
 
 /** Option parser that joins the values of a repeatable option with commas. */
-export function joined(value: string, former: string | undefined): string {
-  return former === undefined ? value : `${former},${value}`;
+export function joinValues(value: string, previous: string | undefined): string {
+  return previous === undefined ? value : `${previous},${value}`;
 }
 
 /** A command-line error that Commander cannot detect itself. The process exits with `EXIT_USAGE`. */
@@ -81,8 +81,8 @@ export class UsageError extends BrokerError {
 }
 
 /** Parses the values of `--bootstrap-controller`. @throws UsageError */
-export function parseControllers(texts: readonly string[]): string[] {
-  return parseAddresses('--bootstrap-controller', texts, DEFAULT_CONTROLLER_PORT);
+export function parseControllerAddresses(values: readonly string[]): string[] {
+  return parseAddresses('--bootstrap-controller', values, DEFAULT_CONTROLLER_PORT);
 }
 
 /**
@@ -92,11 +92,11 @@ export function parseControllers(texts: readonly string[]): string[] {
  */
 export function parseAddresses(
   origin: string,
-  texts: readonly string[],
+  values: readonly string[],
   defaultPort = DEFAULT_PORT,
 ): string[] {
-  const given = texts.flatMap((text) => text.split(',')).map((text) => text.trim());
-  return given
+  const entries = values.flatMap((text) => text.split(',')).map((text) => text.trim());
+  return entries
     .filter((text) => text !== '')
     .map((text) => {
       const address = /^(\[[^\]]+\]|[^:[\]]+)$/.test(text) ? `${text}:${defaultPort}` : text;
@@ -115,7 +115,7 @@ const UNITS_MS: Readonly<Record<string, number>> = {
 };
 
 /** Parses a duration such as `500ms`, `30s`, `2m`, `1h` or `7d` into milliseconds. @throws UsageError */
-export function durationMs(option: string, text: string): number {
+export function parseDurationMs(option: string, text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
   const value = Math.round(Number(match?.[1]) * (UNITS_MS[match?.[2] ?? ''] ?? Number.NaN));
   if (Number.isSafeInteger(value)) return value;
@@ -123,26 +123,26 @@ export function durationMs(option: string, text: string): number {
 }
 
 /** Parses `--timeout` into milliseconds. @throws UsageError */
-export function timeoutMsOf(flags: ConnectionFlags): number {
-  const timeoutMs = durationMs('--timeout', flags.timeout);
+export function parseTimeoutMs(flags: ConnectionFlags): number {
+  const timeoutMs = parseDurationMs('--timeout', flags.timeout);
   if (timeoutMs >= 1 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
   throw new UsageError(`invalid --timeout "${flags.timeout}": must be between 1ms and 24d`);
 }
 
 /** Parses an integer in the inclusive range `[min, max]`. @throws UsageError */
-export function wholeNumber(option: string, text: string, least = 0, most = 2_147_483_647): number {
+export function parseInteger(option: string, text: string, min = 0, max = 2_147_483_647): number {
   const value = Number(text);
-  if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= least && value <= most) return value;
-  throw new UsageError(`invalid ${option} "${text}": expected an integer from ${least} to ${most}`);
+  if (/^-?\d+$/.test(text) && Number.isSafeInteger(value) && value >= min && value <= max) return value;
+  throw new UsageError(`invalid ${option} "${text}": expected an integer from ${min} to ${max}`);
 }
 
 /** Parses the `name=value` pairs of a repeatable option. @throws UsageError */
-export function settingsOf(option: string, texts: readonly string[]): Record<string, string> {
+export function parseKeyValuePairs(option: string, values: readonly string[]): Record<string, string> {
   const settings: Record<string, string> = {};
-  for (const text of texts) {
-    const at = text.indexOf('=');
-    if (at < 1) throw new UsageError(`invalid ${option} "${text}": expected name=value`);
-    settings[text.slice(0, at).trim()] = text.slice(at + 1).trim();
+  for (const text of values) {
+    const separator = text.indexOf('=');
+    if (separator < 1) throw new UsageError(`invalid ${option} "${text}": expected name=value`);
+    settings[text.slice(0, separator).trim()] = text.slice(separator + 1).trim();
   }
   return settings;
 }

@@ -1,39 +1,45 @@
-import { type EndSignal, exit, onEndSignal, SIGNAL_NUMBERS, uptimeMs } from '../io/node/process.ts';
+import {
+  type TerminationSignal,
+  exit,
+  onTerminationSignal,
+  SIGNAL_NUMBERS,
+  uptimeMs,
+} from '../io/node/process.ts';
 import { EXIT_SIGNAL_BASE } from './exit-codes.ts';
 
 /**
  * Signals within this window are duplicates: npm and `timeout` signal both the process and its process group.
  */
-const SAME_SIGNAL_MS = 300;
+const DUPLICATE_SIGNAL_WINDOW_MS = 300;
 
 /**
  * Tracks SIGINT, SIGTERM and SIGHUP. The first signal requests a graceful shutdown; a second one exits
  * immediately.
  */
-export class EndRequest {
+export class ShutdownSignal {
   readonly #controller = new AbortController();
-  #signal: EndSignal | null = null;
+  #signal: TerminationSignal | null = null;
 
   /** @param onForcedExit called just before a second signal terminates the process */
-  constructor(onSecond: () => void = () => {}) {
-    let firstMs = 0;
-    onEndSignal((signal) => {
+  constructor(onForcedExit: () => void = () => {}) {
+    let firstSignalMs = 0;
+    onTerminationSignal((signal) => {
       if (this.#signal === null) {
-        firstMs = uptimeMs();
+        firstSignalMs = uptimeMs();
         this.#signal = signal;
         this.#controller.abort();
-      } else if (uptimeMs() >= firstMs + SAME_SIGNAL_MS) {
-        onSecond();
+      } else if (uptimeMs() >= firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS) {
+        onForcedExit();
         exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
       }
     });
   }
 
-  get came(): boolean {
+  get isRequested(): boolean {
     return this.#signal !== null;
   }
 
-  get abort(): AbortSignal {
+  get abortSignal(): AbortSignal {
     return this.#controller.signal;
   }
 

@@ -9,7 +9,7 @@ import { VERSION } from '../base/version.ts';
 import { nearestName } from '../config/nearest.ts';
 import { commandArguments, exit, lineSink } from '../io/node/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
-import { failureLines } from './failure.ts';
+import { formatError } from './failure.ts';
 import { COMMANDS } from './commands.ts';
 import { rejectRepeatedOptions } from './repeated-options.ts';
 import { startCommand } from './start-command.ts';
@@ -45,7 +45,7 @@ Exit codes:
   130, 143  forced shutdown by a second signal`;
 
 /** Error codes that indicate invalid user input. */
-const USAGE_ERRORS: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID', 'CONFIG_UNREADABLE']);
+const USAGE_ERROR_CODES: ReadonlySet<string> = new Set(['USAGE', 'CONFIG_INVALID', 'CONFIG_UNREADABLE']);
 
 /** Runs the command line. Resolves when the command has finished or the broker is starting. */
 async function main(): Promise<void> {
@@ -60,16 +60,16 @@ async function main(): Promise<void> {
     .helpOption('-h, --help', 'display help for command')
     .helpCommand(false)
     .addCommand(start, { isDefault: true, hidden: true })
-    .addHelpText('after', () => `\n${commandList()}\n\n${optionsOf(start)}\n${EXAMPLES}`);
-  const words = commandArguments();
-  const [first = ''] = words;
-  const called = COMMANDS.find(({ name }) => name === first);
-  if (called !== undefined) program.addCommand(await called.load());
-  else if (first !== '' && !first.startsWith('-') && first !== 'start') {
-    const nearest = nearestName(first.slice(0, 100), ['start', ...COMMANDS.map(({ name }) => name)]);
-    const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+    .addHelpText('after', () => `\n${formatCommandList()}\n\n${formatStartOptions(start)}\n${EXAMPLES}`);
+  const args = commandArguments();
+  const [commandName = ''] = args;
+  const lazyCommand = COMMANDS.find(({ name }) => name === commandName);
+  if (lazyCommand !== undefined) program.addCommand(await lazyCommand.load());
+  else if (commandName !== '' && !commandName.startsWith('-') && commandName !== 'start') {
+    const nearest = nearestName(commandName.slice(0, 100), ['start', ...COMMANDS.map(({ name }) => name)]);
+    const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
     err(
-      `odradek: unknown command "${printable(first, 100)}"${meant}; run "odradek --help" for a list of ` +
+      `odradek: unknown command "${printable(commandName, 100)}"${suggestion}; run "odradek --help" for a list of ` +
         'commands',
     );
     exit(EXIT_USAGE);
@@ -77,11 +77,11 @@ async function main(): Promise<void> {
   configureOutput(program, out, err);
   rejectRepeatedOptions(program);
   try {
-    await program.parseAsync(words, { from: 'user' });
+    await program.parseAsync(args, { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) exit(error.exitCode === 0 ? 0 : EXIT_USAGE);
-    for (const line of failureLines(error)) err(line);
-    exit(error instanceof BrokerError && USAGE_ERRORS.has(error.code) ? EXIT_USAGE : EXIT_FAILURE);
+    for (const line of formatError(error)) err(line);
+    exit(error instanceof BrokerError && USAGE_ERROR_CODES.has(error.code) ? EXIT_USAGE : EXIT_FAILURE);
   }
 }
 
@@ -99,18 +99,18 @@ function configureOutput(command: Command, out: (line: string) => void, err: (li
         `${text
           .trim()
           .replace(/^error:/, 'odradek:')
-          .replaceAll('\n', ' ')}; run ` + `"${pathOf(command)} --help" for usage`,
+          .replaceAll('\n', ' ')}; run ` + `"${commandPath(command)} --help" for usage`,
       ),
   });
-  for (const below of command.commands) configureOutput(below, out, err);
+  for (const subcommand of command.commands) configureOutput(subcommand, out, err);
 }
 
 /** Returns the full command name, such as `odradek groups list`. */
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
+function commandPath(command: Command): string {
+  return command.parent === null ? command.name() : `${commandPath(command.parent)} ${command.name()}`;
 }
 
-function commandList(): string {
+function formatCommandList(): string {
   const commands = [{ name: 'start', summary: 'Start a broker (the default command)' }, ...COMMANDS];
   const width = Math.max(...commands.map(({ name }) => name.length));
   return [
@@ -120,7 +120,7 @@ function commandList(): string {
 }
 
 /** Formats the options of `start` for the top-level help. */
-function optionsOf(command: Command): string {
+function formatStartOptions(command: Command): string {
   const help = command.createHelp();
   const options = help.visibleOptions(command).filter((option) => option.long !== '--help');
   const width = Math.max(...options.map((option) => option.flags.length));

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { gatherSettings } from '../config/sources.ts';
-import { startupConfigOf } from './node-config.ts';
+import { loadSettings } from '../config/sources.ts';
+import { resolveStartupConfig } from './node-config.ts';
 
 /**
  * Returns the offsets topic's replication factor, then the transaction log's replication factor and minimum
@@ -13,7 +13,7 @@ async function durabilityWith(variables: Record<string, string>): Promise<number
     KAFKA_LOG_DIRS: '/nonexistent',
     ...variables,
   };
-  const config = await startupConfigOf(gatherSettings({ file: null, environment, flags: {} }));
+  const config = await resolveStartupConfig(loadSettings({ file: null, environment, flags: {} }));
   return [
     config.get('offsets.topic.replication.factor'),
     config.get('transaction.state.log.replication.factor'),

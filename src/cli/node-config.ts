@@ -6,9 +6,9 @@ import { withoutSingleNodeDefaults } from '../config/development.ts';
 import { jaasFileOf } from '../config/jaas-file.ts';
 import { isClusterMember } from '../config/quorum-rules.ts';
 import type { Settings } from '../config/settings.ts';
-import { type ConfigFlags, gatherSettings } from '../config/sources.ts';
+import { type ConfigFlags, loadSettings } from '../config/sources.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
-import { hasSoleVoter, isFormatted, isOwnHost } from '../io/node/host-info.ts';
+import { hasSoleVoter, isFormatted, isLocalHost } from '../io/node/host-info.ts';
 import { environment, hostName, readSmallFile, workingDirectory } from '../io/node/process.ts';
 import { providerSources } from '../io/node/provider-sources.ts';
 
@@ -19,38 +19,38 @@ import { providerSources } from '../io/node/provider-sources.ts';
  * path used by Kafka's image.
  * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
  */
-export function readNodeSettings(option: string | undefined, flags: ConfigFlags): Settings {
+export function readNodeSettings(configPath: string | undefined, flags: ConfigFlags): Settings {
   const providers = providerSources();
-  const path = option ?? mountedConfigFile(providers);
+  const path = configPath ?? mountedConfigFile(providers);
   const file = path === undefined ? null : { name: path, content: readConfigFile(path) };
-  return gatherSettings({ file, environment: environment(), flags, providers });
+  return loadSettings({ file, environment: environment(), flags, providers });
 }
 
 /**
  * Builds the config, resolving host names and paths for this machine. @throws BrokerError `CONFIG_INVALID`
  */
-export async function configOf(settings: Settings): Promise<BrokerConfig> {
+export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
   const providers = providerSources();
   const host = { workingDirectory: workingDirectory(), providers, jaasFile: jaasFileOf(providers) };
-  const make = (name: string) => new BrokerConfig(settings, { ...host, hostName: name });
-  return await configureForHost(make, { own: hostName(), canonical: canonicalHostName });
+  const createConfig = (name: string) => new BrokerConfig(settings, { ...host, hostName: name });
+  return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
 }
 
 /**
  * Like `resolveConfig`, but omits the single-node defaults for a cluster member. @throws BrokerError
  * `CONFIG_INVALID`
  */
-export async function startupConfigOf(settings: Settings): Promise<BrokerConfig> {
-  const config = await configOf(settings);
-  const inCluster = withoutSingleNodeDefaults(settings);
-  if (inCluster.size === settings.size) return config;
-  const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isOwnHost });
-  return isMember ? await configOf(inCluster) : config;
+export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {
+  const config = await resolveConfig(settings);
+  const clusterSettings = withoutSingleNodeDefaults(settings);
+  if (clusterSettings.size === settings.size) return config;
+  const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isLocalHost });
+  return isMember ? await resolveConfig(clusterSettings) : config;
 }
 
 /** Reads the settings and resolves them. @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE` */
 export async function readNodeConfig(path: string | undefined, flags: ConfigFlags): Promise<BrokerConfig> {
-  return await configOf(readNodeSettings(path, flags));
+  return await resolveConfig(readNodeSettings(path, flags));
 }
 
 function readConfigFile(path: string): Buffer {

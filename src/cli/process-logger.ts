@@ -1,7 +1,7 @@
 import { createLogger, type Logger, type LogLevel } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Clock } from '../io/clock.ts';
-import { isTerminal, lineSink, wantsColour } from '../io/node/process.ts';
+import { isTerminal, lineSink, supportsColor } from '../io/node/process.ts';
 
 /** A logger that writes to standard output. */
 export interface ProcessLogger {
@@ -11,14 +11,14 @@ export interface ProcessLogger {
 }
 
 /** Creates the logger with the configured format and level. */
-export function processLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
+export function createProcessLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
   const format = config.get('odradek.log.format');
   const human = format === 'human' || (format === 'auto' && isTerminal('stdout'));
   const logger = createLogger({
     sink: lineSink('stdout'),
     wallMs: () => clock.wallMs(),
     format: human ? 'human' : 'json',
-    colour: wantsColour('stdout'),
+    color: supportsColor('stdout'),
     level: config.get('odradek.log.level') as LogLevel,
   });
   return { logger, human };

@@ -2,10 +2,10 @@ import { uptimeMs } from '../io/node/process.ts';
 import { canShowStatus, showStatus } from '../io/node/status-line.ts';
 
 /** Commands that finish within this time show no progress. */
-const FIRST_MS = 1000;
-const PAUSE_MS = 200;
+const INITIAL_DELAY_MS = 1000;
+const UPDATE_INTERVAL_MS = 200;
 
-let nextMs = FIRST_MS;
+let nextUpdateMs = INITIAL_DELAY_MS;
 
 /**
  * Shows a status line such as `12000 records written`, replacing the previous one. Updates are rate-limited,
@@ -15,9 +15,9 @@ let nextMs = FIRST_MS;
  * @param options set `printing` if the command is writing records to stdout; progress is then shown only if
  * stdout is a file
  */
-export function progress(line: string, options: { readonly printing?: boolean } = {}): void {
+export function showProgress(line: string, options: { readonly printing?: boolean } = {}): void {
   const nowMs = uptimeMs();
-  if (nowMs < nextMs) return;
-  nextMs = nowMs + PAUSE_MS;
+  if (nowMs < nextUpdateMs) return;
+  nextUpdateMs = nowMs + UPDATE_INTERVAL_MS;
   if (canShowStatus(options.printing ?? false)) showStatus(line);
 }

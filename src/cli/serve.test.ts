@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { BrokerError } from '../base/broker-error.ts';
 import { createLogger } from '../base/logger.ts';
 import { developmentConfig } from '../config/development.ts';
-import type { EndSignal } from '../io/node/process.ts';
+import type { TerminationSignal } from '../io/node/process.ts';
 import { type RunningBroker, serve } from './serve.ts';
 
 /** Runs `serve` with a fake process and a fake broker. The test controls signals, startup and shutdown. */
@@ -11,21 +11,21 @@ function setup(overrides: Record<string, string> = {}, human = true) {
   const lines: string[] = [];
   const errors: string[] = [];
   const exits: number[] = [];
-  let onSignal: (signal: EndSignal) => void = () => assert.fail('no signal handler is registered');
+  let onSignal: (signal: TerminationSignal) => void = () => assert.fail('no signal handler is registered');
   let onError: (error: unknown) => void = () => assert.fail('no uncaught error handler is registered');
   const started = Promise.withResolvers<RunningBroker>();
   const closed = Promise.withResolvers<void>();
-  const lost = Promise.withResolvers<Error>();
-  let closes = 0;
+  const storageFailure = Promise.withResolvers<Error>();
+  let closeCount = 0;
   let ready = 0;
   let uptimeMs = 123.4;
   const broker: RunningBroker = {
     addresses: [{ listenerName: 'PLAINTEXT', host: '127.0.0.1', port: 40000 }],
     controllerAddresses: [],
     adminAddress: overrides['odradek.admin.port'] === '0' ? { host: '127.0.0.1', port: 40001 } : null,
-    storageLost: lost.promise,
+    storageLost: storageFailure.promise,
     leave: () => Promise.resolve(),
-    close: () => (closes++, closed.promise),
+    close: () => (closeCount++, closed.promise),
   };
   const served = serve(
     {
@@ -37,11 +37,11 @@ function setup(overrides: Record<string, string> = {}, human = true) {
     {
       out: (line) => lines.push(line),
       err: (line) => errors.push(line),
-      onEndSignal: (handler) => (onSignal = handler),
+      onTerminationSignal: (handler) => (onSignal = handler),
       onUncaught: (handler) => (onError = handler),
       exit: (code) => exits.push(code),
       uptimeMs: () => uptimeMs,
-      tellReady: () => void ready++,
+      notifyReady: () => void ready++,
     },
   );
   return {
@@ -49,22 +49,22 @@ function setup(overrides: Record<string, string> = {}, human = true) {
     errors,
     exits,
     served,
-    closes: () => closes,
+    closeCount: () => closeCount,
     ready: () => ready,
-    signal: (signal: EndSignal) => onSignal(signal),
-    pass: (durationMs: number) => {
+    signal: (signal: TerminationSignal) => onSignal(signal),
+    advanceTime: (durationMs: number) => {
       uptimeMs += durationMs;
     },
     uncaught: (error: unknown) => onError(error),
     started: () => started.resolve(broker),
     startFailed: (error: Error) => started.reject(error),
     closed: () => closed.resolve(),
-    storageLost: (error: Error) => lost.resolve(error),
+    storageLost: (error: Error) => storageFailure.resolve(error),
     closeFailed: (error: Error) => closed.reject(error),
   };
 }
 
-const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
+const flushEventLoop = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 test('logs the Ready line and prints two hints in human-readable mode', async () => {
   const process = setup();
@@ -101,10 +101,10 @@ test('the first signal closes the broker and exits with code 0', async () => {
   process.started();
   await process.served;
   process.signal('SIGTERM');
-  await turn();
-  assert.deepEqual([process.closes(), process.exits], [1, []]);
+  await flushEventLoop();
+  assert.deepEqual([process.closeCount(), process.exits], [1, []]);
   process.closed();
-  await turn();
+  await flushEventLoop();
   assert.deepEqual(process.exits, [0]);
   assert.match(process.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
 });
@@ -118,16 +118,16 @@ test('a second signal exits immediately with 128 plus the signal number', async 
     process.started();
     await process.served;
     process.signal('SIGTERM');
-    process.pass(20);
+    process.advanceTime(20);
     process.signal('SIGTERM');
     assert.deepEqual(
-      [process.closes(), process.exits],
+      [process.closeCount(), process.exits],
       [1, []],
       'a duplicate signal sent to the process group must be ignored',
     );
-    process.pass(1000);
+    process.advanceTime(1000);
     process.signal(signal);
-    assert.deepEqual([process.closes(), process.exits], [1, [code]]);
+    assert.deepEqual([process.closeCount(), process.exits], [1, [code]]);
   }
 });
 
@@ -135,8 +135,8 @@ test('a signal during startup closes the broker once startup completes', async (
   const process = setup();
   process.signal('SIGINT');
   process.started();
-  await turn();
-  assert.equal(process.closes(), 1);
+  await flushEventLoop();
+  assert.equal(process.closeCount(), 1);
   process.closed();
   await process.served;
   assert.deepEqual(process.exits, [0]);
@@ -159,7 +159,7 @@ test('a shutdown failure exits with code 1', async () => {
   await process.served;
   process.signal('SIGTERM');
   process.closeFailed(new BrokerError('DISK', 'Disk full'));
-  await turn();
+  await flushEventLoop();
   assert.deepEqual(process.exits, [1]);
   assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="Disk full" event=node\.shutdown_failed$/);
 });
@@ -169,7 +169,7 @@ test('an uncaught error is logged and exits with code 1 without closing the brok
   process.started();
   await process.served;
   process.uncaught(new TypeError('x'));
-  assert.deepEqual([process.closes(), process.exits], [0, [1]]);
+  assert.deepEqual([process.closeCount(), process.exits], [0, [1]]);
   assert.match(process.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
 });
 
@@ -178,7 +178,7 @@ test('a storage failure is logged and exits with code 1', async () => {
   process.started();
   await process.served;
   process.storageLost(new BrokerError('STORAGE_LOST', 'All log directories have failed (/w/a)'));
-  await turn();
+  await flushEventLoop();
   assert.deepEqual(process.exits, [1]);
   assert.match(
     process.lines.at(-1) ?? '',

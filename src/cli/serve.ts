@@ -4,17 +4,17 @@ import type { Logger } from '../base/logger.ts';
 import { VERSION } from '../base/version.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { formatAddress, type ListenerEndpoint } from '../config/listeners.ts';
-import { type EndSignal, SIGNAL_NUMBERS } from '../io/node/process.ts';
+import { type TerminationSignal, SIGNAL_NUMBERS } from '../io/node/process.ts';
 import { START_ABANDONED } from '../node/given-up.ts';
 import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from './exit-codes.ts';
-import { failureLines } from './failure.ts';
-import type { SecuredStart } from './secure/secured-start.ts';
+import { formatError } from './failure.ts';
+import type { SecureMode } from './secure/secured-start.ts';
 
 /**
  * Signals within this window are duplicates: `timeout` and similar tools signal both the process and its
  * process group.
  */
-export const SAME_SIGNAL_MS = 300;
+export const DUPLICATE_SIGNAL_WINDOW_MS = 300;
 
 export interface RunningBroker {
   /** Listener addresses with their bound ports. */
@@ -40,11 +40,11 @@ export interface ServeSystem {
   readonly out: (line: string) => void;
   readonly err: (line: string) => void;
   /** The signal is null if the parent process requested the shutdown. */
-  readonly onEndSignal: (handler: (signal: EndSignal | null) => void) => void;
+  readonly onTerminationSignal: (handler: (signal: TerminationSignal | null) => void) => void;
   readonly onUncaught: (handler: (error: unknown) => void) => void;
   readonly exit: (code: number) => void;
   /** Notifies the service manager or parent process that the broker is ready. */
-  readonly tellReady: (onFailure: (error: Error) => void) => void;
+  readonly notifyReady: (onFailure: (error: Error) => void) => void;
   /** Time since this process started. */
   readonly uptimeMs: () => number;
 }
@@ -58,7 +58,7 @@ export interface Service {
   /** @param signal aborts a startup that is waiting for other nodes */
   readonly startBroker: (signal: AbortSignal) => Promise<RunningBroker>;
   /** Set only with `--secure`. */
-  readonly secured?: Pick<SecuredStart, 'introduce'> | null;
+  readonly secureMode?: Pick<SecureMode, 'prepareClients'> | null;
 }
 
 /**
@@ -73,8 +73,8 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   const { config, logger } = service;
   let broker: RunningBroker | null = null;
   let stopping = false;
-  let signalledMs = 0;
-  const starting = new AbortController();
+  let firstSignalMs = 0;
+  const startupAbort = new AbortController();
 
   const close = async (running: RunningBroker) => {
     try {
@@ -86,15 +86,16 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
       system.exit(EXIT_FAILURE);
     }
   };
-  system.onEndSignal((signal) => {
-    if (stopping && (signal === null || system.uptimeMs() < signalledMs + SAME_SIGNAL_MS)) return;
+  system.onTerminationSignal((signal) => {
+    if (stopping && (signal === null || system.uptimeMs() < firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS))
+      return;
     if (stopping && signal !== null) {
       logger.warn('Received a second signal; stopping immediately', { event: 'node.forced_stop', signal });
       system.exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
       return;
     }
     stopping = true;
-    signalledMs = system.uptimeMs();
+    firstSignalMs = system.uptimeMs();
     if (signal === null) logger.info('Shutting down', { event: 'node.stop_requested' });
     else
       logger.info('Shutting down; send the signal again to stop immediately', {
@@ -102,7 +103,7 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
         signal,
       });
     if (broker !== null) void close(broker);
-    else starting.abort();
+    else startupAbort.abort();
   });
   system.onUncaught((error) => {
     logger.error('Stopping because of an unexpected error; please report it', {
@@ -115,14 +116,14 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
   logger.info('Starting Odradek', { event: 'node.starting', version: VERSION, nodeId: config.nodeId });
   for (const warning of config.warnings) logger.warn(warning, { event: 'config.warning' });
   try {
-    broker = await service.startBroker(starting.signal);
+    broker = await service.startBroker(startupAbort.signal);
   } catch (error) {
     if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
       logger.info('Stopped while waiting for the other controllers', { event: 'node.startup_aborted' });
       system.exit(0);
       return;
     }
-    for (const line of failureLines(error)) system.err(line);
+    for (const line of formatError(error)) system.err(line);
     system.exit(EXIT_FAILURE);
     return;
   }
@@ -136,31 +137,31 @@ export async function serve(service: Service, system: ServeSystem): Promise<void
     system.exit(EXIT_FAILURE);
   });
   if (stopping) await close(broker);
-  else announce(service, system, broker);
+  else announceReady(service, system, broker);
 }
 
-function announce(service: Service, system: ServeSystem, broker: RunningBroker): void {
+function announceReady(service: Service, system: ServeSystem, broker: RunningBroker): void {
   const { config, logger } = service;
-  const listeners = connectListeners(config, broker);
+  const listeners = boundAdvertisedListeners(config, broker);
   const addresses = listeners.map(formatAddress);
   const data = config.logDirs.join(',');
-  const introduction = service.secured?.introduce(listeners, logger);
+  const instructions = service.secureMode?.prepareClients(listeners, logger);
   logger.info('Ready', {
     event: 'node.ready',
     connectTo: addresses.length === 0 ? undefined : addresses.join(','),
     controller: addresses.length === 0 ? broker.controllerAddresses.map(formatAddress).join(',') : undefined,
     admin: broker.adminAddress === null ? undefined : formatAddress(broker.adminAddress),
     data,
-    commandConfig: introduction?.commandConfig,
+    commandConfig: instructions?.commandConfig,
     startMs: Math.round(system.uptimeMs()),
   });
-  system.tellReady((error) =>
+  system.notifyReady((error) =>
     logger.warn('Failed to notify the service manager of readiness', { event: 'node.notify_failed', error }),
   );
   if (!service.human) return;
   const [address] = addresses;
   if (address === undefined) return;
-  if (introduction !== undefined) introduction.lines.forEach(system.out);
+  if (instructions !== undefined) instructions.lines.forEach(system.out);
   else
     system.out(
       `  Connect Kafka clients to ${address}, for example: echo hello | kcat -b ${address} -P -t greetings`,
@@ -169,7 +170,7 @@ function announce(service: Service, system: ServeSystem, broker: RunningBroker):
 }
 
 /** Returns the advertised listeners, with port 0 replaced by the bound port. */
-function connectListeners(config: BrokerConfig, broker: RunningBroker): ListenerEndpoint[] {
+function boundAdvertisedListeners(config: BrokerConfig, broker: RunningBroker): ListenerEndpoint[] {
   return config.listeners.advertised.map((endpoint) => {
     const bound = broker.addresses.find((address) => address.listenerName === endpoint.listenerName);
     return { ...endpoint, port: endpoint.port === 0 ? (bound?.port ?? 0) : endpoint.port };

@@ -5,11 +5,16 @@ import type { ClientPorts } from '../client/cluster.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { exit, lineSink } from '../io/node/process.ts';
-import { ask, canAsk } from '../io/node/terminal.ts';
-import { type ConfirmationFlags, type ConnectionFlags, timeoutMsOf, UsageError } from './command-options.ts';
+import { prompt, canPrompt } from '../io/node/terminal.ts';
+import {
+  type ConfirmationFlags,
+  type ConnectionFlags,
+  parseTimeoutMs,
+  UsageError,
+} from './command-options.ts';
 import { EXIT_FAILURE } from './exit-codes.ts';
-import { failureLines } from './failure.ts';
-import { connectionOf } from './profile/connection.ts';
+import { formatError } from './failure.ts';
+import { resolveConnection } from './profile/connection.ts';
 
 /** Clients and output helpers for a command that connects to a cluster. */
 export interface Session {
@@ -18,7 +23,7 @@ export interface Session {
   /** TLS and SASL settings for any additional clients that the command creates. */
   readonly security: PeerSecurity;
   /** Whether the session is connected to controllers, which do not serve topic metadata. */
-  readonly ofControllers: boolean;
+  readonly bootstrapsFromControllers: boolean;
   readonly timeoutMs: number;
   /** Whether `--json` is set. */
   readonly json: boolean;
@@ -35,19 +40,19 @@ export interface Session {
  * Connects to the cluster, runs `action` and exits the process. If the initial connection fails, the command
  * fails immediately instead of retrying until `--timeout`. Errors from `action` propagate to the caller.
  */
-export async function inSession(
+export async function withSession(
   flags: ConnectionFlags & { readonly dryRun?: boolean },
-  work: (session: Session) => Promise<void>,
+  action: (session: Session) => Promise<void>,
 ): Promise<void> {
-  const { bootstrap, origin, ofControllers = false, security } = connectionOf(flags);
-  const timeoutMs = timeoutMsOf(flags);
+  const { bootstrap, origin, bootstrapsFromControllers = false, security } = resolveConnection(flags);
+  const timeoutMs = parseTimeoutMs(flags);
   const ports = createPorts();
   const err = lineSink('stderr');
   const timeouts = { timeoutMs, requestTimeoutMs: timeoutMs };
   const admin = new Admin(ports, {
     bootstrap,
     security,
-    ofControllers,
+    bootstrapsFromControllers,
     ...timeouts,
     dryRun: flags.dryRun ?? false,
     clientId: CLIENT_ID,
@@ -55,13 +60,13 @@ export async function inSession(
   let failed = false;
   try {
     await admin.probe().catch((error: unknown) => {
-      throw explained(error, origin);
+      throw withConnectionHint(error, origin);
     });
-    await work({
+    await action({
       ports,
       bootstrap,
       security,
-      ofControllers,
+      bootstrapsFromControllers,
       timeoutMs,
       admin,
       json: flags.json ?? false,
@@ -69,7 +74,7 @@ export async function inSession(
       note: err,
       fail(error) {
         failed = true;
-        for (const line of failureLines(error)) err(line);
+        for (const line of formatError(error)) err(line);
       },
     });
   } finally {
@@ -83,7 +88,7 @@ export async function inSession(
  * Adds hints to an initial connection error: where the address came from, or that it may be the wrong node
  * type.
  */
-function explained(error: unknown, origin: string): unknown {
+function withConnectionHint(error: unknown, origin: string): unknown {
   if (!(error instanceof ClientError)) return error;
   const { reason, errorCode, message } = error;
   if (reason === 'CONNECT_FAILED' && origin !== '')
@@ -105,12 +110,14 @@ export const CLIENT_ID = 'odradek-cli';
  * @returns false if the user declined
  * @throws UsageError if there is no terminal to prompt on
  */
-export async function confirmed(flags: ConfirmationFlags, what: string): Promise<boolean> {
+export async function confirm(flags: ConfirmationFlags, question: string): Promise<boolean> {
   if (flags.yes === true) return true;
-  if (!canAsk())
-    throw new UsageError(`${what}? Cannot prompt for confirmation without a terminal; use --yes to proceed`);
-  const answer = await ask(`${what}? [y/N] `);
-  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return true;
+  if (!canPrompt())
+    throw new UsageError(
+      `${question}? Cannot prompt for confirmation without a terminal; use --yes to proceed`,
+    );
+  const reply = await prompt(`${question}? [y/N] `);
+  if (/^y(es)?$/i.test(reply?.trim() ?? '')) return true;
   lineSink('stderr')('Canceled. No changes were made.');
   return false;
 }

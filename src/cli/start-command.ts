@@ -16,14 +16,14 @@ const EXAMPLES: readonly Example[] = [
 
 /** Defines `odradek start`, the default command. */
 export function startCommand(): Command {
-  const collect = (value: string, former: string[] | undefined) => [...(former ?? []), value];
+  const collect = (value: string, previous: string[] | undefined) => [...(previous ?? []), value];
   const command = new Command('start')
     .description('Start a broker (the default command).')
     .helpOption('-h, --help', 'display help for command')
     .option(
       '-c, --config <file>',
       'Kafka server properties file to use instead of the development defaults',
-      lastFile,
+      keepLastConfigFile,
     )
     .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
     .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
@@ -72,8 +72,8 @@ export function startCommand(): Command {
 }
 
 /** If `--config` is repeated, uses the last file and prints a warning. */
-function lastFile(path: string, former: string | undefined): string {
-  if (former !== undefined && former !== path)
-    lineSink('stderr')(`odradek: only the last --config is used; ignoring ${printable(former, 500)}`);
+function keepLastConfigFile(path: string, previous: string | undefined): string {
+  if (previous !== undefined && previous !== path)
+    lineSink('stderr')(`odradek: only the last --config is used; ignoring ${printable(previous, 500)}`);
   return path;
 }

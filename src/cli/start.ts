@@ -1,74 +1,84 @@
 /** Implements `odradek start` for a single node: wires up the config, the I/O ports and the broker. */
 import { Random } from '../base/random.ts';
 import { Broker, type BrokerOptions } from '../node/broker.ts';
-import { refuseLocalCluster } from '../node/local-cluster.ts';
+import { rejectLocalCluster } from '../node/local-cluster.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { checkMembership } from '../config/quorum-rules.ts';
-import { keepCompiledCode } from '../io/node/compiled-code.ts';
+import { saveCodeCache } from '../io/node/compiled-code.ts';
 import { entropy } from '../io/node/entropy.ts';
-import { lowerEngineThreads } from '../io/node/engine-threads.ts';
-import { returnIdleMemory } from '../io/node/idle-memory.ts';
-import { hasSoleVoter, isFormatted, isOwnHost } from '../io/node/host-info.ts';
+import { deprioritizeV8Threads } from '../io/node/engine-threads.ts';
+import { trimMemoryWhenIdle } from '../io/node/idle-memory.ts';
+import { hasSoleVoter, isFormatted, isLocalHost } from '../io/node/host-info.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
-import { exit, lineSink, nameProcess, onEndSignal, onUncaught, uptimeMs } from '../io/node/process.ts';
-import { tellReady } from '../io/node/service-manager.ts';
+import {
+  exit,
+  lineSink,
+  setProcessTitle,
+  onTerminationSignal,
+  onUncaught,
+  uptimeMs,
+} from '../io/node/process.ts';
+import { notifyReady } from '../io/node/service-manager.ts';
 import { EXIT_USAGE } from './exit-codes.ts';
-import { failureLines } from './failure.ts';
-import { readNodeSettings, startupConfigOf } from './node-config.ts';
-import { GroupMember } from './nodes/group-member.ts';
+import { formatError } from './failure.ts';
+import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
+import { ChildNode } from './nodes/group-member.ts';
 import { openListenerWarnings } from './open-listeners.ts';
-import { processLogger } from './process-logger.ts';
-import { secureIfAsked } from './secure/secure.ts';
-import type { SecuredStart } from './secure/secured-start.ts';
+import { createProcessLogger } from './process-logger.ts';
+import { loadSecureMode } from './secure/secure.ts';
+import type { SecureMode } from './secure/secured-start.ts';
 import type { StartFlags } from './start-flags.ts';
 import { type RunningBroker, serve } from './serve.ts';
 
 /** Starts a broker and resolves when it is ready. The broker then runs until the process is signaled. */
 export async function start(flags: StartFlags): Promise<void> {
-  nameProcess('odradek');
+  setProcessTitle('odradek');
   const out = lineSink('stdout');
   const err = lineSink('stderr');
   let config: BrokerConfig;
   let warnings: readonly string[];
-  let secured: SecuredStart | null;
+  let secureMode: SecureMode | null;
   try {
     const settings = readNodeSettings(flags.config, flags);
-    secured = await secureIfAsked(flags, settings, '');
-    config = await startupConfigOf(secured?.settings ?? settings);
-    secured?.check(config);
-    warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isOwnHost });
+    secureMode = await loadSecureMode(flags, settings, '');
+    config = await resolveStartupConfig(secureMode?.settings ?? settings);
+    secureMode?.checkListeners(config);
+    warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost });
   } catch (error) {
-    for (const line of failureLines(error)) err(line);
+    for (const line of formatError(error)) err(line);
     exit(EXIT_USAGE);
   }
   if (flags.check === true)
-    await (await import('./check.ts')).check(config, { warnings, createsCertificates: secured !== null });
+    await (await import('./check.ts')).checkConfig(config, {
+      warnings,
+      createsCertificates: secureMode !== null,
+    });
   const ports = createPorts({
     prefer: config.get('odradek.io') === 'portable' ? 'portable' : 'addon',
   });
-  const output = processLogger(config, ports.clock);
-  const member = flags.member === true ? GroupMember.connect(config.nodeId) : null;
-  const logger = member === null ? output.logger : output.logger.child({ nodeId: config.nodeId });
+  const output = createProcessLogger(config, ports.clock);
+  const childNode = flags.member === true ? ChildNode.connect(config.nodeId) : null;
+  const logger = childNode === null ? output.logger : output.logger.child({ nodeId: config.nodeId });
   for (const warning of warnings) logger.warn(warning, { event: 'config.warning' });
   // This may require DNS lookups, so do not block startup on it.
   void openListenerWarnings(config).then((lines) =>
     lines.forEach((line) => logger.warn(line, { event: 'config.open_listener' })),
   );
   const startBroker = async (signal: AbortSignal) => {
-    if (secured !== null) {
-      refuseLocalCluster(ports.disk, config);
-      secured.provide([config], ports.clock.wallMs());
+    if (secureMode !== null) {
+      rejectLocalCluster(ports.disk, config);
+      secureMode.ensureCertificates([config], ports.clock.wallMs());
     }
-    return await startOn(ports, { config, logger, signal });
+    return await startWithPorts(ports, { config, logger, signal });
   };
-  const system = { out, err, onEndSignal, onUncaught, exit, uptimeMs, tellReady };
+  const system = { out, err, onTerminationSignal, onUncaught, exit, uptimeMs, notifyReady };
   const { human } = output;
-  if (member === null) await serve({ config, logger, human, startBroker, secured }, system);
-  else await member.serve({ config, logger, startBroker }, system);
+  if (childNode === null) await serve({ config, logger, human, startBroker, secureMode }, system);
+  else await childNode.serve({ config, logger, startBroker }, system);
 }
 
 /** Starts a broker that owns `ports` and closes them when it shuts down. */
-async function startOn(
+async function startWithPorts(
   ports: Ports,
   { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,
 ): Promise<RunningBroker> {
@@ -77,19 +87,19 @@ async function startOn(
       event: 'node.native_addon_unavailable',
       reason: ports.reason,
     });
-  lowerEngineThreads();
+  deprioritizeV8Threads();
   const random = new Random(...entropy(3));
-  const lost = Promise.withResolvers<Error>();
-  const onStorageLost = lost.resolve;
+  const storageFailure = Promise.withResolvers<Error>();
+  const onStorageLost = storageFailure.resolve;
   const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
-  returnIdleMemory();
-  keepCompiledCode();
+  trimMemoryWhenIdle();
+  saveCodeCache();
   return {
     addresses: broker.addresses,
     controllerAddresses: broker.controllerAddresses,
     adminAddress: broker.adminAddress,
-    storageLost: lost.promise,
-    leave: () => broker.leave(),
+    storageLost: storageFailure.promise,
+    leave: () => broker.prepareShutdown(),
     async close() {
       await broker.close();
       await new Promise<void>((done) => ports.network.shutdown(done));

@@ -4,7 +4,7 @@ import { nearestName } from '../config/nearest.ts';
 import type { Session } from './session.ts';
 
 /** Appends a "did you mean" suggestion to the error if one of the known names is close to `name`. */
-export function withNearest(error: ClientError, name: string, known: Iterable<string>): ClientError {
+export function withSuggestion(error: ClientError, name: string, known: Iterable<string>): ClientError {
   const nearest = nearestName(name, known);
   if (nearest === null || nearest === name) return error;
   const { reason, errorCode } = error;
@@ -15,14 +15,14 @@ export function withNearest(error: ClientError, name: string, known: Iterable<st
  * Appends the closest existing topic name to an unknown-topic error. Other errors are returned unchanged.
  * @throws ClientError if the topics cannot be listed
  */
-export async function withNearestTopic(
+export async function withTopicSuggestion(
   session: Session,
   error: ClientError,
   topic: string,
 ): Promise<ClientError> {
   if (error.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return error;
   const topics = await session.admin.describeTopics(null);
-  return withNearest(
+  return withSuggestion(
     error,
     topic,
     topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map(({ name }) => name),

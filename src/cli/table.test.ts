@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { counted, sizeText, tableLines } from './table.ts';
+import { pluralize, formatBytes, formatTable } from './table.ts';
 
 test('sizes columns to fit, right-aligns numbers and shows empty cells as a dash', () => {
   assert.deepEqual(
-    tableLines(
+    formatTable(
       ['NAME', 'LAG', 'HOST'],
       [
         ['a', 1, 'here'],
@@ -17,17 +17,17 @@ test('sizes columns to fit, right-aligns numbers and shows empty cells as a dash
 });
 
 test('escapes terminal control characters in cells', () => {
-  assert.deepEqual(tableLines(['A'], [['\u001b[2J\n']]), ['A', '\\u001b[2J\\n']);
+  assert.deepEqual(formatTable(['A'], [['\u001b[2J\n']]), ['A', '\\u001b[2J\\n']);
 });
 
 test('an empty table has only a header, and counts are pluralized', () => {
-  assert.deepEqual(tableLines(['A', 'B'], []), ['A  B']);
-  assert.deepEqual([counted(1, 'topic'), counted(0, 'topic')], ['1 topic', '0 topics']);
+  assert.deepEqual(formatTable(['A', 'B'], []), ['A  B']);
+  assert.deepEqual([pluralize(1, 'topic'), pluralize(0, 'topic')], ['1 topic', '0 topics']);
 });
 
 test('formats byte sizes in binary units', () => {
   const sizes = [0, 1023, 1024, 1536, 102_348, 102_400, 1_048_063, 1_048_064, 5e9, 2 ** 60];
-  assert.deepEqual(sizes.map(sizeText), [
+  assert.deepEqual(sizes.map(formatBytes), [
     '0 B',
     '1023 B',
     '1 KiB',

@@ -4,12 +4,12 @@ import { CreateAclsRequest, CreateAclsResponse } from '../protocol/messages/crea
 import { DeleteAclsRequest, DeleteAclsResponse } from '../protocol/messages/delete-acls.ts';
 import { DescribeAclsRequest, DescribeAclsResponse } from '../protocol/messages/describe-acls.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError, type ClientError } from './client-error.ts';
 
-const DESCRIBE_ACLS = callOf(DescribeAclsRequest, DescribeAclsResponse);
-const CREATE_ACLS = callOf(CreateAclsRequest, CreateAclsResponse);
-const DELETE_ACLS = callOf(DeleteAclsRequest, DeleteAclsResponse);
+const DESCRIBE_ACLS = defineCall(DescribeAclsRequest, DescribeAclsResponse);
+const CREATE_ACLS = defineCall(CreateAclsRequest, CreateAclsResponse);
+const DELETE_ACLS = defineCall(DeleteAclsRequest, DeleteAclsResponse);
 /** The wildcard code for a filter's resource type, pattern type, operation and permission. */
 const ANY = 1;
 const PERMISSIONS = { deny: 2, allow: 3 } as const;
@@ -17,7 +17,7 @@ const PERMISSIONS = { deny: 2, allow: 3 } as const;
 /** Resource pattern types. In a filter, `MATCH` selects every pattern that applies to the resource name. */
 export const AclPattern = { ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const;
 
-export interface AccessRight {
+export interface AclBinding {
   /** Protocol code; see `resourceTypeName`, and `operationName` for `operation`. */
   readonly resourceType: number;
   readonly resourceName: string;
@@ -31,18 +31,18 @@ export interface AccessRight {
 }
 
 /** Selects ACLs. An omitted field matches any value. */
-export type AccessFilter = Partial<AccessRight>;
+export type AclBindingFilter = Partial<AclBinding>;
 
 /**
  * Returns the ACLs that match the filter.
  * @throws ClientError
  */
-export async function describeAcls(admin: Admin, filter: AccessFilter): Promise<AccessRight[]> {
-  const answer = await admin.request(DESCRIBE_ACLS, () => filterOf(filter));
-  if (answer.errorCode !== ErrorCode.NONE)
-    throw brokerAnswer('list ACLs', answer.errorCode as ErrorCode, answer.errorMessage);
-  return answer.resources.flatMap(({ acls, ...resource }) =>
-    acls.map((acl) => rightOf({ ...resource, ...acl })),
+export async function describeAcls(admin: Admin, filter: AclBindingFilter): Promise<AclBinding[]> {
+  const response = await admin.request(DESCRIBE_ACLS, () => toRequestFilter(filter));
+  if (response.errorCode !== ErrorCode.NONE)
+    throw responseError('list ACLs', response.errorCode as ErrorCode, response.errorMessage);
+  return response.resources.flatMap(({ acls, ...resource }) =>
+    acls.map((acl) => toAclBinding({ ...resource, ...acl })),
   );
 }
 
@@ -52,16 +52,16 @@ export async function describeAcls(admin: Admin, filter: AccessFilter): Promise<
  */
 export async function createAcls(
   admin: Admin,
-  rights: readonly AccessRight[],
+  bindings: readonly AclBinding[],
 ): Promise<(ClientError | null)[]> {
-  const creations = rights.map(({ permission, patternType, ...right }) => ({
-    ...right,
+  const creations = bindings.map(({ permission, patternType, ...binding }) => ({
+    ...binding,
     resourcePatternType: patternType,
     permissionType: PERMISSIONS[permission],
   }));
   const { results } = await admin.request(CREATE_ACLS, () => ({ creations }));
   return results.map(({ errorCode, errorMessage }) =>
-    errorCode === ErrorCode.NONE ? null : brokerAnswer('create ACL', errorCode as ErrorCode, errorMessage),
+    errorCode === ErrorCode.NONE ? null : responseError('create ACL', errorCode as ErrorCode, errorMessage),
   );
 }
 
@@ -69,19 +69,19 @@ export async function createAcls(
  * Deletes the ACLs that match the filter and returns them.
  * @throws ClientError
  */
-export async function deleteAcls(admin: Admin, filter: AccessFilter): Promise<AccessRight[]> {
-  const { filterResults } = await admin.request(DELETE_ACLS, () => ({ filters: [filterOf(filter)] }));
-  const removed: AccessRight[] = [];
+export async function deleteAcls(admin: Admin, filter: AclBindingFilter): Promise<AclBinding[]> {
+  const { filterResults } = await admin.request(DELETE_ACLS, () => ({ filters: [toRequestFilter(filter)] }));
+  const removed: AclBinding[] = [];
   for (const result of filterResults) {
     const failed = [result, ...result.matchingAcls].find(({ errorCode }) => errorCode !== ErrorCode.NONE);
     if (failed !== undefined)
-      throw brokerAnswer('delete ACLs', failed.errorCode as ErrorCode, failed.errorMessage);
-    removed.push(...result.matchingAcls.map(rightOf));
+      throw responseError('delete ACLs', failed.errorCode as ErrorCode, failed.errorMessage);
+    removed.push(...result.matchingAcls.map(toAclBinding));
   }
   return removed;
 }
 
-function filterOf(filter: AccessFilter) {
+function toRequestFilter(filter: AclBindingFilter) {
   return {
     resourceTypeFilter: filter.resourceType ?? ANY,
     resourceNameFilter: filter.resourceName ?? null,
@@ -93,7 +93,7 @@ function filterOf(filter: AccessFilter) {
   };
 }
 
-function rightOf(acl: Omit<AccessRight, 'permission'> & { readonly permissionType: number }): AccessRight {
+function toAclBinding(acl: Omit<AclBinding, 'permission'> & { readonly permissionType: number }): AclBinding {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   const permission = permissionType === PERMISSIONS.deny ? 'deny' : 'allow';
   return { resourceType, resourceName, patternType, principal, host, operation, permission };

@@ -5,18 +5,18 @@ import type { DeleteTopicsResponse } from '../protocol/messages/delete-topics.ts
 import type { DescribeConfigsResponse } from '../protocol/messages/describe-configs.ts';
 import { CREATE_PARTITIONS, CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_CONFIGS } from './apis.ts';
 import type { Call } from './call.ts';
-import { brokerAnswer, ClientError, type Done, promised } from './client-error.ts';
+import { responseError, ClientError, type Done, toPromise } from './client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster, type Target } from './cluster.ts';
-import { deleteRecords, type DeletedRecords, type RecordDeletion } from './delete-records.ts';
+import { deleteRecords, type DeleteRecordsResult, type RecordDeletion } from './delete-records.ts';
 import {
-  type FoundOffset,
+  type OffsetLookupResult,
   IsolationLevel,
   listOffsets,
-  needsMetadata,
+  needsMetadataRefresh,
   type OffsetQuery,
 } from './list-offsets.ts';
 import type { BrokerAddress, TopicInfo } from './metadata.ts';
-import { retrying } from './retrying.ts';
+import { withRetries } from './retrying.ts';
 
 export interface AdminOptions extends ClientOptions {
   /** How long an operation is retried before it fails with the last error. Defaults to one minute. */
@@ -38,7 +38,7 @@ export interface NewTopic {
 }
 
 /** The result of creating or deleting one topic. */
-export interface TopicOutcome {
+export interface TopicResult {
   readonly name: string;
   /** The zero UUID if the broker did not return an ID. */
   readonly topicId: Uuid;
@@ -46,7 +46,7 @@ export interface TopicOutcome {
   readonly error: ClientError | null;
 }
 
-export interface PartitionsOutcome {
+export interface CreatePartitionsResult {
   readonly name: string;
   /** Null on success. */
   readonly error: ClientError | null;
@@ -97,7 +97,7 @@ export class Admin {
   async createTopics(
     topics: readonly NewTopic[],
     options: { readonly validateOnly?: boolean } = {},
-  ): Promise<TopicOutcome[]> {
+  ): Promise<TopicResult[]> {
     const request = {
       topics: topics.map((topic) => ({
         name: topic.name,
@@ -109,12 +109,12 @@ export class Admin {
       timeoutMs: this.#timeoutMs,
       validateOnly: options.validateOnly ?? false,
     };
-    const answer = await this.#retrying((done: Done<CreateTopicsResponse>) =>
+    const response = await this.#withRetries((done: Done<CreateTopicsResponse>) =>
       this.#cluster.send('any', CREATE_TOPICS, () => request, { timeoutMs: this.#timeoutMs }, done),
     );
     return topics.map(({ name }) => {
-      const result = answer.topics.find((topic) => topic.name === name);
-      return outcomeOf(`create topic ${name}`, name, result);
+      const result = response.topics.find((topic) => topic.name === name);
+      return toTopicResult(`create topic ${name}`, name, result);
     });
   }
 
@@ -122,18 +122,18 @@ export class Admin {
    * Deletes topics and returns one result per topic, in input order.
    * @throws ClientError if no broker responds.
    */
-  async deleteTopics(names: readonly string[]): Promise<TopicOutcome[]> {
+  async deleteTopics(names: readonly string[]): Promise<TopicResult[]> {
     const request = (version: number) => ({
       topics: version >= 6 ? names.map((name) => ({ name })) : [],
       topicNames: version >= 6 ? [] : names,
       timeoutMs: this.#timeoutMs,
     });
-    const answer = await this.#retrying((done: Done<DeleteTopicsResponse>) =>
+    const response = await this.#withRetries((done: Done<DeleteTopicsResponse>) =>
       this.#cluster.send('any', DELETE_TOPICS, request, { timeoutMs: this.#timeoutMs }, done),
     );
     return names.map((name) => {
-      const result = answer.responses.find((topic) => topic.name === name);
-      return outcomeOf(`delete topic ${name}`, name, result);
+      const result = response.responses.find((topic) => topic.name === name);
+      return toTopicResult(`delete topic ${name}`, name, result);
     });
   }
 
@@ -145,7 +145,7 @@ export class Admin {
     names: readonly string[],
     count: number,
     options: { readonly validateOnly?: boolean } = {},
-  ): Promise<PartitionsOutcome[]> {
+  ): Promise<CreatePartitionsResult[]> {
     const request = {
       topics: names.map((name) => ({ name, count, assignments: null })),
       timeoutMs: this.#timeoutMs,
@@ -153,20 +153,20 @@ export class Admin {
     };
     const { results } = await this.request(CREATE_PARTITIONS, () => request);
     return names.map((name) => {
-      const what = `add partitions to topic ${name}`;
+      const operation = `add partitions to topic ${name}`;
       const result = results.find((topic) => topic.name === name);
       if (result === undefined)
-        throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
+        throw new ClientError('MALFORMED_RESPONSE', `${operation}: the topic is missing from the response`);
       const { errorCode, errorMessage } = result;
       return {
         name,
-        error: errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage),
+        error: errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, errorMessage),
       };
     });
   }
 
   /** Advances the log start offsets of partitions; see `deleteRecords`. */
-  deleteRecords(deletions: readonly RecordDeletion[]): Promise<DeletedRecords[]> {
+  deleteRecords(deletions: readonly RecordDeletion[]): Promise<DeleteRecordsResult[]> {
     return deleteRecords(this.#cluster, this.#timeoutMs, deletions);
   }
 
@@ -177,12 +177,12 @@ export class Admin {
    */
   request<Request, Response>(
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
+    buildRequest: (version: number) => Request,
     target: Target = 'any',
   ): Promise<Response> {
     const cluster = this.#cluster;
-    return this.#retrying((done: Done<Response>) => {
-      const send = () => cluster.send(target, call, prepare, { timeoutMs: this.#timeoutMs }, done);
+    return this.#withRetries((done: Done<Response>) => {
+      const send = () => cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, done);
       if (target === 'any' || cluster.metadata.brokers.has(target)) send();
       else cluster.refresh([], false, (error) => (error === null ? send() : done(error)));
     });
@@ -195,23 +195,23 @@ export class Admin {
    */
   requestController<Request, Response>(
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
-    errorOf: (answer: Response) => ClientError | null,
+    buildRequest: (version: number) => Request,
+    errorOf: (response: Response) => ClientError | null,
   ): Promise<Response> {
     const cluster = this.#cluster;
-    let mustLook = false;
-    return this.#retrying((done: Done<Response>) => {
-      const ask = () => {
+    let mustRefresh = false;
+    return this.#withRetries((done: Done<Response>) => {
+      const sendRequest = () => {
         const target = cluster.controllerTarget;
-        mustLook = true;
-        if (target === null) return done(brokerAnswer(call.name, ErrorCode.NOT_CONTROLLER, NO_CONTROLLER));
-        return cluster.send(target, call, prepare, { timeoutMs: this.#timeoutMs }, (answer) =>
-          done(answer instanceof ClientError ? answer : (errorOf(answer) ?? answer)),
+        mustRefresh = true;
+        if (target === null) return done(responseError(call.name, ErrorCode.NOT_CONTROLLER, NO_CONTROLLER));
+        return cluster.send(target, call, buildRequest, { timeoutMs: this.#timeoutMs }, (response) =>
+          done(response instanceof ClientError ? response : (errorOf(response) ?? response)),
         );
       };
-      if (mustLook || cluster.controllerTarget === null)
-        cluster.refresh([], false, (error) => (error === null ? ask() : done(error)));
-      else ask();
+      if (mustRefresh || cluster.controllerTarget === null)
+        cluster.refresh([], false, (error) => (error === null ? sendRequest() : done(error)));
+      else sendRequest();
     });
   }
 
@@ -239,16 +239,16 @@ export class Admin {
         configurationKeys: null,
       })),
     };
-    const answer = await this.#retrying((done: Done<DescribeConfigsResponse>) =>
+    const response = await this.#withRetries((done: Done<DescribeConfigsResponse>) =>
       this.#cluster.send('any', DESCRIBE_CONFIGS, () => request, { timeoutMs: this.#timeoutMs }, done),
     );
     return names.map((name) => {
-      const what = `describe configs of topic ${name}`;
-      const result = answer.results.find(({ resourceName }) => resourceName === name);
+      const operation = `describe configs of topic ${name}`;
+      const result = response.results.find(({ resourceName }) => resourceName === name);
       if (result === undefined)
-        throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
+        throw new ClientError('MALFORMED_RESPONSE', `${operation}: the topic is missing from the response`);
       const { errorCode, errorMessage } = result;
-      const error = errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage);
+      const error = errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, errorMessage);
       const configs = result.configs.map((config) => ({
         name: config.name,
         value: config.isSensitive ? null : config.value,
@@ -263,7 +263,7 @@ export class Admin {
    * @throws ClientError
    */
   async probe(): Promise<void> {
-    await promised((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
+    await toPromise((done: Done<true>) => this.#cluster.refresh([], false, (error) => done(error ?? true)));
   }
 
   /** @throws ClientError */
@@ -282,31 +282,33 @@ export class Admin {
   async listOffsets(
     queries: readonly OffsetQuery[],
     isolationLevel: IsolationLevel = IsolationLevel.READ_UNCOMMITTED,
-    options: { readonly passesLeaderless?: boolean; readonly leaderWaitMs?: number } = {},
-  ): Promise<FoundOffset[]> {
+    options: { readonly allowLeaderless?: boolean; readonly leaderWaitMs?: number } = {},
+  ): Promise<OffsetLookupResult[]> {
     const { clock } = this.#cluster.ports;
-    const passesFromMs = clock.monotonicMs() + (options.leaderWaitMs ?? 0);
-    const isPassed = ({ errorCode }: ClientError): boolean =>
-      options.passesLeaderless === true &&
+    const leaderDeadlineMs = clock.monotonicMs() + (options.leaderWaitMs ?? 0);
+    const isTolerated = ({ errorCode }: ClientError): boolean =>
+      options.allowLeaderless === true &&
       errorCode === ErrorCode.LEADER_NOT_AVAILABLE &&
-      clock.monotonicMs() >= passesFromMs;
+      clock.monotonicMs() >= leaderDeadlineMs;
     const topics = [...new Set(queries.map(({ topic }) => topic))];
-    let refresh = topics.some((topic) => this.#cluster.metadata.topic(topic)?.errorCode !== ErrorCode.NONE);
-    return await this.#retrying((done: Done<FoundOffset[]>) => {
-      const ask = () =>
+    let mustRefresh = topics.some(
+      (topic) => this.#cluster.metadata.topic(topic)?.errorCode !== ErrorCode.NONE,
+    );
+    return await this.#withRetries((done: Done<OffsetLookupResult[]>) => {
+      const sendRequest = () =>
         listOffsets(
           this.#cluster,
           queries,
-          (found) => {
-            const errors = found.flatMap((outcome) => outcome.error ?? []);
-            const error = errors.find((each) => !isPassed(each)) ?? null;
-            refresh = error !== null && needsMetadata(error);
-            done(error ?? found);
+          (results) => {
+            const errors = results.flatMap((result) => result.error ?? []);
+            const error = errors.find((candidate) => !isTolerated(candidate)) ?? null;
+            mustRefresh = error !== null && needsMetadataRefresh(error);
+            done(error ?? results);
           },
           isolationLevel,
         );
-      if (!refresh) ask();
-      else this.#cluster.refresh(topics, false, (error) => (error === null ? ask() : done(error)));
+      if (!mustRefresh) sendRequest();
+      else this.#cluster.refresh(topics, false, (error) => (error === null ? sendRequest() : done(error)));
     });
   }
 
@@ -317,27 +319,27 @@ export class Admin {
 
   async #refresh(names: readonly string[] | null): Promise<void> {
     if (names === null)
-      for (const { name } of this.#cluster.metadata.topics()) this.#cluster.metadata.forget(name);
-    await this.#retrying((done: Done<true>) =>
+      for (const { name } of this.#cluster.metadata.topics()) this.#cluster.metadata.evict(name);
+    await this.#withRetries((done: Done<true>) =>
       this.#cluster.refresh(names, false, (error) => done(error ?? true)),
     );
   }
 
-  #retrying<T>(attempt: (done: Done<T>) => void): Promise<T> {
-    return retrying(this.#cluster, this.#timeoutMs, attempt);
+  #withRetries<T>(attempt: (done: Done<T>) => void): Promise<T> {
+    return withRetries(this.#cluster, this.#timeoutMs, attempt);
   }
 }
 
-interface AnsweredTopic {
+interface TopicResponse {
   readonly topicId: Uuid;
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
 
-function outcomeOf(what: string, name: string, answer: AnsweredTopic | undefined): TopicOutcome {
-  if (answer === undefined)
-    throw new ClientError('MALFORMED_RESPONSE', `${what}: the topic is missing from the response`);
-  const { topicId, errorCode, errorMessage } = answer;
-  const error = errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage);
+function toTopicResult(operation: string, name: string, response: TopicResponse | undefined): TopicResult {
+  if (response === undefined)
+    throw new ClientError('MALFORMED_RESPONSE', `${operation}: the topic is missing from the response`);
+  const { topicId, errorCode, errorMessage } = response;
+  const error = errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, errorMessage);
   return { name, topicId, error };
 }

@@ -16,7 +16,7 @@ import { MetadataRequest, MetadataResponse } from '../protocol/messages/metadata
 import { ProduceRequest, ProduceResponse } from '../protocol/messages/produce.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';
-import { spokenVersions } from '../protocol/versions.ts';
+import { stableVersions } from '../protocol/versions.ts';
 import type { Call } from './call.ts';
 
 /** The client software version reported to brokers. */
@@ -24,14 +24,14 @@ export const CLIENT_VERSION: string = VERSION;
 
 export interface CallOptions {
   /** Whether the decoded response holds views into the frame. */
-  readonly keepsFrame?: boolean;
+  readonly retainsFrame?: boolean;
 }
 
 /**
  * Builds a `Call` from an API's request and response schemas. The latest version is excluded if it is
  * unstable.
  */
-export function callOf<Q extends MessageSpec, A extends MessageSpec>(
+export function defineCall<Q extends MessageSpec, A extends MessageSpec>(
   request: Q,
   response: A,
   options: CallOptions = {},
@@ -39,8 +39,8 @@ export function callOf<Q extends MessageSpec, A extends MessageSpec>(
   return {
     key: request.apiKey ?? -1,
     name: request.name.replace(/Request$/, ''),
-    ...spokenVersions(request),
-    keepsFrame: options.keepsFrame ?? false,
+    ...stableVersions(request),
+    retainsFrame: options.retainsFrame ?? false,
 
     encode(version, correlationId, clientId, body) {
       // Client requests contain only buffers, never file ranges.
@@ -50,25 +50,25 @@ export function callOf<Q extends MessageSpec, A extends MessageSpec>(
     decode(version, buffer, start, end) {
       const bodyStart = responseBodyStart({ response }, version, buffer, start, end);
       const codec = codecOf(response, version);
-      const answer = codec.decode(buffer, bodyStart, end);
+      const message = codec.decode(buffer, bodyStart, end);
       if (codec.lastEnd !== end) {
         throw new ProtocolError('length', `${end - codec.lastEnd} trailing bytes after ${response.name}`);
       }
-      return answer;
+      return message;
     },
   };
 }
 
-export const PRODUCE = callOf(ProduceRequest, ProduceResponse);
+export const PRODUCE = defineCall(ProduceRequest, ProduceResponse);
 /** The records in the response are views into the frame. */
-export const FETCH = callOf(FetchRequest, FetchResponse, { keepsFrame: true });
-export const LIST_OFFSETS = callOf(ListOffsetsRequest, ListOffsetsResponse);
-export const METADATA = callOf(MetadataRequest, MetadataResponse);
-export const API_VERSIONS = callOf(ApiVersionsRequest, ApiVersionsResponse);
-export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-export const CREATE_TOPICS = callOf(CreateTopicsRequest, CreateTopicsResponse);
-export const DELETE_RECORDS = callOf(DeleteRecordsRequest, DeleteRecordsResponse);
-export const DELETE_TOPICS = callOf(DeleteTopicsRequest, DeleteTopicsResponse);
-export const DESCRIBE_CLUSTER = callOf(DescribeClusterRequest, DescribeClusterResponse);
-export const DESCRIBE_CONFIGS = callOf(DescribeConfigsRequest, DescribeConfigsResponse);
-export const INIT_PRODUCER_ID = callOf(InitProducerIdRequest, InitProducerIdResponse);
+export const FETCH = defineCall(FetchRequest, FetchResponse, { retainsFrame: true });
+export const LIST_OFFSETS = defineCall(ListOffsetsRequest, ListOffsetsResponse);
+export const METADATA = defineCall(MetadataRequest, MetadataResponse);
+export const API_VERSIONS = defineCall(ApiVersionsRequest, ApiVersionsResponse);
+export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreatePartitionsResponse);
+export const CREATE_TOPICS = defineCall(CreateTopicsRequest, CreateTopicsResponse);
+export const DELETE_RECORDS = defineCall(DeleteRecordsRequest, DeleteRecordsResponse);
+export const DELETE_TOPICS = defineCall(DeleteTopicsRequest, DeleteTopicsResponse);
+export const DESCRIBE_CLUSTER = defineCall(DescribeClusterRequest, DescribeClusterResponse);
+export const DESCRIBE_CONFIGS = defineCall(DescribeConfigsRequest, DescribeConfigsResponse);
+export const INIT_PRODUCER_ID = defineCall(InitProducerIdRequest, InitProducerIdResponse);

@@ -9,7 +9,7 @@ export interface Call<Request, Response> {
   readonly minVersion: number;
   readonly maxVersion: number;
   /** Whether the decoded response holds views into the frame, which must then outlive the callback. */
-  readonly keepsFrame: boolean;
+  readonly retainsFrame: boolean;
   /** Returns the complete frame, including its size prefix. */
   encode(version: number, correlationId: number, clientId: string, request: Request): readonly SendPart[];
   /**

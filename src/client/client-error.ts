@@ -60,20 +60,20 @@ export class ClientError extends Error {
  * @param operation the failed operation, used as the message prefix.
  * @param detail the broker's error message, if any.
  */
-export function brokerAnswer(what: string, errorCode: ErrorCode, detail?: string | null): ClientError {
-  const words = detail ? `: ${detail}` : '';
-  return new ClientError('BROKER_ANSWER', `${what}: ${errorName(errorCode)}${words}`, { errorCode });
+export function responseError(operation: string, errorCode: ErrorCode, detail?: string | null): ClientError {
+  const suffix = detail ? `: ${detail}` : '';
+  return new ClientError('BROKER_ANSWER', `${operation}: ${errorName(errorCode)}${suffix}`, { errorCode });
 }
 
 /** Completion callback. It is called exactly once, possibly synchronously, with the result or an error. */
-export type Done<T> = (outcome: T | ClientError) => void;
+export type Done<T> = (result: T | ClientError) => void;
 
 /** Adapts a callback-style operation to a promise. */
-export function promised<T>(start: (done: Done<T>) => void): Promise<T> {
+export function toPromise<T>(start: (done: Done<T>) => void): Promise<T> {
   return new Promise((resolve, reject) => {
-    start((outcome) => {
-      if (outcome instanceof ClientError) reject(outcome);
-      else resolve(outcome);
+    start((result) => {
+      if (result instanceof ClientError) reject(result);
+      else resolve(result);
     });
   });
 }

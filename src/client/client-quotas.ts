@@ -8,11 +8,11 @@ import {
   DescribeClientQuotasResponse,
 } from '../protocol/messages/describe-client-quotas.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError } from './client-error.ts';
 
-const DESCRIBE_CLIENT_QUOTAS = callOf(DescribeClientQuotasRequest, DescribeClientQuotasResponse);
-const ALTER_CLIENT_QUOTAS = callOf(AlterClientQuotasRequest, AlterClientQuotasResponse);
+const DESCRIBE_CLIENT_QUOTAS = defineCall(DescribeClientQuotasRequest, DescribeClientQuotasResponse);
+const ALTER_CLIENT_QUOTAS = defineCall(AlterClientQuotasRequest, AlterClientQuotasResponse);
 
 /** A user, a client ID, both, or an IP address. A null name denotes the default entity of that type. */
 export interface QuotaEntity {
@@ -43,12 +43,12 @@ export async function describeClientQuotas(
     matchType: match === null ? MATCH_DEFAULT : MATCH_EXACT,
     match,
   }));
-  const answer = await admin.request(DESCRIBE_CLIENT_QUOTAS, () => ({
+  const response = await admin.request(DESCRIBE_CLIENT_QUOTAS, () => ({
     components,
     strict: options.strict ?? false,
   }));
-  const { errorCode, errorMessage, entries } = answer;
-  if (errorCode !== ErrorCode.NONE) throw brokerAnswer('describe client quotas', errorCode, errorMessage);
+  const { errorCode, errorMessage, entries } = response;
+  if (errorCode !== ErrorCode.NONE) throw responseError('describe client quotas', errorCode, errorMessage);
   return (entries ?? []).map(({ entity, values }) => ({
     entity: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
     quotas: Object.fromEntries(values.map(({ key, value }) => [key, value])),
@@ -72,5 +72,5 @@ export async function alterClientQuotas(
   const request = { entries: [entry], validateOnly: options.validateOnly ?? false };
   const { entries } = await admin.request(ALTER_CLIENT_QUOTAS, () => request);
   for (const { errorCode, errorMessage } of entries)
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer('alter client quotas', errorCode, errorMessage);
+    if (errorCode !== ErrorCode.NONE) throw responseError('alter client quotas', errorCode, errorMessage);
 }

@@ -1,11 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import { DescribeLogDirsRequest, DescribeLogDirsResponse } from '../protocol/messages/describe-log-dirs.ts';
 import type { Admin } from './admin.ts';
-import { API_VERSIONS, callOf, DESCRIBE_CLUSTER } from './apis.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { API_VERSIONS, defineCall, DESCRIBE_CLUSTER } from './apis.ts';
+import { responseError, type ClientError } from './client-error.ts';
 import type { BrokerAddress } from './metadata.ts';
 
-const DESCRIBE_LOG_DIRS = callOf(DescribeLogDirsRequest, DescribeLogDirsResponse);
+const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
 
 export interface BrokerDescription extends BrokerAddress {
   /** A fenced broker is starting, shutting down or offline, and cannot lead partitions. */
@@ -25,13 +25,13 @@ export interface FeatureDescription {
  * @throws ClientError
  */
 export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]> {
-  const prepare = (version: number) => ({
+  const buildRequest = (version: number) => ({
     includeClusterAuthorizedOperations: false,
     includeFencedBrokers: version >= 2,
   });
-  const answer = await admin.request(DESCRIBE_CLUSTER, prepare);
-  const { errorCode, errorMessage, brokers } = answer;
-  if (errorCode !== ErrorCode.NONE) throw brokerAnswer('describe the cluster', errorCode, errorMessage);
+  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest);
+  const { errorCode, errorMessage, brokers } = response;
+  if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode, errorMessage);
   return brokers
     .map(({ brokerId, host, port, rack, isFenced }) => ({ nodeId: brokerId, host, port, rack, isFenced }))
     .sort((a, b) => a.nodeId - b.nodeId);
@@ -43,8 +43,8 @@ export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]
  */
 export async function describeFeatures(admin: Admin): Promise<FeatureDescription[]> {
   const software = { clientSoftwareName: 'odradek', clientSoftwareVersion: '0' };
-  const answer = await admin.request(API_VERSIONS, () => software);
-  const { supportedFeatures, finalizedFeatures } = answer;
+  const response = await admin.request(API_VERSIONS, () => software);
+  const { supportedFeatures, finalizedFeatures } = response;
   const supported = new Map(supportedFeatures.map((feature) => [feature.name, feature]));
   const levels = new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
   return [...new Set([...supported.keys(), ...levels.keys()])].sort().map((name) => {
@@ -82,12 +82,12 @@ export interface LogDirDescription {
  * @throws ClientError
  */
 export async function describeLogDirs(admin: Admin, broker: number): Promise<LogDirDescription[]> {
-  const what = `log directories of broker ${broker}`;
-  const answer = await admin.request(DESCRIBE_LOG_DIRS, () => ({ topics: null }), broker);
-  if (answer.errorCode !== ErrorCode.NONE) throw brokerAnswer(what, answer.errorCode);
+  const operation = `log directories of broker ${broker}`;
+  const response = await admin.request(DESCRIBE_LOG_DIRS, () => ({ topics: null }), broker);
+  if (response.errorCode !== ErrorCode.NONE) throw responseError(operation, response.errorCode);
   // Brokers send an empty result to unauthorized clients.
-  if (answer.results.length === 0) throw brokerAnswer(what, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
-  return answer.results
+  if (response.results.length === 0) throw responseError(operation, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+  return response.results
     .map(({ errorCode, logDir, topics, totalBytes, usableBytes }) => ({
       path: logDir,
       totalBytes: totalBytes < 0 ? null : totalBytes,
@@ -101,7 +101,7 @@ export async function describeLogDirs(admin: Admin, broker: number): Promise<Log
           isFuture: isFutureKey,
         })),
       ),
-      error: errorCode === ErrorCode.NONE ? null : brokerAnswer(logDir, errorCode),
+      error: errorCode === ErrorCode.NONE ? null : responseError(logDir, errorCode),
     }))
     .sort((a, b) => (a.path < b.path ? -1 : 1));
 }

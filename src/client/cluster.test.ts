@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientWorld, MODEL_BOOTSTRAP, MODEL_PORT } from '../../test/harness/client-world.ts';
+import { createClientFixture, MOCK_BOOTSTRAP, MOCK_PORT } from '../../test/harness/client-world.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Admin } from './admin.ts';
 import { METADATA } from './apis.ts';
@@ -9,7 +9,7 @@ import { Cluster } from './cluster.ts';
 import { OffsetSpec } from './list-offsets.ts';
 
 test('rejects an invalid bootstrap address and names the expected format', () => {
-  const { ports } = clientWorld();
+  const { ports } = createClientFixture();
   for (const text of ['model', 'model:', ':9092', 'model:0', 'model:70000', '::1:9092']) {
     assert.throws(() => new Cluster(ports, { bootstrap: [text] }), /host:port/, text);
   }
@@ -18,8 +18,8 @@ test('rejects an invalid bootstrap address and names the expected format', () =>
 });
 
 test('tries bootstrap addresses in order and reuses the established connection', async () => {
-  const { ports, clock, network } = clientWorld();
-  const cluster = new Cluster(ports, { bootstrap: ['gone:1', 'gone:2', ...MODEL_BOOTSTRAP] });
+  const { ports, clock, network } = createClientFixture();
+  const cluster = new Cluster(ports, { bootstrap: ['gone:1', 'gone:2', ...MOCK_BOOTSTRAP] });
   for (let i = 0; i < 5; i++) {
     const error = await clock.drive(
       new Promise((resolve) => {
@@ -34,7 +34,7 @@ test('tries bootstrap addresses in order and reuses the established connection',
 });
 
 test('skips an unresponsive address and retries it if no other address responds', async () => {
-  const { ports, clock, network, broker } = clientWorld();
+  const { ports, clock, network, broker } = createClientFixture();
   network.setHost(1, () => 'silence');
   const refresh = async (bootstrap: readonly string[]) => {
     const cluster = new Cluster(ports, { bootstrap });
@@ -45,47 +45,47 @@ test('skips an unresponsive address and retries it if no other address responds'
       }),
     );
     cluster.close();
-    return { error, tookMs: clock.monotonicMs() - startedMs };
+    return { error, elapsedMs: clock.monotonicMs() - startedMs };
   };
-  const passed = await refresh(['hangs:1', 'gone:2', ...MODEL_BOOTSTRAP]);
-  assert.equal(passed.error, null);
-  assert.ok(passed.tookMs < 1_100, `${passed.tookMs} ms`);
+  const skipped = await refresh(['hangs:1', 'gone:2', ...MOCK_BOOTSTRAP]);
+  assert.equal(skipped.error, null);
+  assert.ok(skipped.elapsedMs < 1_100, `${skipped.elapsedMs} ms`);
 
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, null));
   clock.schedule(clock.monotonicMs() + 5_000, () => network.setHost(1, broker.host));
-  const waited = await refresh(['hangs:1', 'gone:2']);
+  const retried = await refresh(['hangs:1', 'gone:2']);
   assert.equal(
-    (waited.error as ClientError).reason,
+    (retried.error as ClientError).reason,
     'CONNECTION_CLOSED',
     'the unresponsive address was the only one left',
   );
 });
 
 test('ignores a stale leader reported by a lagging broker', async () => {
-  const { metadata } = new Cluster(clientWorld().ports, { bootstrap: MODEL_BOOTSTRAP });
-  const tell = (leaderId: number, leaderEpoch: number, topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'): number => {
+  const { metadata } = new Cluster(createClientFixture().ports, { bootstrap: MOCK_BOOTSTRAP });
+  const applyLeader = (leaderId: number, leaderEpoch: number, topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'): number => {
     const partition = { errorCode: 0, partitionIndex: 0, replicaNodes: [1, 2], isrNodes: [1, 2] };
     const partitions = [{ ...partition, leaderId, leaderEpoch, offlineReplicas: [] }];
     const brokers = [1, 2].map((nodeId) => ({ nodeId, host: 'b', port: nodeId, rack: null }));
     const topic = { errorCode: 0, name: 't', topicId, isInternal: false, topicAuthorizedOperations: 0 };
-    const answer = { throttleTimeMs: 0, clusterId: 'c', controllerId: 1, clusterAuthorizedOperations: 0 };
-    metadata.apply({ ...answer, brokers, topics: [{ ...topic, partitions }], errorCode: 0 });
+    const response = { throttleTimeMs: 0, clusterId: 'c', controllerId: 1, clusterAuthorizedOperations: 0 };
+    metadata.apply({ ...response, brokers, topics: [{ ...topic, partitions }], errorCode: 0 });
     return metadata.leader('t', 0);
   };
-  assert.equal(tell(1, 4), 1);
-  assert.equal(tell(2, 5), 2);
-  assert.equal(tell(1, 4), 2);
-  assert.equal(tell(1, 6), 1);
-  assert.equal(tell(2, 0, 'AAAAAAAAAAAAAAAAAAAAAg'), 2, 'a recreated topic starts with a new epoch');
+  assert.equal(applyLeader(1, 4), 1);
+  assert.equal(applyLeader(2, 5), 2);
+  assert.equal(applyLeader(1, 4), 2);
+  assert.equal(applyLeader(1, 6), 1);
+  assert.equal(applyLeader(2, 0, 'AAAAAAAAAAAAAAAAAAAAAg'), 2, 'a recreated topic starts with a new epoch');
 });
 
 test('the admin client lists offsets, including duplicate partitions, and waits for an unavailable broker', async () => {
-  const { ports, clock, network, broker } = clientWorld();
+  const { ports, clock, network, broker } = createClientFixture();
   broker.createTopic('t', 2);
-  const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 10_000 });
-  network.setHost(MODEL_PORT, null);
-  clock.schedule(3_000, () => network.setHost(MODEL_PORT, broker.host));
-  const found = await clock.drive(
+  const admin = new Admin(ports, { bootstrap: MOCK_BOOTSTRAP, timeoutMs: 10_000 });
+  network.setHost(MOCK_PORT, null);
+  clock.schedule(3_000, () => network.setHost(MOCK_PORT, broker.host));
+  const results = await clock.drive(
     admin.listOffsets([
       { topic: 't', partition: 1, timestampMs: OffsetSpec.EARLIEST },
       { topic: 't', partition: 1, timestampMs: OffsetSpec.LATEST },
@@ -93,7 +93,7 @@ test('the admin client lists offsets, including duplicate partitions, and waits 
     ]),
   );
   assert.deepEqual(
-    found.map(({ partition, offset, error }) => [partition, offset, error]),
+    results.map(({ partition, offset, error }) => [partition, offset, error]),
     [
       [1, 0, null],
       [1, 0, null],
@@ -108,8 +108,8 @@ test('the admin client lists offsets, including duplicate partitions, and waits 
 });
 
 test('the admin client fetches metadata before sending to a broker it does not know', async () => {
-  const { ports, clock } = clientWorld();
-  const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
+  const { ports, clock } = createClientFixture();
+  const admin = new Admin(ports, { bootstrap: MOCK_BOOTSTRAP, timeoutMs: 3_000 });
   const request = () => ({ topics: [], allowAutoTopicCreation: false });
   assert.equal((await clock.drive(admin.request(METADATA, request, 1))).clusterId, 'model');
   await assert.rejects(clock.drive(admin.request(METADATA, request, 7)), /unknown broker 7/);
@@ -117,12 +117,12 @@ test('the admin client fetches metadata before sending to a broker it does not k
 });
 
 test('reports non-retriable errors immediately and retriable ones after the timeout', async () => {
-  const { ports, clock, network } = clientWorld();
-  const admin = new Admin(ports, { bootstrap: MODEL_BOOTSTRAP, timeoutMs: 3_000 });
+  const { ports, clock, network } = createClientFixture();
+  const admin = new Admin(ports, { bootstrap: MOCK_BOOTSTRAP, timeoutMs: 3_000 });
   const [absent] = await clock.drive(admin.describeTopics(['absent']));
   assert.equal(absent?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   await assert.rejects(clock.drive(admin.createTopics([{ name: 'x' }])), { reason: 'VERSION_UNSUPPORTED' });
-  network.setHost(MODEL_PORT, null);
+  network.setHost(MOCK_PORT, null);
   const startedMs = clock.monotonicMs();
   await assert.rejects(clock.drive(admin.describeCluster()), { reason: 'CONNECT_FAILED' });
   assert.ok(clock.monotonicMs() - startedMs > 2_500);

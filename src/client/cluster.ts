@@ -10,7 +10,7 @@ import type { Network, ReceiveBudget } from '../io/network.ts';
 import type { DescribeClusterResponse } from '../protocol/messages/describe-cluster.ts';
 import { CLIENT_VERSION, DESCRIBE_CLUSTER, METADATA } from './apis.ts';
 import type { Call } from './call.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import { Connection, type SendOptions } from './connection.ts';
 import { assertReadOnly } from './dry-run.ts';
 import { FinalizedFeatures } from './finalized-features.ts';
@@ -37,12 +37,12 @@ export interface ClientOptions {
    * Always connect to the first bootstrap address and ignore advertised listeners. For single-broker
    * clusters.
    */
-  readonly ignoresAdvertised?: boolean;
+  readonly ignoreAdvertisedListeners?: boolean;
   /**
    * The bootstrap addresses are controller listeners (KIP-919). The metadata then lists controllers instead
    * of brokers and has no topics.
    */
-  readonly ofControllers?: boolean;
+  readonly bootstrapsFromControllers?: boolean;
   /** Applies to all connections. Defaults to plaintext without SASL. */
   readonly security?: PeerSecurity;
   /** Assert that no request can modify the cluster. */
@@ -61,7 +61,7 @@ interface Address {
 const CONTROLLER_ENDPOINTS = 2;
 const DEFAULT_REQUEST_TIMEOUT_MS = 30_000;
 /** How long to wait for an address to become ready before trying the next one. */
-const FIRST_PATIENCE_MS = 1_000;
+const INITIAL_READY_TIMEOUT_MS = 1_000;
 const DEFAULT_RETRY_BACKOFF_MS = 100;
 const DEFAULT_MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
@@ -76,8 +76,8 @@ export class Cluster {
   readonly #clientId: string;
   readonly #maxResponseBytes: number;
   readonly #bootstrap: readonly Address[];
-  readonly #ignoresAdvertised: boolean;
-  readonly #ofControllers: boolean;
+  readonly #ignoreAdvertisedListeners: boolean;
+  readonly #bootstrapsFromControllers: boolean;
   readonly #isDryRun: boolean;
   readonly #security: PeerSecurity | undefined;
   readonly #budget: ReceiveBudget;
@@ -93,8 +93,8 @@ export class Cluster {
     this.#clientId = options.clientId ?? 'odradek';
     this.#maxResponseBytes = options.maxResponseBytes ?? DEFAULT_MAX_RESPONSE_BYTES;
     this.#bootstrap = options.bootstrap.map(parseAddress);
-    this.#ignoresAdvertised = options.ignoresAdvertised ?? false;
-    this.#ofControllers = options.ofControllers ?? false;
+    this.#ignoreAdvertisedListeners = options.ignoreAdvertisedListeners ?? false;
+    this.#bootstrapsFromControllers = options.bootstrapsFromControllers ?? false;
     this.#isDryRun = options.dryRun ?? false;
     this.#security = options.security;
     this.#budget = { maxBytes: this.#maxResponseBytes, usedBytes: 0 };
@@ -113,21 +113,27 @@ export class Cluster {
   send<Request, Response>(
     target: Target,
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
+    buildRequest: (version: number) => Request,
     options: SendOptions,
     done: Done<Response>,
   ): void {
-    if (this.#isDryRun) assertReadOnly(call, prepare);
+    if (this.#isDryRun) assertReadOnly(call, buildRequest);
     if (this.#closed) {
       done(new ClientError('CLOSED', 'the client is closed'));
     } else if (target === 'any') {
       const timeoutMs = options.timeoutMs ?? this.requestTimeoutMs;
       const deadlineMs = this.ports.clock.monotonicMs() + timeoutMs;
-      this.#sendToAny(new AddressSearch(this.#candidates(), deadlineMs), call, prepare, options, done);
+      this.#sendToAny(
+        new AddressSearch(this.#candidateAddresses(), deadlineMs),
+        call,
+        buildRequest,
+        options,
+        done,
+      );
     } else {
       const broker = this.metadata.brokers.get(target);
       if (broker === undefined) done(new ClientError('CONNECT_FAILED', `unknown broker ${target}`));
-      else this.#connection(this.#addressOf(broker)).send(call, prepare, options, done);
+      else this.#getOrConnect(this.#addressOf(broker)).send(call, buildRequest, options, done);
     }
   }
 
@@ -136,19 +142,19 @@ export class Cluster {
    * them. When bootstrapped from controllers, this is the active controller, or null if it is unknown.
    */
   get controllerTarget(): Target | null {
-    if (!this.#ofControllers) return 'any';
+    if (!this.#bootstrapsFromControllers) return 'any';
     return this.metadata.controllerId < 0 ? null : this.metadata.controllerId;
   }
 
   /** Returns the number of queued and in-flight requests for a broker. */
-  unansweredCount(nodeId: number): number {
+  pendingRequestCount(nodeId: number): number {
     const broker = this.metadata.brokers.get(nodeId);
     if (broker === undefined) return 0;
-    return this.#connections.get(keyOf(this.#addressOf(broker)))?.unansweredCount ?? 0;
+    return this.#connections.get(keyOf(this.#addressOf(broker)))?.pendingRequestCount ?? 0;
   }
 
   #addressOf(broker: Address): Address {
-    return this.#ignoresAdvertised ? (this.#bootstrap[0] as Address) : broker;
+    return this.#ignoreAdvertisedListeners ? (this.#bootstrap[0] as Address) : broker;
   }
 
   /**
@@ -158,25 +164,26 @@ export class Cluster {
    */
   refresh(
     topics: readonly string[] | null,
-    createTopics: boolean,
+    allowAutoCreate: boolean,
     done: (error: ClientError | null) => void,
   ): void {
-    if (this.#ofControllers && !this.#closed) return this.#refreshControllers(this.#candidates(), done);
+    if (this.#bootstrapsFromControllers && !this.#closed)
+      return this.#refreshControllers(this.#candidateAddresses(), done);
     return this.send(
       'any',
       METADATA,
       () => ({
         topics: topics === null ? null : topics.map((name) => ({ name })),
-        allowAutoTopicCreation: createTopics,
+        allowAutoTopicCreation: allowAutoCreate,
       }),
       {},
-      (answer) => {
-        if (answer instanceof ClientError) {
-          done(answer);
+      (response) => {
+        if (response instanceof ClientError) {
+          done(response);
           return;
         }
-        if (answer.errorCode === 0) this.metadata.apply(answer);
-        done(answer.errorCode === 0 ? null : brokerAnswer('Metadata', answer.errorCode));
+        if (response.errorCode === 0) this.metadata.apply(response);
+        done(response.errorCode === 0 ? null : responseError('Metadata', response.errorCode));
       },
     );
   }
@@ -192,14 +199,14 @@ export class Cluster {
       ...(version === 0 ? {} : { endpointType: CONTROLLER_ENDPOINTS }),
     });
     const address = candidates.shift() as Address;
-    const patience = candidates.length > 0 ? { readyWithinMs: FIRST_PATIENCE_MS } : {};
-    this.#connection(address).send(DESCRIBE_CLUSTER, request, patience, (answer) => {
-      const error = answer instanceof ClientError ? answer : controllersError(answer);
+    const readyTimeout = candidates.length > 0 ? { readyWithinMs: INITIAL_READY_TIMEOUT_MS } : {};
+    this.#getOrConnect(address).send(DESCRIBE_CLUSTER, request, readyTimeout, (response) => {
+      const error = response instanceof ClientError ? response : controllersError(response);
       if (error !== null && candidates.length > 0 && !this.#closed)
         return this.#refreshControllers(candidates, done);
-      if (error === null && !(answer instanceof ClientError)) {
-        const brokers = answer.brokers.map(({ brokerId, ...node }) => ({ nodeId: brokerId, ...node }));
-        this.metadata.applyNodes({ ...answer, brokers });
+      if (error === null && !(response instanceof ClientError)) {
+        const brokers = response.brokers.map(({ brokerId, ...node }) => ({ nodeId: brokerId, ...node }));
+        this.metadata.applyNodes({ ...response, brokers });
       }
       return done(error);
     });
@@ -216,19 +223,19 @@ export class Cluster {
   #sendToAny<Request, Response>(
     search: AddressSearch,
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
+    buildRequest: (version: number) => Request,
     options: SendOptions,
     done: Done<Response>,
   ): void {
     const address = search.next();
-    const connection = this.#connection(address);
+    const connection = this.#getOrConnect(address);
     const timeoutMs = Math.max(1, search.deadlineMs - this.ports.clock.monotonicMs());
-    connection.send(call, prepare, { ...options, timeoutMs, ...search.patience }, (outcome) => {
-      const isUnreachable = outcome instanceof ClientError && outcome.reason === 'CONNECT_FAILED';
-      if (isUnreachable && !connection.closed) search.putBack(address);
-      if (isUnreachable && !search.isOver && !this.#closed)
-        this.#sendToAny(search, call, prepare, options, done);
-      else done(outcome);
+    connection.send(call, buildRequest, { ...options, timeoutMs, ...search.readyTimeout }, (result) => {
+      const isUnreachable = result instanceof ClientError && result.reason === 'CONNECT_FAILED';
+      if (isUnreachable && !connection.closed) search.retryLater(address);
+      if (isUnreachable && !search.isExhausted && !this.#closed)
+        this.#sendToAny(search, call, buildRequest, options, done);
+      else done(result);
     });
   }
 
@@ -236,21 +243,21 @@ export class Cluster {
    * Returns the addresses to try, in order: ready connections, known brokers, bootstrap addresses. Never
    * empty.
    */
-  #candidates(): Address[] {
+  #candidateAddresses(): Address[] {
     const known = [...this.metadata.brokers.values()].map((broker) => this.#addressOf(broker));
-    const from = this.ports.random.below(Math.max(1, known.length));
-    const rotated = [...known.slice(from), ...known.slice(0, from), ...this.#bootstrap];
-    const isUp = (address: Address) => this.#connections.get(keyOf(address))?.ready === true;
-    const ordered = [...rotated.filter(isUp), ...rotated];
+    const startIndex = this.ports.random.below(Math.max(1, known.length));
+    const rotated = [...known.slice(startIndex), ...known.slice(0, startIndex), ...this.#bootstrap];
+    const isReady = (address: Address) => this.#connections.get(keyOf(address))?.ready === true;
+    const ordered = [...rotated.filter(isReady), ...rotated];
     const seen = new Set<string>();
     return ordered.filter((address) => !seen.has(keyOf(address)) && seen.add(keyOf(address)));
   }
 
-  #connection(address: Address): Connection {
+  #getOrConnect(address: Address): Connection {
     const key = keyOf(address);
     let connection = this.#connections.get(key);
     if (connection === undefined) {
-      const made = new Connection(
+      const newConnection = new Connection(
         {
           network: this.ports.network,
           clock: this.ports.clock,
@@ -262,15 +269,15 @@ export class Cluster {
           maxResponseBytes: this.#maxResponseBytes,
           budget: this.#budget,
           security: this.#security,
-          onVersions: (answer) => this.features.learn(answer),
+          onVersions: (response) => this.features.update(response),
         },
         () => {
-          if (this.#connections.get(key) === made) this.#connections.delete(key);
+          if (this.#connections.get(key) === newConnection) this.#connections.delete(key);
           if (!this.#closed) this.onDisconnected();
         },
       );
-      connection = made;
-      this.#connections.set(key, made);
+      connection = newConnection;
+      this.#connections.set(key, newConnection);
     }
     return connection;
   }
@@ -283,48 +290,48 @@ export class Cluster {
 class AddressSearch {
   /** The request's deadline on the monotonic clock. */
   readonly deadlineMs: number;
-  #round: Address[];
-  #late: Address[] = [];
-  #patienceMs = FIRST_PATIENCE_MS;
+  #currentRound: Address[];
+  #nextRound: Address[] = [];
+  #readyTimeoutMs = INITIAL_READY_TIMEOUT_MS;
 
   /** @param addresses must not be empty. */
   constructor(addresses: Address[], deadlineMs: number) {
-    this.#round = addresses;
+    this.#currentRound = addresses;
     this.deadlineMs = deadlineMs;
   }
 
-  get isOver(): boolean {
-    return this.#round.length === 0 && this.#late.length === 0;
+  get isExhausted(): boolean {
+    return this.#currentRound.length === 0 && this.#nextRound.length === 0;
   }
 
   /**
    * The timeout for the address last returned by `next`. The only remaining address gets no separate timeout.
    */
-  get patience(): Pick<SendOptions, 'readyWithinMs'> {
-    return this.isOver ? {} : { readyWithinMs: this.#patienceMs };
+  get readyTimeout(): Pick<SendOptions, 'readyWithinMs'> {
+    return this.isExhausted ? {} : { readyWithinMs: this.#readyTimeoutMs };
   }
 
   next(): Address {
-    if (this.#round.length === 0) {
-      this.#round = this.#late.splice(0);
-      this.#patienceMs *= 2;
+    if (this.#currentRound.length === 0) {
+      this.#currentRound = this.#nextRound.splice(0);
+      this.#readyTimeoutMs *= 2;
     }
-    return this.#round.shift() as Address;
+    return this.#currentRound.shift() as Address;
   }
 
   /** Schedules an address that was not ready in time for the next round. */
-  putBack(address: Address): void {
-    this.#late.push(address);
+  retryLater(address: Address): void {
+    this.#nextRound.push(address);
   }
 }
 
 /** Returns an error if the response does not list controllers, otherwise null. */
-function controllersError(answer: DescribeClusterResponse): ClientError | null {
-  const { errorCode, errorMessage, endpointType } = answer;
-  if (errorCode !== ErrorCode.NONE) return brokerAnswer('DescribeCluster', errorCode, errorMessage);
+function controllersError(response: DescribeClusterResponse): ClientError | null {
+  const { errorCode, errorMessage, endpointType } = response;
+  if (errorCode !== ErrorCode.NONE) return responseError('DescribeCluster', errorCode, errorMessage);
   return endpointType === CONTROLLER_ENDPOINTS
     ? null
-    : brokerAnswer('DescribeCluster', ErrorCode.MISMATCHED_ENDPOINT_TYPE);
+    : responseError('DescribeCluster', ErrorCode.MISMATCHED_ENDPOINT_TYPE);
 }
 
 function keyOf(address: Address): string {

@@ -9,12 +9,12 @@ import {
   ListConfigResourcesResponse,
 } from '../protocol/messages/list-config-resources.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError, ClientError } from './client-error.ts';
 
-const DESCRIBE_CONFIGS = callOf(DescribeConfigsRequest, DescribeConfigsResponse);
-const ALTER_CONFIGS = callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
-const LIST_CONFIG_RESOURCES = callOf(ListConfigResourcesRequest, ListConfigResourcesResponse);
+const DESCRIBE_CONFIGS = defineCall(DescribeConfigsRequest, DescribeConfigsResponse);
+const ALTER_CONFIGS = defineCall(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse);
+const LIST_CONFIG_RESOURCES = defineCall(ListConfigResourcesRequest, ListConfigResourcesResponse);
 
 /** Config resource types (KIP-133, KIP-714, KIP-1043). */
 export const ResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METRICS: 16, GROUP: 32 } as const;
@@ -62,11 +62,11 @@ export interface ConfigChange {
   readonly value: string | null;
 }
 
-export interface ChangedResource extends ConfigResource {
-  readonly changes: readonly ConfigChange[];
+export interface ResourceChanges extends ConfigResource {
+  readonly throttleChanges: readonly ConfigChange[];
 }
 
-export interface AlteredConfigs extends ConfigResource {
+export interface AlterConfigsResult extends ConfigResource {
   /** Null on success. */
   readonly error: ClientError | null;
 }
@@ -81,9 +81,9 @@ export async function describeConfigs(
   resources: readonly ConfigResource[],
   names: readonly string[] | null = null,
 ): Promise<ResourceConfigs[]> {
-  return await byTarget(resources, async (target, asked) => {
+  return await sendByTarget(resources, async (target, group) => {
     const request = {
-      resources: asked.map(({ type, name }) => ({
+      resources: group.map(({ type, name }) => ({
         resourceType: type,
         resourceName: name,
         configurationKeys: names,
@@ -91,9 +91,9 @@ export async function describeConfigs(
       includeSynonyms: true,
     };
     const { results } = await admin.request(DESCRIBE_CONFIGS, () => request, target);
-    return asked.map((resource) => {
-      const what = `describe configs of ${resourceText(resource)}`;
-      const { errorCode, errorMessage, configs } = answerFor(what, resource, results);
+    return group.map((resource) => {
+      const operation = `describe configs of ${formatResource(resource)}`;
+      const { errorCode, errorMessage, configs } = findResult(operation, resource, results);
       return {
         ...resource,
         configs: configs.map((config) => ({
@@ -104,7 +104,7 @@ export async function describeConfigs(
           isReadOnly: config.readOnly,
           synonyms: config.synonyms.map(({ name, value, source }) => ({ name, value, source })),
         })),
-        error: errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage),
+        error: errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, errorMessage),
       };
     });
   });
@@ -117,40 +117,40 @@ export async function describeConfigs(
 export async function alterConfigs(
   admin: Admin,
   resources: readonly ConfigResource[],
-  changes: readonly ConfigChange[],
+  throttleChanges: readonly ConfigChange[],
   options: { readonly validateOnly?: boolean } = {},
-): Promise<AlteredConfigs[]> {
-  return await alterEachConfigs(
+): Promise<AlterConfigsResult[]> {
+  return await alterConfigsPerResource(
     admin,
-    resources.map((resource) => ({ ...resource, changes })),
+    resources.map((resource) => ({ ...resource, throttleChanges })),
     options,
   );
 }
 
 /** Like `alterConfigs`, but with separate changes for each resource. */
-export async function alterEachConfigs(
+export async function alterConfigsPerResource(
   admin: Admin,
-  resources: readonly ChangedResource[],
+  resources: readonly ResourceChanges[],
   options: { readonly validateOnly?: boolean } = {},
-): Promise<AlteredConfigs[]> {
-  return await byTarget(resources, async (target, asked) => {
+): Promise<AlterConfigsResult[]> {
+  return await sendByTarget(resources, async (target, group) => {
     const request = {
-      resources: asked.map(({ type, name, changes }) => ({
+      resources: group.map(({ type, name, throttleChanges }) => ({
         resourceType: type,
         resourceName: name,
-        configs: changes.map((one) => ({
-          name: one.name,
-          configOperation: one.operation,
-          value: one.value,
+        configs: throttleChanges.map((change) => ({
+          name: change.name,
+          configOperation: change.operation,
+          value: change.value,
         })),
       })),
       validateOnly: options.validateOnly ?? false,
     };
     const { responses } = await admin.request(ALTER_CONFIGS, () => request, target);
-    return asked.map((resource) => {
-      const what = `alter configs of ${resourceText(resource)}`;
-      const { errorCode, errorMessage } = answerFor(what, resource, responses);
-      const error = errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, errorMessage);
+    return group.map((resource) => {
+      const operation = `alter configs of ${formatResource(resource)}`;
+      const { errorCode, errorMessage } = findResult(operation, resource, responses);
+      const error = errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, errorMessage);
       return { type: resource.type, name: resource.name, error };
     });
   });
@@ -161,15 +161,17 @@ export async function alterEachConfigs(
  * @throws ClientError with reason `VERSION_UNSUPPORTED` if the broker is too old.
  */
 export async function listConfigResources(admin: Admin, type: number): Promise<string[]> {
-  const prepare = (version: number) => ({ resourceTypes: version === 0 ? [] : [type] });
-  const answer = await admin.request(LIST_CONFIG_RESOURCES, prepare);
-  if (answer.errorCode !== ErrorCode.NONE) throw brokerAnswer('list config resources', answer.errorCode);
-  const { configResources } = answer;
-  return configResources.filter((one) => one.resourceType === type).map((one) => one.resourceName);
+  const buildRequest = (version: number) => ({ resourceTypes: version === 0 ? [] : [type] });
+  const response = await admin.request(LIST_CONFIG_RESOURCES, buildRequest);
+  if (response.errorCode !== ErrorCode.NONE) throw responseError('list config resources', response.errorCode);
+  const { configResources } = response;
+  return configResources
+    .filter((resource) => resource.resourceType === type)
+    .map((resource) => resource.resourceName);
 }
 
 /** Formats a resource for messages, such as `topic orders`. */
-export function resourceText({ type, name }: ConfigResource): string {
+export function formatResource({ type, name }: ConfigResource): string {
   if (type === ResourceType.TOPIC) return `topic ${name}`;
   if (type === ResourceType.BROKER_LOGGER) return `the loggers of broker ${name}`;
   if (type === ResourceType.GROUP) return `group ${name}`;
@@ -181,29 +183,29 @@ export function resourceText({ type, name }: ConfigResource): string {
  * Groups resources by destination and calls `send` for each group. Per-broker resources must go to that
  * broker; the rest can go to any broker. Returns the results in input order.
  */
-async function byTarget<R extends ConfigResource, T>(
+async function sendByTarget<R extends ConfigResource, T>(
   resources: readonly R[],
-  ask: (target: number | 'any', asked: readonly R[]) => Promise<T[]>,
+  send: (target: number | 'any', group: readonly R[]) => Promise<T[]>,
 ): Promise<T[]> {
   const groups = Map.groupBy(resources, ({ type, name }) =>
     (type === ResourceType.BROKER && name !== '') || type === ResourceType.BROKER_LOGGER
       ? Number(name)
       : 'any',
   );
-  const answers = new Map<ConfigResource, T>();
-  for (const [target, asked] of groups) {
-    const told = await ask(target, asked);
-    for (const [i, one] of told.entries()) answers.set(asked[i] as ConfigResource, one);
+  const resultsByResource = new Map<ConfigResource, T>();
+  for (const [target, group] of groups) {
+    const results = await send(target, group);
+    for (const [i, result] of results.entries()) resultsByResource.set(group[i] as ConfigResource, result);
   }
-  return resources.map((resource) => answers.get(resource) as T);
+  return resources.map((resource) => resultsByResource.get(resource) as T);
 }
 
-function answerFor<T extends { readonly resourceType: number; readonly resourceName: string }>(
-  what: string,
+function findResult<T extends { readonly resourceType: number; readonly resourceName: string }>(
+  operation: string,
   { type, name }: ConfigResource,
-  answers: readonly T[],
+  results: readonly T[],
 ): T {
-  const found = answers.find((one) => one.resourceType === type && one.resourceName === name);
+  const found = results.find((result) => result.resourceType === type && result.resourceName === name);
   if (found !== undefined) return found;
-  throw new ClientError('MALFORMED_RESPONSE', `${what}: the resource is missing from the response`);
+  throw new ClientError('MALFORMED_RESPONSE', `${operation}: the resource is missing from the response`);
 }

@@ -29,10 +29,10 @@ import type { ApiVersionsResponse } from '../protocol/messages/api-versions.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import { API_VERSIONS } from './apis.ts';
 import type { Call } from './call.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import { ApiVersionTable } from './negotiation.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
-import { logIn } from './sasl-exchange.ts';
+import { authenticateWithSasl } from './sasl-exchange.ts';
 
 export interface ConnectionOptions {
   readonly network: Network;
@@ -51,7 +51,7 @@ export interface ConnectionOptions {
   readonly budget: ReceiveBudget;
   readonly security?: PeerSecurity | undefined;
   /** Called with the ApiVersions response, before any other response is delivered. */
-  readonly onVersions?: (answer: ApiVersionsResponse) => void;
+  readonly onVersions?: (response: ApiVersionsResponse) => void;
 }
 
 export interface SendOptions {
@@ -64,25 +64,25 @@ export interface SendOptions {
   /**
    * False for Produce with acks=0, in which case `done` is called once the request is handed to the network.
    */
-  readonly answered?: boolean;
+  readonly expectsResponse?: boolean;
 }
 
 /** A queued or in-flight request. */
-interface Exchange {
+interface PendingRequest {
   readonly call: Call<unknown, unknown>;
-  readonly prepare: (version: number) => unknown;
+  readonly buildRequest: (version: number) => unknown;
   readonly maxVersion: number;
-  readonly answered: boolean;
+  readonly expectsResponse: boolean;
   readonly deadlineMs: number;
   /** The request fails if it is still queued at this time. */
-  readonly readyByMs: number;
+  readonly readyDeadlineMs: number;
   readonly done: Done<unknown>;
   version: number;
   correlationId: number;
 }
 
 /** The result of a request that expects no response. */
-export const NOT_ANSWERED = undefined;
+export const NO_RESPONSE = undefined;
 
 export class Connection {
   readonly #options: ConnectionOptions;
@@ -91,14 +91,14 @@ export class Connection {
   readonly #setupDeadlineMs: number;
   #state: 'connecting' | 'negotiating' | 'authenticating' | 'ready' | 'closed' = 'connecting';
   #versions = new ApiVersionTable([]);
-  #waiting: Exchange[] = [];
+  #queued: PendingRequest[] = [];
   /** Oldest first. */
-  #pending: Exchange[] = [];
+  #inFlight: PendingRequest[] = [];
   #nextCorrelationId = 1;
   #timer: TimerHandle | null = null;
   #timerDeadlineMs = Number.POSITIVE_INFINITY;
   /** From this time on, the next request triggers re-authentication. */
-  #loginAgainMs = Number.POSITIVE_INFINITY;
+  #reauthenticateAtMs = Number.POSITIVE_INFINITY;
 
   /** Starts connecting. `onClosed` is called once, after all pending requests have been failed. */
   constructor(options: ConnectionOptions, onClosed: (error: ClientError) => void) {
@@ -122,7 +122,7 @@ export class Connection {
     });
     this.#setupDeadlineMs =
       options.clock.monotonicMs() + (options.setupTimeoutMs ?? Number.POSITIVE_INFINITY);
-    this.#arm(this.#setupDeadlineMs);
+    this.#armTimer(this.#setupDeadlineMs);
   }
 
   /** The broker's `host:port`. */
@@ -140,8 +140,8 @@ export class Connection {
   }
 
   /** The number of queued and in-flight requests. */
-  get unansweredCount(): number {
-    return this.#waiting.length + this.#pending.length;
+  get pendingRequestCount(): number {
+    return this.#queued.length + this.#inFlight.length;
   }
 
   /**
@@ -151,7 +151,7 @@ export class Connection {
    */
   send<Request, Response>(
     call: Call<Request, Response>,
-    prepare: (version: number) => Request,
+    buildRequest: (version: number) => Request,
     options: SendOptions,
     done: Done<Response>,
   ): void {
@@ -160,25 +160,25 @@ export class Connection {
       return;
     }
     const nowMs = this.#options.clock.monotonicMs();
-    const exchange: Exchange = {
+    const pending: PendingRequest = {
       call: call as Call<unknown, unknown>,
-      prepare,
+      buildRequest,
       maxVersion: options.maxVersion ?? Number.POSITIVE_INFINITY,
-      answered: options.answered ?? true,
+      expectsResponse: options.expectsResponse ?? true,
       deadlineMs: nowMs + (options.timeoutMs ?? this.#options.requestTimeoutMs),
-      readyByMs: nowMs + (options.readyWithinMs ?? Number.POSITIVE_INFINITY),
+      readyDeadlineMs: nowMs + (options.readyWithinMs ?? Number.POSITIVE_INFINITY),
       done: done as Done<unknown>,
       version: -1,
       correlationId: 0,
     };
-    this.#arm(exchange.deadlineMs);
-    if (this.#state === 'ready' && nowMs >= this.#loginAgainMs) this.#logIn();
+    this.#armTimer(pending.deadlineMs);
+    if (this.#state === 'ready' && nowMs >= this.#reauthenticateAtMs) this.#authenticate();
     if (this.#state === 'ready') {
-      this.#transmit(exchange);
+      this.#transmit(pending);
       return;
     }
-    this.#arm(exchange.readyByMs);
-    this.#waiting.push(exchange);
+    this.#armTimer(pending.readyDeadlineMs);
+    this.#queued.push(pending);
   }
 
   /** Closes the connection and fails all pending requests with `error`. */
@@ -188,36 +188,36 @@ export class Connection {
     this.#finish(error);
   }
 
-  #transmit(exchange: Exchange): void {
-    const { call } = exchange;
-    const version = this.#versions.pick(call as Call<never, unknown>, exchange.maxVersion);
+  #transmit(pending: PendingRequest): void {
+    const { call } = pending;
+    const version = this.#versions.latestUsableVersion(call as Call<never, unknown>, pending.maxVersion);
     if (version < 0) {
-      const text =
+      const message =
         `${this.address} supports ${this.#versions.describe(call.key)} of ${call.name}, but this client ` +
         `supports versions ${call.minVersion}..${call.maxVersion}`;
-      exchange.done(new ClientError('VERSION_UNSUPPORTED', text));
+      pending.done(new ClientError('VERSION_UNSUPPORTED', message));
       return;
     }
-    this.#transmitAs(exchange, version);
+    this.#transmitWithVersion(pending, version);
   }
 
-  #transmitAs(exchange: Exchange, version: number): void {
-    exchange.version = version;
-    exchange.correlationId = this.#nextCorrelationId;
+  #transmitWithVersion(pending: PendingRequest, version: number): void {
+    pending.version = version;
+    pending.correlationId = this.#nextCorrelationId;
     this.#nextCorrelationId = (this.#nextCorrelationId % 0x7fffffff) + 1;
-    const parts = this.#encoded(exchange);
-    if (parts instanceof ClientError) return exchange.done(parts);
-    if (exchange.answered) {
-      this.#pending.push(exchange);
-      this.#options.network.setCredits(this.#id, this.#pending.length);
+    const parts = this.#encode(pending);
+    if (parts instanceof ClientError) return pending.done(parts);
+    if (pending.expectsResponse) {
+      this.#inFlight.push(pending);
+      this.#options.network.setCredits(this.#id, this.#inFlight.length);
     }
     this.#options.network.send(this.#id, parts);
-    return exchange.answered ? undefined : exchange.done(NOT_ANSWERED);
+    return pending.expectsResponse ? undefined : pending.done(NO_RESPONSE);
   }
 
   /** Nodes forward values supplied by their clients, so an encoding error must fail only this request. */
-  #encoded({ call, prepare, version, correlationId }: Exchange): readonly SendPart[] | ClientError {
-    const request = prepare(version);
+  #encode({ call, buildRequest, version, correlationId }: PendingRequest): readonly SendPart[] | ClientError {
+    const request = buildRequest(version);
     try {
       return call.encode(version, correlationId, this.#options.clientId, request);
     } catch (error) {
@@ -234,64 +234,64 @@ export class Connection {
     this.#state = 'negotiating';
     const { name, version: softwareVersion } = this.#options.software;
     const request = { clientSoftwareName: name, clientSoftwareVersion: softwareVersion };
-    this.#sendFirst(API_VERSIONS, request, version, (outcome) => this.#onVersions(outcome));
+    this.#sendHandshakeRequest(API_VERSIONS, request, version, (result) => this.#onVersions(result));
   }
 
   /** Sends a handshake request, bypassing the queue. */
-  #sendFirst<Request, Response>(
+  #sendHandshakeRequest<Request, Response>(
     call: Call<Request, Response>,
     request: Request,
     version: number,
     done: Done<Response>,
   ): void {
-    const exchange: Exchange = {
+    const pending: PendingRequest = {
       call: call as Call<unknown, unknown>,
-      prepare: () => request,
+      buildRequest: () => request,
       maxVersion: version,
-      answered: true,
-      deadlineMs: this.#deadlineToBeReady(),
-      readyByMs: Number.POSITIVE_INFINITY,
+      expectsResponse: true,
+      deadlineMs: this.#armHandshakeDeadline(),
+      readyDeadlineMs: Number.POSITIVE_INFINITY,
       done: done as Done<unknown>,
       version,
       correlationId: 0,
     };
-    this.#transmitAs(exchange, version);
+    this.#transmitWithVersion(pending, version);
   }
 
-  #deadlineToBeReady(): number {
+  #armHandshakeDeadline(): number {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#options.requestTimeoutMs;
-    this.#arm(deadlineMs);
+    this.#armTimer(deadlineMs);
     return deadlineMs;
   }
 
-  #onVersions(outcome: ReturnType<typeof API_VERSIONS.decode> | ClientError): void {
+  #onVersions(result: ReturnType<typeof API_VERSIONS.decode> | ClientError): void {
     // An error means that the connection is closing, which fails all pending requests.
-    if (outcome instanceof ClientError) return;
-    this.#versions = new ApiVersionTable(outcome.apiKeys);
-    if (outcome.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
-      const version = this.#versions.pick(API_VERSIONS as Call<never, unknown>);
+    if (result instanceof ClientError) return;
+    this.#versions = new ApiVersionTable(result.apiKeys);
+    if (result.errorCode === ErrorCode.UNSUPPORTED_VERSION) {
+      const version = this.#versions.latestUsableVersion(API_VERSIONS as Call<never, unknown>);
       if (version >= 0 && version < API_VERSIONS.maxVersion) {
         this.#negotiate(version);
         return;
       }
     }
-    if (outcome.errorCode !== ErrorCode.NONE) {
-      this.close(brokerAnswer(`${this.address} ApiVersions`, outcome.errorCode));
+    if (result.errorCode !== ErrorCode.NONE) {
+      this.close(responseError(`${this.address} ApiVersions`, result.errorCode));
       return;
     }
-    this.#options.onVersions?.(outcome);
-    this.#logIn();
+    this.#options.onVersions?.(result);
+    this.#authenticate();
   }
 
-  #logIn(): void {
-    const login = this.#options.security?.login ?? null;
-    if (login === null) {
+  #authenticate(): void {
+    const createSaslClient = this.#options.security?.createSaslClient ?? null;
+    if (createSaslClient === null) {
       this.#becomeReady();
       return;
     }
     this.#state = 'authenticating';
     const { clock } = this.#options;
-    const ways = {
+    const channel = {
       address: this.address,
       versions: this.#versions,
       send: <Request, Response>(
@@ -299,26 +299,26 @@ export class Connection {
         request: Request,
         version: number,
         done: Done<Response>,
-      ) => this.#sendFirst(call, request, version, done),
+      ) => this.#sendHandshakeRequest(call, request, version, done),
     };
-    logIn(login(), ways, (outcome) => {
+    authenticateWithSasl(createSaslClient(), channel, (result) => {
       if (this.#isClosed()) return;
-      if (outcome instanceof ClientError) {
-        this.close(outcome);
+      if (result instanceof ClientError) {
+        this.close(result);
         return;
       }
-      this.#loginAgainMs = clock.monotonicMs() + outcome.renewAfterMs;
+      this.#reauthenticateAtMs = clock.monotonicMs() + result.reauthenticateAfterMs;
       this.#becomeReady();
     });
   }
 
   #becomeReady(): void {
     this.#state = 'ready';
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const exchange of waiting) {
-      if (this.#isClosed()) this.#waiting.push(exchange);
-      else this.#transmit(exchange);
+    const queued = this.#queued;
+    this.#queued = [];
+    for (const pending of queued) {
+      if (this.#isClosed()) this.#queued.push(pending);
+      else this.#transmit(pending);
     }
     if (this.#isClosed())
       this.#failAll(new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} was closed`));
@@ -326,59 +326,63 @@ export class Connection {
 
   #onFrames(frames: FrameTable): void {
     for (let i = 0; i < frames.count && !this.#isClosed(); i++) {
-      const exchange = this.#pending.shift();
-      if (exchange === undefined) {
-        this.close(this.#malformed('an unsolicited response'));
+      const pending = this.#inFlight.shift();
+      if (pending === undefined) {
+        this.close(this.#malformedResponseError('an unsolicited response'));
         return;
       }
-      this.#answer(exchange, frames, i);
+      this.#completeRequest(pending, frames, i);
     }
-    if (!this.#isClosed()) this.#options.network.setCredits(this.#id, this.#pending.length);
+    if (!this.#isClosed()) this.#options.network.setCredits(this.#id, this.#inFlight.length);
   }
 
-  #answer(exchange: Exchange, frames: FrameTable, i: number): void {
-    let outcome: unknown;
+  #completeRequest(pending: PendingRequest, frames: FrameTable, i: number): void {
+    let result: unknown;
     try {
-      if (exchange.call.keepsFrame) {
+      if (pending.call.retainsFrame) {
         const frame = frames.retain(i);
-        outcome = this.#decode(exchange, frame, 0, frame.length);
+        result = this.#decode(pending, frame, 0, frame.length);
       } else {
-        outcome = this.#decode(exchange, frames.buffer(i), frames.start(i), frames.end(i));
+        result = this.#decode(pending, frames.buffer(i), frames.start(i), frames.end(i));
       }
     } catch (error) {
-      const malformed = this.#malformed(
-        `a malformed ${exchange.call.name} v${exchange.version} response`,
+      const malformed = this.#malformedResponseError(
+        `a malformed ${pending.call.name} v${pending.version} response`,
         error,
       );
-      exchange.done(malformed);
+      pending.done(malformed);
       this.close(malformed);
       return;
     }
-    exchange.done(outcome);
+    pending.done(result);
   }
 
   /** @throws ClientError, ProtocolError */
-  #decode(exchange: Exchange, buffer: Buffer, start: number, end: number): unknown {
+  #decode(pending: PendingRequest, buffer: Buffer, start: number, end: number): unknown {
     const correlationId = end - start >= 4 ? buffer.readInt32BE(start) : -1;
-    if (correlationId !== exchange.correlationId) {
-      throw this.#malformed(`correlation ID ${correlationId} instead of ${exchange.correlationId}`);
+    if (correlationId !== pending.correlationId) {
+      throw this.#malformedResponseError(
+        `correlation ID ${correlationId} instead of ${pending.correlationId}`,
+      );
     }
     // A broker responds to an unsupported ApiVersions version in the v0 format. The error code is the first
     // field in every version.
-    const tooNew =
-      exchange.call.key === API_VERSIONS.key &&
+    const isUnsupportedApiVersions =
+      pending.call.key === API_VERSIONS.key &&
       end - start >= 6 &&
       buffer.readInt16BE(start + 4) === ErrorCode.UNSUPPORTED_VERSION;
-    return exchange.call.decode(tooNew ? 0 : exchange.version, buffer, start, end);
+    return pending.call.decode(isUnsupportedApiVersions ? 0 : pending.version, buffer, start, end);
   }
 
-  #malformed(what: string, cause?: unknown): ClientError {
-    const why = cause instanceof Error ? ` (${cause.message})` : '';
-    return new ClientError('MALFORMED_RESPONSE', `${this.address} sent ${what}${why}`, { cause });
+  #malformedResponseError(description: string, cause?: unknown): ClientError {
+    const explanation = cause instanceof Error ? ` (${cause.message})` : '';
+    return new ClientError('MALFORMED_RESPONSE', `${this.address} sent ${description}${explanation}`, {
+      cause,
+    });
   }
 
   /** Ensures that the timer fires no later than `deadlineMs`. */
-  #arm(deadlineMs: number): void {
+  #armTimer(deadlineMs: number): void {
     if (deadlineMs >= this.#timerDeadlineMs) return;
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
     this.#timerDeadlineMs = deadlineMs;
@@ -396,28 +400,32 @@ export class Connection {
       );
       return;
     }
-    for (const exchange of [...this.#pending, ...this.#waiting]) {
-      if (exchange.deadlineMs <= nowMs) {
-        const text = `${exchange.call.name} request to ${this.address} timed out`;
-        this.close(new ClientError('REQUEST_TIMEOUT', text));
+    for (const pending of [...this.#inFlight, ...this.#queued]) {
+      if (pending.deadlineMs <= nowMs) {
+        const message = `${pending.call.name} request to ${this.address} timed out`;
+        this.close(new ClientError('REQUEST_TIMEOUT', message));
         return;
       }
-      nextMs = Math.min(nextMs, exchange.deadlineMs);
+      nextMs = Math.min(nextMs, pending.deadlineMs);
     }
-    const late = this.#waiting.filter(({ readyByMs }) => readyByMs <= nowMs);
-    this.#waiting = this.#waiting.filter(({ readyByMs }) => readyByMs > nowMs);
-    for (const { readyByMs } of this.#waiting) nextMs = Math.min(nextMs, readyByMs);
-    if (nextMs < Number.POSITIVE_INFINITY) this.#arm(nextMs);
-    for (const { done } of late) done(new ClientError('CONNECT_FAILED', `${this.address} is not ready yet`));
+    const expired = this.#queued.filter(({ readyDeadlineMs }) => readyDeadlineMs <= nowMs);
+    this.#queued = this.#queued.filter(({ readyDeadlineMs }) => readyDeadlineMs > nowMs);
+    for (const { readyDeadlineMs } of this.#queued) nextMs = Math.min(nextMs, readyDeadlineMs);
+    if (nextMs < Number.POSITIVE_INFINITY) this.#armTimer(nextMs);
+    for (const { done } of expired)
+      done(new ClientError('CONNECT_FAILED', `${this.address} is not ready yet`));
   }
 
   #onNetworkClose(reason: CloseReason, detail: string): void {
     if (this.#state === 'closed') return;
-    const why = detail === '' ? reason : `${reason}, ${detail}`;
+    const explanation = detail === '' ? reason : `${reason}, ${detail}`;
     this.#finish(
       this.#state === 'connecting'
-        ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${why}`)
-        : new ClientError('CONNECTION_CLOSED', `the connection to ${this.address} was closed: ${why}`),
+        ? new ClientError('CONNECT_FAILED', `cannot connect to ${this.address}: ${explanation}`)
+        : new ClientError(
+            'CONNECTION_CLOSED',
+            `the connection to ${this.address} was closed: ${explanation}`,
+          ),
     );
   }
 
@@ -431,10 +439,10 @@ export class Connection {
   }
 
   #failAll(error: ClientError): void {
-    const exchanges = [...this.#pending, ...this.#waiting];
-    this.#pending = [];
-    this.#waiting = [];
-    for (const exchange of exchanges) exchange.done(error);
+    const requests = [...this.#inFlight, ...this.#queued];
+    this.#inFlight = [];
+    this.#queued = [];
+    for (const pending of requests) pending.done(error);
   }
 
   /** A method defeats type narrowing, which would miss that a callback may have closed the connection. */

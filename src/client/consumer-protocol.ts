@@ -14,7 +14,7 @@ export interface TopicPartition {
 }
 
 /** Compares by topic name, then by partition index. */
-export function byPartition(a: TopicPartition, b: TopicPartition): number {
+export function compareTopicPartitions(a: TopicPartition, b: TopicPartition): number {
   if (a.topic !== b.topic) return a.topic < b.topic ? -1 : 1;
   return a.partition - b.partition;
 }
@@ -25,7 +25,7 @@ const WRITTEN_VERSION = 0;
 const HIGHEST_VERSION = 3;
 
 export function encodeSubscription(topics: readonly string[]): Buffer {
-  return versioned(codecOf(ConsumerProtocolSubscription, WRITTEN_VERSION).encode({ topics }));
+  return withVersionPrefix(codecOf(ConsumerProtocolSubscription, WRITTEN_VERSION).encode({ topics }));
 }
 
 /**
@@ -37,11 +37,15 @@ export function decodeSubscription(bytes: Buffer): readonly string[] {
 }
 
 export function encodeAssignment(partitions: readonly TopicPartition[]): Buffer {
-  const assignedPartitions = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, ofTopic]) => ({
-    topic,
-    partitions: ofTopic.map(({ partition }) => partition),
-  }));
-  return versioned(codecOf(ConsumerProtocolAssignment, WRITTEN_VERSION).encode({ assignedPartitions }));
+  const assignedPartitions = [...Map.groupBy(partitions, ({ topic }) => topic)].map(
+    ([topic, topicPartitions]) => ({
+      topic,
+      partitions: topicPartitions.map(({ partition }) => partition),
+    }),
+  );
+  return withVersionPrefix(
+    codecOf(ConsumerProtocolAssignment, WRITTEN_VERSION).encode({ assignedPartitions }),
+  );
 }
 
 /**
@@ -55,7 +59,7 @@ export function decodeAssignment(bytes: Buffer): TopicPartition[] {
   );
 }
 
-function versioned(message: Buffer): Buffer {
+function withVersionPrefix(message: Buffer): Buffer {
   const bytes = Buffer.allocUnsafe(VERSION_BYTES + message.length);
   bytes.writeInt16BE(WRITTEN_VERSION, 0);
   message.copy(bytes, VERSION_BYTES);

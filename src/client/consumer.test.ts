@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  clientWorld,
-  type ClientWorld,
-  MODEL_BOOTSTRAP,
-  MODEL_PORT,
+  createClientFixture,
+  type ClientFixture,
+  MOCK_BOOTSTRAP,
+  MOCK_PORT,
 } from '../../test/harness/client-world.ts';
-import type { Meddling } from '../../test/harness/model-broker.ts';
+import type { InjectedFault } from '../../test/harness/model-broker.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { CompressionCodec } from '../io/compute.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
@@ -15,20 +15,20 @@ import { ClientError } from './client-error.ts';
 import { Consumer, type ConsumerOptions, type FetchedRecords } from './consumer.ts';
 import { Producer } from './producer.ts';
 
-function newConsumer(world: ClientWorld, options: Partial<ConsumerOptions> = {}): Consumer {
-  return new Consumer(world.ports, { bootstrap: MODEL_BOOTSTRAP, maxWaitMs: 20, ...options });
+function newConsumer(world: ClientFixture, options: Partial<ConsumerOptions> = {}): Consumer {
+  return new Consumer(world.ports, { bootstrap: MOCK_BOOTSTRAP, maxWaitMs: 20, ...options });
 }
 
 /** Produces `count` numbered records to a partition, in batches of ten. */
 async function writeNumbers(
-  world: ClientWorld,
+  world: ClientFixture,
   count: number,
   options: { topic?: string; partition?: number; compression?: CompressionCodec } = {},
 ): Promise<void> {
   const { topic = 't', partition = 0, compression = 0 } = options;
   if (!world.broker.topics.has(topic)) world.broker.createTopic(topic, 4);
   const producer = new Producer(world.ports, {
-    bootstrap: MODEL_BOOTSTRAP,
+    bootstrap: MOCK_BOOTSTRAP,
     batchBytes: 300,
     compression,
   });
@@ -40,7 +40,7 @@ async function writeNumbers(
 }
 
 /** Polls until `count` records have arrived and returns their values. */
-async function readValues(world: ClientWorld, consumer: Consumer, count: number): Promise<string[]> {
+async function readValues(world: ClientFixture, consumer: Consumer, count: number): Promise<string[]> {
   const values: string[] = [];
   for (let polls = 0; values.length < count; polls++) {
     assert.ok(polls < 1_000, `received only ${values.length} records`);
@@ -51,7 +51,7 @@ async function readValues(world: ClientWorld, consumer: Consumer, count: number)
   return values;
 }
 
-function poll(world: ClientWorld, consumer: Consumer, timeoutMs = 5_000): Promise<FetchedRecords[]> {
+function poll(world: ClientFixture, consumer: Consumer, timeoutMs = 5_000): Promise<FetchedRecords[]> {
   return world.clock.drive(consumer.fetch(timeoutMs));
 }
 
@@ -59,7 +59,7 @@ const numbers = (from: number, to: number) => Array.from({ length: to - from }, 
 
 test('consumes records in order from the earliest offset with every compression codec', async () => {
   for (const compression of [0, 1, 2, 3, 4] as const) {
-    const world = clientWorld();
+    const world = createClientFixture();
     await writeNumbers(world, 200, { compression });
     const consumer = newConsumer(world);
     consumer.assign([{ topic: 't', partition: 0, offset: 'earliest' }]);
@@ -71,7 +71,7 @@ test('consumes records in order from the earliest offset with every compression 
 });
 
 test('starts at the requested offset, even in the middle of a batch', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 100);
   const consumer = newConsumer(world);
   for (const offset of [37, 99]) {
@@ -86,9 +86,9 @@ test('starts at the requested offset, even in the middle of a batch', async () =
 });
 
 test('fetches several partitions in one incremental fetch session', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   for (let partition = 0; partition < 4; partition++) await writeNumbers(world, 50, { partition });
-  world.broker.seen.length = 0;
+  world.broker.requests.length = 0;
   const consumer = newConsumer(world);
   consumer.assign([0, 1, 2, 3].map((partition) => ({ topic: 't', partition, offset: 'earliest' as const })));
   const perPartition = new Map<number, string[]>();
@@ -102,7 +102,7 @@ test('fetches several partitions in one incremental fetch session', async () => 
   for (let partition = 0; partition < 4; partition++)
     assert.deepEqual(perPartition.get(partition), numbers(0, 50));
   assert.deepEqual(await poll(world, consumer, 200), []);
-  const fetches = world.broker.seen
+  const fetches = world.broker.requests
     .filter(({ apiKey }) => apiKey === ApiKey.FETCH)
     .map(({ body }) => body as FetchRequest);
   assert.equal(fetches[0]?.sessionEpoch, 0);
@@ -114,9 +114,9 @@ test('fetches several partitions in one incremental fetch session', async () => 
 });
 
 test('neither loses nor repeats records after disconnects, evicted sessions and retriable errors', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 300);
-  const script: Meddling[] = [
+  const script: InjectedFault[] = [
     null,
     'lose-answer',
     null,
@@ -125,9 +125,9 @@ test('neither loses nor repeats records after disconnects, evicted sessions and 
     null,
   ];
   let fetches = 0;
-  world.broker.meddle = ({ apiKey }) => {
+  world.broker.injectFault = ({ apiKey }) => {
     if (apiKey !== ApiKey.FETCH) return null;
-    if (++fetches % 7 === 0) world.broker.forgetSessions();
+    if (++fetches % 7 === 0) world.broker.clearSessions();
     return script[fetches % script.length] ?? null;
   };
   const consumer = newConsumer(world);
@@ -137,7 +137,7 @@ test('neither loses nor repeats records after disconnects, evicted sessions and 
 });
 
 test('an out-of-range offset fails the poll or is reset, depending on offsetReset', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 20);
   const strict = newConsumer(world);
   strict.assign([{ topic: 't', partition: 0, offset: 1_000 }]);
@@ -152,7 +152,7 @@ test('an out-of-range offset fails the poll or is reset, depending on offsetRese
 });
 
 test("log truncation below the consumer's position fails the poll or rewinds, depending on offsetReset", async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 50);
   const strict = newConsumer(world);
   const lenient = newConsumer(world, { offsetReset: 'latest' });
@@ -160,31 +160,31 @@ test("log truncation below the consumer's position fails the poll or rewinds, de
     consumer.assign([{ topic: 't', partition: 0, offset: 0 }]);
     assert.deepEqual(await readValues(world, consumer, 50), numbers(0, 50));
   }
-  const before = world.broker.batches('t', 0).length;
+  const batchCount = world.broker.batches('t', 0).length;
   world.broker.truncate('t', 0, 2);
-  const cutOffset = world.broker.topics.get('t')?.partitions[0]?.endOffset ?? 0;
-  assert.ok(before > 2 && cutOffset > 0 && cutOffset < 50);
+  const truncationOffset = world.broker.topics.get('t')?.partitions[0]?.endOffset ?? 0;
+  assert.ok(batchCount > 2 && truncationOffset > 0 && truncationOffset < 50);
   // The new records extend past the consumers' positions.
   await writeNumbers(world, 60);
   assert.deepEqual(await readValues(world, lenient, 60), numbers(0, 60));
-  assert.equal(lenient.position('t', 0), cutOffset + 60);
-  const cut = {
+  assert.equal(lenient.position('t', 0), truncationOffset + 60);
+  const truncationError = {
     reason: 'LOG_TRUNCATED',
-    message: `t-0 was truncated to offset ${cutOffset}, but had been consumed up to 50`,
+    message: `t-0 was truncated to offset ${truncationOffset}, but had been consumed up to 50`,
   };
-  await assert.rejects(poll(world, strict), cut);
-  await assert.rejects(poll(world, strict), cut);
+  await assert.rejects(poll(world, strict), truncationError);
+  await assert.rejects(poll(world, strict), truncationError);
   // Truncation is also detected from a leader epoch that was committed with the offset.
   const [chunk] = await (strict.assign([{ topic: 't', partition: 0, offset: 0 }]), poll(world, strict));
   assert.equal(chunk?.leaderEpoch, 3);
   strict.assign([{ topic: 't', partition: 0, offset: 50, leaderEpoch: 3 }]);
-  await assert.rejects(poll(world, strict), cut);
+  await assert.rejects(poll(world, strict), truncationError);
   strict.close();
   lenient.close();
 });
 
 test('keeps consuming a log whose leader epochs are lower than the last fetched epoch', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 50);
   const consumer = newConsumer(world);
   consumer.assign([{ topic: 't', partition: 0, offset: 20, leaderEpoch: 99 }]);
@@ -193,15 +193,15 @@ test('keeps consuming a log whose leader epochs are lower than the last fetched 
 });
 
 test('resumes after a broker outage and fails the poll for an unknown topic', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 20);
   const consumer = newConsumer(world);
   consumer.assign([{ topic: 't', partition: 0, offset: 0 }]);
   assert.equal((await readValues(world, consumer, 20)).length, 20);
-  world.network.setHost(MODEL_PORT, null);
+  world.network.setHost(MOCK_PORT, null);
   assert.deepEqual(await poll(world, consumer, 2_000), []);
-  world.network.setHost(MODEL_PORT, world.broker.host);
-  world.broker.forgetSessions();
+  world.network.setHost(MOCK_PORT, world.broker.host);
+  world.broker.clearSessions();
   await writeNumbers(world, 5);
   assert.deepEqual(await readValues(world, consumer, 5), numbers(0, 5));
 
@@ -211,7 +211,7 @@ test('resumes after a broker outage and fails the poll for an unknown topic', as
 });
 
 test('a CRC mismatch fails the poll', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   await writeNumbers(world, 5);
   const batch = world.broker.batches('t', 0)[0] as Buffer;
   batch[batch.length - 2] = (batch[batch.length - 2] ?? 0) ^ 1;
@@ -222,7 +222,7 @@ test('a CRC mismatch fails the poll', async () => {
 });
 
 test('fetches by topic name from an older broker', async () => {
-  const world = clientWorld({ [ApiKey.FETCH]: 12, [ApiKey.PRODUCE]: 12, [ApiKey.METADATA]: 9 });
+  const world = createClientFixture({ [ApiKey.FETCH]: 12, [ApiKey.PRODUCE]: 12, [ApiKey.METADATA]: 9 });
   await writeNumbers(world, 30);
   const consumer = newConsumer(world);
   consumer.assign([{ topic: 't', partition: 0, offset: 0 }]);
@@ -231,17 +231,17 @@ test('fetches by topic name from an older broker', async () => {
 });
 
 test('rejects a concurrent poll and fails the pending poll on close', async () => {
-  const world = clientWorld();
+  const world = createClientFixture();
   world.broker.createTopic('t', 1);
   const consumer = newConsumer(world);
   consumer.assign([{ topic: 't', partition: 0, offset: 0 }]);
-  const outcomes: unknown[] = [];
-  consumer.poll(60_000, (outcome) => outcomes.push(outcome));
-  consumer.poll(60_000, (outcome) => outcomes.push(outcome));
+  const results: unknown[] = [];
+  consumer.poll(60_000, (result) => results.push(result));
+  consumer.poll(60_000, (result) => results.push(result));
   world.clock.runFor(100);
-  assert.equal(outcomes.length, 1);
+  assert.equal(results.length, 1);
   consumer.close();
-  assert.equal(outcomes.length, 2);
-  for (const outcome of outcomes) assert.ok(outcome instanceof ClientError && outcome.reason === 'CLOSED');
+  assert.equal(results.length, 2);
+  for (const result of results) assert.ok(result instanceof ClientError && result.reason === 'CLOSED');
   world.clock.runUntilIdle();
 });

@@ -12,13 +12,13 @@ import type { TimerHandle } from '../io/clock.ts';
 import type { FetchResponse } from '../protocol/messages/fetch.ts';
 import type { RecordView } from '../records/reader.ts';
 import { FETCH } from './apis.ts';
-import { brokerAnswer, ClientError, type Done, promised } from './client-error.ts';
+import { responseError, ClientError, type Done, toPromise } from './client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from './cluster.ts';
 import { decodeFetched } from './fetch-decoder.ts';
 import { FetchError } from './fetch-error.ts';
 import { ClientFetchSession, type FetchTarget } from './fetch-session.ts';
 import { ReadSource } from './read-source.ts';
-import { type FoundOffset, IsolationLevel, listOffsets, OffsetSpec } from './list-offsets.ts';
+import { type OffsetLookupResult, IsolationLevel, listOffsets, OffsetSpec } from './list-offsets.ts';
 
 export interface ConsumerOptions extends ClientOptions {
   /** How long a broker may wait for `minBytes`. Defaults to 500 ms. */
@@ -66,11 +66,11 @@ export interface FetchedRecords {
   readonly leaderEpoch: number;
 }
 
-interface Reading {
+interface PartitionState {
   readonly topic: string;
   readonly partition: number;
   /** How to resolve the offset while `fetchOffset` is -1. */
-  place: 'earliest' | 'latest';
+  resetStrategy: 'earliest' | 'latest';
   /** The next offset to fetch, or -1 if unknown. */
   fetchOffset: number;
   /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
@@ -89,7 +89,7 @@ interface Reading {
   nextOffset: number;
 }
 
-interface Waiter {
+interface PendingPoll {
   readonly deadlineMs: number;
   readonly done: Done<FetchedRecords[]>;
 }
@@ -97,7 +97,7 @@ interface Waiter {
 /** Older Fetch versions cannot report log truncation. */
 const FIRST_VERSION_WITH_DIVERGENCE = 12;
 
-type PartitionAnswer = FetchResponse['responses'][number]['partitions'][number];
+type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
 
 export class Consumer {
   readonly #cluster: Cluster;
@@ -106,13 +106,13 @@ export class Consumer {
   /** IDs of the brokers with a fetch in flight. */
   readonly #fetching = new Set<number>();
   readonly #staleTopics = new Set<string>();
-  #readings = new Map<string, Reading>();
-  #waiter: Waiter | null = null;
+  #partitions = new Map<string, PartitionState>();
+  #pendingPoll: PendingPoll | null = null;
   #error: ClientError | null = null;
   #refreshing = false;
   #nextRefreshMs = 0;
   #timer: TimerHandle | null = null;
-  #woken = false;
+  #runScheduled = false;
   #closed = false;
 
   constructor(ports: ClientPorts, options: ConsumerOptions) {
@@ -131,17 +131,17 @@ export class Consumer {
 
   /** Replaces the assignment and discards any prefetched records. */
   assign(assignments: readonly Assignment[]): void {
-    this.#readings = new Map(
+    this.#partitions = new Map(
       assignments.map(({ topic, partition, offset, leaderEpoch = -1 }) => {
-        const known = typeof offset === 'number' ? offset : -1;
-        const reading: Reading = {
+        const initialOffset = typeof offset === 'number' ? offset : -1;
+        const state: PartitionState = {
           topic,
           partition,
-          place: typeof offset === 'number' ? 'earliest' : offset,
-          fetchOffset: known,
+          resetStrategy: typeof offset === 'number' ? 'earliest' : offset,
+          fetchOffset: initialOffset,
           lastEpoch: leaderEpoch,
           fetchEpoch: -1,
-          position: known,
+          position: initialOffset,
           highWatermark: -1,
           source: new ReadSource(this.#options.metadataMaxAgeMs),
           retryAtMs: 0,
@@ -149,22 +149,22 @@ export class Consumer {
           chunk: null,
           nextOffset: -1,
         };
-        return [`${topic}-${partition}`, reading];
+        return [`${topic}-${partition}`, state];
       }),
     );
     for (const { topic } of assignments) this.#staleTopics.add(topic);
     this.#nextRefreshMs = 0;
-    this.#wake();
+    this.#scheduleRun();
   }
 
   /** Returns the offset after the last record returned by `poll`, or -1 if it is not yet known. */
   position(topic: string, partition: number): number {
-    return this.#readings.get(`${topic}-${partition}`)?.position ?? -1;
+    return this.#partitions.get(`${topic}-${partition}`)?.position ?? -1;
   }
 
   /** Returns the high watermark from the latest fetch response, or -1 before the first response. */
   highWatermark(topic: string, partition: number): number {
-    return this.#readings.get(`${topic}-${partition}`)?.highWatermark ?? -1;
+    return this.#partitions.get(`${topic}-${partition}`)?.highWatermark ?? -1;
   }
 
   /**
@@ -172,13 +172,13 @@ export class Consumer {
    * may be pending at a time. A non-retriable error fails this poll, and the next poll tries again.
    */
   poll(timeoutMs: number, done: Done<FetchedRecords[]>): void {
-    if (this.#closed || this.#waiter !== null) {
-      const text = this.#closed ? 'the consumer is closed' : 'another poll is in progress';
-      this.#cluster.ports.clock.defer(() => done(new ClientError('CLOSED', text)));
+    if (this.#closed || this.#pendingPoll !== null) {
+      const message = this.#closed ? 'the consumer is closed' : 'another poll is in progress';
+      this.#cluster.ports.clock.defer(() => done(new ClientError('CLOSED', message)));
       return;
     }
-    this.#waiter = { deadlineMs: this.#cluster.ports.clock.monotonicMs() + timeoutMs, done };
-    this.#wake();
+    this.#pendingPoll = { deadlineMs: this.#cluster.ports.clock.monotonicMs() + timeoutMs, done };
+    this.#scheduleRun();
   }
 
   /**
@@ -186,7 +186,7 @@ export class Consumer {
    * @throws ClientError
    */
   fetch(timeoutMs: number): Promise<FetchedRecords[]> {
-    return promised((done) => this.poll(timeoutMs, done));
+    return toPromise((done) => this.poll(timeoutMs, done));
   }
 
   /** Closes the consumer immediately. A pending poll fails. */
@@ -196,17 +196,17 @@ export class Consumer {
     if (this.#timer !== null) this.#cluster.ports.clock.cancel(this.#timer);
     this.#timer = null;
     this.#cluster.close();
-    const waiter = this.#waiter;
-    this.#waiter = null;
-    waiter?.done(new ClientError('CLOSED', 'the consumer was closed'));
+    const pendingPoll = this.#pendingPoll;
+    this.#pendingPoll = null;
+    pendingPoll?.done(new ClientError('CLOSED', 'the consumer was closed'));
   }
 
   /** Schedules `#run` for a later event loop iteration, unless it is already scheduled. */
-  #wake(): void {
-    if (this.#woken || this.#closed) return;
-    this.#woken = true;
+  #scheduleRun(): void {
+    if (this.#runScheduled || this.#closed) return;
+    this.#runScheduled = true;
     this.#cluster.ports.clock.defer(() => {
-      this.#woken = false;
+      this.#runScheduled = false;
       if (!this.#closed) this.#run();
     });
   }
@@ -214,30 +214,30 @@ export class Consumer {
   #run(): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
     this.#refreshIfNeeded(nowMs);
-    this.#answerPoll(nowMs);
+    this.#maybeCompletePoll(nowMs);
     if (this.#closed) return;
-    this.#lookUpPlaces(nowMs);
-    this.#fetchWhatIsWanted(nowMs);
-    this.#arm(nowMs);
+    this.#resetOffsets(nowMs);
+    this.#sendFetches(nowMs);
+    this.#armTimer(nowMs);
   }
 
-  #answerPoll(nowMs: number): void {
-    const waiter = this.#waiter;
-    if (waiter === null) return;
+  #maybeCompletePoll(nowMs: number): void {
+    const pendingPoll = this.#pendingPoll;
+    if (pendingPoll === null) return;
     const chunks: FetchedRecords[] = [];
     if (this.#error === null) {
-      for (const reading of this.#readings.values()) {
-        if (reading.chunk === null) continue;
-        chunks.push(reading.chunk);
-        reading.chunk = null;
-        reading.position = reading.nextOffset;
+      for (const state of this.#partitions.values()) {
+        if (state.chunk === null) continue;
+        chunks.push(state.chunk);
+        state.chunk = null;
+        state.position = state.nextOffset;
       }
     }
-    if (this.#error === null && chunks.length === 0 && nowMs < waiter.deadlineMs) return;
-    const outcome = this.#error ?? chunks;
+    if (this.#error === null && chunks.length === 0 && nowMs < pendingPoll.deadlineMs) return;
+    const result = this.#error ?? chunks;
     this.#error = null;
-    this.#waiter = null;
-    waiter.done(outcome);
+    this.#pendingPoll = null;
+    pendingPoll.done(result);
   }
 
   #refreshIfNeeded(nowMs: number): void {
@@ -249,12 +249,12 @@ export class Consumer {
       this.#refreshing = false;
       if (this.#closed) return;
       this.#nextRefreshMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
-      for (const topic of topics) this.#onTopic(topic, error);
-      this.#wake();
+      for (const topic of topics) this.#onTopicMetadata(topic, error);
+      this.#scheduleRun();
     });
   }
 
-  #onTopic(name: string, error: ClientError | null): void {
+  #onTopicMetadata(name: string, error: ClientError | null): void {
     if (error !== null) {
       this.#staleTopics.add(name);
       if (!error.retriable) this.#error ??= error;
@@ -264,35 +264,35 @@ export class Consumer {
     const errorCode = metadata.topic(name)?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     if (errorCode !== ErrorCode.NONE) {
       this.#staleTopics.add(name);
-      this.#error ??= brokerAnswer(`topic ${name}`, errorCode);
+      this.#error ??= responseError(`topic ${name}`, errorCode);
     }
   }
 
-  #lookUpPlaces(nowMs: number): void {
-    const lost = this.#idle(nowMs).filter(({ fetchOffset }) => fetchOffset < 0);
-    if (lost.length === 0) return;
-    for (const reading of lost) reading.busy = true;
-    const queries = lost.map(({ topic, partition, place }) => ({
+  #resetOffsets(nowMs: number): void {
+    const unresolved = this.#readyPartitions(nowMs).filter(({ fetchOffset }) => fetchOffset < 0);
+    if (unresolved.length === 0) return;
+    for (const state of unresolved) state.busy = true;
+    const queries = unresolved.map(({ topic, partition, resetStrategy }) => ({
       topic,
       partition,
-      timestampMs: place === 'earliest' ? OffsetSpec.EARLIEST : OffsetSpec.LATEST,
+      timestampMs: resetStrategy === 'earliest' ? OffsetSpec.EARLIEST : OffsetSpec.LATEST,
     }));
-    const onFound = (found: readonly FoundOffset[]): void => {
-      for (const [i, reading] of lost.entries()) {
-        reading.busy = false;
-        const outcome = found[i];
-        if (outcome === undefined || !this.#isCurrent(reading)) continue;
-        if (outcome.error === null) {
-          reading.fetchOffset = outcome.offset;
-          reading.lastEpoch = -1;
-          reading.position = outcome.offset;
+    const onOffsets = (results: readonly OffsetLookupResult[]): void => {
+      for (const [i, state] of unresolved.entries()) {
+        state.busy = false;
+        const result = results[i];
+        if (result === undefined || !this.#isAssigned(state)) continue;
+        if (result.error === null) {
+          state.fetchOffset = result.offset;
+          state.lastEpoch = -1;
+          state.position = result.offset;
         } else {
-          this.#onError(reading, outcome.error);
+          this.#onError(state, result.error);
         }
       }
-      this.#wake();
+      this.#scheduleRun();
     };
-    listOffsets(this.#cluster, queries, onFound, this.#isolationLevel);
+    listOffsets(this.#cluster, queries, onOffsets, this.#isolationLevel);
   }
 
   get #isolationLevel(): IsolationLevel {
@@ -302,75 +302,80 @@ export class Consumer {
       : IsolationLevel.READ_UNCOMMITTED;
   }
 
-  #nodeOf({ topic, partition, source }: Reading, nowMs: number): number {
-    return source.nodeOf(topic, partition, this.#cluster.metadata, nowMs);
+  #nodeOf({ topic, partition, source }: PartitionState, nowMs: number): number {
+    return source.selectNode(topic, partition, this.#cluster.metadata, nowMs);
   }
 
   /**
    * Returns the partitions that are ready for a request: not busy, not backing off, with no buffered chunk
    * and a known broker.
    */
-  #idle(nowMs: number): Reading[] {
-    return [...this.#readings.values()].filter((reading) => {
-      if (reading.busy || reading.chunk !== null || nowMs < reading.retryAtMs) return false;
-      if (this.#nodeOf(reading, nowMs) >= 0) return true;
-      this.#staleTopics.add(reading.topic);
+  #readyPartitions(nowMs: number): PartitionState[] {
+    return [...this.#partitions.values()].filter((state) => {
+      if (state.busy || state.chunk !== null || nowMs < state.retryAtMs) return false;
+      if (this.#nodeOf(state, nowMs) >= 0) return true;
+      this.#staleTopics.add(state.topic);
       return false;
     });
   }
 
-  #fetchWhatIsWanted(nowMs: number): void {
-    const wanted = this.#idle(nowMs).filter(({ fetchOffset }) => fetchOffset >= 0);
-    for (const [node, readings] of Map.groupBy(wanted, (reading) => this.#nodeOf(reading, nowMs))) {
-      if (!this.#fetching.has(node)) this.#fetchFrom(node, readings, nowMs);
+  #sendFetches(nowMs: number): void {
+    const fetchable = this.#readyPartitions(nowMs).filter(({ fetchOffset }) => fetchOffset >= 0);
+    for (const [node, states] of Map.groupBy(fetchable, (state) => this.#nodeOf(state, nowMs))) {
+      if (!this.#fetching.has(node)) this.#fetchFrom(node, states, nowMs);
     }
   }
 
-  #fetchFrom(node: number, readings: readonly Reading[], nowMs: number): void {
+  #fetchFrom(node: number, states: readonly PartitionState[], nowMs: number): void {
     let session = this.#sessions.get(node);
     if (session === undefined) this.#sessions.set(node, (session = new ClientFetchSession()));
-    const theSession = session;
+    const activeSession = session;
     const { maxWaitMs, minBytes, maxBytes } = this.#options;
-    const rackId = readings.every(({ source }) => source.mayMove(nowMs)) ? this.#options.rack : '';
-    const targets = readings.map((reading) => this.#targetOf(reading));
-    const { sessionId, sessionEpoch, targets: named, forgotten } = session.next(targets);
-    const prepare = (version: number) => ({
+    const rackId = states.every(({ source }) => source.canUsePreferredReplica(nowMs))
+      ? this.#options.rack
+      : '';
+    const targets = states.map((state) => this.#targetOf(state));
+    const { sessionId, sessionEpoch, targets: toSend, forgotten } = session.nextRequest(targets);
+    const buildRequest = (version: number) => ({
       maxWaitMs,
       minBytes,
       maxBytes,
       isolationLevel: this.#isolationLevel,
       sessionId,
       sessionEpoch,
-      topics: byTopic(named, ({ partition, fetchOffset, leaderEpoch, lastFetchedEpoch, maxBytes: size }) => ({
-        partition,
-        fetchOffset,
-        currentLeaderEpoch: leaderEpoch,
-        lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastFetchedEpoch,
-        partitionMaxBytes: size,
-      })),
-      forgottenTopicsData: byTopic(forgotten, ({ partition }) => partition),
+      topics: groupByTopic(
+        toSend,
+        ({ partition, fetchOffset, leaderEpoch, lastFetchedEpoch, maxBytes: size }) => ({
+          partition,
+          fetchOffset,
+          currentLeaderEpoch: leaderEpoch,
+          lastFetchedEpoch: version < FIRST_VERSION_WITH_DIVERGENCE ? -1 : lastFetchedEpoch,
+          partitionMaxBytes: size,
+        }),
+      ),
+      forgottenTopicsData: groupByTopic(forgotten, ({ partition }) => partition),
       rackId,
     });
-    const byId = targets.every(({ topicId }) => topicId !== ZERO_UUID);
+    const useTopicIds = targets.every(({ topicId }) => topicId !== ZERO_UUID);
     const options = {
-      maxVersion: byId ? Number.POSITIVE_INFINITY : 12,
+      maxVersion: useTopicIds ? Number.POSITIVE_INFINITY : 12,
       timeoutMs: maxWaitMs + this.#cluster.requestTimeoutMs,
     };
     this.#fetching.add(node);
-    for (const reading of readings) {
-      reading.busy = true;
-      reading.fetchEpoch = this.#cluster.metadata.leaderEpoch(reading.topic, reading.partition);
-      reading.source.fetches(nowMs);
+    for (const state of states) {
+      state.busy = true;
+      state.fetchEpoch = this.#cluster.metadata.leaderEpoch(state.topic, state.partition);
+      state.source.onFetch(nowMs);
     }
-    this.#cluster.send(node, FETCH, prepare, options, (answer) => {
+    this.#cluster.send(node, FETCH, buildRequest, options, (response) => {
       this.#fetching.delete(node);
-      for (const reading of readings) reading.busy = false;
-      if (!this.#closed) this.#onAnswer(theSession, readings, answer);
-      this.#wake();
+      for (const state of states) state.busy = false;
+      if (!this.#closed) this.#onFetchResponse(activeSession, states, response);
+      this.#scheduleRun();
     });
   }
 
-  #targetOf({ topic, partition, fetchOffset, lastEpoch }: Reading): FetchTarget {
+  #targetOf({ topic, partition, fetchOffset, lastEpoch }: PartitionState): FetchTarget {
     return {
       topic,
       topicId: this.#cluster.metadata.topicId(topic),
@@ -382,81 +387,81 @@ export class Consumer {
     };
   }
 
-  #onAnswer(
+  #onFetchResponse(
     session: ClientFetchSession,
-    readings: readonly Reading[],
-    answer: FetchResponse | ClientError,
+    states: readonly PartitionState[],
+    response: FetchResponse | ClientError,
   ): void {
-    if (answer instanceof ClientError) {
-      session.onNoAnswer();
-      for (const reading of readings) this.#onError(reading, answer);
+    if (response instanceof ClientError) {
+      session.onRequestFailed();
+      for (const state of states) this.#onError(state, response);
       return;
     }
-    if (!session.onAnswer(answer.errorCode, answer.sessionId)) {
-      const error = brokerAnswer('fetch', answer.errorCode);
+    if (!session.onResponse(response.errorCode, response.sessionId)) {
+      const error = responseError('fetch', response.errorCode);
       if (error.retriable) return;
-      for (const reading of readings) this.#onError(reading, error);
+      for (const state of states) this.#onError(state, error);
       return;
     }
-    const asked = new Set(readings);
-    for (const topic of answer.responses) {
-      const name = topic.topic === '' ? this.#cluster.metadata.nameOf(topic.topicId) : topic.topic;
+    const requested = new Set(states);
+    for (const topic of response.responses) {
+      const name = topic.topic === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.topic;
       for (const partition of topic.partitions) {
-        const reading = this.#readings.get(`${name}-${partition.partitionIndex}`);
-        if (reading !== undefined && asked.has(reading)) this.#onPartition(reading, partition);
+        const state = this.#partitions.get(`${name}-${partition.partitionIndex}`);
+        if (state !== undefined && requested.has(state)) this.#onPartitionResponse(state, partition);
       }
     }
   }
 
-  #onPartition(reading: Reading, answer: PartitionAnswer): void {
-    const { topic, partition } = reading;
-    if (answer.errorCode !== ErrorCode.NONE) {
-      this.#onError(reading, new FetchError(reading, reading.fetchEpoch, answer.errorCode));
+  #onPartitionResponse(state: PartitionState, response: PartitionResponse): void {
+    const { topic, partition } = state;
+    if (response.errorCode !== ErrorCode.NONE) {
+      this.#onError(state, new FetchError(state, state.fetchEpoch, response.errorCode));
       return;
     }
-    reading.highWatermark = answer.highWatermark;
-    if (answer.divergingEpoch.endOffset >= 0) {
-      this.#onDivergence(reading, answer.divergingEpoch);
+    state.highWatermark = response.highWatermark;
+    if (response.divergingEpoch.endOffset >= 0) {
+      this.#onDivergence(state, response.divergingEpoch);
       return;
     }
-    if (answer.preferredReadReplica >= 0) {
-      this.#moveTo(reading, answer.preferredReadReplica);
+    if (response.preferredReadReplica >= 0) {
+      this.#setPreferredReadReplica(state, response.preferredReadReplica);
       return;
     }
-    if (answer.records === null || answer.records.length === 0) return;
-    reading.busy = true;
+    if (response.records === null || response.records.length === 0) return;
+    state.busy = true;
     const request = {
-      bytes: answer.records,
-      fetchOffset: reading.fetchOffset,
-      aborted: this.#isolationLevel === IsolationLevel.READ_COMMITTED ? answer.abortedTransactions : null,
-      what: `${topic}-${partition}`,
+      bytes: response.records,
+      fetchOffset: state.fetchOffset,
+      aborted: this.#isolationLevel === IsolationLevel.READ_COMMITTED ? response.abortedTransactions : null,
+      partitionName: `${topic}-${partition}`,
       compute: this.#cluster.ports.compute,
     };
-    decodeFetched(request, (outcome) => {
-      reading.busy = false;
-      this.#wake();
-      if (outcome instanceof ClientError) {
-        this.#onError(reading, outcome);
+    decodeFetched(request, (result) => {
+      state.busy = false;
+      this.#scheduleRun();
+      if (result instanceof ClientError) {
+        this.#onError(state, result);
         return;
       }
-      const { records, nextOffset, lastEpoch } = outcome;
-      const { highWatermark } = reading;
-      reading.fetchOffset = nextOffset;
-      reading.nextOffset = nextOffset;
-      if (lastEpoch >= 0) reading.lastEpoch = lastEpoch;
+      const { records, nextOffset, lastEpoch } = result;
+      const { highWatermark } = state;
+      state.fetchOffset = nextOffset;
+      state.nextOffset = nextOffset;
+      if (lastEpoch >= 0) state.lastEpoch = lastEpoch;
       if (records.length > 0)
-        reading.chunk = { topic, partition, records, highWatermark, leaderEpoch: lastEpoch };
-      else reading.position = nextOffset;
+        state.chunk = { topic, partition, records, highWatermark, leaderEpoch: lastEpoch };
+      else state.position = nextOffset;
     });
   }
 
-  #moveTo(reading: Reading, replicaId: number): void {
+  #setPreferredReadReplica(state: PartitionState, replicaId: number): void {
     if (this.#cluster.metadata.brokers.has(replicaId)) {
-      reading.source.moveTo(replicaId);
+      state.source.setPreferredReplica(replicaId);
       return;
     }
-    this.#staleTopics.add(reading.topic);
-    reading.retryAtMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
+    this.#staleTopics.add(state.topic);
+    state.retryAtMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
   }
 
   /**
@@ -465,73 +470,73 @@ export class Consumer {
    * the log. Otherwise only the epoch numbers differ, as happens with partitions migrated from another
    * cluster.
    */
-  #onDivergence(reading: Reading, { epoch, endOffset }: PartitionAnswer['divergingEpoch']): void {
-    const { topic, partition, fetchOffset } = reading;
+  #onDivergence(state: PartitionState, { epoch, endOffset }: PartitionResponse['divergingEpoch']): void {
+    const { topic, partition, fetchOffset } = state;
     // Only the leader knows what is committed, so a divergence reported by a follower is rechecked there.
-    if (reading.source.failed(this.#cluster.ports.clock.monotonicMs())) return;
+    if (state.source.fallBackToLeader(this.#cluster.ports.clock.monotonicMs())) return;
     if (endOffset < fetchOffset && this.#options.offsetReset === 'error') {
-      const text =
+      const message =
         `${topic}-${partition} was truncated to offset ${endOffset}, but had been consumed up to ` +
         `${fetchOffset}`;
-      this.#onError(reading, new ClientError('LOG_TRUNCATED', text));
+      this.#onError(state, new ClientError('LOG_TRUNCATED', message));
       return;
     }
-    reading.fetchOffset = Math.min(endOffset, fetchOffset);
-    reading.position = reading.fetchOffset;
-    reading.lastEpoch = epoch;
+    state.fetchOffset = Math.min(endOffset, fetchOffset);
+    state.position = state.fetchOffset;
+    state.lastEpoch = epoch;
   }
 
   /** Retries the partition after a backoff. A non-retriable error also fails the next poll. */
-  #onError(reading: Reading, error: ClientError): void {
+  #onError(state: PartitionState, error: ClientError): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
-    if (reading.source.failed(nowMs)) {
-      this.#staleTopics.add(reading.topic);
+    if (state.source.fallBackToLeader(nowMs)) {
+      this.#staleTopics.add(state.topic);
       return;
     }
-    reading.retryAtMs = nowMs + this.#cluster.retryBackoffMs;
-    if (!this.#isCurrent(reading)) return;
+    state.retryAtMs = nowMs + this.#cluster.retryBackoffMs;
+    if (!this.#isAssigned(state)) return;
     if (error.reason !== 'BROKER_ANSWER') {
-      this.#staleTopics.add(reading.topic);
+      this.#staleTopics.add(state.topic);
       if (!error.retriable) this.#error ??= error;
       return;
     }
-    if (invalidatesMetadata(error.errorCode)) this.#staleTopics.add(reading.topic);
+    if (invalidatesMetadata(error.errorCode)) this.#staleTopics.add(state.topic);
     const { offsetReset } = this.#options;
     if (error.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && offsetReset !== 'error') {
-      reading.place = offsetReset;
-      reading.fetchOffset = -1;
+      state.resetStrategy = offsetReset;
+      state.fetchOffset = -1;
     } else if (!isRetriable(error.errorCode)) {
       this.#error ??= error;
     }
   }
 
   /** Whether `state` still belongs to the current assignment. */
-  #isCurrent(reading: Reading): boolean {
-    return this.#readings.get(`${reading.topic}-${reading.partition}`) === reading;
+  #isAssigned(state: PartitionState): boolean {
+    return this.#partitions.get(`${state.topic}-${state.partition}`) === state;
   }
 
   /** Schedules `#run` for the earliest deadline. */
-  #arm(nowMs: number): void {
-    let nextMs = this.#waiter?.deadlineMs ?? Number.POSITIVE_INFINITY;
+  #armTimer(nowMs: number): void {
+    let nextMs = this.#pendingPoll?.deadlineMs ?? Number.POSITIVE_INFINITY;
     if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#nextRefreshMs);
-    for (const reading of this.#readings.values()) {
-      if (reading.retryAtMs > nowMs) nextMs = Math.min(nextMs, reading.retryAtMs);
+    for (const state of this.#partitions.values()) {
+      if (state.retryAtMs > nowMs) nextMs = Math.min(nextMs, state.retryAtMs);
     }
     if (this.#timer !== null) this.#cluster.ports.clock.cancel(this.#timer);
     this.#timer = null;
     if (nextMs === Number.POSITIVE_INFINITY) return;
     this.#timer = this.#cluster.ports.clock.schedule(nextMs, () => {
       this.#timer = null;
-      this.#wake();
+      this.#scheduleRun();
     });
   }
 }
 
 /** Groups partitions by topic for the Fetch request. */
-function byTopic<T>(targets: readonly FetchTarget[], each: (target: FetchTarget) => T) {
+function groupByTopic<T>(targets: readonly FetchTarget[], toEntry: (target: FetchTarget) => T) {
   return [...Map.groupBy(targets, ({ topic }) => topic)].map(([topic, partitions]) => ({
     topic,
     topicId: partitions[0]?.topicId ?? ZERO_UUID,
-    partitions: partitions.map(each),
+    partitions: partitions.map(toEntry),
   }));
 }

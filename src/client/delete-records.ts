@@ -1,17 +1,17 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { DeleteRecordsResponse } from '../protocol/messages/delete-records.ts';
 import { DELETE_RECORDS } from './apis.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 import type { TopicPartition } from './consumer-protocol.ts';
-import { retrying } from './retrying.ts';
+import { withRetries } from './retrying.ts';
 
 /** Selects all records of a partition before `offset`. */
 export interface RecordDeletion extends TopicPartition {
   readonly offset: number;
 }
 
-export interface DeletedRecords extends TopicPartition {
+export interface DeleteRecordsResult extends TopicPartition {
   /** The new log start offset, or -1 on error. */
   readonly logStartOffset: number;
   readonly error: ClientError | null;
@@ -25,73 +25,79 @@ export async function deleteRecords(
   cluster: Cluster,
   timeoutMs: number,
   deletions: readonly RecordDeletion[],
-): Promise<DeletedRecords[]> {
-  const outcomes = new Map<RecordDeletion, DeletedRecords>();
+): Promise<DeleteRecordsResult[]> {
+  const results = new Map<RecordDeletion, DeleteRecordsResult>();
   const topics = [...new Set(deletions.map(({ topic }) => topic))];
   const attempt = (done: Done<true>) =>
     cluster.refresh(topics, false, (error) => {
       if (error !== null) return done(error);
-      const open = deletions.filter((one) => outcomes.get(one)?.error?.retriable ?? !outcomes.has(one));
-      return deleteOnce(cluster, timeoutMs, open, (found) => {
-        for (const [i, one] of open.entries()) outcomes.set(one, found[i] as DeletedRecords);
-        done(found.find((one) => one.error?.retriable === true)?.error ?? true);
+      const remaining = deletions.filter(
+        (entry) => results.get(entry)?.error?.retriable ?? !results.has(entry),
+      );
+      return deleteOnce(cluster, timeoutMs, remaining, (attemptResults) => {
+        for (const [i, entry] of remaining.entries())
+          results.set(entry, attemptResults[i] as DeleteRecordsResult);
+        done(attemptResults.find((entry) => entry.error?.retriable === true)?.error ?? true);
       });
     });
   try {
-    await retrying(cluster, timeoutMs, attempt);
+    await withRetries(cluster, timeoutMs, attempt);
   } catch (error) {
-    if (!(error instanceof ClientError) || outcomes.size === 0) throw error;
+    if (!(error instanceof ClientError) || results.size === 0) throw error;
   }
-  return deletions.map((one) => outcomes.get(one) as DeletedRecords);
+  return deletions.map((entry) => results.get(entry) as DeleteRecordsResult);
 }
 
 function deleteOnce(
   cluster: Cluster,
   timeoutMs: number,
   deletions: readonly RecordDeletion[],
-  done: (outcomes: DeletedRecords[]) => void,
+  done: (results: DeleteRecordsResult[]) => void,
 ): void {
   const groups = Map.groupBy(deletions, ({ topic, partition }) => cluster.metadata.leader(topic, partition));
-  const outcomes = new Map<RecordDeletion, DeletedRecords>();
-  let open = groups.size;
-  if (open === 0) done([]);
-  for (const [leader, asked] of groups) {
-    const take = (answer: DeleteRecordsResponse | ClientError | null) => {
-      for (const one of asked) outcomes.set(one, outcomeOf(one, answer ?? noLeader(cluster, one)));
-      if (--open === 0) done(deletions.map((one) => outcomes.get(one) as DeletedRecords));
+  const results = new Map<RecordDeletion, DeleteRecordsResult>();
+  let pendingLeaders = groups.size;
+  if (pendingLeaders === 0) done([]);
+  for (const [leader, leaderDeletions] of groups) {
+    const onResponse = (response: DeleteRecordsResponse | ClientError | null) => {
+      for (const entry of leaderDeletions)
+        results.set(entry, toResult(entry, response ?? noLeaderError(cluster, entry)));
+      if (--pendingLeaders === 0) done(deletions.map((entry) => results.get(entry) as DeleteRecordsResult));
     };
     if (leader < 0) {
-      take(null);
+      onResponse(null);
       continue;
     }
-    const topics = [...Map.groupBy(asked, ({ topic }) => topic)].map(([name, partitions]) => ({
+    const topics = [...Map.groupBy(leaderDeletions, ({ topic }) => topic)].map(([name, partitions]) => ({
       name,
       partitions: partitions.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
     }));
-    cluster.send(leader, DELETE_RECORDS, () => ({ topics, timeoutMs }), { timeoutMs }, take);
+    cluster.send(leader, DELETE_RECORDS, () => ({ topics, timeoutMs }), { timeoutMs }, onResponse);
   }
 }
 
-function noLeader(cluster: Cluster, { topic, partition }: RecordDeletion): ClientError {
+function noLeaderError(cluster: Cluster, { topic, partition }: RecordDeletion): ClientError {
   const errorCode = cluster.metadata.topic(topic)?.errorCode ?? ErrorCode.NONE;
-  return brokerAnswer(
+  return responseError(
     `delete records from ${topic}-${partition}`,
     errorCode === ErrorCode.NONE ? ErrorCode.LEADER_NOT_AVAILABLE : errorCode,
   );
 }
 
-function outcomeOf(
+function toResult(
   { topic, partition }: RecordDeletion,
-  answer: DeleteRecordsResponse | ClientError,
-): DeletedRecords {
+  response: DeleteRecordsResponse | ClientError,
+): DeleteRecordsResult {
   const fail = (error: ClientError) => ({ topic, partition, logStartOffset: -1, error });
-  if (answer instanceof ClientError) return fail(answer);
-  const what = `delete records from ${topic}-${partition}`;
-  const found = answer.topics
+  if (response instanceof ClientError) return fail(response);
+  const operation = `delete records from ${topic}-${partition}`;
+  const result = response.topics
     .find(({ name }) => name === topic)
     ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-  if (found === undefined)
-    return fail(new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`));
-  if (found.errorCode !== ErrorCode.NONE) return fail(brokerAnswer(what, found.errorCode));
-  return { topic, partition, logStartOffset: found.lowWatermark, error: null };
+  if (result === undefined)
+    return fail(
+      new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`),
+    );
+  if (result.errorCode !== ErrorCode.NONE) return fail(responseError(operation, result.errorCode));
+  return { topic, partition, logStartOffset: result.lowWatermark, error: null };
 }

@@ -6,11 +6,11 @@ const READ_ONLY_API = /^(Describe|List)|Describe$|^(ApiVersions|Fetch|FindCoordi
 /** Asserts that a request cannot modify the cluster, meaning that it is read-only or validate-only. */
 export function assertReadOnly<Request>(
   call: Call<Request, unknown>,
-  prepare: (version: number) => Request,
+  buildRequest: (version: number) => Request,
 ): void {
   if (READ_ONLY_API.test(call.name)) return;
   const request: { validateOnly?: boolean; allowAutoTopicCreation?: boolean } = Object(
-    prepare(call.maxVersion),
+    buildRequest(call.maxVersion),
   );
   assert(
     request.validateOnly === true || request.allowAutoTopicCreation === false,

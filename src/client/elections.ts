@@ -1,11 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../protocol/messages/elect-leaders.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError, type ClientError } from './client-error.ts';
 import type { TopicPartition } from './consumer-protocol.ts';
 
-const ELECT_LEADERS = callOf(ElectLeadersRequest, ElectLeadersResponse);
+const ELECT_LEADERS = defineCall(ElectLeadersRequest, ElectLeadersResponse);
 
 const ELECTION_TIMEOUT_MS = 30_000;
 
@@ -18,7 +18,7 @@ const ELECTION_TYPES = { preferred: 0, unclean: 1 } as const;
  */
 export type ElectionType = keyof typeof ELECTION_TYPES;
 
-export interface ElectionOutcome extends TopicPartition {
+export interface ElectionResult extends TopicPartition {
   /** False if no election was needed or the election failed. */
   readonly isElected: boolean;
   /** Null unless the election failed. */
@@ -35,42 +35,45 @@ export async function electLeaders(
   admin: Admin,
   type: ElectionType,
   partitions: readonly TopicPartition[] | null,
-): Promise<ElectionOutcome[]> {
+): Promise<ElectionResult[]> {
   if (partitions?.length === 0) return [];
   const request = {
     electionType: ELECTION_TYPES[type],
     topicPartitions:
-      partitions && [...byTopic(partitions)].map(([topic, numbers]) => ({ topic, partitions: numbers })),
+      partitions &&
+      [...groupPartitionsByTopic(partitions)].map(([topic, indexes]) => ({ topic, partitions: indexes })),
     timeoutMs: ELECTION_TIMEOUT_MS,
   };
   const { replicaElectionResults } = await admin.requestController(
     ELECT_LEADERS,
     () => request,
-    ({ errorCode }) => (errorCode === ErrorCode.NONE ? null : brokerAnswer('elect leaders', errorCode)),
+    ({ errorCode }) => (errorCode === ErrorCode.NONE ? null : responseError('elect leaders', errorCode)),
   );
   return replicaElectionResults.flatMap(({ topic, partitionResult }) =>
     partitionResult.map(({ partitionId: partition, errorCode, errorMessage }) => {
       const isFailed = errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.ELECTION_NOT_NEEDED;
-      const what = `elect a leader for ${topic}:${partition}`;
-      const error = isFailed ? brokerAnswer(what, errorCode, errorMessage ?? REASONS[errorCode]) : null;
+      const operation = `elect a leader for ${topic}:${partition}`;
+      const error = isFailed
+        ? responseError(operation, errorCode, errorMessage ?? DEFAULT_ERROR_MESSAGES[errorCode])
+        : null;
       return { topic, partition, isElected: errorCode === ErrorCode.NONE, error };
     }),
   );
 }
 
 /** Fallback messages for brokers that do not send one. */
-const REASONS: Readonly<Record<number, string>> = {
+const DEFAULT_ERROR_MESSAGES: Readonly<Record<number, string>> = {
   [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE]: 'the preferred replica is not in sync, or its broker is down',
   [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE]: 'all replicas are on brokers that are down',
 };
 
 /** Groups partition indexes by topic, preserving their order. */
-export function byTopic(partitions: readonly TopicPartition[]): Map<string, number[]> {
+export function groupPartitionsByTopic(partitions: readonly TopicPartition[]): Map<string, number[]> {
   const topics = new Map<string, number[]>();
   for (const { topic, partition } of partitions) {
-    const numbers = topics.get(topic);
-    if (numbers === undefined) topics.set(topic, [partition]);
-    else numbers.push(partition);
+    const indexes = topics.get(topic);
+    if (indexes === undefined) topics.set(topic, [partition]);
+    else indexes.push(partition);
   }
   return topics;
 }

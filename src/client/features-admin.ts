@@ -1,15 +1,15 @@
 import { ErrorCode } from '../base/errors.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../protocol/messages/update-features.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError, type ClientError } from './client-error.ts';
 
-const UPDATE_FEATURES = callOf(UpdateFeaturesRequest, UpdateFeaturesResponse);
+const UPDATE_FEATURES = defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse);
 const TIMEOUT_MS = 60_000;
 const UPGRADE = 1;
 const SAFE_DOWNGRADE = 2;
 
-export interface FeatureChange {
+export interface UpdateFeaturesOptions {
   /** Allow lossless downgrades. */
   readonly downgrade: boolean;
   /** Validate the update without applying it. */
@@ -23,10 +23,10 @@ export interface FeatureChange {
 export async function updateFeatures(
   admin: Admin,
   levels: ReadonlyMap<string, number>,
-  { downgrade, validateOnly }: FeatureChange,
+  { downgrade, validateOnly }: UpdateFeaturesOptions,
 ): Promise<void> {
   const upgradeType = downgrade ? SAFE_DOWNGRADE : UPGRADE;
-  const prepare = (version: number) => ({
+  const buildRequest = (version: number) => ({
     timeoutMs: TIMEOUT_MS,
     featureUpdates: [...levels].map(([feature, maxVersionLevel]) => ({
       feature,
@@ -35,12 +35,12 @@ export async function updateFeatures(
     })),
     ...(version === 0 ? {} : { validateOnly }),
   });
-  await admin.requestController(UPDATE_FEATURES, prepare, updateError);
+  await admin.requestController(UPDATE_FEATURES, buildRequest, updateError);
 }
 
 function updateError({ errorCode, errorMessage, results }: UpdateFeaturesResponse): ClientError | null {
-  const refused = results.find((result) => result.errorCode !== ErrorCode.NONE);
-  const code = errorCode === ErrorCode.NONE ? (refused?.errorCode ?? ErrorCode.NONE) : errorCode;
+  const rejected = results.find((result) => result.errorCode !== ErrorCode.NONE);
+  const code = errorCode === ErrorCode.NONE ? (rejected?.errorCode ?? ErrorCode.NONE) : errorCode;
   if (code === ErrorCode.NONE) return null;
-  return brokerAnswer('update features', code, errorMessage ?? refused?.errorMessage);
+  return responseError('update features', code, errorMessage ?? rejected?.errorMessage);
 }

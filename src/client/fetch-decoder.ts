@@ -8,7 +8,7 @@ import {
   isCrcValid,
 } from '../records/batch.ts';
 import { openRecords, type RecordView } from '../records/reader.ts';
-import { AbortedFilter, type AbortedRange } from './aborted-filter.ts';
+import { AbortedTransactionFilter, type AbortedTransaction } from './aborted-filter.ts';
 import { ClientError } from './client-error.ts';
 
 export interface DecodedRecords {
@@ -28,9 +28,9 @@ export interface DecodeRequest {
   readonly bytes: Buffer;
   readonly fetchOffset: number;
   /** The aborted transactions to skip, or null to return all records. */
-  readonly aborted: readonly AbortedRange[] | null;
+  readonly aborted: readonly AbortedTransaction[] | null;
   /** Used in error messages. */
-  readonly what: string;
+  readonly partitionName: string;
   readonly compute: Compute;
 }
 
@@ -40,51 +40,51 @@ export interface DecodeRequest {
  */
 export function decodeFetched(
   request: DecodeRequest,
-  done: (outcome: DecodedRecords | ClientError) => void,
+  done: (result: DecodedRecords | ClientError) => void,
 ): void {
-  new FetchDecoder(request, done).continue();
+  new FetchDecoder(request, done).run();
 }
 
 class FetchDecoder {
   readonly #request: DecodeRequest;
-  readonly #done: (outcome: DecodedRecords | ClientError) => void;
+  readonly #done: (result: DecodedRecords | ClientError) => void;
   readonly #view = new BatchView();
-  readonly #filter: AbortedFilter | null;
+  readonly #filter: AbortedTransactionFilter | null;
   #records: RecordView[] = [];
   #position = 0;
   #nextOffset: number;
   #lastEpoch = -1;
 
-  constructor(request: DecodeRequest, done: (outcome: DecodedRecords | ClientError) => void) {
+  constructor(request: DecodeRequest, done: (result: DecodedRecords | ClientError) => void) {
     this.#request = request;
     this.#done = done;
     this.#nextOffset = request.fetchOffset;
-    this.#filter = request.aborted === null ? null : new AbortedFilter(request.aborted);
+    this.#filter = request.aborted === null ? null : new AbortedTransactionFilter(request.aborted);
   }
 
   /** Decodes batches until one completes asynchronously. That batch's callback resumes the loop. */
-  continue(): void {
+  run(): void {
     const { bytes } = this.#request;
     for (;;) {
-      const problem = this.#batchProblem();
+      const problem = this.#validateBatch();
       if (problem !== null) {
-        this.#done(new ClientError('MALFORMED_RECORDS', `${this.#request.what}: ${problem}`));
+        this.#done(new ClientError('MALFORMED_RECORDS', `${this.#request.partitionName}: ${problem}`));
         return;
       }
-      if (!isWholeBatch(bytes, this.#position)) {
+      if (!isCompleteBatch(bytes, this.#position)) {
         this.#done({ records: this.#records, nextOffset: this.#nextOffset, lastEpoch: this.#lastEpoch });
         return;
       }
-      if (!this.#openBatch()) return;
+      if (!this.#decodeBatch()) return;
     }
   }
 
   /**
    * Validates the batch at the current position. Returns null if it is valid or is a trailing partial batch.
    */
-  #batchProblem(): string | null {
+  #validateBatch(): string | null {
     const { bytes, compute } = this.#request;
-    if (!isWholeBatch(bytes, this.#position)) {
+    if (!isCompleteBatch(bytes, this.#position)) {
       return this.#position === 0 && bytes.length > 0 ? 'the first batch is incomplete' : null;
     }
     const view = this.#view.at(bytes, this.#position);
@@ -97,40 +97,40 @@ class FetchDecoder {
    * Decodes the batch at the current position and advances past it.
    * @returns false if the loop must stop, because decoding failed or will complete asynchronously.
    */
-  #openBatch(): boolean {
-    const { bytes, fetchOffset, compute, what } = this.#request;
+  #decodeBatch(): boolean {
+    const { bytes, fetchOffset, compute, partitionName } = this.#request;
     const view = this.#view.at(bytes, this.#position);
     const start = this.#position;
     this.#position += view.sizeBytes;
-    const isAborted = this.#filter?.leavesOut(view) ?? false;
+    const isAborted = this.#filter?.shouldSkip(view) ?? false;
     if (view.endOffset <= fetchOffset) return true;
     this.#nextOffset = view.endOffset;
     this.#lastEpoch = view.partitionLeaderEpoch;
     if (isAborted || view.isControl || view.recordCount === 0) return true;
 
-    let inline = true;
-    let arrived = false;
+    let isSynchronous = true;
+    let completed = false;
     openRecords(bytes, start, compute, (error, records) => {
-      arrived = true;
+      completed = true;
       if (records === null) {
         this.#done(
-          new ClientError('MALFORMED_RECORDS', `${what}: ${error?.message ?? 'unreadable'}`, {
+          new ClientError('MALFORMED_RECORDS', `${partitionName}: ${error?.message ?? 'unreadable'}`, {
             cause: error,
           }),
         );
         // Stop the decoding loop.
-        inline = false;
+        isSynchronous = false;
         return;
       }
-      this.#take(records);
-      if (!inline) this.continue();
+      this.#addRecords(records);
+      if (!isSynchronous) this.run();
     });
-    const goesOn = arrived && inline;
-    inline = false;
-    return goesOn;
+    const shouldContinue = completed && isSynchronous;
+    isSynchronous = false;
+    return shouldContinue;
   }
 
-  #take(records: readonly RecordView[]): void {
+  #addRecords(records: readonly RecordView[]): void {
     const { fetchOffset } = this.#request;
     if (this.#records.length === 0 && (records[0]?.offset ?? 0) >= fetchOffset) {
       this.#records = records as RecordView[];
@@ -140,7 +140,7 @@ class FetchDecoder {
   }
 }
 
-function isWholeBatch(bytes: Buffer, start: number): boolean {
+function isCompleteBatch(bytes: Buffer, start: number): boolean {
   if (start + BATCH_HEADER_BYTES > bytes.length) return false;
   const length = bytes.readInt32BE(start + BatchField.batchLength);
   return (

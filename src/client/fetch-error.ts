@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../base/errors.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { TopicPartition } from './consumer-protocol.ts';
 
 /** A partition-level error in a Fetch response. */
@@ -13,7 +13,7 @@ export class FetchError extends ClientError {
   readonly leaderEpoch: number;
 
   constructor({ topic, partition }: TopicPartition, leaderEpoch: number, errorCode: ErrorCode) {
-    super('BROKER_ANSWER', brokerAnswer(`fetch from ${topic}-${partition}`, errorCode).message, {
+    super('BROKER_ANSWER', responseError(`fetch from ${topic}-${partition}`, errorCode).message, {
       errorCode,
     });
     this.topic = topic;

@@ -41,19 +41,19 @@ export class ClientFetchSession {
   #sessionId = 0;
   #epoch = 0;
   /** The partitions cached by the broker, keyed by `topicId/topic-partition`. */
-  #remembered = new Map<string, FetchTarget>();
+  #sessionPartitions = new Map<string, FetchTarget>();
 
   /** Builds the request that makes the session contain exactly `targets`. */
-  next(targets: readonly FetchTarget[]): SessionRequest {
-    const wanted = new Map(targets.map((target) => [keyOf(target), target]));
-    const remembered = this.#remembered;
-    this.#remembered = wanted;
+  nextRequest(targets: readonly FetchTarget[]): SessionRequest {
+    const current = new Map(targets.map((target) => [keyOf(target), target]));
+    const previous = this.#sessionPartitions;
+    this.#sessionPartitions = current;
     const ids = { sessionId: this.#sessionId, sessionEpoch: this.#epoch };
     if (this.#epoch === 0) return { ...ids, targets, forgotten: [] };
     return {
       ...ids,
-      targets: targets.filter((target) => !isSame(target, remembered.get(keyOf(target)))),
-      forgotten: [...remembered].filter(([key]) => !wanted.has(key)).map(([, target]) => target),
+      targets: targets.filter((target) => !isSame(target, previous.get(keyOf(target)))),
+      forgotten: [...previous].filter(([key]) => !current.has(key)).map(([, target]) => target),
     };
   }
 
@@ -61,7 +61,7 @@ export class ClientFetchSession {
    * Updates the session from a response.
    * @returns whether the response's partition data should be processed.
    */
-  onAnswer(errorCode: ErrorCode, sessionId: number): boolean {
+  onResponse(errorCode: ErrorCode, sessionId: number): boolean {
     if (errorCode !== ErrorCode.NONE) {
       // The broker has no such session, so there is nothing to close.
       if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#sessionId = 0;
@@ -81,7 +81,7 @@ export class ClientFetchSession {
   }
 
   /** Called when a request fails without a response. The broker may or may not have processed it. */
-  onNoAnswer(): void {
+  onRequestFailed(): void {
     this.#epoch = 0;
   }
 }

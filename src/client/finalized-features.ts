@@ -10,7 +10,7 @@ export class FinalizedFeatures {
   readonly #maxVersions = new Map<number, number>();
 
   /** Records a new connection's ApiVersions response. Features from a stale epoch are ignored. */
-  learn({ finalizedFeaturesEpoch, finalizedFeatures, apiKeys }: ApiVersionsResponse): void {
+  update({ finalizedFeaturesEpoch, finalizedFeatures, apiKeys }: ApiVersionsResponse): void {
     if (finalizedFeaturesEpoch > this.#epoch) {
       this.#epoch = finalizedFeaturesEpoch;
       this.#levels.clear();
@@ -18,8 +18,8 @@ export class FinalizedFeatures {
       for (const { name, maxVersionLevel } of finalizedFeatures) this.#levels.set(name, maxVersionLevel);
     }
     for (const { apiKey, maxVersion } of apiKeys) {
-      const known = this.#maxVersions.get(apiKey) ?? maxVersion;
-      this.#maxVersions.set(apiKey, Math.min(known, maxVersion));
+      const current = this.#maxVersions.get(apiKey) ?? maxVersion;
+      this.#maxVersions.set(apiKey, Math.min(current, maxVersion));
     }
   }
 
@@ -29,7 +29,7 @@ export class FinalizedFeatures {
   }
 
   /** Whether every contacted broker supports this version of the API. */
-  allSpeak(apiKey: number, version: number): boolean {
+  isSupportedByAll(apiKey: number, version: number): boolean {
     return (this.#maxVersions.get(apiKey) ?? -1) >= version;
   }
 }

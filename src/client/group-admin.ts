@@ -1,9 +1,9 @@
 import { ErrorCode } from '../base/errors.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { AdminOptions } from './admin.ts';
 import { type ClientPorts, Cluster } from './cluster.ts';
-import { byPartition, type TopicPartition } from './consumer-protocol.ts';
-import { Coordinators, errorCodeAmong } from './coordinators.ts';
+import { compareTopicPartitions, type TopicPartition } from './consumer-protocol.ts';
+import { CoordinatorClient, primaryErrorCode } from './coordinators.ts';
 import {
   DELETE_GROUPS,
   DESCRIBE_GROUPS,
@@ -14,8 +14,8 @@ import {
   OFFSET_FETCH,
 } from './group-apis.ts';
 import {
-  describedClassic,
-  describedConsumer,
+  fromClassicGroup,
+  fromConsumerGroup,
   type GroupDescription,
   unknownGroup,
 } from './group-description.ts';
@@ -46,24 +46,24 @@ export interface CommittedOffset extends TopicPartition {
 }
 
 /** The result of committing or deleting one partition's offset. */
-export interface OffsetOutcome extends TopicPartition {
+export interface OffsetResult extends TopicPartition {
   readonly error: ClientError | null;
 }
 
 /** The last versions that identify topics by name. Later versions require topic IDs. */
-const OFFSET_COMMIT_BY_NAME = 9;
-const OFFSET_FETCH_BY_NAME = 9;
+const OFFSET_COMMIT_MAX_VERSION = 9;
+const OFFSET_FETCH_MAX_VERSION = 9;
 
 /**
  * Admin client for consumer groups and their offsets. Methods retry on retriable errors until the timeout.
  */
 export class GroupAdmin {
   readonly #cluster: Cluster;
-  readonly #coordinators: Coordinators;
+  readonly #coordinators: CoordinatorClient;
 
   constructor(ports: ClientPorts, options: AdminOptions) {
     this.#cluster = new Cluster(ports, options);
-    this.#coordinators = new Coordinators(this.#cluster, options.timeoutMs ?? 60_000);
+    this.#coordinators = new CoordinatorClient(this.#cluster, options.timeoutMs ?? 60_000);
   }
 
   /**
@@ -71,13 +71,19 @@ export class GroupAdmin {
    * @throws ClientError if any broker does not respond.
    */
   async listGroups(filter: GroupFilter = {}): Promise<GroupListing[]> {
-    const listed: GroupListing[] = [];
+    const listings: GroupListing[] = [];
     const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] };
-    for (const [coordinator, { groups }] of await this.#coordinators.askAll(LIST_GROUPS, request)) {
+    for (const [coordinator, { groups }] of await this.#coordinators.sendToAll(LIST_GROUPS, request)) {
       for (const { groupId, groupType, groupState, protocolType } of groups)
-        listed.push({ groupId, type: groupType.toLowerCase(), protocolType, state: groupState, coordinator });
+        listings.push({
+          groupId,
+          type: groupType.toLowerCase(),
+          protocolType,
+          state: groupState,
+          coordinator,
+        });
     }
-    return listed.sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
+    return listings.sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
   }
 
   /**
@@ -86,12 +92,12 @@ export class GroupAdmin {
    * @throws ClientError
    */
   async describeGroups(groupIds: readonly string[]): Promise<GroupDescription[]> {
-    const described: GroupDescription[] = [];
+    const descriptions: GroupDescription[] = [];
     for (const groupId of groupIds) {
       const consumer = await this.#describeConsumer(groupId);
-      described.push(consumer ?? (await this.#describeClassic(groupId)));
+      descriptions.push(consumer ?? (await this.#describeClassic(groupId)));
     }
-    return described;
+    return descriptions;
   }
 
   /**
@@ -108,21 +114,24 @@ export class GroupAdmin {
    * @throws ClientError
    */
   async committedOffsets(groupId: string): Promise<CommittedOffset[]> {
-    const prepare = (version: number) =>
+    const buildRequest = (version: number) =>
       version >= 8 ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null, groups: [] };
-    const answer = await this.#coordinators.send(groupId, {
+    const response = await this.#coordinators.send(groupId, {
       call: OFFSET_FETCH,
-      prepare,
+      buildRequest,
       errorCodeOf: ({ errorCode, groups }) => groups[0]?.errorCode ?? errorCode,
-      maxVersion: OFFSET_FETCH_BY_NAME,
+      maxVersion: OFFSET_FETCH_MAX_VERSION,
     });
-    const { errorCode, topics } = answer.groups[0] ?? answer;
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`fetch offsets of group ${groupId}`, errorCode);
+    const { errorCode, topics } = response.groups[0] ?? response;
+    if (errorCode !== ErrorCode.NONE) throw responseError(`fetch offsets of group ${groupId}`, errorCode);
     const offsets: CommittedOffset[] = [];
     for (const { name, partitions } of topics) {
       for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, ...rest } of partitions) {
         if (rest.errorCode !== ErrorCode.NONE)
-          throw brokerAnswer(`fetch offset of ${name}-${partitionIndex} in group ${groupId}`, rest.errorCode);
+          throw responseError(
+            `fetch offset of ${name}-${partitionIndex} in group ${groupId}`,
+            rest.errorCode,
+          );
         if (committedOffset < 0) continue;
         offsets.push({
           topic: name,
@@ -133,7 +142,7 @@ export class GroupAdmin {
         });
       }
     }
-    return offsets.sort(byPartition);
+    return offsets.sort(compareTopicPartitions);
   }
 
   /**
@@ -143,39 +152,39 @@ export class GroupAdmin {
   async commitOffsets(
     groupId: string,
     offsets: readonly (TopicPartition & { readonly offset: number })[],
-  ): Promise<OffsetOutcome[]> {
+  ): Promise<OffsetResult[]> {
     const request = {
       groupId,
       memberId: '',
-      topics: topicsOf(offsets, ({ partition, offset }) => ({
+      topics: groupByTopic(offsets, ({ partition, offset }) => ({
         partitionIndex: partition,
         committedOffset: offset,
         committedMetadata: '',
       })),
     };
-    const answer = await this.#coordinators.send(groupId, {
+    const response = await this.#coordinators.send(groupId, {
       call: OFFSET_COMMIT,
-      prepare: () => request,
-      errorCodeOf: ({ topics }) => errorCodeAmong(topics),
-      maxVersion: OFFSET_COMMIT_BY_NAME,
+      buildRequest: () => request,
+      errorCodeOf: ({ topics }) => primaryErrorCode(topics),
+      maxVersion: OFFSET_COMMIT_MAX_VERSION,
     });
-    return outcomesOf('commit', groupId, offsets, answer.topics);
+    return toOffsetResults('commit', groupId, offsets, response.topics);
   }
 
   /**
    * Deletes the committed offsets of partitions that no member subscribes to.
    * @throws ClientError if the entire request fails.
    */
-  async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<OffsetOutcome[]> {
-    const topics = topicsOf(partitions, ({ partition }) => ({ partitionIndex: partition }));
-    const answer = await this.#coordinators.send(groupId, {
+  async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<OffsetResult[]> {
+    const topics = groupByTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
+    const response = await this.#coordinators.send(groupId, {
       call: OFFSET_DELETE,
-      prepare: () => ({ groupId, topics }),
+      buildRequest: () => ({ groupId, topics }),
       errorCodeOf: ({ errorCode }) => errorCode,
     });
-    if (answer.errorCode !== ErrorCode.NONE)
-      throw brokerAnswer(`delete offsets of group ${groupId}`, answer.errorCode);
-    return outcomesOf('delete', groupId, partitions, answer.topics);
+    if (response.errorCode !== ErrorCode.NONE)
+      throw responseError(`delete offsets of group ${groupId}`, response.errorCode);
+    return toOffsetResults('delete', groupId, partitions, response.topics);
   }
 
   /**
@@ -183,13 +192,13 @@ export class GroupAdmin {
    * @throws ClientError
    */
   async deleteGroup(groupId: string): Promise<void> {
-    const answer = await this.#coordinators.send(groupId, {
+    const response = await this.#coordinators.send(groupId, {
       call: DELETE_GROUPS,
-      prepare: () => ({ groupsNames: [groupId] }),
+      buildRequest: () => ({ groupsNames: [groupId] }),
       errorCodeOf: ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
     });
-    const errorCode = answer.results[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`delete group ${groupId}`, errorCode);
+    const errorCode = response.results[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+    if (errorCode !== ErrorCode.NONE) throw responseError(`delete group ${groupId}`, errorCode);
   }
 
   /** Closes the client immediately. Requests in flight fail. */
@@ -202,12 +211,12 @@ export class GroupAdmin {
     try {
       const { groups } = await this.#coordinators.send(groupId, {
         call: CONSUMER_GROUP_DESCRIBE,
-        prepare: () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
-        errorCodeOf: (answer) => answer.groups[0]?.errorCode ?? ErrorCode.NONE,
+        buildRequest: () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
+        errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
       });
       const [group] = groups;
       if (group === undefined || group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null;
-      return group.errorCode === ErrorCode.UNSUPPORTED_VERSION ? null : describedConsumer(group);
+      return group.errorCode === ErrorCode.UNSUPPORTED_VERSION ? null : fromConsumerGroup(group);
     } catch (error) {
       if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
       throw error;
@@ -217,39 +226,43 @@ export class GroupAdmin {
   async #describeClassic(groupId: string): Promise<GroupDescription> {
     const { groups } = await this.#coordinators.send(groupId, {
       call: DESCRIBE_GROUPS,
-      prepare: () => ({ groups: [groupId], includeAuthorizedOperations: false }),
-      errorCodeOf: (answer) => answer.groups[0]?.errorCode ?? ErrorCode.NONE,
+      buildRequest: () => ({ groups: [groupId], includeAuthorizedOperations: false }),
+      errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
     });
-    return groups[0] === undefined ? unknownGroup(groupId) : describedClassic(groups[0]);
+    return groups[0] === undefined ? unknownGroup(groupId) : fromClassicGroup(groups[0]);
   }
 }
 
-function topicsOf<P extends TopicPartition, T>(partitions: readonly P[], each: (partition: P) => T) {
-  return [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, ofTopic]) => ({
+function groupByTopic<P extends TopicPartition, T>(partitions: readonly P[], toEntry: (partition: P) => T) {
+  return [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, topicPartitions]) => ({
     name,
-    partitions: ofTopic.map(each),
+    partitions: topicPartitions.map(toEntry),
   }));
 }
 
-interface AnsweredTopic {
+interface TopicResponse {
   readonly name: string;
   readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: ErrorCode }[];
 }
 
-function outcomesOf(
+function toOffsetResults(
   verb: string,
   groupId: string,
-  asked: readonly TopicPartition[],
-  answers: readonly AnsweredTopic[],
-): OffsetOutcome[] {
-  return asked.map(({ topic, partition }) => {
-    const what = `${verb} offset of ${topic}-${partition} in group ${groupId}`;
-    const answer = answers
+  requested: readonly TopicPartition[],
+  topicResponses: readonly TopicResponse[],
+): OffsetResult[] {
+  return requested.map(({ topic, partition }) => {
+    const operation = `${verb} offset of ${topic}-${partition} in group ${groupId}`;
+    const response = topicResponses
       .find(({ name }) => name === topic)
       ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-    if (answer === undefined)
-      throw new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`);
-    const { errorCode } = answer;
-    return { topic, partition, error: errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode) };
+    if (response === undefined)
+      throw new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`);
+    const { errorCode } = response;
+    return {
+      topic,
+      partition,
+      error: errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode),
+    };
   });
 }

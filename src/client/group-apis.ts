@@ -13,19 +13,22 @@ import { OffsetCommitRequest, OffsetCommitResponse } from '../protocol/messages/
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../protocol/messages/offset-delete.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../protocol/messages/offset-fetch.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../protocol/messages/sync-group.ts';
-import { callOf } from './apis.ts';
+import { defineCall } from './apis.ts';
 
-export const FIND_COORDINATOR = callOf(FindCoordinatorRequest, FindCoordinatorResponse);
-export const LIST_GROUPS = callOf(ListGroupsRequest, ListGroupsResponse);
+export const FIND_COORDINATOR = defineCall(FindCoordinatorRequest, FindCoordinatorResponse);
+export const LIST_GROUPS = defineCall(ListGroupsRequest, ListGroupsResponse);
 /** Describes classic groups only. */
-export const DESCRIBE_GROUPS = callOf(DescribeGroupsRequest, DescribeGroupsResponse);
+export const DESCRIBE_GROUPS = defineCall(DescribeGroupsRequest, DescribeGroupsResponse);
 /** Describes groups that use the KIP-848 consumer protocol. */
-export const CONSUMER_GROUP_DESCRIBE = callOf(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse);
-export const DELETE_GROUPS = callOf(DeleteGroupsRequest, DeleteGroupsResponse);
-export const OFFSET_FETCH = callOf(OffsetFetchRequest, OffsetFetchResponse);
-export const OFFSET_COMMIT = callOf(OffsetCommitRequest, OffsetCommitResponse);
-export const OFFSET_DELETE = callOf(OffsetDeleteRequest, OffsetDeleteResponse);
-export const JOIN_GROUP = callOf(JoinGroupRequest, JoinGroupResponse);
-export const SYNC_GROUP = callOf(SyncGroupRequest, SyncGroupResponse);
-export const HEARTBEAT = callOf(HeartbeatRequest, HeartbeatResponse);
-export const LEAVE_GROUP = callOf(LeaveGroupRequest, LeaveGroupResponse);
+export const CONSUMER_GROUP_DESCRIBE = defineCall(
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
+);
+export const DELETE_GROUPS = defineCall(DeleteGroupsRequest, DeleteGroupsResponse);
+export const OFFSET_FETCH = defineCall(OffsetFetchRequest, OffsetFetchResponse);
+export const OFFSET_COMMIT = defineCall(OffsetCommitRequest, OffsetCommitResponse);
+export const OFFSET_DELETE = defineCall(OffsetDeleteRequest, OffsetDeleteResponse);
+export const JOIN_GROUP = defineCall(JoinGroupRequest, JoinGroupResponse);
+export const SYNC_GROUP = defineCall(SyncGroupRequest, SyncGroupResponse);
+export const HEARTBEAT = defineCall(HeartbeatRequest, HeartbeatResponse);
+export const LEAVE_GROUP = defineCall(LeaveGroupRequest, LeaveGroupResponse);

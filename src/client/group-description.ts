@@ -1,7 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { ConsumerGroupDescribeResponse } from '../protocol/messages/consumer-group-describe.ts';
 import type { DescribeGroupsResponse } from '../protocol/messages/describe-groups.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { responseError, type ClientError } from './client-error.ts';
 import { decodeAssignment, type TopicPartition } from './consumer-protocol.ts';
 
 /** A member of a classic or consumer group. */
@@ -34,9 +34,9 @@ export interface GroupDescription {
   readonly error: ClientError | null;
 }
 
-type Classic = DescribeGroupsResponse['groups'][number];
-type Consumer = ConsumerGroupDescribeResponse['groups'][number];
-type Assigned = Consumer['members'][number]['assignment'];
+type ClassicGroup = DescribeGroupsResponse['groups'][number];
+type ConsumerGroup = ConsumerGroupDescribeResponse['groups'][number];
+type MemberAssignment = ConsumerGroup['members'][number]['assignment'];
 
 /** Older brokers report an unknown group with this state instead of an error. */
 const DEAD = 'Dead';
@@ -45,7 +45,7 @@ const DEAD = 'Dead';
  * Converts a DescribeGroups entry.
  * @throws ProtocolError if a consumer's assignment cannot be decoded.
  */
-export function describedClassic(group: Classic): GroupDescription {
+export function fromClassicGroup(group: ClassicGroup): GroupDescription {
   const { groupId, errorCode, errorMessage, groupState, protocolType, protocolData } = group;
   if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND || (errorCode === ErrorCode.NONE && groupState === DEAD))
     return unknownGroup(groupId);
@@ -71,7 +71,7 @@ export function describedClassic(group: Classic): GroupDescription {
 }
 
 /** Converts a ConsumerGroupDescribe entry. */
-export function describedConsumer(group: Consumer): GroupDescription {
+export function fromConsumerGroup(group: ConsumerGroup): GroupDescription {
   const { groupId, errorCode, errorMessage } = group;
   return {
     groupId,
@@ -95,16 +95,18 @@ export function describedConsumer(group: Consumer): GroupDescription {
 
 /** Returns the description of a group that does not exist. */
 export function unknownGroup(groupId: string): GroupDescription {
-  const nothing = { assignor: '', epoch: null, assignmentEpoch: null, members: [] };
+  const emptyFields = { assignor: '', epoch: null, assignmentEpoch: null, members: [] };
   const error = errorOf(groupId, ErrorCode.GROUP_ID_NOT_FOUND, null);
-  return { groupId, type: 'classic', state: DEAD, ...nothing, error };
+  return { groupId, type: 'classic', state: DEAD, ...emptyFields, error };
 }
 
-function errorOf(groupId: string, errorCode: ErrorCode, words: string | null): ClientError | null {
-  return errorCode === ErrorCode.NONE ? null : brokerAnswer(`describe group ${groupId}`, errorCode, words);
+function errorOf(groupId: string, errorCode: ErrorCode, errorMessage: string | null): ClientError | null {
+  return errorCode === ErrorCode.NONE
+    ? null
+    : responseError(`describe group ${groupId}`, errorCode, errorMessage);
 }
 
-function partitionsOf({ topicPartitions }: Assigned): TopicPartition[] {
+function partitionsOf({ topicPartitions }: MemberAssignment): TopicPartition[] {
   return topicPartitions.flatMap(({ topicName, partitions }) =>
     partitions.map((partition) => ({ topic: topicName, partition })),
   );

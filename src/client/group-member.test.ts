@@ -9,20 +9,20 @@ import { Admin } from './admin.ts';
 import { ClientError } from './client-error.ts';
 import { GroupMember } from './group-member.ts';
 
-const CHORES = { checkpointMs: 60_000, highWatermarkMs: 60_000, retentionMs: 60_000 };
+const MAINTENANCE_INTERVALS = { checkpointMs: 60_000, highWatermarkMs: 60_000, retentionMs: 60_000 };
 const OPTIONS = { bootstrap: [`${BROKER_ADDRESS.host}:${BROKER_ADDRESS.port}`], requestTimeoutMs: 500 };
 
 test('a member whose heartbeats failed can commit again after rejoining', async () => {
   const world = new World(new Random(1), {
     print: null,
     isIdempotent: () => false,
-    isRetained: () => false,
-    looksInside: true,
+    hasRetention: () => false,
+    checkInternals: true,
     checkers: [],
   });
   const { clock, random } = world;
   const internet = new VirtualInternet({ clock, random });
-  const plan = { faults: { disk: 'fast', shortWrites: 0 }, chores: CHORES } as const;
+  const plan = { faults: { disk: 'fast', shortWrites: 0 }, taskIntervals: MAINTENANCE_INTERVALS } as const;
   const node = new SimulatedNode(world, internet, plan, random);
   node.start((error) => assert.equal(error, null));
   await clock.driveUntilTrue(() => node.state === 'up');

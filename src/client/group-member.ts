@@ -12,7 +12,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { TimerHandle } from '../io/clock.ts';
 import type { JoinGroupResponse } from '../protocol/messages/join-group.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from './cluster.ts';
 import {
   decodeAssignment,
@@ -21,10 +21,10 @@ import {
   encodeSubscription,
   type TopicPartition,
 } from './consumer-protocol.ts';
-import { Coordinators, errorCodeAmong } from './coordinators.ts';
+import { CoordinatorClient, primaryErrorCode } from './coordinators.ts';
 import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, OFFSET_COMMIT, SYNC_GROUP } from './group-apis.ts';
 import { assignRange } from './range-assignor.ts';
-import { retrying } from './retrying.ts';
+import { withRetries } from './retrying.ts';
 
 export interface GroupMemberOptions extends ClientOptions {
   readonly groupId: string;
@@ -41,7 +41,7 @@ export interface GroupMemberOptions extends ClientOptions {
    * How often the leader checks for new topics and partitions, which trigger a rebalance. Defaults to 5
    * minutes, as in Kafka.
    */
-  readonly topicsMaxAgeMs?: number;
+  readonly metadataMaxAgeMs?: number;
 }
 
 export interface OffsetToCommit extends TopicPartition {
@@ -64,23 +64,23 @@ const PROTOCOL_TYPE = 'consumer';
 const PROTOCOL_NAME = 'range';
 const MAX_HEARTBEAT_INTERVAL_MS = 3000;
 /** Maximum join attempts. An attempt fails when another member joins or leaves during the rebalance. */
-const MAX_JOIN_ROUNDS = 100;
+const MAX_JOIN_ATTEMPTS = 100;
 /** The last version that identifies topics by name. Later versions require topic IDs. */
-const OFFSET_COMMIT_BY_NAME = 9;
+const OFFSET_COMMIT_MAX_VERSION = 9;
 
 export class GroupMember {
   readonly #cluster: Cluster;
-  readonly #coordinators: Coordinators;
+  readonly #coordinators: CoordinatorClient;
   readonly #groupId: string;
   readonly #topics: readonly string[];
   readonly #timeoutMs: number;
   readonly #sessionTimeoutMs: number;
   readonly #rebalanceTimeoutMs: number;
   readonly #heartbeatIntervalMs: number;
-  readonly #topicsMaxAgeMs: number;
+  readonly #metadataMaxAgeMs: number;
   /** The partition count of each topic at the last assignment, or null if this member is not the leader. */
   #assignedCounts: ReadonlyMap<string, number> | null = null;
-  #nextLookMs = 0;
+  #nextMetadataCheckMs = 0;
   #memberId = '';
   #generationId = -1;
   #mustRejoin = true;
@@ -90,7 +90,7 @@ export class GroupMember {
   constructor(ports: ClientPorts, options: GroupMemberOptions) {
     this.#cluster = new Cluster(ports, options);
     this.#timeoutMs = options.timeoutMs ?? 30_000;
-    this.#coordinators = new Coordinators(this.#cluster, this.#timeoutMs);
+    this.#coordinators = new CoordinatorClient(this.#cluster, this.#timeoutMs);
     this.#groupId = options.groupId;
     this.#topics = options.topics;
     this.#sessionTimeoutMs = options.sessionTimeoutMs ?? 45_000;
@@ -98,7 +98,7 @@ export class GroupMember {
     this.#heartbeatIntervalMs =
       options.heartbeatIntervalMs ??
       Math.min(MAX_HEARTBEAT_INTERVAL_MS, Math.floor(this.#sessionTimeoutMs / 3));
-    this.#topicsMaxAgeMs = options.topicsMaxAgeMs ?? 300_000;
+    this.#metadataMaxAgeMs = options.metadataMaxAgeMs ?? 300_000;
   }
 
   /** True before the first `join` and whenever the group is rebalancing. */
@@ -117,10 +117,10 @@ export class GroupMember {
    */
   async join(): Promise<TopicPartition[]> {
     this.#stopHeartbeats();
-    for (let round = 0; round < MAX_JOIN_ROUNDS; round++) {
-      const joined = await this.#joinOnce();
-      if (joined === null) continue;
-      const assignment = await this.#sync(joined);
+    for (let attempt = 0; attempt < MAX_JOIN_ATTEMPTS; attempt++) {
+      const joinResponse = await this.#joinOnce();
+      if (joinResponse === null) continue;
+      const assignment = await this.#sync(joinResponse);
       if (assignment === null) continue;
       this.#mustRejoin = false;
       this.#heartbeatError = null;
@@ -129,7 +129,7 @@ export class GroupMember {
     }
     throw new ClientError(
       'REQUEST_TIMEOUT',
-      `group ${this.#groupId} did not stabilize after ${MAX_JOIN_ROUNDS} join attempts`,
+      `group ${this.#groupId} did not stabilize after ${MAX_JOIN_ATTEMPTS} join attempts`,
     );
   }
 
@@ -149,22 +149,22 @@ export class GroupMember {
         committedMetadata: '',
       })),
     }));
-    const answer = await this.#coordinators.send(this.#groupId, {
+    const response = await this.#coordinators.send(this.#groupId, {
       call: OFFSET_COMMIT,
-      prepare: () => ({
+      buildRequest: () => ({
         groupId: this.#groupId,
         generationIdOrMemberEpoch: this.#generationId,
         memberId: this.#memberId,
         topics,
       }),
-      errorCodeOf: ({ topics: answered }) => errorCodeAmong(answered),
-      maxVersion: OFFSET_COMMIT_BY_NAME,
+      errorCodeOf: ({ topics: topicResponses }) => primaryErrorCode(topicResponses),
+      maxVersion: OFFSET_COMMIT_MAX_VERSION,
     });
-    for (const topic of answer.topics) {
+    for (const topic of response.topics) {
       for (const { partitionIndex, errorCode } of topic.partitions) {
         if (errorCode === ErrorCode.NONE) continue;
-        if (this.#losesPlace(errorCode)) return false;
-        throw brokerAnswer(
+        if (this.#handleRejoinError(errorCode)) return false;
+        throw responseError(
           `commit offset of ${topic.name}-${partitionIndex} in group ${this.#groupId}`,
           errorCode,
         );
@@ -182,13 +182,13 @@ export class GroupMember {
     if (this.#memberId === '') return;
     const memberId = this.#memberId;
     this.#memberId = '';
-    const prepare = (version: number) =>
+    const buildRequest = (version: number) =>
       version >= 3
         ? { groupId: this.#groupId, memberId: '', members: [{ memberId }] }
         : { groupId: this.#groupId, memberId, members: [] };
     await this.#coordinators.send(this.#groupId, {
       call: LEAVE_GROUP,
-      prepare,
+      buildRequest,
       errorCodeOf: ({ errorCode }) => errorCode,
     });
   }
@@ -202,9 +202,9 @@ export class GroupMember {
   /** Returns null if the join must be retried. */
   async #joinOnce(): Promise<JoinGroupResponse | null> {
     const metadata = encodeSubscription(this.#topics);
-    const answer = await this.#coordinators.send(this.#groupId, {
+    const response = await this.#coordinators.send(this.#groupId, {
       call: JOIN_GROUP,
-      prepare: () => ({
+      buildRequest: () => ({
         groupId: this.#groupId,
         sessionTimeoutMs: this.#sessionTimeoutMs,
         rebalanceTimeoutMs: this.#rebalanceTimeoutMs,
@@ -216,26 +216,26 @@ export class GroupMember {
       // The coordinator responds only after every member has joined.
       waitMs: this.#rebalanceTimeoutMs,
     });
-    if (answer.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
-      this.#memberId = answer.memberId;
+    if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
+      this.#memberId = response.memberId;
       return null;
     }
-    if (this.#losesPlace(answer.errorCode)) return null;
-    if (answer.errorCode !== ErrorCode.NONE)
-      throw brokerAnswer(`join group ${this.#groupId}`, answer.errorCode);
-    this.#memberId = answer.memberId;
-    this.#generationId = answer.generationId;
-    return answer;
+    if (this.#handleRejoinError(response.errorCode)) return null;
+    if (response.errorCode !== ErrorCode.NONE)
+      throw responseError(`join group ${this.#groupId}`, response.errorCode);
+    this.#memberId = response.memberId;
+    this.#generationId = response.generationId;
+    return response;
   }
 
   /** Returns null if another rebalance has started. */
-  async #sync(joined: JoinGroupResponse): Promise<TopicPartition[] | null> {
-    const leads = joined.leader === joined.memberId && !joined.skipAssignment;
+  async #sync(joinResponse: JoinGroupResponse): Promise<TopicPartition[] | null> {
+    const isLeader = joinResponse.leader === joinResponse.memberId && !joinResponse.skipAssignment;
     this.#assignedCounts = null;
-    const assignments = leads ? await this.#assign(joined) : [];
-    const answer = await this.#coordinators.send(this.#groupId, {
+    const assignments = isLeader ? await this.#assign(joinResponse) : [];
+    const response = await this.#coordinators.send(this.#groupId, {
       call: SYNC_GROUP,
-      prepare: () => ({
+      buildRequest: () => ({
         groupId: this.#groupId,
         generationId: this.#generationId,
         memberId: this.#memberId,
@@ -246,14 +246,14 @@ export class GroupMember {
       errorCodeOf: ({ errorCode }) => errorCode,
       waitMs: this.#rebalanceTimeoutMs,
     });
-    if (this.#losesPlace(answer.errorCode)) return null;
-    if (answer.errorCode !== ErrorCode.NONE)
-      throw brokerAnswer(`sync group ${this.#groupId}`, answer.errorCode);
-    return decodeAssignment(answer.assignment);
+    if (this.#handleRejoinError(response.errorCode)) return null;
+    if (response.errorCode !== ErrorCode.NONE)
+      throw responseError(`sync group ${this.#groupId}`, response.errorCode);
+    return decodeAssignment(response.assignment);
   }
 
-  async #assign(joined: JoinGroupResponse): Promise<{ memberId: string; assignment: Buffer }[]> {
-    const members = joined.members.map(({ memberId, groupInstanceId, metadata }) => ({
+  async #assign(joinResponse: JoinGroupResponse): Promise<{ memberId: string; assignment: Buffer }[]> {
+    const members = joinResponse.members.map(({ memberId, groupInstanceId, metadata }) => ({
       memberId,
       instanceId: groupInstanceId,
       topics: decodeSubscription(metadata),
@@ -261,7 +261,7 @@ export class GroupMember {
     const topics = [...new Set(members.flatMap((member) => member.topics))];
     const counts = await this.#partitionCounts(topics);
     this.#assignedCounts = counts;
-    this.#nextLookMs = this.#cluster.ports.clock.monotonicMs() + this.#topicsMaxAgeMs;
+    this.#nextMetadataCheckMs = this.#cluster.ports.clock.monotonicMs() + this.#metadataMaxAgeMs;
     return [...assignRange(members, counts)].map(([memberId, partitions]) => ({
       memberId,
       assignment: encodeAssignment(partitions),
@@ -269,7 +269,7 @@ export class GroupMember {
   }
 
   async #partitionCounts(topics: readonly string[]): Promise<Map<string, number>> {
-    await retrying(this.#cluster, this.#timeoutMs, (done: Done<true>) =>
+    await withRetries(this.#cluster, this.#timeoutMs, (done: Done<true>) =>
       this.#cluster.refresh(topics, false, (error) => done(error ?? true)),
     );
     return new Map(
@@ -281,11 +281,11 @@ export class GroupMember {
    * Requests a rejoin if a subscribed topic's partition count has changed since the last assignment.
    * @throws ClientError
    */
-  async #lookAtTopics(): Promise<void> {
+  async #checkPartitionCounts(): Promise<void> {
     const { clock } = this.#cluster.ports;
     const assigned = this.#assignedCounts;
-    if (assigned === null || clock.monotonicMs() < this.#nextLookMs) return;
-    this.#nextLookMs = clock.monotonicMs() + this.#topicsMaxAgeMs;
+    if (assigned === null || clock.monotonicMs() < this.#nextMetadataCheckMs) return;
+    this.#nextMetadataCheckMs = clock.monotonicMs() + this.#metadataMaxAgeMs;
     const counts = await this.#partitionCounts([...assigned.keys()]);
     if (assigned !== this.#assignedCounts) return;
     for (const [topic, count] of counts) if (count !== assigned.get(topic)) this.#mustRejoin = true;
@@ -304,13 +304,13 @@ export class GroupMember {
     try {
       const { errorCode } = await this.#coordinators.send(this.#groupId, {
         call: HEARTBEAT,
-        prepare: () => ({ groupId: this.#groupId, generationId, memberId: this.#memberId }),
-        errorCodeOf: (answer) => answer.errorCode,
+        buildRequest: () => ({ groupId: this.#groupId, generationId, memberId: this.#memberId }),
+        errorCodeOf: (response) => response.errorCode,
       });
       if (generationId !== this.#generationId || this.#memberId === '') return;
-      if (!this.#losesPlace(errorCode) && errorCode !== ErrorCode.NONE)
-        this.#heartbeatError = brokerAnswer(`heartbeat in group ${this.#groupId}`, errorCode);
-      if (!this.#mustRejoin) await this.#lookAtTopics();
+      if (!this.#handleRejoinError(errorCode) && errorCode !== ErrorCode.NONE)
+        this.#heartbeatError = responseError(`heartbeat in group ${this.#groupId}`, errorCode);
+      if (!this.#mustRejoin) await this.#checkPartitionCounts();
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       const isCurrent = generationId === this.#generationId && error.reason !== 'CLOSED';
@@ -320,12 +320,13 @@ export class GroupMember {
   }
 
   /** Handles the errors that require a rejoin, and returns whether `errorCode` is one of them. */
-  #losesPlace(errorCode: ErrorCode): boolean {
-    const unknown = errorCode === ErrorCode.UNKNOWN_MEMBER_ID || errorCode === ErrorCode.ILLEGAL_GENERATION;
-    if (unknown) this.#memberId = '';
-    const loses = unknown || errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
-    if (loses) this.#mustRejoin = true;
-    return loses;
+  #handleRejoinError(errorCode: ErrorCode): boolean {
+    const isMembershipLost =
+      errorCode === ErrorCode.UNKNOWN_MEMBER_ID || errorCode === ErrorCode.ILLEGAL_GENERATION;
+    if (isMembershipLost) this.#memberId = '';
+    const mustRejoin = isMembershipLost || errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
+    if (mustRejoin) this.#mustRejoin = true;
+    return mustRejoin;
   }
 
   #stopHeartbeats(): void {

@@ -1,7 +1,7 @@
 import { ErrorCode, invalidatesMetadata } from '../base/errors.ts';
 import type { ListOffsetsResponse } from '../protocol/messages/list-offsets.ts';
 import { LIST_OFFSETS } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Special ListOffsets timestamps (KIP-79, KIP-734). */
@@ -31,7 +31,7 @@ export interface OffsetQuery {
   readonly timestampMs: number;
 }
 
-export interface FoundOffset {
+export interface OffsetLookupResult {
   readonly topic: string;
   readonly partition: number;
   /** -1 if no record matches or the lookup failed. */
@@ -49,30 +49,30 @@ export interface FoundOffset {
 export function listOffsets(
   cluster: Cluster,
   queries: readonly OffsetQuery[],
-  done: (found: FoundOffset[]) => void,
+  done: (results: OffsetLookupResult[]) => void,
   isolationLevel: IsolationLevel = IsolationLevel.READ_UNCOMMITTED,
 ): void {
-  const groups = groupsOf(cluster, queries);
-  const results = new Map<OffsetQuery, FoundOffset>();
-  let open = groups.length;
+  const groups = groupByLeader(cluster, queries);
+  const results = new Map<OffsetQuery, OffsetLookupResult>();
+  let pendingRequests = groups.length;
   const finish = () => {
-    if (--open === 0) done(queries.map((query) => results.get(query) as FoundOffset));
+    if (--pendingRequests === 0) done(queries.map((query) => results.get(query) as OffsetLookupResult));
   };
-  if (open === 0) done([]);
-  for (const { leader, queries: asked } of groups) {
+  if (pendingRequests === 0) done([]);
+  for (const { leader, queries: leaderQueries } of groups) {
     if (leader < 0) {
-      for (const query of asked) results.set(query, failed(query, noLeader(query)));
+      for (const query of leaderQueries) results.set(query, errorResult(query, noLeaderError(query)));
       finish();
       continue;
     }
-    askLeader(cluster, { leader, queries: asked }, isolationLevel, (answer) => {
-      for (const query of asked) results.set(query, outcomeOf(query, answer));
+    sendToLeader(cluster, { leader, queries: leaderQueries }, isolationLevel, (response) => {
+      for (const query of leaderQueries) results.set(query, toResult(query, response));
       finish();
     });
   }
 }
 
-interface Group {
+interface LeaderQueries {
   readonly leader: number;
   readonly queries: OffsetQuery[];
 }
@@ -81,26 +81,26 @@ interface Group {
  * Splits the queries into requests by leader. Brokers reject duplicate partitions in a request, so repeated
  * queries for a partition go into separate requests.
  */
-function groupsOf(cluster: Cluster, queries: readonly OffsetQuery[]): Group[] {
-  const groups = new Map<string, Group>();
-  const times = new Map<string, number>();
+function groupByLeader(cluster: Cluster, queries: readonly OffsetQuery[]): LeaderQueries[] {
+  const groups = new Map<string, LeaderQueries>();
+  const occurrences = new Map<string, number>();
   for (const query of queries) {
     const { topic, partition } = query;
-    const time = (times.get(`${topic}-${partition}`) ?? 0) + 1;
-    times.set(`${topic}-${partition}`, time);
+    const occurrence = (occurrences.get(`${topic}-${partition}`) ?? 0) + 1;
+    occurrences.set(`${topic}-${partition}`, occurrence);
     const leader = cluster.metadata.leader(topic, partition);
-    const group = groups.get(`${leader}/${time}`);
-    if (group === undefined) groups.set(`${leader}/${time}`, { leader, queries: [query] });
+    const group = groups.get(`${leader}/${occurrence}`);
+    if (group === undefined) groups.set(`${leader}/${occurrence}`, { leader, queries: [query] });
     else group.queries.push(query);
   }
   return [...groups.values()];
 }
 
-function askLeader(
+function sendToLeader(
   cluster: Cluster,
-  { leader, queries }: Group,
+  { leader, queries }: LeaderQueries,
   isolationLevel: IsolationLevel,
-  done: (answer: ListOffsetsResponse | ClientError) => void,
+  done: (response: ListOffsetsResponse | ClientError) => void,
 ): void {
   const topics = [...Map.groupBy(queries, ({ topic }) => topic)].map(([name, partitions]) => ({
     name,
@@ -114,34 +114,35 @@ function askLeader(
   cluster.send(leader, LIST_OFFSETS, () => request, {}, done);
 }
 
-function outcomeOf(query: OffsetQuery, answer: ListOffsetsResponse | ClientError): FoundOffset {
-  if (answer instanceof ClientError) return failed(query, answer);
-  const found = answer.topics
+function toResult(query: OffsetQuery, response: ListOffsetsResponse | ClientError): OffsetLookupResult {
+  if (response instanceof ClientError) return errorResult(query, response);
+  const result = response.topics
     .find(({ name }) => name === query.topic)
     ?.partitions.find(({ partitionIndex }) => partitionIndex === query.partition);
-  const what = `list offsets for ${query.topic}-${query.partition}`;
-  if (found === undefined) {
-    return failed(
+  const operation = `list offsets for ${query.topic}-${query.partition}`;
+  if (result === undefined) {
+    return errorResult(
       query,
-      new ClientError('MALFORMED_RESPONSE', `${what}: the partition is missing from the response`),
+      new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`),
     );
   }
-  if (found.errorCode !== ErrorCode.NONE) return failed(query, brokerAnswer(what, found.errorCode));
+  if (result.errorCode !== ErrorCode.NONE)
+    return errorResult(query, responseError(operation, result.errorCode));
   const { topic, partition } = query;
-  const { offset, leaderEpoch } = found;
-  return { topic, partition, offset, timestampMs: Number(found.timestamp), leaderEpoch, error: null };
+  const { offset, leaderEpoch } = result;
+  return { topic, partition, offset, timestampMs: Number(result.timestamp), leaderEpoch, error: null };
 }
 
-function failed(query: OffsetQuery, error: ClientError): FoundOffset {
+function errorResult(query: OffsetQuery, error: ClientError): OffsetLookupResult {
   const { topic, partition } = query;
   return { topic, partition, offset: -1, timestampMs: -1, leaderEpoch: -1, error };
 }
 
-function noLeader({ topic, partition }: OffsetQuery): ClientError {
-  return brokerAnswer(`list offsets for ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE);
+function noLeaderError({ topic, partition }: OffsetQuery): ClientError {
+  return responseError(`list offsets for ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE);
 }
 
 /** Whether a failed lookup may succeed after a metadata refresh. */
-export function needsMetadata(error: ClientError): boolean {
+export function needsMetadataRefresh(error: ClientError): boolean {
   return error.reason === 'BROKER_ANSWER' ? invalidatesMetadata(error.errorCode) : error.retriable;
 }

@@ -4,19 +4,19 @@ import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/messages/fetch-snapshot.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import type { Admin } from './admin.ts';
-import { callOf, FETCH } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { defineCall, FETCH } from './apis.ts';
+import { responseError, ClientError } from './client-error.ts';
 import { describeQuorum, METADATA_TOPIC } from './quorum-admin.ts';
 
-const FETCH_SNAPSHOT = callOf(FetchSnapshotRequest, FetchSnapshotResponse, { keepsFrame: true });
+const FETCH_SNAPSHOT = defineCall(FetchSnapshotRequest, FetchSnapshotResponse, { retainsFrame: true });
 
 /** The leader does not track progress for this replica ID. */
 const NOT_A_REPLICA = -1;
 const MAX_FETCH_BYTES = 8 << 20;
-const WHAT = 'read the metadata log';
+const OPERATION = 'read the metadata log';
 
 /** An offset and the epoch of the preceding record. Also serves as a snapshot ID. */
-interface Position {
+interface OffsetAndEpoch {
   readonly endOffset: number;
   readonly epoch: number;
 }
@@ -27,10 +27,10 @@ interface Position {
  * @param admin must be bootstrapped from controllers.
  * @throws ClientError including when the leader changes or deletes the snapshot during the read.
  */
-export async function* metadataBatches(admin: Admin): AsyncGenerator<Buffer> {
+export async function* readMetadataBatches(admin: Admin): AsyncGenerator<Buffer> {
   const { leaderEpoch, highWatermark } = await describeQuorum(admin);
-  if (highWatermark < 0) throw brokerAnswer(WHAT, ErrorCode.LEADER_NOT_AVAILABLE);
-  let position: Position = { endOffset: 0, epoch: 0 };
+  if (highWatermark < 0) throw responseError(OPERATION, ErrorCode.LEADER_NOT_AVAILABLE);
+  let position: OffsetAndEpoch = { endOffset: 0, epoch: 0 };
   while (position.endOffset < highWatermark) {
     const fetchOffset = position.endOffset;
     const { snapshotId, records } = await fetchLog(admin, leaderEpoch, position);
@@ -45,15 +45,15 @@ export async function* metadataBatches(admin: Admin): AsyncGenerator<Buffer> {
       yield batch;
       position = { endOffset, epoch };
     }
-    if (position.endOffset <= fetchOffset) throw brokerAnswer(WHAT, ErrorCode.OFFSET_OUT_OF_RANGE);
+    if (position.endOffset <= fetchOffset) throw responseError(OPERATION, ErrorCode.OFFSET_OUT_OF_RANGE);
   }
 }
 
 async function fetchLog(
   admin: Admin,
   currentLeaderEpoch: number,
-  { endOffset: fetchOffset, epoch: lastFetchedEpoch }: Position,
-): Promise<{ readonly snapshotId: Position; readonly records: Buffer | null }> {
+  { endOffset: fetchOffset, epoch: lastFetchedEpoch }: OffsetAndEpoch,
+): Promise<{ readonly snapshotId: OffsetAndEpoch; readonly records: Buffer | null }> {
   const partitions = [
     { partition: 0, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, partitionMaxBytes: MAX_FETCH_BYTES },
   ];
@@ -66,13 +66,13 @@ async function fetchLog(
     forgottenTopicsData: [],
   };
   const { errorCode, responses } = await admin.requestController(FETCH, () => request, noRetry);
-  return checked(errorCode, responses[0]?.partitions[0]);
+  return requirePartition(errorCode, responses[0]?.partitions[0]);
 }
 
 async function fetchSnapshot(
   admin: Admin,
   currentLeaderEpoch: number,
-  snapshotId: Position,
+  snapshotId: OffsetAndEpoch,
 ): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for (let position = 0; ; ) {
@@ -84,9 +84,9 @@ async function fetchSnapshot(
       ],
     };
     const { errorCode, topics } = await admin.requestController(FETCH_SNAPSHOT, () => request, noRetry);
-    const { size, unalignedRecords: chunk } = checked(errorCode, topics[0]?.partitions[0]);
+    const { size, unalignedRecords: chunk } = requirePartition(errorCode, topics[0]?.partitions[0]);
     if (chunk === null || chunk.length === 0)
-      throw new ClientError('MALFORMED_RESPONSE', `${WHAT}: the snapshot is incomplete`);
+      throw new ClientError('MALFORMED_RESPONSE', `${OPERATION}: the snapshot is incomplete`);
     chunks.push(chunk);
     position += chunk.length;
     if (position >= size) return Buffer.concat(chunks);
@@ -99,24 +99,24 @@ function noRetry(): null {
 }
 
 /** @throws ClientError if the response or its partition has an error. */
-function checked<P extends { readonly errorCode: ErrorCode }>(
+function requirePartition<P extends { readonly errorCode: ErrorCode }>(
   errorCode: ErrorCode,
   partition: P | undefined,
 ): P {
-  if (errorCode !== ErrorCode.NONE) throw brokerAnswer(WHAT, errorCode);
+  if (errorCode !== ErrorCode.NONE) throw responseError(OPERATION, errorCode);
   if (partition === undefined)
-    throw new ClientError('MALFORMED_RESPONSE', `${WHAT}: the partition is missing from the response`);
-  if (partition.errorCode !== ErrorCode.NONE) throw brokerAnswer(WHAT, partition.errorCode);
+    throw new ClientError('MALFORMED_RESPONSE', `${OPERATION}: the partition is missing from the response`);
+  if (partition.errorCode !== ErrorCode.NONE) throw responseError(OPERATION, partition.errorCode);
   return partition;
 }
 
 /** Yields only complete batches, since a Fetch response may end with a partial one. */
 function* splitBatches(bytes: Buffer): Generator<Buffer> {
   const view = new BatchView();
-  for (let at = 0; bytes.length - at >= BATCH_HEADER_BYTES; ) {
-    const { sizeBytes } = view.at(bytes, at);
-    if (sizeBytes < BATCH_HEADER_BYTES || at + sizeBytes > bytes.length) return;
-    yield bytes.subarray(at, at + sizeBytes);
-    at += sizeBytes;
+  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; ) {
+    const { sizeBytes } = view.at(bytes, position);
+    if (sizeBytes < BATCH_HEADER_BYTES || position + sizeBytes > bytes.length) return;
+    yield bytes.subarray(position, position + sizeBytes);
+    position += sizeBytes;
   }
 }

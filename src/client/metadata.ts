@@ -32,7 +32,7 @@ export interface TopicInfo {
   readonly partitions: readonly PartitionInfo[];
 }
 
-type AnsweredNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
+type ClusterNodes = Pick<MetadataResponse, 'clusterId' | 'controllerId'> & {
   readonly brokers: readonly BrokerAddress[];
 };
 
@@ -45,18 +45,18 @@ export class MetadataCache {
   readonly brokers = new Map<number, BrokerAddress>();
   readonly #topics = new Map<string, TopicInfo>();
   /** Topic names by topic ID. */
-  readonly #names = new Map<Uuid, string>();
+  readonly #namesById = new Map<Uuid, string>();
 
   /** Replaces the broker list and updates the topics in the response. */
-  apply(answer: MetadataResponse): void {
-    this.applyNodes(answer);
-    for (const topic of answer.topics) {
+  apply(response: MetadataResponse): void {
+    this.applyNodes(response);
+    for (const topic of response.topics) {
       if (topic.name === null) continue;
-      const former = this.#topics.get(topic.name);
-      const isSame = former?.topicId === topic.topicId && topic.topicId !== ZERO_UUID;
-      const known = isSame ? former.partitions : [];
+      const previous = this.#topics.get(topic.name);
+      const isSameTopic = previous?.topicId === topic.topicId && topic.topicId !== ZERO_UUID;
+      const cached = isSameTopic ? previous.partitions : [];
       const partitions = topic.partitions.map((partition) =>
-        newest(known[partition.partitionIndex], {
+        latestByEpoch(cached[partition.partitionIndex], {
           partition: partition.partitionIndex,
           errorCode: partition.errorCode,
           leader: partition.leaderId,
@@ -67,13 +67,13 @@ export class MetadataCache {
       );
       partitions.sort((a, b) => a.partition - b.partition);
       const { name, topicId, errorCode, isInternal } = topic;
-      if (topicId !== ZERO_UUID) this.#names.set(topicId, name);
+      if (topicId !== ZERO_UUID) this.#namesById.set(topicId, name);
       this.#topics.set(name, { name, topicId, errorCode, isInternal, partitions });
     }
   }
 
   /** Replaces the broker list, the cluster ID and the controller ID. */
-  applyNodes({ clusterId, controllerId, brokers }: AnsweredNodes): void {
+  applyNodes({ clusterId, controllerId, brokers }: ClusterNodes): void {
     this.clusterId = clusterId;
     this.controllerId = controllerId;
     this.brokers.clear();
@@ -99,8 +99,8 @@ export class MetadataCache {
    * Returns the name for a topic ID, even if the topic has since been recreated, or undefined if the ID is
    * unknown.
    */
-  nameOf(topicId: Uuid): string | undefined {
-    return this.#names.get(topicId);
+  topicName(topicId: Uuid): string | undefined {
+    return this.#namesById.get(topicId);
   }
 
   topics(): Iterable<TopicInfo> {
@@ -108,7 +108,7 @@ export class MetadataCache {
   }
 
   /** Evicts a topic so that no request is routed using its stale metadata. */
-  forget(name: string): void {
+  evict(name: string): void {
     this.#topics.delete(name);
   }
 
@@ -133,6 +133,8 @@ export class MetadataCache {
  * Keeps the entry with the higher leader epoch, since a lagging or partitioned broker may report a stale
  * leader (KIP-320).
  */
-function newest(known: PartitionInfo | undefined, told: PartitionInfo): PartitionInfo {
-  return known !== undefined && told.leaderEpoch >= 0 && told.leaderEpoch < known.leaderEpoch ? known : told;
+function latestByEpoch(cached: PartitionInfo | undefined, received: PartitionInfo): PartitionInfo {
+  return cached !== undefined && received.leaderEpoch >= 0 && received.leaderEpoch < cached.leaderEpoch
+    ? cached
+    : received;
 }

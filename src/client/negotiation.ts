@@ -17,10 +17,10 @@ export class ApiVersionTable {
   }
 
   /** Returns the highest version up to `maxAllowed` that both sides support, or -1 if there is none. */
-  pick(call: Call<never, unknown>, atMost = Number.POSITIVE_INFINITY): number {
+  latestUsableVersion(call: Call<never, unknown>, maxAllowed = Number.POSITIVE_INFINITY): number {
     const range = this.#ranges.get(call.key);
     if (range === undefined) return -1;
-    const version = Math.min(call.maxVersion, range.maxVersion, atMost);
+    const version = Math.min(call.maxVersion, range.maxVersion, maxAllowed);
     return version >= Math.max(call.minVersion, range.minVersion) ? version : -1;
   }
 

@@ -18,7 +18,7 @@ function fill(queue: PartitionQueue<Error>, count: number, nowMs = 0): void {
 
 /** Sends the head batch the way `ProducerSender` does. */
 function send(queue: PartitionQueue<Error>, nowMs = 100): Batch {
-  const batch = queue.sendable(nowMs, false);
+  const batch = queue.peekSendable(nowMs, false);
   assert.ok(batch !== null);
   queue.prepareHead(batch, true);
   batch.bytes ??= Buffer.alloc(1);
@@ -27,7 +27,7 @@ function send(queue: PartitionQueue<Error>, nowMs = 100): Batch {
 }
 
 /** Returns a queue whose first batch, of `count` records, has already been acknowledged. */
-function knownQueue(count: number): PartitionQueue<Error> {
+function queueAfterFirstBatch(count: number): PartitionQueue<Error> {
   const queue = newQueue();
   fill(queue, count);
   queue.complete(send(queue));
@@ -40,26 +40,26 @@ test('closes a batch when the next record does not fit, and lingers on an open b
     queue.append(RECORD, 60, 0, () => undefined),
     false,
   );
-  assert.equal(queue.sendable(9, false), null);
-  assert.ok(queue.sendable(9, true) !== null, 'flushing skips the linger time');
-  assert.ok(queue.sendable(10, false) !== null);
+  assert.equal(queue.peekSendable(9, false), null);
+  assert.ok(queue.peekSendable(9, true) !== null, 'flushing skips the linger time');
+  assert.ok(queue.peekSendable(10, false) !== null);
   assert.equal(
     queue.append(RECORD, 60, 5, () => undefined),
     true,
   );
-  assert.ok(queue.sendable(5, false) !== null, 'a closed batch does not linger');
+  assert.ok(queue.peekSendable(5, false) !== null, 'a closed batch does not linger');
   assert.equal(queue.size, 2);
 });
 
 test('assigns consecutive sequences on first send and limits the batches in flight', () => {
-  const queue = knownQueue(5);
+  const queue = queueAfterFirstBatch(5);
   for (let i = 0; i < 4; i++) fill(queue, 5);
   const batches = [send(queue), send(queue), send(queue)];
   assert.deepEqual(
     batches.map(({ baseSequence }) => baseSequence),
     [5, 10, 15],
   );
-  assert.equal(queue.sendable(100, false), null);
+  assert.equal(queue.peekSendable(100, false), null);
   queue.complete(batches[0] as Batch);
   assert.equal(send(queue).baseSequence, 20);
 });
@@ -68,29 +68,29 @@ test('sends nothing else while the first batch of a producer ID is in flight', (
   const queue = newQueue();
   for (let i = 0; i < 3; i++) fill(queue, 5);
   const first = send(queue);
-  assert.equal(queue.sendable(100, false), null);
-  queue.giveBack(first, 0, false);
+  assert.equal(queue.peekSendable(100, false), null);
+  queue.requeue(first, 0, false);
   assert.equal(send(queue), first);
   queue.complete(first);
   assert.deepEqual([send(queue).baseSequence, send(queue).baseSequence], [5, 10]);
 });
 
 test('a retried batch keeps its sequence and is not overtaken', () => {
-  const queue = knownQueue(2);
+  const queue = queueAfterFirstBatch(2);
   for (let i = 0; i < 4; i++) fill(queue, 2);
   const [a, b, c] = [send(queue), send(queue), send(queue)];
-  queue.giveBack(a, 0, true);
-  assert.equal(queue.sendable(100, false), null, 'b and c are still in flight');
+  queue.requeue(a, 0, true);
+  assert.equal(queue.peekSendable(100, false), null, 'b and c are still in flight');
   assert.ok(queue.hasGapBefore(b));
-  queue.giveBack(c, 0, false);
-  queue.giveBack(b, 0, false);
+  queue.requeue(c, 0, false);
+  queue.requeue(b, 0, false);
   const first = send(queue);
-  assert.equal(queue.sendable(100, false), null, 'a batch with an unknown outcome blocks further sends');
+  assert.equal(queue.peekSendable(100, false), null, 'a batch with an unknown outcome blocks further sends');
   queue.complete(first);
-  const again = [first, send(queue), send(queue)];
-  assert.deepEqual(again, [a, b, c]);
+  const retried = [first, send(queue), send(queue)];
+  assert.deepEqual(retried, [a, b, c]);
   assert.deepEqual(
-    again.map(({ baseSequence, attempts }) => [baseSequence, attempts]),
+    retried.map(({ baseSequence, attempts }) => [baseSequence, attempts]),
     [
       [2, 2],
       [4, 2],
@@ -103,19 +103,19 @@ test('a retried batch keeps its sequence and is not overtaken', () => {
 test('a retried batch waits for its backoff', () => {
   const queue = newQueue();
   fill(queue, 2);
-  queue.giveBack(send(queue), 500, false);
-  assert.equal(queue.sendable(499, false), null);
-  assert.ok(queue.sendable(500, false) !== null);
+  queue.requeue(send(queue), 500, false);
+  assert.equal(queue.peekSendable(499, false), null);
+  assert.ok(queue.peekSendable(500, false) !== null);
 });
 
 test('renumbers and rebuilds the batches after a permanently rejected one', () => {
-  const queue = knownQueue(5);
+  const queue = queueAfterFirstBatch(5);
   for (let i = 0; i < 4; i++) fill(queue, 5);
   const [a, b, c] = [send(queue), send(queue), send(queue)];
   queue.complete(a);
   queue.drop(b);
-  assert.equal(queue.sendable(100, false), null, 'c is still in flight');
-  queue.giveBack(c, 0, false);
+  assert.equal(queue.peekSendable(100, false), null, 'c is still in flight');
+  queue.requeue(c, 0, false);
   assert.equal(c.baseSequence, 10);
   assert.equal(c.bytes, null);
   assert.equal(send(queue).baseSequence, 10);
@@ -126,7 +126,7 @@ test('reuses the sequence of a batch that is dropped before it is sent', () => {
   const queue = newQueue();
   fill(queue, 5);
   fill(queue, 5);
-  const head = queue.sendable(0, false) as Batch;
+  const head = queue.peekSendable(0, false) as Batch;
   queue.prepareHead(head, true);
   queue.drop(head);
   assert.equal(send(queue).baseSequence, 0);
@@ -137,12 +137,12 @@ test('does not reuse the sequence of a dropped batch with an unknown outcome unt
   fill(queue, 5);
   fill(queue, 5);
   const a = send(queue);
-  queue.giveBack(a, 0, true);
-  assert.deepEqual(queue.uncertain(), [a]);
+  queue.requeue(a, 0, true);
+  assert.deepEqual(queue.batchesWithUnknownOutcome(), [a]);
   queue.drop(a);
   const b = send(queue);
   assert.equal(b.baseSequence, 5);
-  queue.giveBack(b, 0, false);
-  queue.restartSequences();
+  queue.requeue(b, 0, false);
+  queue.resetSequences();
   assert.equal(send(queue).baseSequence, 0);
 });

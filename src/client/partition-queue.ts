@@ -21,7 +21,7 @@ import { addToSequence } from '../records/batch.ts';
 import type { RecordInput } from '../records/builder.ts';
 
 /** Called once per record. `offset` is -1 if the broker did not report it (acks=0, or an old duplicate). */
-export type RecordDone<E> = (error: E | null, offset: number, timestampMs: number) => void;
+export type RecordCallback<E> = (error: E | null, offset: number, timestampMs: number) => void;
 
 /** Records that are sent as one record batch. */
 export class ProducerBatch<E> {
@@ -30,7 +30,7 @@ export class ProducerBatch<E> {
   /** When the first record was added, on the monotonic clock. */
   readonly createdMs: number;
   readonly records: RecordInput[] = [];
-  readonly dones: RecordDone<E>[] = [];
+  readonly callbacks: RecordCallback<E>[] = [];
   /** Upper bound on the encoded size. */
   sizeBytes = 0;
   /** The encoded batch, or null if it needs to be built or rebuilt. */
@@ -63,15 +63,15 @@ export class PartitionQueue<E> {
   readonly partition: number;
   readonly #limits: QueueLimits;
   /** In creation order. Only the last batch may be open. */
-  #waiting: ProducerBatch<E>[] = [];
+  #queued: ProducerBatch<E>[] = [];
   /** In send order, which is also creation order. */
   #inFlight: ProducerBatch<E>[] = [];
-  #open: ProducerBatch<E> | null = null;
+  #openBatch: ProducerBatch<E> | null = null;
   #nextOrdinal = 0;
   #nextSequence = 0;
   #draining = false;
   /** The earliest batch that was permanently rejected since the last drain. */
-  #refused: { readonly ordinal: number; readonly baseSequence: number } | null = null;
+  #rejected: { readonly ordinal: number; readonly baseSequence: number } | null = null;
 
   constructor(topic: string, partition: number, limits: QueueLimits) {
     this.topic = topic;
@@ -81,38 +81,38 @@ export class PartitionQueue<E> {
 
   /** The number of queued and in-flight batches. */
   get size(): number {
-    return this.#waiting.length + this.#inFlight.length;
+    return this.#queued.length + this.#inFlight.length;
   }
 
   /** The oldest batch that is not in flight. */
   get head(): ProducerBatch<E> | undefined {
-    return this.#waiting[0];
+    return this.#queued[0];
   }
 
   /**
    * Appends a record of at most `sizeBytes` to the open batch, starting a new batch if necessary.
    * @returns whether the previous batch was closed to make room.
    */
-  append(record: RecordInput, sizeBytes: number, nowMs: number, done: RecordDone<E>): boolean {
-    let batch = this.#open;
-    const closes = batch !== null && batch.sizeBytes + sizeBytes > this.#limits.batchBytes;
-    if (batch === null || closes) {
+  append(record: RecordInput, sizeBytes: number, nowMs: number, done: RecordCallback<E>): boolean {
+    let batch = this.#openBatch;
+    const isFull = batch !== null && batch.sizeBytes + sizeBytes > this.#limits.batchBytes;
+    if (batch === null || isFull) {
       batch = new ProducerBatch(this.#nextOrdinal++, nowMs);
-      this.#open = batch;
-      this.#waiting.push(batch);
+      this.#openBatch = batch;
+      this.#queued.push(batch);
     }
     batch.records.push(record);
-    batch.dones.push(done);
+    batch.callbacks.push(done);
     batch.sizeBytes += sizeBytes;
-    return closes;
+    return isFull;
   }
 
   /**
    * Returns the head batch without removing it if it can be sent now, otherwise null.
    * @param flushing whether to ignore `lingerMs`.
    */
-  sendable(nowMs: number, flushing: boolean): ProducerBatch<E> | null {
-    const batch = this.#waiting[0];
+  peekSendable(nowMs: number, flushing: boolean): ProducerBatch<E> | null {
+    const batch = this.#queued[0];
     if (batch === undefined || this.#draining || this.#inFlight.length >= this.#limits.maxInFlight)
       return null;
     if (this.#inFlight.some((sent) => sent.outcomeUnknown || sent.baseSequence === 0)) return null;
@@ -121,8 +121,8 @@ export class PartitionQueue<E> {
 
   /** Returns the earliest monotonic time at which a queued batch may be sent. */
   readyAtMs(batch: ProducerBatch<E>, flushing: boolean): number {
-    const lingers = batch === this.#open && !flushing && batch.sizeBytes < this.#limits.batchBytes;
-    return Math.max(batch.retryAtMs, lingers ? batch.createdMs + this.#limits.lingerMs : 0);
+    const isLingering = batch === this.#openBatch && !flushing && batch.sizeBytes < this.#limits.batchBytes;
+    return Math.max(batch.retryAtMs, isLingering ? batch.createdMs + this.#limits.lingerMs : 0);
   }
 
   /**
@@ -130,8 +130,8 @@ export class PartitionQueue<E> {
    * building it.
    */
   prepareHead(batch: ProducerBatch<E>, withSequence: boolean): void {
-    assert(batch === this.#waiting[0], 'batches must be sent in order');
-    if (this.#open === batch) this.#open = null;
+    assert(batch === this.#queued[0], 'batches must be sent in order');
+    if (this.#openBatch === batch) this.#openBatch = null;
     if (!withSequence || batch.baseSequence >= 0) return;
     batch.baseSequence = this.#nextSequence;
     this.#nextSequence = addToSequence(this.#nextSequence, batch.records.length);
@@ -139,7 +139,7 @@ export class PartitionQueue<E> {
 
   /** Moves the head batch, which must be prepared and built, to the in-flight list. */
   takeHead(): ProducerBatch<E> {
-    const batch = this.#waiting.shift();
+    const batch = this.#queued.shift();
     assert(batch !== undefined && batch.bytes !== null, 'a batch must be built before it is sent');
     batch.attempts++;
     this.#inFlight.push(batch);
@@ -148,19 +148,19 @@ export class PartitionQueue<E> {
 
   /** Removes an acknowledged batch. */
   complete(batch: ProducerBatch<E>): void {
-    this.#land(batch);
-    this.#afterLanding();
+    this.#removeInFlight(batch);
+    this.#maybeFinishDraining();
   }
 
   /** Requeues an in-flight batch for a retry no earlier than `retryAtMs`. */
-  giveBack(batch: ProducerBatch<E>, retryAtMs: number, outcomeUnknown: boolean): void {
-    this.#land(batch);
+  requeue(batch: ProducerBatch<E>, retryAtMs: number, outcomeUnknown: boolean): void {
+    this.#removeInFlight(batch);
     batch.retryAtMs = retryAtMs;
     batch.outcomeUnknown ||= outcomeUnknown;
-    const place = this.#waiting.findIndex((other) => other.ordinal > batch.ordinal);
-    this.#waiting.splice(place < 0 ? this.#waiting.length : place, 0, batch);
+    const index = this.#queued.findIndex((other) => other.ordinal > batch.ordinal);
+    this.#queued.splice(index < 0 ? this.#queued.length : index, 0, batch);
     this.#draining = true;
-    this.#afterLanding();
+    this.#maybeFinishDraining();
   }
 
   /**
@@ -168,14 +168,14 @@ export class PartitionQueue<E> {
    * may have appended it.
    */
   drop(batch: ProducerBatch<E>): void {
-    if (this.#inFlight.includes(batch)) this.#land(batch);
-    else this.#waiting = this.#waiting.filter((other) => other !== batch);
-    if (this.#open === batch) this.#open = null;
+    if (this.#inFlight.includes(batch)) this.#removeInFlight(batch);
+    else this.#queued = this.#queued.filter((other) => other !== batch);
+    if (this.#openBatch === batch) this.#openBatch = null;
     if (batch.baseSequence >= 0 && !batch.outcomeUnknown) {
-      if (this.#refused === null || batch.ordinal < this.#refused.ordinal) this.#refused = batch;
+      if (this.#rejected === null || batch.ordinal < this.#rejected.ordinal) this.#rejected = batch;
       this.#draining = true;
     }
-    this.#afterLanding();
+    this.#maybeFinishDraining();
   }
 
   /**
@@ -183,9 +183,9 @@ export class PartitionQueue<E> {
    * broker.
    */
   hasGapBefore(batch: ProducerBatch<E>): boolean {
-    const earlier = (other: { readonly ordinal: number }) => other.ordinal < batch.ordinal;
-    if (this.#refused !== null && earlier(this.#refused)) return true;
-    return this.#inFlight.some(earlier) || this.#waiting.some(earlier);
+    const isEarlier = (other: { readonly ordinal: number }) => other.ordinal < batch.ordinal;
+    if (this.#rejected !== null && isEarlier(this.#rejected)) return true;
+    return this.#inFlight.some(isEarlier) || this.#queued.some(isEarlier);
   }
 
   isInFlight(batch: ProducerBatch<E>): boolean {
@@ -193,46 +193,46 @@ export class PartitionQueue<E> {
   }
 
   /** Returns the queued batches that the broker may already have appended. */
-  uncertain(): ProducerBatch<E>[] {
-    return this.#waiting.filter((batch) => batch.outcomeUnknown);
+  batchesWithUnknownOutcome(): ProducerBatch<E>[] {
+    return this.#queued.filter((batch) => batch.outcomeUnknown);
   }
 
   /** Returns all batches, starting with those in flight. */
   all(): ProducerBatch<E>[] {
-    return [...this.#inFlight, ...this.#waiting];
+    return [...this.#inFlight, ...this.#queued];
   }
 
   /** Resets the sequence to 0 for a new producer ID. No batch may be in flight. */
-  restartSequences(): void {
+  resetSequences(): void {
     assert(this.#inFlight.length === 0, 'cannot reset sequences while batches are in flight');
-    for (const batch of this.#waiting) {
+    for (const batch of this.#queued) {
       batch.baseSequence = -1;
       batch.bytes = null;
     }
     this.#nextSequence = 0;
-    this.#refused = null;
+    this.#rejected = null;
     this.#draining = false;
   }
 
-  #land(batch: ProducerBatch<E>): void {
-    const place = this.#inFlight.indexOf(batch);
-    assert(place >= 0, 'batch is not in flight');
-    this.#inFlight.splice(place, 1);
+  #removeInFlight(batch: ProducerBatch<E>): void {
+    const index = this.#inFlight.indexOf(batch);
+    assert(index >= 0, 'batch is not in flight');
+    this.#inFlight.splice(index, 1);
   }
 
   /**
    * Ends draining once nothing is in flight, and renumbers the batches after a rejected one to close the gap.
    */
-  #afterLanding(): void {
+  #maybeFinishDraining(): void {
     if (!this.#draining || this.#inFlight.length > 0) return;
     this.#draining = false;
-    const refused = this.#refused;
-    if (refused === null) return;
-    this.#refused = null;
-    let sequence = refused.baseSequence;
-    for (const batch of this.#waiting) {
+    const rejected = this.#rejected;
+    if (rejected === null) return;
+    this.#rejected = null;
+    let sequence = rejected.baseSequence;
+    for (const batch of this.#queued) {
       if (batch.baseSequence < 0) break;
-      if (batch.ordinal > refused.ordinal) {
+      if (batch.ordinal > rejected.ordinal) {
         batch.baseSequence = sequence;
         batch.bytes = null;
         sequence = addToSequence(sequence, batch.records.length);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../base/random.ts';
-import { murmur2, partitionOfKey, StickyPartitioner } from './partitioner.ts';
+import { murmur2, partitionForKey, StickyPartitioner } from './partitioner.ts';
 
 /** Generated with Kafka's `Utils.murmur2`: key, hash, and partition out of ten. */
-const KNOWN: readonly (readonly [string, number, number])[] = [
+const TEST_VECTORS: readonly (readonly [string, number, number])[] = [
   ['', 275646681, 1],
   ['a', -1563381124, 4],
   ['ab', 316155434, 4],
@@ -16,9 +16,9 @@ const KNOWN: readonly (readonly [string, number, number])[] = [
 ];
 
 test("hashes keys to the same partitions as Kafka's default partitioner", () => {
-  for (const [text, hash, partition] of KNOWN) {
+  for (const [text, hash, partition] of TEST_VECTORS) {
     assert.equal(murmur2(Buffer.from(text)), hash, text);
-    assert.equal(partitionOfKey(Buffer.from(text), 10), partition, text);
+    assert.equal(partitionForKey(Buffer.from(text), 10), partition, text);
   }
 });
 

@@ -5,16 +5,16 @@ const M = 0x5bd1e995;
 
 /** The murmur2 variant that Kafka clients use to hash keys. Returns a signed 32-bit integer. */
 export function murmur2(data: Buffer): number {
-  const wholeBytes = data.length & ~3;
+  const alignedBytes = data.length & ~3;
   let hash = SEED ^ data.length;
-  for (let i = 0; i < wholeBytes; i += 4) {
+  for (let i = 0; i < alignedBytes; i += 4) {
     let k = Math.imul(data.readInt32LE(i), M);
     k ^= k >>> 24;
     hash = Math.imul(hash, M) ^ Math.imul(k, M);
   }
-  const tailBytes = data.length - wholeBytes;
+  const tailBytes = data.length - alignedBytes;
   if (tailBytes > 0) {
-    hash ^= data.readUIntLE(wholeBytes, tailBytes);
+    hash ^= data.readUIntLE(alignedBytes, tailBytes);
     hash = Math.imul(hash, M);
   }
   hash ^= hash >>> 13;
@@ -23,7 +23,7 @@ export function murmur2(data: Buffer): number {
 }
 
 /** Returns the partition that Kafka's default partitioner chooses for a key. */
-export function partitionOfKey(key: Buffer, partitionCount: number): number {
+export function partitionForKey(key: Buffer, partitionCount: number): number {
   return (murmur2(key) & 0x7fffffff) % partitionCount;
 }
 

@@ -5,7 +5,7 @@ import { VirtualInternet } from '../../sim/virtual/network.ts';
 import { Random } from '../base/random.ts';
 import { METADATA } from './apis.ts';
 import { ClientError } from './client-error.ts';
-import { PeerLinks } from './peer-links.ts';
+import { PeerConnections } from './peer-links.ts';
 import { UNSECURED } from '../security/peer-security.ts';
 
 test('the setup timeout for an unreachable peer doubles up to its maximum', () => {
@@ -15,13 +15,19 @@ test('the setup timeout for an unreachable peer doubles up to its maximum', () =
   internet.host('b');
   internet.block('a', 'b');
   const security = { ...UNSECURED, setupTimeout: { initialMs: 1000, maxMs: 3000 } };
-  const links = new PeerLinks({ network, clock, clientId: 'test', requestTimeoutMs: 30_000, security });
+  const connections = new PeerConnections({
+    network,
+    clock,
+    clientId: 'test',
+    requestTimeoutMs: 30_000,
+    security,
+  });
   const attempts: [string, number][] = [];
   for (let i = 1; i <= 3; i++) {
     const startMs = clock.monotonicMs();
-    links.send({ host: 'b', port: 9092 }, METADATA, { topics: [] }, {}, (outcome) => {
-      assert.ok(outcome instanceof ClientError);
-      attempts.push([outcome.code, Math.round((clock.monotonicMs() - startMs) / 1000)]);
+    connections.send({ host: 'b', port: 9092 }, METADATA, { topics: [] }, {}, (result) => {
+      assert.ok(result instanceof ClientError);
+      attempts.push([result.code, Math.round((clock.monotonicMs() - startMs) / 1000)]);
     });
     assert.ok(clock.runUntilTrue(() => attempts.length === i));
   }

@@ -10,18 +10,18 @@ import type { PeerSecurity } from '../security/peer-security.ts';
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
 /** Snapshots and the metadata log are fetched in 8 MB chunks, but a single batch may exceed that. */
 const MAX_RESPONSE_BYTES = 32 << 20;
-const MAX_DOUBLINGS = 32;
+const MAX_BACKOFF_EXPONENT = 32;
 
 export interface PeerAddress {
   readonly host: string;
   readonly port: number;
 }
 
-export function isSameAddress(one: PeerAddress, other: PeerAddress | null): boolean {
-  return one.host === other?.host && one.port === other.port;
+export function isSameAddress(address: PeerAddress, other: PeerAddress | null): boolean {
+  return address.host === other?.host && address.port === other.port;
 }
 
-export interface PeerLinksOptions {
+export interface PeerConnectionsOptions {
   readonly network: Network;
   readonly clock: Clock;
   /** Appears in the peer's logs. */
@@ -36,8 +36,8 @@ export interface PeerLinksOptions {
  * A node's outbound connections for one purpose, such as Raft or replica fetching. There is one connection
  * per address, opened on first use and reopened after a disconnect.
  */
-export class PeerLinks {
-  readonly #options: PeerLinksOptions;
+export class PeerConnections {
+  readonly #options: PeerConnectionsOptions;
   readonly #maxResponseBytes: number;
   readonly #budget: ReceiveBudget;
   readonly #connections = new Map<string, Connection>();
@@ -45,7 +45,7 @@ export class PeerLinks {
   readonly #connectFailures = new Map<string, number>();
   #closed = false;
 
-  constructor(options: PeerLinksOptions) {
+  constructor(options: PeerConnectionsOptions) {
     this.#options = options;
     this.#maxResponseBytes = options.maxResponseBytes ?? MAX_RESPONSE_BYTES;
     this.#budget = { maxBytes: Math.max(MAX_BYTES_IN_FLIGHT, this.#maxResponseBytes), usedBytes: 0 };
@@ -68,7 +68,7 @@ export class PeerLinks {
       call,
       () => request,
       options,
-      (outcome) => clock.defer(() => done(outcome)),
+      (result) => clock.defer(() => done(result)),
     );
   }
 
@@ -98,14 +98,14 @@ export class PeerLinks {
     const { setupTimeout } = this.#options.security;
     if (setupTimeout === undefined) return undefined;
     const { initialMs, maxMs } = setupTimeout;
-    const failures = Math.min(this.#connectFailures.get(address) ?? 0, MAX_DOUBLINGS);
+    const failures = Math.min(this.#connectFailures.get(address) ?? 0, MAX_BACKOFF_EXPONENT);
     return Math.min(initialMs * 2 ** failures, maxMs);
   }
 
   #connectionTo({ host, port }: PeerAddress): Connection {
     const address = `${host}:${port}`;
-    const known = this.#connections.get(address);
-    if (known !== undefined && !known.closed) return known;
+    const existing = this.#connections.get(address);
+    if (existing !== undefined && !existing.closed) return existing;
     const connection = new Connection(
       {
         ...this.#options,

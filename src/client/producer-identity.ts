@@ -1,6 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import { INIT_PRODUCER_ID } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
@@ -15,8 +15,8 @@ export class ProducerIdentity {
   producerId = -1;
   producerEpoch = -1;
   /** Why the current ID was invalidated, or null if it is still valid. */
-  #lostBecause: string | null = null;
-  #asking = false;
+  #invalidationReason: string | null = null;
+  #requestInFlight = false;
   readonly #cluster: Cluster;
 
   constructor(cluster: Cluster, idempotent: boolean) {
@@ -26,44 +26,44 @@ export class ProducerIdentity {
 
   /** Whether batches can be built and sent. */
   get usable(): boolean {
-    return !this.idempotent || (this.producerId >= 0 && !this.lost);
+    return !this.idempotent || (this.producerId >= 0 && !this.invalidated);
   }
 
-  get lost(): boolean {
-    return this.#lostBecause !== null;
+  get invalidated(): boolean {
+    return this.#invalidationReason !== null;
   }
 
   /** Invalidates the ID. No new batches are sent until another one is assigned. */
-  lose(because: string): void {
-    this.#lostBecause ??= because;
+  invalidate(reason: string): void {
+    this.#invalidationReason ??= reason;
   }
 
   /** Switches to the given ID and epoch. Pass -1 to clear them. */
-  take(producerId: number, producerEpoch: number): void {
+  assign(producerId: number, producerEpoch: number): void {
     this.producerId = producerId;
     this.producerEpoch = producerEpoch;
-    this.#lostBecause = null;
+    this.#invalidationReason = null;
   }
 
   /** Requests a new ID unless a request is already in flight. `done` receives null on success. */
   acquire(done: (error: ClientError | null) => void): void {
-    if (this.#asking) return;
-    this.#asking = true;
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
     const request = { transactionalId: null, transactionTimeoutMs: 0x7fffffff };
     this.#cluster.send(
       'any',
       INIT_PRODUCER_ID,
       () => request,
       {},
-      (answer) => {
-        this.#asking = false;
-        if (answer instanceof ClientError) {
-          done(answer);
-        } else if (answer.errorCode === ErrorCode.NONE) {
-          this.take(answer.producerId, answer.producerEpoch);
+      (response) => {
+        this.#requestInFlight = false;
+        if (response instanceof ClientError) {
+          done(response);
+        } else if (response.errorCode === ErrorCode.NONE) {
+          this.assign(response.producerId, response.producerEpoch);
           done(null);
         } else {
-          done(brokerAnswer('InitProducerId', answer.errorCode));
+          done(responseError('InitProducerId', response.errorCode));
         }
       },
     );

@@ -9,9 +9,9 @@ import type { CompressionCodec } from '../io/compute.ts';
 import type { ProduceResponse } from '../protocol/messages/produce.ts';
 import { buildCompressedBatch } from '../records/builder.ts';
 import { PRODUCE } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
-import type { NOT_ANSWERED } from './connection.ts';
+import type { NO_RESPONSE } from './connection.ts';
 import type { PartitionQueue, ProducerBatch } from './partition-queue.ts';
 import type { ProducerIdentity } from './producer-identity.ts';
 import type { TransactionManager } from './transaction-manager.ts';
@@ -29,24 +29,24 @@ export interface SenderSettings {
 }
 
 /** The sender's callbacks into the producer. */
-export interface SenderOwner {
+export interface SenderCallbacks {
   /** Whether open batches should be sent without lingering. */
   isFlushing(): boolean;
   /** Schedules another send pass. */
-  wake(): void;
+  scheduleRun(): void;
   /** Called when a leader of the topic is unknown or has changed. */
-  metadataNeeded(topic: string): void;
+  requestMetadataRefresh(topic: string): void;
   /**
    * Called when a batch is acknowledged or fails. `offset` is its base offset, or -1 if unknown.
    * `logAppendTimeMs` is -1 unless the topic uses LogAppendTime.
    */
-  finished(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void;
+  onBatchComplete(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void;
 }
 
 export type Batch = ProducerBatch<ClientError>;
 export type Queue = PartitionQueue<ClientError>;
 
-interface Sent {
+interface QueuedBatch {
   readonly queue: Queue;
   readonly batch: Batch;
 }
@@ -55,13 +55,13 @@ interface Sent {
  * These errors guarantee that the batch was not appended. Others do not: a leader that is deposed while
  * waiting for replication returns NOT_LEADER_OR_FOLLOWER, and the new leader may or may not have the batch.
  */
-const REFUSED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
+const REJECTED_BEFORE_APPEND: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.CONCURRENT_TRANSACTIONS,
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
 ]);
 
-type Answer = ProduceResponse['responses'][number]['partitionResponses'][number];
+type PartitionResponse = ProduceResponse['responses'][number]['partitionResponses'][number];
 
 export class ProducerSender {
   /** Null unless the producer is transactional. */
@@ -69,23 +69,28 @@ export class ProducerSender {
   readonly #cluster: Cluster;
   readonly #identity: ProducerIdentity;
   readonly #settings: SenderSettings;
-  readonly #owner: SenderOwner;
+  readonly #callbacks: SenderCallbacks;
   /** Queues whose head batch is being compressed. */
   readonly #building = new Set<Queue>();
   /** The number of requests in flight, by broker ID. */
-  readonly #requests = new Map<number, number>();
+  readonly #inFlightByBroker = new Map<number, number>();
 
-  constructor(cluster: Cluster, identity: ProducerIdentity, settings: SenderSettings, owner: SenderOwner) {
+  constructor(
+    cluster: Cluster,
+    identity: ProducerIdentity,
+    settings: SenderSettings,
+    callbacks: SenderCallbacks,
+  ) {
     this.#cluster = cluster;
     this.#identity = identity;
     this.#settings = settings;
-    this.#owner = owner;
+    this.#callbacks = callbacks;
   }
 
   /** The total number of Produce requests in flight. */
-  get requestCount(): number {
+  get inFlightRequestCount(): number {
     let count = 0;
-    for (const requests of this.#requests.values()) count += requests;
+    for (const requests of this.#inFlightByBroker.values()) count += requests;
     return count;
   }
 
@@ -95,22 +100,22 @@ export class ProducerSender {
   }
 
   /** Sends every batch that is ready. The producer identity must be usable. */
-  pump(queues: Iterable<Queue>, nowMs: number): void {
-    const byLeader = new Map<number, Sent[]>();
+  sendReadyBatches(queues: Iterable<Queue>, nowMs: number): void {
+    const byLeader = new Map<number, QueuedBatch[]>();
     for (const queue of queues) {
-      const batch = queue.sendable(nowMs, this.#owner.isFlushing());
+      const batch = queue.peekSendable(nowMs, this.#callbacks.isFlushing());
       if (batch === null || this.#building.has(queue)) continue;
       if (batch.bytes === null) this.#build(queue, batch);
       if (batch.bytes === null) continue;
       const leader = this.#cluster.metadata.leader(queue.topic, queue.partition);
       if (leader < 0) {
-        this.#owner.metadataNeeded(queue.topic);
+        this.#callbacks.requestMetadataRefresh(queue.topic);
         continue;
       }
-      if (this.transactions?.admits(queue.topic, queue.partition) === false) continue;
-      const sent = byLeader.get(leader);
-      if (sent === undefined) byLeader.set(leader, [{ queue, batch }]);
-      else sent.push({ queue, batch });
+      if (this.transactions?.ensurePartitionAdded(queue.topic, queue.partition) === false) continue;
+      const leaderBatches = byLeader.get(leader);
+      if (leaderBatches === undefined) byLeader.set(leader, [{ queue, batch }]);
+      else leaderBatches.push({ queue, batch });
     }
     for (const [leader, ready] of byLeader) this.#sendTo(leader, ready);
   }
@@ -120,8 +125,8 @@ export class ProducerSender {
       const batch = queue.head;
       if (batch === undefined || nowMs < batch.createdMs + this.#settings.deliveryTimeoutMs) return;
       const { topic, partition } = queue;
-      const text = `records for ${topic}-${partition} were not acknowledged within ${this.#settings.deliveryTimeoutMs} ms`;
-      this.#giveUp({ queue, batch }, new ClientError('DELIVERY_TIMEOUT', text));
+      const message = `records for ${topic}-${partition} were not acknowledged within ${this.#settings.deliveryTimeoutMs} ms`;
+      this.#fail({ queue, batch }, new ClientError('DELIVERY_TIMEOUT', message));
     }
   }
 
@@ -132,50 +137,50 @@ export class ProducerSender {
     const transactional = this.transactions !== null;
     const compression = { codec: this.#settings.compression, level: null };
     const input = { records: batch.records, producerId, producerEpoch, baseSequence, transactional };
-    let inline = true;
+    let isSynchronous = true;
     this.#building.add(queue);
     buildCompressedBatch(input, compression, this.#cluster.ports.compute, (error, bytes) => {
       this.#building.delete(queue);
       if (error !== null) {
-        const text = `a batch for ${queue.topic}-${queue.partition} could not be compressed: ${error.message}`;
-        this.#giveUp({ queue, batch }, new ClientError('COMPRESSION_FAILED', text, { cause: error }));
+        const message = `a batch for ${queue.topic}-${queue.partition} could not be compressed: ${error.message}`;
+        this.#fail({ queue, batch }, new ClientError('COMPRESSION_FAILED', message, { cause: error }));
         return;
       }
       // The batch may have been renumbered or dropped during compression.
       if (batch.baseSequence === baseSequence && this.#identity.producerId === producerId)
         batch.bytes = bytes;
-      if (!inline) this.#owner.wake();
+      if (!isSynchronous) this.#callbacks.scheduleRun();
     });
-    inline = false;
+    isSynchronous = false;
   }
 
-  #sendTo(leader: number, ready: Sent[]): void {
+  #sendTo(leader: number, ready: QueuedBatch[]): void {
     let next = 0;
-    while (next < ready.length && (this.#requests.get(leader) ?? 0) < this.#settings.maxInFlight) {
-      const group: Sent[] = [];
+    while (next < ready.length && (this.#inFlightByBroker.get(leader) ?? 0) < this.#settings.maxInFlight) {
+      const group: QueuedBatch[] = [];
       let sizeBytes = 0;
       while (next < ready.length) {
-        const sent = ready[next] as Sent;
+        const entry = ready[next] as QueuedBatch;
         // A synchronous error callback may have closed the producer.
-        if (sent.queue.head !== sent.batch) {
+        if (entry.queue.head !== entry.batch) {
           next++;
           continue;
         }
-        const batchBytes = sent.batch.bytes?.length ?? 0;
+        const batchBytes = entry.batch.bytes?.length ?? 0;
         if (group.length > 0 && sizeBytes + batchBytes > this.#settings.maxRequestBytes) break;
         sizeBytes += batchBytes;
-        group.push(sent);
+        group.push(entry);
         next++;
       }
-      if (group.length > 0) this.#request(leader, group);
+      if (group.length > 0) this.#sendProduceRequest(leader, group);
       // The partition's next batch may already be sendable.
-      this.#owner.wake();
+      this.#callbacks.scheduleRun();
     }
   }
 
-  #request(leader: number, group: readonly Sent[]): void {
+  #sendProduceRequest(leader: number, group: readonly QueuedBatch[]): void {
     for (const { queue } of group) queue.takeHead();
-    this.#requests.set(leader, (this.#requests.get(leader) ?? 0) + 1);
+    this.#inFlightByBroker.set(leader, (this.#inFlightByBroker.get(leader) ?? 0) + 1);
     const { acks } = this.#settings;
     this.#cluster.send(
       leader,
@@ -186,25 +191,25 @@ export class ProducerSender {
         timeoutMs: this.#cluster.requestTimeoutMs,
         topicData: this.#topicData(group),
       }),
-      { answered: acks !== 0, maxVersion: this.#highestVersion(group) },
-      (answer) => {
-        this.#requests.set(leader, (this.#requests.get(leader) ?? 1) - 1);
-        this.#onAnswer(group, answer);
-        this.#owner.wake();
+      { expectsResponse: acks !== 0, maxVersion: this.#maxProduceVersion(group) },
+      (response) => {
+        this.#inFlightByBroker.set(leader, (this.#inFlightByBroker.get(leader) ?? 1) - 1);
+        this.#onResponse(group, response);
+        this.#callbacks.scheduleRun();
       },
     );
   }
 
   /** Produce v13 and later identify topics by ID, so a topic without a known ID needs an older version. */
-  #highestVersion(group: readonly Sent[]): number {
-    const known = group.every(({ queue }) => this.#cluster.metadata.hasTopicId(queue.topic));
+  #maxProduceVersion(group: readonly QueuedBatch[]): number {
+    const hasTopicIds = group.every(({ queue }) => this.#cluster.metadata.hasTopicId(queue.topic));
     return Math.min(
-      known ? Number.POSITIVE_INFINITY : 12,
+      hasTopicIds ? Number.POSITIVE_INFINITY : 12,
       this.transactions?.maxProduceVersion ?? Number.POSITIVE_INFINITY,
     );
   }
 
-  #topicData(group: readonly Sent[]) {
+  #topicData(group: readonly QueuedBatch[]) {
     const topics = new Map<string, { index: number; records: Buffer }[]>();
     for (const { queue, batch } of group) {
       assert(batch.bytes !== null, 'an in-flight batch must be built');
@@ -220,90 +225,97 @@ export class ProducerSender {
     }));
   }
 
-  #onAnswer(group: readonly Sent[], answer: ProduceResponse | ClientError | typeof NOT_ANSWERED): void {
-    const answers = answer === undefined || answer instanceof ClientError ? null : this.#byPartition(answer);
-    for (const sent of group) {
-      const { topic, partition } = sent.queue;
+  #onResponse(
+    group: readonly QueuedBatch[],
+    response: ProduceResponse | ClientError | typeof NO_RESPONSE,
+  ): void {
+    const partitionResponses =
+      response === undefined || response instanceof ClientError ? null : this.#indexByPartition(response);
+    for (const entry of group) {
+      const { topic, partition } = entry.queue;
       // The callback of an earlier batch may have closed the producer.
-      if (!sent.queue.isInFlight(sent.batch)) continue;
-      if (answers === null) {
-        if (answer instanceof ClientError) this.#onFailedRequest(sent, answer);
-        else this.#succeed(sent, -1, -1);
+      if (!entry.queue.isInFlight(entry.batch)) continue;
+      if (partitionResponses === null) {
+        if (response instanceof ClientError) this.#onFailedRequest(entry, response);
+        else this.#complete(entry, -1, -1);
         continue;
       }
-      const partitionAnswer = answers.get(`${topic}-${partition}`);
-      if (partitionAnswer !== undefined) this.#onPartitionAnswer(sent, partitionAnswer);
+      const partitionResponse = partitionResponses.get(`${topic}-${partition}`);
+      if (partitionResponse !== undefined) this.#onPartitionResponse(entry, partitionResponse);
       else
-        this.#giveUp(
-          sent,
+        this.#fail(
+          entry,
           new ClientError('MALFORMED_RESPONSE', `${topic}-${partition} is missing from the Produce response`),
         );
     }
   }
 
-  #byPartition(answer: ProduceResponse): Map<string, Answer> {
-    const answers = new Map<string, Answer>();
-    for (const topic of answer.responses) {
-      const name = topic.name === '' ? this.#cluster.metadata.nameOf(topic.topicId) : topic.name;
-      for (const partition of topic.partitionResponses) answers.set(`${name}-${partition.index}`, partition);
+  #indexByPartition(response: ProduceResponse): Map<string, PartitionResponse> {
+    const partitionResponses = new Map<string, PartitionResponse>();
+    for (const topic of response.responses) {
+      const name = topic.name === '' ? this.#cluster.metadata.topicName(topic.topicId) : topic.name;
+      for (const partition of topic.partitionResponses)
+        partitionResponses.set(`${name}-${partition.index}`, partition);
     }
-    return answers;
+    return partitionResponses;
   }
 
-  #onFailedRequest(sent: Sent, error: ClientError): void {
-    this.#owner.metadataNeeded(sent.queue.topic);
-    if (error.retriable) this.#tryAgain(sent, error.reason !== 'CONNECT_FAILED');
-    else this.#giveUp(sent, error);
+  #onFailedRequest(entry: QueuedBatch, error: ClientError): void {
+    this.#callbacks.requestMetadataRefresh(entry.queue.topic);
+    if (error.retriable) this.#retry(entry, error.reason !== 'CONNECT_FAILED');
+    else this.#fail(entry, error);
   }
 
-  #onPartitionAnswer(sent: Sent, answer: Answer): void {
-    const { queue, batch } = sent;
-    const { errorCode } = answer;
+  #onPartitionResponse(entry: QueuedBatch, response: PartitionResponse): void {
+    const { queue, batch } = entry;
+    const { errorCode } = response;
     if (errorCode === ErrorCode.NONE) {
-      this.#succeed(sent, answer.baseOffset, answer.logAppendTimeMs);
+      this.#complete(entry, response.baseOffset, response.logAppendTimeMs);
       return;
     }
     if (errorCode === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
-      this.#succeed(sent, -1, -1);
+      this.#complete(entry, -1, -1);
       return;
     }
-    if (invalidatesMetadata(errorCode)) this.#owner.metadataNeeded(queue.topic);
+    if (invalidatesMetadata(errorCode)) this.#callbacks.requestMetadataRefresh(queue.topic);
     // A sequence error caused by a known gap is retriable, because the batch will fit once the gap is closed.
-    const knowsGap = queue.hasGapBefore(batch) || this.#identity.lost;
-    if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && knowsGap) || isRetriable(errorCode)) {
-      this.#tryAgain(sent, !REFUSED_BEFORE_APPEND.has(errorCode));
+    const isKnownGap = queue.hasGapBefore(batch) || this.#identity.invalidated;
+    if ((errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && isKnownGap) || isRetriable(errorCode)) {
+      this.#retry(entry, !REJECTED_BEFORE_APPEND.has(errorCode));
       return;
     }
-    if (losesIdentity(errorCode) && this.#identity.idempotent) {
+    if (invalidatesProducerId(errorCode) && this.#identity.idempotent) {
       batch.outcomeUnknown = true;
-      this.#identity.lose(errorName(errorCode));
+      this.#identity.invalidate(errorName(errorCode));
     }
-    const words = [answer.errorMessage, ...answer.recordErrors.map(textOf)].filter(Boolean).join('; ');
-    this.#giveUp(sent, brokerAnswer(`produce to ${queue.topic}-${queue.partition}`, errorCode, words));
+    const detail = [response.errorMessage, ...response.recordErrors.map(formatRecordError)]
+      .filter(Boolean)
+      .join('; ');
+    this.#fail(entry, responseError(`produce to ${queue.topic}-${queue.partition}`, errorCode, detail));
   }
 
-  #tryAgain({ queue, batch }: Sent, outcomeUnknown: boolean): void {
+  #retry({ queue, batch }: QueuedBatch, outcomeUnknown: boolean): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
-    queue.giveBack(batch, nowMs + this.#cluster.retryBackoffMs, outcomeUnknown);
+    queue.requeue(batch, nowMs + this.#cluster.retryBackoffMs, outcomeUnknown);
   }
 
-  #succeed({ queue, batch }: Sent, offset: number, logAppendTimeMs: number): void {
+  #complete({ queue, batch }: QueuedBatch, offset: number, logAppendTimeMs: number): void {
     queue.complete(batch);
-    this.#owner.finished(batch, null, offset, logAppendTimeMs);
+    this.#callbacks.onBatchComplete(batch, null, offset, logAppendTimeMs);
   }
 
   /**
    * Fails a batch. If the broker may have appended it, the next sequence is unknown and a new producer ID is
    * needed.
    */
-  #giveUp({ queue, batch }: Sent, error: ClientError): void {
+  #fail({ queue, batch }: QueuedBatch, error: ClientError): void {
     queue.drop(batch);
-    if (batch.outcomeUnknown && this.#identity.idempotent) this.#identity.lose(error.message);
-    this.#owner.finished(batch, error, -1, -1);
+    if (batch.outcomeUnknown && this.#identity.idempotent) this.#identity.invalidate(error.message);
+    this.#callbacks.onBatchComplete(batch, error, -1, -1);
   }
 }
 
-function losesIdentity(errorCode: ErrorCode): boolean {
+function invalidatesProducerId(errorCode: ErrorCode): boolean {
   return (
     errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER ||
     errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ||
@@ -312,7 +324,7 @@ function losesIdentity(errorCode: ErrorCode): boolean {
   );
 }
 
-function textOf(error: {
+function formatRecordError(error: {
   readonly batchIndex: number;
   readonly batchIndexErrorMessage: string | null;
 }): string {

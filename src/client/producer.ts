@@ -8,12 +8,12 @@ import { ErrorCode, isRetriable } from '../base/errors.ts';
 import type { TimerHandle } from '../io/clock.ts';
 import type { CompressionCodec } from '../io/compute.ts';
 import type { RecordInput } from '../records/builder.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import { type ClientOptions, type ClientPorts, Cluster } from './cluster.ts';
 import type { TopicInfo } from './metadata.ts';
 import { PartitionQueue, type QueueLimits } from './partition-queue.ts';
 import type { GroupMetadata, OffsetToCommit } from './group-member.ts';
-import { partitionOfKey, StickyPartitioner } from './partitioner.ts';
+import { partitionForKey, StickyPartitioner } from './partitioner.ts';
 import { ProducerIdentity } from './producer-identity.ts';
 import { type Batch, ProducerSender, type Queue } from './producer-sender.ts';
 import { TransactionManager } from './transaction-manager.ts';
@@ -40,7 +40,7 @@ export interface ProducerOptions extends ClientOptions {
   /** Defaults to two minutes. */
   readonly deliveryTimeoutMs?: number;
   /** Whether the broker may create missing topics. Defaults to true. */
-  readonly createTopics?: boolean;
+  readonly allowAutoCreateTopics?: boolean;
   /** Enables transactions. A newer producer with the same transactional ID fences this one. */
   readonly transactionalId?: string;
   /** The broker aborts transactions that stay open longer than this. Defaults to one minute, as in Kafka. */
@@ -58,7 +58,7 @@ export interface ProducerRecord {
   readonly timestampMs?: number;
 }
 
-export interface RecordAddress {
+export interface RecordMetadata {
   /** -1 if the broker did not report it (acks=0, or an old duplicate). */
   readonly offset: number;
   /** The record's timestamp in the log. */
@@ -69,7 +69,7 @@ export interface RecordAddress {
  * Called asynchronously, once per record. `error` is null on success. `partition` is -1 if the record failed
  * before it was assigned to one.
  */
-export type DeliveryDone = (
+export type DeliveryCallback = (
   error: ClientError | null,
   offset: number,
   timestampMs: number,
@@ -77,12 +77,12 @@ export type DeliveryDone = (
 ) => void;
 
 /** A record that is waiting for its topic's metadata. */
-interface Unplaced {
+interface PendingRecord {
   readonly record: ProducerRecord;
   readonly input: RecordInput;
   readonly sizeBytes: number;
-  readonly givenMs: number;
-  readonly done: DeliveryDone;
+  readonly createdMs: number;
+  readonly done: DeliveryCallback;
 }
 
 /** Maximum encoded size of a record excluding its key, value and headers. */
@@ -93,25 +93,25 @@ export class Producer {
   readonly #identity: ProducerIdentity;
   readonly #sender: ProducerSender;
   readonly #transactions: TransactionManager | null;
-  readonly #sticky: StickyPartitioner;
+  readonly #stickyPartitioner: StickyPartitioner;
   readonly #limits: QueueLimits;
   readonly #maxBufferedBytes: number;
   readonly #deliveryTimeoutMs: number;
-  readonly #createTopics: boolean;
+  readonly #allowAutoCreateTopics: boolean;
   /** Keyed by `topic-partition`. Queues are never removed, because they track the sequence numbers. */
   readonly #queues = new Map<string, Queue>();
   /** Keyed by topic. */
-  readonly #unplaced = new Map<string, Unplaced[]>();
+  readonly #awaitingMetadata = new Map<string, PendingRecord[]>();
   readonly #staleTopics = new Set<string>();
   #refreshing = false;
   /** End of the backoff for metadata and producer ID requests, on the monotonic clock. */
-  #nextAskMs = 0;
+  #backoffUntilMs = 0;
   #bufferedBytes = 0;
   #outstanding = 0;
   #flushWaiters: (() => void)[] = [];
   #timer: TimerHandle | null = null;
   #timerMs = Number.POSITIVE_INFINITY;
-  #woken = false;
+  #runScheduled = false;
   #closed = false;
 
   constructor(ports: ClientPorts, options: ProducerOptions) {
@@ -129,12 +129,12 @@ export class Producer {
     );
     this.#cluster = new Cluster(ports, options);
     // With acks=0, closing the connection is the only way a broker can signal that it lost leadership.
-    if (acks === 0) this.#cluster.onDisconnected = () => this.#forgetLeaders();
+    if (acks === 0) this.#cluster.onDisconnected = () => this.#invalidateLeaders();
     this.#identity = new ProducerIdentity(this.#cluster, idempotent);
-    this.#sticky = new StickyPartitioner(ports.random);
+    this.#stickyPartitioner = new StickyPartitioner(ports.random);
     this.#maxBufferedBytes = options.maxBufferedBytes ?? 64 * 1024 * 1024;
     this.#deliveryTimeoutMs = options.deliveryTimeoutMs ?? 120_000;
-    this.#createTopics = options.createTopics ?? true;
+    this.#allowAutoCreateTopics = options.allowAutoCreateTopics ?? true;
     this.#limits = {
       batchBytes: options.batchBytes ?? 128 * 1024,
       lingerMs: options.lingerMs ?? 5,
@@ -152,12 +152,13 @@ export class Producer {
       },
       {
         isFlushing: () => this.#flushWaiters.length > 0,
-        wake: () => this.#wake(),
-        metadataNeeded: (topic) => this.#staleTopics.add(topic),
-        finished: (batch, error, offset, timeMs) => this.#finished(batch, error, offset, timeMs),
+        scheduleRun: () => this.#scheduleRun(),
+        requestMetadataRefresh: (topic) => this.#staleTopics.add(topic),
+        onBatchComplete: (batch, error, offset, timeMs) =>
+          this.#onBatchComplete(batch, error, offset, timeMs),
       },
     );
-    this.#transactions = this.#transactionsOf(options);
+    this.#transactions = this.#createTransactionManager(options);
     this.#sender.transactions = this.#transactions;
   }
 
@@ -167,7 +168,7 @@ export class Producer {
   }
 
   /** The buffer space left before `produce` rejects records. */
-  get roomBytes(): number {
+  get availableBytes(): number {
     return this.#maxBufferedBytes - this.#bufferedBytes;
   }
 
@@ -180,36 +181,36 @@ export class Producer {
    * Queues a record. The caller must not modify its buffers until `done` is called. A record that would
    * exceed `maxBufferedBytes` is rejected with `BUFFER_FULL`.
    */
-  produce(record: ProducerRecord, done: DeliveryDone): void {
+  produce(record: ProducerRecord, done: DeliveryCallback): void {
     const input = toInput(record, this.#cluster.ports.clock.wallMs());
     const sizeBytes = sizeOf(input);
-    const refusal = this.#refusal(sizeBytes);
-    if (refusal !== null) {
-      this.#cluster.ports.clock.defer(() => done(refusal, -1, -1, -1));
+    const rejection = this.#rejectionFor(sizeBytes);
+    if (rejection !== null) {
+      this.#cluster.ports.clock.defer(() => done(rejection, -1, -1, -1));
       return;
     }
     this.#bufferedBytes += sizeBytes;
     this.#outstanding++;
-    const givenMs = this.#cluster.ports.clock.monotonicMs();
-    const unplaced: Unplaced = { record, input, sizeBytes, givenMs, done };
+    const createdMs = this.#cluster.ports.clock.monotonicMs();
+    const pending: PendingRecord = { record, input, sizeBytes, createdMs, done };
     const topic = this.#cluster.metadata.topic(record.topic);
-    const waiting = this.#unplaced.get(record.topic);
+    const waiting = this.#awaitingMetadata.get(record.topic);
     if (waiting === undefined && topic !== undefined && isUsable(topic)) {
-      this.#place(unplaced, topic);
+      this.#assignAndAppend(pending, topic);
     } else if (waiting === undefined) {
-      this.#unplaced.set(record.topic, [unplaced]);
+      this.#awaitingMetadata.set(record.topic, [pending]);
       this.#staleTopics.add(record.topic);
     } else {
-      waiting.push(unplaced);
+      waiting.push(pending);
     }
-    this.#wake();
+    this.#scheduleRun();
   }
 
   /**
    * Promise version of `produce`.
    * @throws ClientError if the record is not acknowledged.
    */
-  send(record: ProducerRecord): Promise<RecordAddress> {
+  send(record: ProducerRecord): Promise<RecordMetadata> {
     return new Promise((resolve, reject) => {
       this.produce(record, (error, offset, timestampMs) => {
         if (error === null) resolve({ offset, timestampMs });
@@ -225,7 +226,7 @@ export class Producer {
       return;
     }
     this.#flushWaiters.push(done);
-    this.#wake();
+    this.#scheduleRun();
   }
 
   /** Promise version of `flush`. */
@@ -241,7 +242,7 @@ export class Producer {
    * @throws ClientError
    */
   async begin(): Promise<void> {
-    await this.#transactional().begin();
+    await this.#requireTransactionManager().begin();
   }
 
   /**
@@ -250,7 +251,7 @@ export class Producer {
    * @throws ClientError
    */
   async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
-    await this.#transactional().sendOffsets(offsets, group);
+    await this.#requireTransactionManager().sendOffsets(offsets, group);
   }
 
   /**
@@ -260,7 +261,7 @@ export class Producer {
    * @throws ClientError
    */
   async commit(): Promise<void> {
-    await this.#transactional().commit();
+    await this.#requireTransactionManager().commit();
   }
 
   /**
@@ -268,7 +269,7 @@ export class Producer {
    * @throws ClientError
    */
   async abort(): Promise<void> {
-    await this.#transactional().abort();
+    await this.#requireTransactionManager().abort();
   }
 
   /**
@@ -285,57 +286,59 @@ export class Producer {
     for (const queue of this.#queues.values()) {
       for (const batch of queue.all()) {
         queue.drop(batch);
-        this.#finished(batch, error, -1, -1);
+        this.#onBatchComplete(batch, error, -1, -1);
       }
     }
-    for (const topic of this.#unplaced.keys()) this.#failUnplaced(topic, error);
+    for (const topic of this.#awaitingMetadata.keys()) this.#failAwaitingMetadata(topic, error);
   }
 
-  #transactionsOf(options: ProducerOptions): TransactionManager | null {
+  #createTransactionManager(options: ProducerOptions): TransactionManager | null {
     const { transactionalId, transactionTimeoutMs = 60_000 } = options;
     if (transactionalId === undefined) return null;
     const settings = { transactionalId, transactionTimeoutMs, timeoutMs: this.#deliveryTimeoutMs };
     return new TransactionManager(this.#cluster, this.#identity, settings, {
-      wake: () => this.#wake(),
+      scheduleRun: () => this.#scheduleRun(),
       flushed: () => this.flushed(),
-      restartSequences: () => {
-        for (const queue of this.#queues.values()) queue.restartSequences();
+      resetSequences: () => {
+        for (const queue of this.#queues.values()) queue.resetSequences();
       },
     });
   }
 
-  #transactional(): TransactionManager {
+  #requireTransactionManager(): TransactionManager {
     if (this.#closed) throw new ClientError('CLOSED', 'the producer is closed');
     if (this.#transactions !== null) return this.#transactions;
     throw new ClientError('TRANSACTION_STATE', 'transactions require a producer with a transactionalId');
   }
 
-  #refusal(sizeBytes: number): ClientError | null {
+  #rejectionFor(sizeBytes: number): ClientError | null {
     if (this.#closed) return new ClientError('CLOSED', 'the producer is closed');
-    const refusal = this.#transactions?.refusal ?? null;
-    if (refusal !== null) return refusal;
+    const rejection = this.#transactions?.rejection ?? null;
+    if (rejection !== null) return rejection;
     if (this.#outstanding === 0 || this.#bufferedBytes + sizeBytes <= this.#maxBufferedBytes) return null;
-    const text = `the producer buffer is full: ${this.#bufferedBytes} bytes are awaiting acknowledgment`;
-    const error = new ClientError('BUFFER_FULL', text);
-    this.#transactions?.recordFailed(error);
+    const message = `the producer buffer is full: ${this.#bufferedBytes} bytes are awaiting acknowledgment`;
+    const error = new ClientError('BUFFER_FULL', message);
+    this.#transactions?.onRecordFailed(error);
     return error;
   }
 
-  #place(unplaced: Unplaced, topic: TopicInfo): void {
-    const { record, input, sizeBytes, done } = unplaced;
+  #assignAndAppend(pending: PendingRecord, topic: TopicInfo): void {
+    const { record, input, sizeBytes, done } = pending;
     const count = topic.partitions.length;
-    const sticks = record.partition === undefined && input.key === null;
+    const isSticky = record.partition === undefined && input.key === null;
     let partition = record.partition;
     if (partition === undefined) {
       partition =
-        input.key === null ? this.#sticky.partition(topic.name, count) : partitionOfKey(input.key, count);
+        input.key === null
+          ? this.#stickyPartitioner.partition(topic.name, count)
+          : partitionForKey(input.key, count);
     }
     if (partition < 0 || partition >= count) {
-      const text = `partition ${partition} does not exist: ${topic.name} has partitions 0..${count - 1}`;
-      const error = new ClientError('BROKER_ANSWER', text, {
+      const message = `partition ${partition} does not exist: ${topic.name} has partitions 0..${count - 1}`;
+      const error = new ClientError('BROKER_ANSWER', message, {
         errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       });
-      this.#cluster.ports.clock.defer(() => this.#recordFinished(sizeBytes, done, error));
+      this.#cluster.ports.clock.defer(() => this.#onRecordComplete(sizeBytes, done, error));
       return;
     }
     const key = `${topic.name}-${partition}`;
@@ -344,133 +347,137 @@ export class Producer {
       queue = new PartitionQueue(topic.name, partition, this.#limits);
       this.#queues.set(key, queue);
     }
-    const closed = queue.append(input, sizeBytes, unplaced.givenMs, (error, offset, timestampMs) =>
-      this.#recordFinished(sizeBytes, done, error, { offset, timestampMs, partition }),
+    const closedBatch = queue.append(input, sizeBytes, pending.createdMs, (error, offset, timestampMs) =>
+      this.#onRecordComplete(sizeBytes, done, error, { offset, timestampMs, partition }),
     );
-    if (closed && sticks) this.#sticky.onBatchClosed(topic.name, partition, count);
+    if (closedBatch && isSticky) this.#stickyPartitioner.onBatchClosed(topic.name, partition, count);
   }
 
-  #recordFinished(
+  #onRecordComplete(
     sizeBytes: number,
-    done: DeliveryDone,
+    done: DeliveryCallback,
     error: ClientError | null,
     { offset, timestampMs, partition } = { offset: -1, timestampMs: -1, partition: -1 },
   ): void {
     this.#bufferedBytes -= sizeBytes;
     this.#outstanding--;
-    if (error !== null) this.#transactions?.recordFailed(error);
+    if (error !== null) this.#transactions?.onRecordFailed(error);
     done(error, offset, timestampMs, partition);
   }
 
-  #finished(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void {
-    for (let i = 0; i < batch.dones.length; i++) {
+  #onBatchComplete(batch: Batch, error: ClientError | null, offset: number, logAppendTimeMs: number): void {
+    for (let i = 0; i < batch.callbacks.length; i++) {
       const timestampMs = logAppendTimeMs >= 0 ? logAppendTimeMs : (batch.records[i]?.timestampMs ?? -1);
-      batch.dones[i]?.(error, offset < 0 ? -1 : offset + i, timestampMs);
+      batch.callbacks[i]?.(error, offset < 0 ? -1 : offset + i, timestampMs);
     }
   }
 
-  #failUnplaced(topic: string, error: ClientError): void {
-    const records = this.#unplaced.get(topic) ?? [];
-    this.#unplaced.delete(topic);
-    for (const { sizeBytes, done } of records) this.#recordFinished(sizeBytes, done, error);
+  #failAwaitingMetadata(topic: string, error: ClientError): void {
+    const records = this.#awaitingMetadata.get(topic) ?? [];
+    this.#awaitingMetadata.delete(topic);
+    for (const { sizeBytes, done } of records) this.#onRecordComplete(sizeBytes, done, error);
   }
 
   /** Schedules `#run` for a later event loop iteration, unless it is already scheduled. */
-  #wake(): void {
-    if (this.#woken || this.#closed) return;
-    this.#woken = true;
+  #scheduleRun(): void {
+    if (this.#runScheduled || this.#closed) return;
+    this.#runScheduled = true;
     this.#cluster.ports.clock.defer(() => {
-      this.#woken = false;
+      this.#runScheduled = false;
       if (!this.#closed) this.#run();
     });
   }
 
   #run(): void {
     const nowMs = this.#cluster.ports.clock.monotonicMs();
-    this.#expireUnplaced(nowMs);
+    this.#expireAwaitingMetadata(nowMs);
     this.#refreshIfNeeded(nowMs);
     this.#sender.expire(this.#queues.values(), nowMs);
     this.#dropIfAborted();
-    if (this.#queues.size > 0) this.#renewIdentity(nowMs);
-    if (this.#identity.usable) this.#sender.pump(this.#queues.values(), nowMs);
+    if (this.#queues.size > 0) this.#maybeRequestProducerId(nowMs);
+    if (this.#identity.usable) this.#sender.sendReadyBatches(this.#queues.values(), nowMs);
     if (this.#outstanding === 0) for (const done of this.#flushWaiters.splice(0)) done();
-    this.#arm(nowMs);
+    this.#armTimer(nowMs);
   }
 
   /** Fails all unsent records once the transaction can no longer be committed. */
   #dropIfAborted(): void {
     const reason = this.#transactions?.dropReason ?? null;
     if (reason === null) return;
-    for (const topic of this.#unplaced.keys()) this.#failUnplaced(topic, reason);
+    for (const topic of this.#awaitingMetadata.keys()) this.#failAwaitingMetadata(topic, reason);
     for (const queue of this.#queues.values()) {
       for (const batch of queue.all()) {
         if (queue.isInFlight(batch)) continue;
         queue.drop(batch);
-        this.#finished(batch, reason, -1, -1);
+        this.#onBatchComplete(batch, reason, -1, -1);
       }
     }
   }
 
-  #forgetLeaders(): void {
+  #invalidateLeaders(): void {
     for (const { topic } of this.#queues.values()) this.#staleTopics.add(topic);
-    this.#wake();
+    this.#scheduleRun();
   }
 
-  #expireUnplaced(nowMs: number): void {
-    for (const [topic, records] of this.#unplaced) {
-      while (records.length > 0 && nowMs >= (records[0] as Unplaced).givenMs + this.#deliveryTimeoutMs) {
-        const { sizeBytes, done } = records.shift() as Unplaced;
-        const text = `topic ${topic} could not be found within ${this.#deliveryTimeoutMs} ms`;
-        this.#recordFinished(sizeBytes, done, new ClientError('DELIVERY_TIMEOUT', text));
+  #expireAwaitingMetadata(nowMs: number): void {
+    for (const [topic, records] of this.#awaitingMetadata) {
+      while (
+        records.length > 0 &&
+        nowMs >= (records[0] as PendingRecord).createdMs + this.#deliveryTimeoutMs
+      ) {
+        const { sizeBytes, done } = records.shift() as PendingRecord;
+        const message = `topic ${topic} could not be found within ${this.#deliveryTimeoutMs} ms`;
+        this.#onRecordComplete(sizeBytes, done, new ClientError('DELIVERY_TIMEOUT', message));
       }
-      if (records.length === 0) this.#unplaced.delete(topic);
+      if (records.length === 0) this.#awaitingMetadata.delete(topic);
     }
   }
 
   #refreshIfNeeded(nowMs: number): void {
-    for (const topic of this.#unplaced.keys()) this.#staleTopics.add(topic);
-    if (this.#staleTopics.size === 0 || this.#refreshing || nowMs < this.#nextAskMs) return;
+    for (const topic of this.#awaitingMetadata.keys()) this.#staleTopics.add(topic);
+    if (this.#staleTopics.size === 0 || this.#refreshing || nowMs < this.#backoffUntilMs) return;
     const topics = [...this.#staleTopics];
     this.#staleTopics.clear();
     this.#refreshing = true;
-    this.#cluster.refresh(topics, this.#createTopics, (error) => {
+    this.#cluster.refresh(topics, this.#allowAutoCreateTopics, (error) => {
       this.#refreshing = false;
       if (this.#closed) return;
       this.#backOff();
       for (const topic of topics) {
-        if (error === null) this.#onTopic(topic);
+        if (error === null) this.#onTopicMetadata(topic);
         else if (error.retriable) this.#staleTopics.add(topic);
-        else this.#failUnplaced(topic, error);
+        else this.#failAwaitingMetadata(topic, error);
       }
-      this.#wake();
+      this.#scheduleRun();
     });
   }
 
-  #onTopic(name: string): void {
+  #onTopicMetadata(name: string): void {
     const topic = this.#cluster.metadata.topic(name);
-    if (topic === undefined || !this.#unplaced.has(name)) return;
+    if (topic === undefined || !this.#awaitingMetadata.has(name)) return;
     if (isUsable(topic)) {
-      const records = this.#unplaced.get(name) ?? [];
-      this.#unplaced.delete(name);
-      for (const unplaced of records) this.#place(unplaced, topic);
+      const records = this.#awaitingMetadata.get(name) ?? [];
+      this.#awaitingMetadata.delete(name);
+      for (const pending of records) this.#assignAndAppend(pending, topic);
     } else if (topic.errorCode !== 0 && !isRetriable(topic.errorCode)) {
-      this.#failUnplaced(name, brokerAnswer(`topic ${name}`, topic.errorCode));
+      this.#failAwaitingMetadata(name, responseError(`topic ${name}`, topic.errorCode));
     }
   }
 
   /**
    * Requests a producer ID if there is none, or if it was invalidated and no requests are still in flight.
    */
-  #renewIdentity(nowMs: number): void {
+  #maybeRequestProducerId(nowMs: number): void {
     if (this.#transactions !== null) return;
-    if (this.#identity.usable || this.#sender.requestCount > 0 || nowMs < this.#nextAskMs) return;
-    const wasLost = this.#identity.lost;
+    if (this.#identity.usable || this.#sender.inFlightRequestCount > 0 || nowMs < this.#backoffUntilMs)
+      return;
+    const wasInvalidated = this.#identity.invalidated;
     this.#identity.acquire((error) => {
       if (this.#closed) return;
       if (error !== null) this.#backOff();
-      if (error !== null && !error.retriable) this.#failEverything(error);
-      if (error === null && wasLost) this.#startOver();
-      this.#wake();
+      if (error !== null && !error.retriable) this.#failAllBatches(error);
+      if (error === null && wasInvalidated) this.#onProducerIdReset();
+      this.#scheduleRun();
     });
   }
 
@@ -478,32 +485,32 @@ export class Producer {
    * Switches to a new producer ID. Batches that may have been appended under the old ID fail, because
    * resending them could create duplicates.
    */
-  #startOver(): void {
+  #onProducerIdReset(): void {
     for (const queue of this.#queues.values()) {
-      for (const batch of queue.uncertain()) {
+      for (const batch of queue.batchesWithUnknownOutcome()) {
         queue.drop(batch);
-        const text = `records for ${queue.topic}-${queue.partition} may or may not have been written`;
-        this.#finished(batch, new ClientError('DELIVERY_TIMEOUT', text), -1, -1);
+        const message = `records for ${queue.topic}-${queue.partition} may or may not have been written`;
+        this.#onBatchComplete(batch, new ClientError('DELIVERY_TIMEOUT', message), -1, -1);
       }
-      queue.restartSequences();
+      queue.resetSequences();
     }
   }
 
-  #failEverything(error: ClientError): void {
+  #failAllBatches(error: ClientError): void {
     for (const queue of this.#queues.values()) {
       for (const batch of queue.all()) {
         queue.drop(batch);
-        this.#finished(batch, error, -1, -1);
+        this.#onBatchComplete(batch, error, -1, -1);
       }
     }
   }
 
   #backOff(): void {
-    this.#nextAskMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
+    this.#backoffUntilMs = this.#cluster.ports.clock.monotonicMs() + this.#cluster.retryBackoffMs;
   }
 
   /** Schedules `#run` for the earliest deadline. */
-  #arm(nowMs: number): void {
+  #armTimer(nowMs: number): void {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const queue of this.#queues.values()) {
       const head = queue.head;
@@ -513,12 +520,13 @@ export class Producer {
       if (readyMs > nowMs) nextMs = Math.min(nextMs, readyMs);
       nextMs = Math.min(nextMs, head.createdMs + this.#deliveryTimeoutMs);
     }
-    for (const records of this.#unplaced.values()) {
-      nextMs = Math.min(nextMs, (records[0]?.givenMs ?? nowMs) + this.#deliveryTimeoutMs);
+    for (const records of this.#awaitingMetadata.values()) {
+      nextMs = Math.min(nextMs, (records[0]?.createdMs ?? nowMs) + this.#deliveryTimeoutMs);
     }
     // Leaders found missing in this run are requested in the next one.
-    if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#nextAskMs);
-    if (!this.#identity.usable && this.#nextAskMs > nowMs) nextMs = Math.min(nextMs, this.#nextAskMs);
+    if (this.#staleTopics.size > 0 && !this.#refreshing) nextMs = Math.min(nextMs, this.#backoffUntilMs);
+    if (!this.#identity.usable && this.#backoffUntilMs > nowMs)
+      nextMs = Math.min(nextMs, this.#backoffUntilMs);
     if (nextMs === this.#timerMs && this.#timer !== null) return;
     if (this.#timer !== null) this.#cluster.ports.clock.cancel(this.#timer);
     this.#timer = null;
@@ -526,7 +534,7 @@ export class Producer {
     if (nextMs === Number.POSITIVE_INFINITY) return;
     this.#timer = this.#cluster.ports.clock.schedule(nextMs, () => {
       this.#timer = null;
-      this.#wake();
+      this.#scheduleRun();
     });
   }
 }

@@ -6,13 +6,13 @@ import { DescribeQuorumRequest, DescribeQuorumResponse } from '../protocol/messa
 import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '../protocol/messages/remove-raft-voter.ts';
 import { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../protocol/messages/unregister-broker.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer, type ClientError } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError, type ClientError } from './client-error.ts';
 
-const DESCRIBE_QUORUM = callOf(DescribeQuorumRequest, DescribeQuorumResponse);
-const ADD_RAFT_VOTER = callOf(AddRaftVoterRequest, AddRaftVoterResponse);
-const REMOVE_RAFT_VOTER = callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
-const UNREGISTER_BROKER = callOf(UnregisterBrokerRequest, UnregisterBrokerResponse);
+const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
+const ADD_RAFT_VOTER = defineCall(AddRaftVoterRequest, AddRaftVoterResponse);
+const REMOVE_RAFT_VOTER = defineCall(RemoveRaftVoterRequest, RemoveRaftVoterResponse);
+const UNREGISTER_BROKER = defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse);
 
 export const METADATA_TOPIC = '__cluster_metadata';
 /** How long the leader waits for a new voter before responding with a timeout. */
@@ -47,23 +47,24 @@ export interface QuorumDescription {
  */
 export async function describeQuorum(admin: Admin): Promise<QuorumDescription> {
   const topics = [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }];
-  const answer = await admin.requestController(DESCRIBE_QUORUM, () => ({ topics }), quorumError);
-  const partition = answer.topics[0]?.partitions[0];
+  const response = await admin.requestController(DESCRIBE_QUORUM, () => ({ topics }), quorumError);
+  const partition = response.topics[0]?.partitions[0];
   assert(partition !== undefined, 'a successful response must contain the partition');
   const { leaderId, leaderEpoch, highWatermark, currentVoters, observers } = partition;
-  const end = currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? highWatermark;
-  const listeners = new Map(answer.nodes.map((node) => [node.nodeId, node.listeners]));
+  const leaderEndOffset =
+    currentVoters.find(({ replicaId }) => replicaId === leaderId)?.logEndOffset ?? highWatermark;
+  const listeners = new Map(response.nodes.map((node) => [node.nodeId, node.listeners]));
   type Replica = (typeof currentVoters)[number];
   const byId = (a: Replica, b: Replica) => a.replicaId - b.replicaId;
-  const time = (timestamp: number) => (timestamp < 0 ? null : timestamp);
-  const described = (replica: Replica, role: QuorumReplica['role']) => ({
+  const timestampOrNull = (timestamp: number) => (timestamp < 0 ? null : timestamp);
+  const toQuorumReplica = (replica: Replica, role: QuorumReplica['role']) => ({
     nodeId: replica.replicaId,
     directoryId: replica.replicaDirectoryId,
     role,
     logEndOffset: replica.logEndOffset,
-    lag: Math.max(0, end - replica.logEndOffset),
-    lastFetchMs: time(replica.lastFetchTimestamp),
-    lastCaughtUpMs: time(replica.lastCaughtUpTimestamp),
+    lag: Math.max(0, leaderEndOffset - replica.logEndOffset),
+    lastFetchMs: timestampOrNull(replica.lastFetchTimestamp),
+    lastCaughtUpMs: timestampOrNull(replica.lastCaughtUpTimestamp),
     endpoints: (listeners.get(replica.replicaId) ?? []).map(formatEndpoint),
   });
   return {
@@ -73,17 +74,17 @@ export async function describeQuorum(admin: Admin): Promise<QuorumDescription> {
     replicas: [
       ...[...currentVoters]
         .sort(byId)
-        .map((one) => described(one, one.replicaId === leaderId ? 'leader' : 'follower')),
-      ...[...observers].sort(byId).map((one) => described(one, 'observer')),
+        .map((replica) => toQuorumReplica(replica, replica.replicaId === leaderId ? 'leader' : 'follower')),
+      ...[...observers].sort(byId).map((replica) => toQuorumReplica(replica, 'observer')),
     ],
   };
 }
 
-function quorumError(answer: DescribeQuorumResponse): ClientError | null {
-  const partition = answer.topics[0]?.partitions[0];
-  const errorCode = answer.errorCode === ErrorCode.NONE ? partition?.errorCode : answer.errorCode;
-  const detail = answer.errorMessage ?? partition?.errorMessage;
-  return answerError('describe the quorum', errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR, detail);
+function quorumError(response: DescribeQuorumResponse): ClientError | null {
+  const partition = response.topics[0]?.partitions[0];
+  const errorCode = response.errorCode === ErrorCode.NONE ? partition?.errorCode : response.errorCode;
+  const detail = response.errorMessage ?? partition?.errorMessage;
+  return errorOrNull('describe the quorum', errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR, detail);
 }
 
 /** A controller's listener name and address. */
@@ -101,9 +102,9 @@ export function formatEndpoint({ name, host, port }: ControllerEndpoint): string
 /** The inverse of `formatEndpoint`. Returns null for invalid input. */
 export function parseEndpoint(text: string): ControllerEndpoint | null {
   const match = /^([\w.-]+):\/\/(?:\[([^\]]+)\]|([^:[\]/]+)):(\d{1,5})$/.exec(text.trim());
-  const [, name = '', inBrackets, plain = '', port] = match ?? [];
-  const isPort = Number(port) >= 1 && Number(port) <= 65_535;
-  return isPort ? { name, host: inBrackets ?? plain, port: Number(port) } : null;
+  const [, name = '', ipv6Host, plainHost = '', port] = match ?? [];
+  const isValidPort = Number(port) >= 1 && Number(port) <= 65_535;
+  return isValidPort ? { name, host: ipv6Host ?? plainHost, port: Number(port) } : null;
 }
 
 /** Identifies a voter. The metadata directory ID distinguishes controllers that reuse a node ID. */
@@ -132,7 +133,7 @@ export async function addVoter(
       voterDirectoryId: directoryId,
       listeners: endpoints,
     }),
-    changeError(`add controller ${nodeId}`, ErrorCode.DUPLICATE_VOTER),
+    changeErrorExtractor(`add controller ${nodeId}`, ErrorCode.DUPLICATE_VOTER),
   );
 }
 
@@ -144,7 +145,7 @@ export async function removeVoter(admin: Admin, { nodeId, directoryId }: VoterKe
   await admin.requestController(
     REMOVE_RAFT_VOTER,
     () => ({ clusterId: null, voterId: nodeId, voterDirectoryId: directoryId }),
-    changeError(`remove controller ${nodeId}`, ErrorCode.VOTER_NOT_FOUND),
+    changeErrorExtractor(`remove controller ${nodeId}`, ErrorCode.VOTER_NOT_FOUND),
   );
 }
 
@@ -156,11 +157,11 @@ export async function unregisterBroker(admin: Admin, brokerId: number): Promise<
   await admin.requestController(
     UNREGISTER_BROKER,
     () => ({ brokerId }),
-    changeError(`unregister broker ${brokerId}`, ErrorCode.BROKER_ID_NOT_REGISTERED),
+    changeErrorExtractor(`unregister broker ${brokerId}`, ErrorCode.BROKER_ID_NOT_REGISTERED),
   );
 }
 
-interface Answer {
+interface ErrorResponse {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
@@ -169,14 +170,19 @@ interface Answer {
  * Returns an error extractor for a non-idempotent change. An earlier attempt may have succeeded, so
  * `alreadyApplied` is treated as success on retries.
  */
-function changeError(what: string, whenDone: ErrorCode): (answer: Answer) => ClientError | null {
-  let tries = 0;
+function changeErrorExtractor(
+  operation: string,
+  alreadyApplied: ErrorCode,
+): (response: ErrorResponse) => ClientError | null {
+  let attempts = 0;
   return ({ errorCode, errorMessage }) => {
-    tries++;
-    return errorCode === whenDone && tries > 1 ? null : answerError(what, errorCode, errorMessage);
+    attempts++;
+    return errorCode === alreadyApplied && attempts > 1
+      ? null
+      : errorOrNull(operation, errorCode, errorMessage);
   };
 }
 
-function answerError(what: string, errorCode: ErrorCode, detail?: string | null): ClientError | null {
-  return errorCode === ErrorCode.NONE ? null : brokerAnswer(what, errorCode, detail);
+function errorOrNull(operation: string, errorCode: ErrorCode, detail?: string | null): ClientError | null {
+  return errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode, detail);
 }

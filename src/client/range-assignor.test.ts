@@ -23,14 +23,14 @@ test('assigns contiguous ranges in member order, with static members first', () 
       ['u', 3],
     ]),
   );
-  const text = (id: string) =>
+  const formatAssignment = (id: string) =>
     assigned
       .get(id)
       ?.map(({ topic, partition }) => `${topic}${partition}`)
       .join(' ');
-  assert.equal(text('z'), 't0 t1 u0 u1');
-  assert.equal(text('a'), 't2');
-  assert.equal(text('b'), 't3 u2');
+  assert.equal(formatAssignment('z'), 't0 t1 u0 u1');
+  assert.equal(formatAssignment('a'), 't2');
+  assert.equal(formatAssignment('b'), 't3 u2');
 });
 
 test('assigns every subscribed partition to exactly one of its subscribers', () => {
@@ -44,7 +44,7 @@ test('assigns every subscribed partition to exactly one of its subscribers', () 
   );
   fc.assert(
     fc.property(members, fc.nat(9), fc.nat(9), (all, t, u) => {
-      const unique = [...new Map(all.map((one) => [one.memberId, one])).values()];
+      const unique = [...new Map(all.map((entry) => [entry.memberId, entry])).values()];
       const counts = new Map([
         ['t', t],
         ['u', u],
@@ -53,16 +53,18 @@ test('assigns every subscribed partition to exactly one of its subscribers', () 
       for (const [memberId, partitions] of assignRange(unique, counts)) {
         for (const { topic, partition } of partitions) {
           assert.ok(
-            unique.some((one) => one.memberId === memberId && one.topics.some((name) => name === topic)),
+            unique.some(
+              (entry) => entry.memberId === memberId && entry.topics.some((name) => name === topic),
+            ),
           );
           assert.ok(!owners.has(`${topic}${partition}`));
           owners.set(`${topic}${partition}`, memberId);
         }
       }
       for (const [topic, count] of counts) {
-        const wanted = unique.some(({ topics }) => topics.some((name) => name === topic));
+        const isSubscribed = unique.some(({ topics }) => topics.some((name) => name === topic));
         const owned = [...owners.keys()].filter((key) => key.startsWith(topic)).length;
-        assert.equal(owned, wanted ? count : 0);
+        assert.equal(owned, isSubscribed ? count : 0);
       }
     }),
   );

@@ -18,23 +18,23 @@ export function assignRange(
   members: readonly Subscriber[],
   partitionCounts: ReadonlyMap<string, number>,
 ): Map<string, TopicPartition[]> {
-  const ordered = [...members].sort(byRank);
-  const assigned = new Map(ordered.map(({ memberId }) => [memberId, [] as TopicPartition[]]));
+  const ordered = [...members].sort(compareMembers);
+  const assignments = new Map(ordered.map(({ memberId }) => [memberId, [] as TopicPartition[]]));
   for (const topic of new Set(ordered.flatMap(({ topics }) => topics))) {
     const subscribers = ordered.filter(({ topics }) => topics.includes(topic));
     const count = partitionCounts.get(topic) ?? 0;
-    const each = Math.floor(count / subscribers.length);
-    const withOneMore = count % subscribers.length;
+    const perMember = Math.floor(count / subscribers.length);
+    const remainder = count % subscribers.length;
     let next = 0;
     for (const [rank, { memberId }] of subscribers.entries()) {
-      const end = next + each + (rank < withOneMore ? 1 : 0);
-      for (; next < end; next++) assigned.get(memberId)?.push({ topic, partition: next });
+      const end = next + perMember + (rank < remainder ? 1 : 0);
+      for (; next < end; next++) assignments.get(memberId)?.push({ topic, partition: next });
     }
   }
-  return assigned;
+  return assignments;
 }
 
-function byRank(a: Subscriber, b: Subscriber): number {
+function compareMembers(a: Subscriber, b: Subscriber): number {
   if ((a.instanceId === null) !== (b.instanceId === null)) return a.instanceId === null ? 1 : -1;
   const [left, right] = [a.instanceId ?? a.memberId, b.instanceId ?? b.memberId];
   return left < right ? -1 : left > right ? 1 : 0;

@@ -13,21 +13,24 @@ function metadataWith(nodeIds: readonly number[]): MetadataCache {
 test('uses a preferred replica until it expires, fails or leaves the cluster', () => {
   const metadata = metadataWith([1, 2]);
   const source = new ReadSource(6_000);
-  const nodeAt = (nowMs: number) => source.nodeOf('t', 0, metadata, nowMs);
+  const nodeAt = (nowMs: number) => source.selectNode('t', 0, metadata, nowMs);
   assert.equal(nodeAt(0), -1, 'the topic has no leader');
-  source.moveTo(2);
+  source.setPreferredReplica(2);
   assert.equal(nodeAt(99_999), 2, 'the replica does not expire before the first fetch');
-  source.fetches(-5_900);
-  source.fetches(50);
+  source.onFetch(-5_900);
+  source.onFetch(50);
   assert.deepEqual([nodeAt(99), nodeAt(100)], [2, -1]);
-  assert.equal(source.mayMove(100), true);
+  assert.equal(source.canUsePreferredReplica(100), true);
 
-  source.moveTo(2);
-  assert.equal(source.failed(150), true);
+  source.setPreferredReplica(2);
+  assert.equal(source.fallBackToLeader(150), true);
   assert.equal(nodeAt(150), -1);
-  assert.equal(source.failed(150), false, "the second failure is the leader's");
-  assert.deepEqual([source.mayMove(5_149), source.mayMove(5_150)], [false, true]);
+  assert.equal(source.fallBackToLeader(150), false, "the second failure is the leader's");
+  assert.deepEqual(
+    [source.canUsePreferredReplica(5_149), source.canUsePreferredReplica(5_150)],
+    [false, true],
+  );
 
-  source.moveTo(3);
+  source.setPreferredReplica(3);
   assert.equal(nodeAt(6_000), -1);
 });

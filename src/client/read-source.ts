@@ -4,7 +4,7 @@ import type { MetadataCache } from './metadata.ts';
  * Maximum time to stay on the leader after a preferred replica fails. The leader keeps suggesting that
  * replica until the cluster detects the failure.
  */
-const MAX_AFTER_FAILURE_MS = 5_000;
+const MAX_FAILURE_BACKOFF_MS = 5_000;
 
 /**
  * Tracks the broker from which a consumer fetches a partition: the leader or, for a limited time, a preferred
@@ -15,53 +15,53 @@ export class ReadSource {
   /** -1 while fetching from the leader. */
   #replicaId = -1;
   /** When the preferred replica expires, on the monotonic clock. */
-  #untilMs = 0;
+  #expiresAtMs = 0;
   /** No preferred replica is requested before this monotonic time. */
-  #atLeaderUntilMs = 0;
+  #backoffUntilMs = 0;
 
   /** @param maxAgeMs how long to use a preferred replica before returning to the leader. */
   constructor(maxAgeMs: number) {
     this.#maxAgeMs = maxAgeMs;
   }
 
-  get isReplica(): boolean {
+  get hasPreferredReplica(): boolean {
     return this.#replicaId >= 0;
   }
 
   /** Returns the ID of the broker to fetch from, or -1 if there is none. */
-  nodeOf(topic: string, partition: number, metadata: MetadataCache, nowMs: number): number {
-    if (this.isReplica && (nowMs >= this.#untilMs || !metadata.brokers.has(this.#replicaId)))
+  selectNode(topic: string, partition: number, metadata: MetadataCache, nowMs: number): number {
+    if (this.hasPreferredReplica && (nowMs >= this.#expiresAtMs || !metadata.brokers.has(this.#replicaId)))
       this.#replicaId = -1;
-    return this.isReplica ? this.#replicaId : metadata.leader(topic, partition);
+    return this.hasPreferredReplica ? this.#replicaId : metadata.leader(topic, partition);
   }
 
   /** Whether the next fetch may ask the leader for a preferred replica. */
-  mayMove(nowMs: number): boolean {
-    return nowMs >= this.#atLeaderUntilMs;
+  canUsePreferredReplica(nowMs: number): boolean {
+    return nowMs >= this.#backoffUntilMs;
   }
 
   /** Switches to the replica suggested by the leader. */
-  moveTo(replicaId: number): void {
+  setPreferredReplica(replicaId: number): void {
     this.#replicaId = replicaId;
-    this.#untilMs = Number.POSITIVE_INFINITY;
+    this.#expiresAtMs = Number.POSITIVE_INFINITY;
   }
 
   /**
    * Starts the expiration timer on the first fetch from a preferred replica, which may be delayed by another
    * fetch to the same broker.
    */
-  fetches(nowMs: number): void {
-    if (this.#untilMs === Number.POSITIVE_INFINITY) this.#untilMs = nowMs + this.#maxAgeMs;
+  onFetch(nowMs: number): void {
+    if (this.#expiresAtMs === Number.POSITIVE_INFINITY) this.#expiresAtMs = nowMs + this.#maxAgeMs;
   }
 
   /**
    * Falls back to the leader after a failed fetch.
    * @returns whether the failed fetch went to a preferred replica.
    */
-  failed(nowMs: number): boolean {
-    if (!this.isReplica) return false;
+  fallBackToLeader(nowMs: number): boolean {
+    if (!this.hasPreferredReplica) return false;
     this.#replicaId = -1;
-    this.#atLeaderUntilMs = nowMs + Math.min(this.#maxAgeMs, MAX_AFTER_FAILURE_MS);
+    this.#backoffUntilMs = nowMs + Math.min(this.#maxAgeMs, MAX_FAILURE_BACKOFF_MS);
     return true;
   }
 }

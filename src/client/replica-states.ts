@@ -11,11 +11,11 @@ import {
   ListPartitionReassignmentsResponse,
 } from '../protocol/messages/list-partition-reassignments.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
+import { defineCall } from './apis.ts';
 import { ClientError } from './client-error.ts';
 
-const DESCRIBE_TOPIC_PARTITIONS = callOf(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse);
-const LIST_PARTITION_REASSIGNMENTS = callOf(
+const DESCRIBE_TOPIC_PARTITIONS = defineCall(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse);
+const LIST_PARTITION_REASSIGNMENTS = defineCall(
   ListPartitionReassignmentsRequest,
   ListPartitionReassignmentsResponse,
 );
@@ -23,7 +23,7 @@ const LIST_PARTITION_REASSIGNMENTS = callOf(
 /** The topic and partition at which the next page starts, or null for the first page. */
 type Cursor = DescribeTopicPartitionsResponse['nextCursor'];
 
-const PAGE_PARTITIONS = 2000;
+const PARTITIONS_PER_PAGE = 2000;
 
 /** Replicas outside the ISR that may be elected leader (KIP-966). */
 export interface EligibleReplicas {
@@ -42,30 +42,30 @@ export async function describeEligibleReplicas(
   admin: Admin,
   topics: readonly string[],
 ): Promise<ReadonlyMap<string, EligibleReplicas> | null> {
-  const found = new Map<string, EligibleReplicas>();
-  if (topics.length === 0) return found;
+  const result = new Map<string, EligibleReplicas>();
+  if (topics.length === 0) return result;
   // The cursor requires the topics to be sorted by name.
   const names = [...topics].sort().map((name) => ({ name }));
   let cursor: Cursor = null;
   do {
-    const from: Cursor = cursor;
-    const answer = await describePage(admin, names, from);
-    if (answer === null) return null;
-    for (const { name, partitions } of answer.topics)
+    const pageStart: Cursor = cursor;
+    const response = await describePage(admin, names, pageStart);
+    if (response === null) return null;
+    for (const { name, partitions } of response.topics)
       for (const { partitionIndex, eligibleLeaderReplicas, lastKnownElr } of partitions)
-        found.set(`${name}:${partitionIndex}`, {
+        result.set(`${name}:${partitionIndex}`, {
           elr: eligibleLeaderReplicas ?? [],
           lastKnownElr: lastKnownElr ?? [],
         });
-    cursor = answer.nextCursor;
+    cursor = response.nextCursor;
     if (
       cursor !== null &&
-      cursor.topicName === from?.topicName &&
-      cursor.partitionIndex <= from.partitionIndex
+      cursor.topicName === pageStart?.topicName &&
+      cursor.partitionIndex <= pageStart.partitionIndex
     )
       throw new ClientError('MALFORMED_RESPONSE', 'describe partitions: the response cursor did not advance');
   } while (cursor !== null);
-  return found;
+  return result;
 }
 
 function describePage(
@@ -73,8 +73,8 @@ function describePage(
   topics: readonly { readonly name: string }[],
   cursor: Cursor,
 ): Promise<DescribeTopicPartitionsResponse | null> {
-  const request = { topics, responsePartitionLimit: PAGE_PARTITIONS, cursor };
-  return ifServed(admin.request(DESCRIBE_TOPIC_PARTITIONS, () => request));
+  const request = { topics, responsePartitionLimit: PARTITIONS_PER_PAGE, cursor };
+  return nullIfUnsupported(admin.request(DESCRIBE_TOPIC_PARTITIONS, () => request));
 }
 
 /**
@@ -82,20 +82,22 @@ function describePage(
  * if the cluster cannot list reassignments.
  * @throws ClientError
  */
-export async function countAddedReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
-  const answer = await ifServed(admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })));
-  const added = new Map<string, number>();
-  if (answer === null || answer.errorCode !== ErrorCode.NONE) return added;
-  for (const { name, partitions } of answer.topics)
+export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
+  const response = await nullIfUnsupported(
+    admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
+  );
+  const counts = new Map<string, number>();
+  if (response === null || response.errorCode !== ErrorCode.NONE) return counts;
+  for (const { name, partitions } of response.topics)
     for (const { partitionIndex, addingReplicas } of partitions)
-      added.set(`${name}:${partitionIndex}`, addingReplicas.length);
-  return added;
+      counts.set(`${name}:${partitionIndex}`, addingReplicas.length);
+  return counts;
 }
 
 /** Resolves to null if the broker does not support the API. */
-async function ifServed<T>(answer: Promise<T>): Promise<T | null> {
+async function nullIfUnsupported<T>(response: Promise<T>): Promise<T | null> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
     throw error;

@@ -1,11 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
-import { ClientError, type Done, promised } from './client-error.ts';
+import { ClientError, type Done, toPromise } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
  * A shorter backoff for CONCURRENT_TRANSACTIONS, because writing the previous transaction's markers is quick.
  */
-const TRANSACTION_PAUSE_MS = 20;
+const CONCURRENT_TRANSACTIONS_BACKOFF_MS = 20;
 
 /**
  * Runs `attempt` until it succeeds, fails with a non-retriable error, or `timeoutMs` elapses, with the
@@ -13,29 +13,29 @@ const TRANSACTION_PAUSE_MS = 20;
  * waiting for other clients.
  * @throws ClientError the error of the last attempt.
  */
-export function retrying<T>(
+export function withRetries<T>(
   cluster: Cluster,
   timeoutMs: number,
-  attempt: (done: Done<T>, prolong: (byMs: number) => void) => void,
+  attempt: (done: Done<T>, extendDeadline: (byMs: number) => void) => void,
 ): Promise<T> {
   const { clock } = cluster.ports;
   let deadlineMs = clock.monotonicMs() + timeoutMs;
-  const prolong = (byMs: number): void => {
+  const extendDeadline = (byMs: number): void => {
     deadlineMs += byMs;
   };
-  return promised((done) => {
-    const again = () =>
-      attempt((outcome) => {
-        const isBusy =
-          outcome instanceof ClientError && outcome.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS;
-        const pauseMs = isBusy
-          ? Math.min(TRANSACTION_PAUSE_MS, cluster.retryBackoffMs)
+  return toPromise((done) => {
+    const runAttempt = () =>
+      attempt((result) => {
+        const isConcurrentTransaction =
+          result instanceof ClientError && result.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS;
+        const backoffMs = isConcurrentTransaction
+          ? Math.min(CONCURRENT_TRANSACTIONS_BACKOFF_MS, cluster.retryBackoffMs)
           : cluster.retryBackoffMs;
-        const retryAtMs = clock.monotonicMs() + pauseMs;
-        const retries = outcome instanceof ClientError && outcome.retriable && !cluster.closed;
-        if (retries && retryAtMs < deadlineMs) clock.schedule(retryAtMs, again);
-        else done(outcome);
-      }, prolong);
-    again();
+        const retryAtMs = clock.monotonicMs() + backoffMs;
+        const isRetriable = result instanceof ClientError && result.retriable && !cluster.closed;
+        if (isRetriable && retryAtMs < deadlineMs) clock.schedule(retryAtMs, runAttempt);
+        else done(result);
+      }, extendDeadline);
+    runAttempt();
   });
 }

@@ -4,23 +4,23 @@
 import { ErrorCode } from '../base/errors.ts';
 import { SaslAuthenticateRequest, SaslAuthenticateResponse } from '../protocol/messages/sasl-authenticate.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../protocol/messages/sasl-handshake.ts';
-import { callOf } from './apis.ts';
+import { defineCall } from './apis.ts';
 import type { Call } from './call.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import type { ApiVersionTable } from './negotiation.ts';
-import type { SaslLogin } from '../security/peer-security.ts';
+import type { SaslClient } from '../security/peer-security.ts';
 
-const SASL_HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
-const SASL_AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
+const SASL_HANDSHAKE = defineCall(SaslHandshakeRequest, SaslHandshakeResponse);
+const SASL_AUTHENTICATE = defineCall(SaslAuthenticateRequest, SaslAuthenticateResponse);
 /** From this version on, tokens are wrapped in SaslAuthenticate requests instead of being sent raw. */
-const HANDSHAKE_WITH_REQUESTS = 1;
+const MIN_HANDSHAKE_VERSION = 1;
 /** Guards against an endless exchange. No supported mechanism needs this many steps. */
 const MAX_STEPS = 10;
 /** The fraction of the session lifetime after which the client re-authenticates. */
-const RENEWAL_SHARE = 0.85;
+const REAUTHENTICATION_FACTOR = 0.85;
 
 /** The part of a connection that authentication needs. */
-export interface LoginWays {
+export interface SaslChannel {
   /** The broker's `host:port`, for error messages. */
   readonly address: string;
   readonly versions: ApiVersionTable;
@@ -32,69 +32,83 @@ export interface LoginWays {
   ): void;
 }
 
-export interface LoggedIn {
+export interface SaslSession {
   /** The delay until the client must re-authenticate, or infinity if the session does not expire. */
-  readonly renewAfterMs: number;
+  readonly reauthenticateAfterMs: number;
 }
 
 /**
  * Authenticates a connection. `done` receives a `BROKER_ANSWER` error if the broker rejects the mechanism or
  * the credentials.
  */
-export function logIn(login: SaslLogin, ways: LoginWays, done: Done<LoggedIn>): void {
-  const what = `${login.mechanism} authentication with ${ways.address} failed`;
-  const version = ways.versions.pick(SASL_AUTHENTICATE as Call<never, unknown>);
-  if (ways.versions.pick(SASL_HANDSHAKE as Call<never, unknown>) < HANDSHAKE_WITH_REQUESTS || version < 0) {
-    done(new ClientError('VERSION_UNSUPPORTED', `${ways.address} does not support SaslAuthenticate`));
+export function authenticateWithSasl(
+  saslClient: SaslClient,
+  channel: SaslChannel,
+  done: Done<SaslSession>,
+): void {
+  const errorPrefix = `${saslClient.mechanism} authentication with ${channel.address} failed`;
+  const version = channel.versions.latestUsableVersion(SASL_AUTHENTICATE as Call<never, unknown>);
+  if (
+    channel.versions.latestUsableVersion(SASL_HANDSHAKE as Call<never, unknown>) < MIN_HANDSHAKE_VERSION ||
+    version < 0
+  ) {
+    done(new ClientError('VERSION_UNSUPPORTED', `${channel.address} does not support SaslAuthenticate`));
     return;
   }
-  ways.send(SASL_HANDSHAKE, { mechanism: login.mechanism }, HANDSHAKE_WITH_REQUESTS, (answer) => {
-    if (answer instanceof ClientError) return done(answer);
-    if (answer.errorCode === ErrorCode.NONE) {
+  channel.send(SASL_HANDSHAKE, { mechanism: saslClient.mechanism }, MIN_HANDSHAKE_VERSION, (response) => {
+    if (response instanceof ClientError) return done(response);
+    if (response.errorCode === ErrorCode.NONE) {
       const begin = (error: Error | null = null) =>
         error === null
-          ? authenticate({ login, ways, what, version, stepsLeft: MAX_STEPS }, login.first(), done)
+          ? sendAuthBytes(
+              { saslClient, channel, errorPrefix, version, stepsLeft: MAX_STEPS },
+              saslClient.initialResponse(),
+              done,
+            )
           : done(
               new ClientError(
                 'MALFORMED_RESPONSE',
-                `cannot authenticate with ${ways.address}: ${error.message}`,
+                `cannot authenticate with ${channel.address}: ${error.message}`,
               ),
             );
-      return login.prepare === undefined ? begin() : login.prepare(begin);
+      return saslClient.prepare === undefined ? begin() : saslClient.prepare(begin);
     }
-    const enabled =
-      answer.mechanisms.length > 0 ? `enabled mechanisms are ${answer.mechanisms.join(', ')}` : null;
-    return done(brokerAnswer(what, answer.errorCode as ErrorCode, enabled));
+    const detail =
+      response.mechanisms.length > 0 ? `enabled mechanisms are ${response.mechanisms.join(', ')}` : null;
+    return done(responseError(errorPrefix, response.errorCode as ErrorCode, detail));
   });
 }
 
 interface Exchange {
-  readonly login: SaslLogin;
-  readonly ways: LoginWays;
-  readonly what: string;
+  readonly saslClient: SaslClient;
+  readonly channel: SaslChannel;
+  readonly errorPrefix: string;
   readonly version: number;
   readonly stepsLeft: number;
 }
 
-function authenticate(exchange: Exchange, authBytes: Buffer, done: Done<LoggedIn>): void {
-  const { login, ways, what, version, stepsLeft } = exchange;
-  ways.send(SASL_AUTHENTICATE, { authBytes }, version, (answer) => {
-    if (answer instanceof ClientError) return done(answer);
-    if (answer.errorCode !== ErrorCode.NONE)
-      return done(brokerAnswer(what, answer.errorCode as ErrorCode, answer.errorMessage));
-    const lifetimeMs = Number(answer.sessionLifetimeMs);
-    return login.next(Buffer.from(answer.authBytes), (next) => {
+function sendAuthBytes(exchange: Exchange, authBytes: Buffer, done: Done<SaslSession>): void {
+  const { saslClient, channel, errorPrefix, version, stepsLeft } = exchange;
+  channel.send(SASL_AUTHENTICATE, { authBytes }, version, (response) => {
+    if (response instanceof ClientError) return done(response);
+    if (response.errorCode !== ErrorCode.NONE)
+      return done(responseError(errorPrefix, response.errorCode as ErrorCode, response.errorMessage));
+    const lifetimeMs = Number(response.sessionLifetimeMs);
+    return saslClient.evaluateChallenge(Buffer.from(response.authBytes), (next) => {
       if (next === null)
-        done({ renewAfterMs: lifetimeMs > 0 ? lifetimeMs * RENEWAL_SHARE : Number.POSITIVE_INFINITY });
+        done({
+          reauthenticateAfterMs:
+            lifetimeMs > 0 ? lifetimeMs * REAUTHENTICATION_FACTOR : Number.POSITIVE_INFINITY,
+        });
       else if (next instanceof Error || stepsLeft === 0)
         done(
           new ClientError(
             'MALFORMED_RESPONSE',
-            `${login.mechanism} authentication with ${ways.address} failed: ` +
+            `${saslClient.mechanism} authentication with ${channel.address} failed: ` +
               (next instanceof Error ? next.message : 'too many steps'),
           ),
         );
-      else authenticate({ ...exchange, stepsLeft: stepsLeft - 1 }, next, done);
+      else sendAuthBytes({ ...exchange, stepsLeft: stepsLeft - 1 }, next, done);
     });
   });
 }

@@ -10,12 +10,12 @@ import {
 import type { Secrets } from '../io/secrets.ts';
 import type { InputOf } from '../protocol/schema.ts';
 import type { Admin } from './admin.ts';
-import { callOf } from './apis.ts';
-import { brokerAnswer } from './client-error.ts';
+import { defineCall } from './apis.ts';
+import { responseError } from './client-error.ts';
 import { randomSalt, saltPassword, SCRAM_MECHANISMS, type ScramMechanism } from '../security/sasl/scram.ts';
 
-const DESCRIBE = callOf(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
-const ALTER = callOf(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);
+const DESCRIBE = defineCall(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
+const ALTER = defineCall(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);
 
 /** A user and the SCRAM mechanisms for which it has credentials. */
 export interface ScramUserInfo {
@@ -36,10 +36,10 @@ export interface ScramPasswordOptions {
 export async function describeScramUsers(admin: Admin, names: readonly string[]): Promise<ScramUserInfo[]> {
   const users = names.length === 0 ? null : names.map((name) => ({ name }));
   const { errorCode, errorMessage, results } = await admin.request(DESCRIBE, () => ({ users }));
-  if (errorCode !== ErrorCode.NONE) throw brokerAnswer('describe users', errorCode, errorMessage);
+  if (errorCode !== ErrorCode.NONE) throw responseError('describe users', errorCode, errorMessage);
   return results.map((result) => {
     if (result.errorCode !== ErrorCode.NONE)
-      throw brokerAnswer(`describe user ${result.user}`, result.errorCode, result.errorMessage);
+      throw responseError(`describe user ${result.user}`, result.errorCode, result.errorMessage);
     const credentials = result.credentialInfos.map(({ mechanism, iterations }) => ({
       mechanism: SCRAM_MECHANISMS.find(({ id }) => id === mechanism)?.name ?? String(mechanism),
       iterations,
@@ -75,10 +75,10 @@ export async function removeScramPassword(admin: Admin, user: string, { id }: Sc
 
 async function alter(
   admin: Admin,
-  what: string,
+  operation: string,
   request: InputOf<typeof AlterUserScramCredentialsRequest>,
 ): Promise<void> {
   const { results } = await admin.request(ALTER, () => request);
   for (const { errorCode, errorMessage } of results)
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(what, errorCode, errorMessage);
+    if (errorCode !== ErrorCode.NONE) throw responseError(operation, errorCode, errorMessage);
 }

@@ -1,7 +1,7 @@
 import type { Admin } from './admin.ts';
 import { ClientError } from './client-error.ts';
 import {
-  alterEachConfigs,
+  alterConfigsPerResource,
   ConfigOperation,
   type ConfigResource,
   describeConfigs,
@@ -10,8 +10,8 @@ import {
 import type { TopicPartition } from './consumer-protocol.ts';
 import { movesUnderWay } from './reassignments.ts';
 
-const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
-const REPLICAS = [
+const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
+const REPLICA_CONFIGS = [
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
 ] as const;
@@ -19,7 +19,7 @@ const REPLICAS = [
 const MAX_VALUE_LENGTH = 32_767;
 
 /** A partition that a reassignment replicates to new brokers. */
-export interface CopiedPartition extends TopicPartition {
+export interface ReplicaMove extends TopicPartition {
   /** The source brokers. */
   readonly from: readonly number[];
   /** The destination brokers. */
@@ -31,17 +31,17 @@ export interface CopiedPartition extends TopicPartition {
  * @param planned the partitions to be reassigned, with their target replicas.
  * @throws ClientError
  */
-export async function copiesOf(
+export async function listReplicaMoves(
   admin: Admin,
   planned: readonly (TopicPartition & { readonly replicas: readonly number[] })[],
-): Promise<CopiedPartition[]> {
-  const copies = new Map<string, CopiedPartition>();
+): Promise<ReplicaMove[]> {
+  const moves = new Map<string, ReplicaMove>();
   for (const { topic, partition, replicas, adding, removing } of await movesUnderWay(admin)) {
     const from = [...replicas.filter((id) => !adding.includes(id)), ...removing];
-    copies.set(`${topic}-${partition}`, { topic, partition, from, to: adding });
+    moves.set(`${topic}-${partition}`, { topic, partition, from, to: adding });
   }
   const topics = await admin.describeTopics([...new Set(planned.map(({ topic }) => topic))]);
-  const present = new Map(
+  const currentReplicas = new Map(
     topics.flatMap(({ name, partitions }) =>
       partitions.map(({ partition, replicas }): [string, readonly number[]] => [
         `${name}-${partition}`,
@@ -51,10 +51,10 @@ export async function copiesOf(
   );
   for (const { topic, partition, replicas } of planned) {
     const key = `${topic}-${partition}`;
-    const from = copies.get(key)?.from ?? present.get(key) ?? [];
-    copies.set(key, { topic, partition, from, to: replicas.filter((id) => !from.includes(id)) });
+    const from = moves.get(key)?.from ?? currentReplicas.get(key) ?? [];
+    moves.set(key, { topic, partition, from, to: replicas.filter((id) => !from.includes(id)) });
   }
-  return [...copies.values()].filter(({ to }) => to.length > 0);
+  return [...moves.values()].filter(({ to }) => to.length > 0);
 }
 
 /** A config that a throttled reassignment sets. */
@@ -76,36 +76,36 @@ export interface ThrottleConfig {
  */
 export async function planThrottle(
   admin: Admin,
-  copies: readonly CopiedPartition[],
+  moves: readonly ReplicaMove[],
   bytesPerSecond: number,
   earlier: readonly ThrottleConfig[],
 ): Promise<{ readonly changed: ThrottleConfig[]; readonly unchanged: ThrottleConfig[] }> {
-  const involved = new Set(copies.flatMap(({ from, to }) => [...from, ...to]));
+  const involved = new Set(moves.flatMap(({ from, to }) => [...from, ...to]));
   const brokers = (await runningBrokers(admin)).filter(({ name }) => involved.has(Number(name)));
-  const wanted = [
-    ...[...Map.groupBy(copies, ({ topic }) => topic)].flatMap(([topic, of]) => {
+  const desired = [
+    ...[...Map.groupBy(moves, ({ topic }) => topic)].flatMap(([topic, topicMoves]) => {
       const resource = { type: ResourceType.TOPIC, name: topic };
       return [
-        { resource, name: REPLICAS[0], value: throttledList(of, 'from') },
-        { resource, name: REPLICAS[1], value: throttledList(of, 'to') },
+        { resource, name: REPLICA_CONFIGS[0], value: formatThrottledReplicas(topicMoves, 'from') },
+        { resource, name: REPLICA_CONFIGS[1], value: formatThrottledReplicas(topicMoves, 'to') },
       ];
     }),
     ...brokers.flatMap((resource) =>
-      RATES.map((name) => ({ resource, name, value: String(bytesPerSecond) })),
+      RATE_CONFIGS.map((name) => ({ resource, name, value: String(bytesPerSecond) })),
     ),
   ];
-  const current = await ownValues(admin, resourcesOf(wanted));
-  const rest = new Map(earlier.map((config) => [keyOf(config), config]));
-  const changed = wanted.map(({ resource, name, value }) => {
+  const current = await describeOverrides(admin, resourcesOf(desired));
+  const remaining = new Map(earlier.map((config) => [keyOf(config), config]));
+  const changed = desired.map(({ resource, name, value }) => {
     const key = keyOf({ resource, name });
-    const found = current.get(key) ?? null;
-    const before = rest.get(key);
-    rest.delete(key);
-    return before !== undefined && found !== null && before.values.includes(found)
-      ? { ...before, values: [...new Set([value, ...before.values])] }
-      : { resource, name, original: found, values: [value] };
+    const currentValue = current.get(key) ?? null;
+    const previous = remaining.get(key);
+    remaining.delete(key);
+    return previous !== undefined && currentValue !== null && previous.values.includes(currentValue)
+      ? { ...previous, values: [...new Set([value, ...previous.values])] }
+      : { resource, name, original: currentValue, values: [value] };
   });
-  return { changed, unchanged: [...rest.values()] };
+  return { changed, unchanged: [...remaining.values()] };
 }
 
 /**
@@ -113,15 +113,15 @@ export async function planThrottle(
  * @throws ClientError
  */
 export async function applyThrottle(admin: Admin, configs: readonly ThrottleConfig[]): Promise<void> {
-  await assign(admin, configs, ({ values }) => values[0] ?? null);
+  await setConfigs(admin, configs, ({ values }) => values[0] ?? null);
 }
 
 /**
  * Formats a topic's `*.replication.throttled.replicas` value. Falls back to `*` if the list is too long,
  * which is safe because in-sync replicas are never throttled.
  */
-export function throttledList(copies: readonly CopiedPartition[], side: 'from' | 'to'): string {
-  const text = copies.flatMap((copy) => copy[side].map((id) => `${copy.partition}:${id}`)).join();
+export function formatThrottledReplicas(moves: readonly ReplicaMove[], side: 'from' | 'to'): string {
+  const text = moves.flatMap((move) => move[side].map((id) => `${move.partition}:${id}`)).join();
   return text.length <= MAX_VALUE_LENGTH ? text : '*';
 }
 
@@ -138,13 +138,16 @@ export async function revertThrottle(
   const reachable = resourcesOf(configs).filter(
     ({ type, name }) => type === ResourceType.TOPIC || running.has(name),
   );
-  const current = await ownValues(admin, reachable);
-  const ours = configs.filter((config) => {
-    const found = current.get(keyOf(config));
+  const current = await describeOverrides(admin, reachable);
+  const toRevert = configs.filter((config) => {
+    const currentValue = current.get(keyOf(config));
     // A lagging broker may not report the throttle yet.
-    return found === config.original || (typeof found === 'string' && config.values.includes(found));
+    return (
+      currentValue === config.original ||
+      (typeof currentValue === 'string' && config.values.includes(currentValue))
+    );
   });
-  await assign(admin, ours, ({ original }) => original);
+  await setConfigs(admin, toRevert, ({ original }) => original);
   return configs.filter(
     (config) => config.resource.type === ResourceType.BROKER && !current.has(keyOf(config)),
   );
@@ -159,12 +162,12 @@ export async function removeAllThrottles(
   options: { readonly validateOnly: boolean },
 ): Promise<{ readonly topics: string[]; readonly brokers: number[] }> {
   const all = (await admin.describeTopics(null)).map(({ name }) => ({ type: ResourceType.TOPIC, name }));
-  const topics = await throttledAmong(admin, all);
+  const topics = await filterThrottled(admin, all);
   const brokers = await throttledBrokers(admin);
   const configs = [...topics, ...brokers].flatMap((resource) =>
-    namesOf(resource).map((name) => ({ resource, name })),
+    throttleConfigNames(resource).map((name) => ({ resource, name })),
   );
-  if (!options.validateOnly) await assign(admin, configs, () => null);
+  if (!options.validateOnly) await setConfigs(admin, configs, () => null);
   return { topics: topics.map(({ name }) => name), brokers: brokers.map(({ name }) => Number(name)) };
 }
 
@@ -173,15 +176,18 @@ export async function removeAllThrottles(
  * @throws ClientError
  */
 export async function throttledBrokers(admin: Admin): Promise<ConfigResource[]> {
-  return await throttledAmong(admin, await runningBrokers(admin));
+  return await filterThrottled(admin, await runningBrokers(admin));
 }
 
 type ConfigKey = Pick<ThrottleConfig, 'resource' | 'name'>;
 
-async function throttledAmong(admin: Admin, resources: readonly ConfigResource[]): Promise<ConfigResource[]> {
-  const values = await ownValues(admin, resources);
+async function filterThrottled(
+  admin: Admin,
+  resources: readonly ConfigResource[],
+): Promise<ConfigResource[]> {
+  const values = await describeOverrides(admin, resources);
   return resources.filter((resource) =>
-    namesOf(resource).some((name) => typeof values.get(keyOf({ resource, name })) === 'string'),
+    throttleConfigNames(resource).some((name) => typeof values.get(keyOf({ resource, name })) === 'string'),
   );
 }
 
@@ -194,14 +200,14 @@ async function runningBrokers(admin: Admin): Promise<ConfigResource[]> {
  * Returns the throttle configs set directly on each resource, keyed by `keyOf`, with null for unset ones.
  * Omits deleted topics and brokers that have just become unreachable.
  */
-async function ownValues(
+async function describeOverrides(
   admin: Admin,
   resources: readonly ConfigResource[],
 ): Promise<Map<string, string | null>> {
   const byTarget = Map.groupBy(resources, ({ type, name }) => (type === ResourceType.BROKER ? name : 'any'));
   const responses = [...byTarget].map(async ([target, group]) => {
     try {
-      return await describeConfigs(admin, group, target === 'any' ? REPLICAS : RATES);
+      return await describeConfigs(admin, group, target === 'any' ? REPLICA_CONFIGS : RATE_CONFIGS);
     } catch (error) {
       const isUnreachable =
         error instanceof ClientError && error.reason !== 'BROKER_ANSWER' && error.retriable;
@@ -212,15 +218,18 @@ async function ownValues(
   const values = new Map<string, string | null>();
   for (const { configs, ...resource } of (await Promise.all(responses)).flat())
     for (const { name, value, source } of configs)
-      values.set(keyOf({ resource, name }), source === OWN_SOURCE[resource.type] ? value : null);
+      values.set(keyOf({ resource, name }), source === OVERRIDE_SOURCE[resource.type] ? value : null);
   return values;
 }
 
 /** By resource type, the DescribeConfigs source code of a value set directly on the resource. */
-const OWN_SOURCE: Readonly<Record<number, number>> = { [ResourceType.TOPIC]: 1, [ResourceType.BROKER]: 2 };
+const OVERRIDE_SOURCE: Readonly<Record<number, number>> = {
+  [ResourceType.TOPIC]: 1,
+  [ResourceType.BROKER]: 2,
+};
 
 /** Sets each config to the result of `valueOf`, or deletes it if that is null. */
-async function assign<Config extends ConfigKey>(
+async function setConfigs<Config extends ConfigKey>(
   admin: Admin,
   configs: readonly Config[],
   valueOf: (config: Config) => string | null,
@@ -228,7 +237,7 @@ async function assign<Config extends ConfigKey>(
   const byResource = Map.groupBy(configs, ({ resource }) => resourceKey(resource));
   const resources = resourcesOf(configs).map((resource) => ({
     ...resource,
-    changes: (byResource.get(resourceKey(resource)) ?? []).map((config) => {
+    throttleChanges: (byResource.get(resourceKey(resource)) ?? []).map((config) => {
       const value = valueOf(config);
       return {
         name: config.name,
@@ -237,11 +246,11 @@ async function assign<Config extends ConfigKey>(
       };
     }),
   }));
-  for (const { error } of await alterEachConfigs(admin, resources)) if (error !== null) throw error;
+  for (const { error } of await alterConfigsPerResource(admin, resources)) if (error !== null) throw error;
 }
 
-function namesOf({ type }: ConfigResource): readonly string[] {
-  return type === ResourceType.TOPIC ? REPLICAS : RATES;
+function throttleConfigNames({ type }: ConfigResource): readonly string[] {
+  return type === ResourceType.TOPIC ? REPLICA_CONFIGS : RATE_CONFIGS;
 }
 
 function resourcesOf(configs: readonly ConfigKey[]): ConfigResource[] {

@@ -9,24 +9,24 @@ import {
 } from '../protocol/messages/describe-transactions.ts';
 import { ListTransactionsRequest, ListTransactionsResponse } from '../protocol/messages/list-transactions.ts';
 import type { AdminOptions } from './admin.ts';
-import { callOf } from './apis.ts';
+import { defineCall } from './apis.ts';
 import type { Call } from './call.ts';
-import { brokerAnswer, ClientError, type Done } from './client-error.ts';
+import { responseError, ClientError, type Done } from './client-error.ts';
 import { type ClientPorts, Cluster } from './cluster.ts';
-import { byPartition, type TopicPartition } from './consumer-protocol.ts';
-import { Coordinators } from './coordinators.ts';
-import { byTopic } from './elections.ts';
-import { retrying } from './retrying.ts';
+import { compareTopicPartitions, type TopicPartition } from './consumer-protocol.ts';
+import { CoordinatorClient } from './coordinators.ts';
+import { groupPartitionsByTopic } from './elections.ts';
+import { withRetries } from './retrying.ts';
 import { WRITE_TXN_MARKERS } from './transaction-apis.ts';
 
-const LIST_TRANSACTIONS = callOf(ListTransactionsRequest, ListTransactionsResponse);
-const DESCRIBE_TRANSACTIONS = callOf(DescribeTransactionsRequest, DescribeTransactionsResponse);
-const DESCRIBE_PRODUCERS = callOf(DescribeProducersRequest, DescribeProducersResponse);
+const LIST_TRANSACTIONS = defineCall(ListTransactionsRequest, ListTransactionsResponse);
+const DESCRIBE_TRANSACTIONS = defineCall(DescribeTransactionsRequest, DescribeTransactionsResponse);
+const DESCRIBE_PRODUCERS = defineCall(DescribeProducersRequest, DescribeProducersResponse);
 
 /** The first ListTransactions version that filters by transactional ID pattern (KIP-1152). */
-const LIST_WITH_PATTERN = 2;
+const PATTERN_FILTER_MIN_VERSION = 2;
 /** The first ListTransactions version that filters by duration (KIP-994). */
-const LIST_WITH_DURATION = 1;
+const DURATION_FILTER_MIN_VERSION = 1;
 
 export interface TransactionListing {
   readonly transactionalId: string;
@@ -77,12 +77,12 @@ export interface PartitionProducer extends TopicPartition {
 export class TransactionAdmin {
   readonly #cluster: Cluster;
   readonly #timeoutMs: number;
-  readonly #coordinators: Coordinators;
+  readonly #coordinators: CoordinatorClient;
 
   constructor(ports: ClientPorts, options: AdminOptions) {
     this.#cluster = new Cluster(ports, options);
     this.#timeoutMs = options.timeoutMs ?? 60_000;
-    this.#coordinators = new Coordinators(this.#cluster, this.#timeoutMs, 'transactional id');
+    this.#coordinators = new CoordinatorClient(this.#cluster, this.#timeoutMs, 'transactional id');
   }
 
   /**
@@ -97,38 +97,39 @@ export class TransactionAdmin {
       durationFilter: olderThanMs,
       transactionalIdPattern: pattern,
     };
-    const needed = pattern !== null ? LIST_WITH_PATTERN : olderThanMs >= 0 ? LIST_WITH_DURATION : 0;
-    const call = { ...LIST_TRANSACTIONS, minVersion: needed };
-    const listed: TransactionListing[] = [];
-    for (const [coordinator, { transactionStates }] of await this.#coordinators.askAll(call, request))
+    const minVersion =
+      pattern !== null ? PATTERN_FILTER_MIN_VERSION : olderThanMs >= 0 ? DURATION_FILTER_MIN_VERSION : 0;
+    const call = { ...LIST_TRANSACTIONS, minVersion };
+    const listings: TransactionListing[] = [];
+    for (const [coordinator, { transactionStates }] of await this.#coordinators.sendToAll(call, request))
       for (const { transactionalId, producerId, transactionState } of transactionStates)
-        listed.push({ transactionalId, producerId, state: transactionState, coordinator });
-    return listed.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
+        listings.push({ transactionalId, producerId, state: transactionState, coordinator });
+    return listings.sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1));
   }
 
   /** @throws ClientError */
   async describe(transactionalId: string): Promise<TransactionDescription> {
     const { transactionStates } = await this.#coordinators.send(transactionalId, {
       call: DESCRIBE_TRANSACTIONS,
-      prepare: () => ({ transactionalIds: [transactionalId] }),
-      errorCodeOf: (answer) => answer.transactionStates[0]?.errorCode ?? ErrorCode.NONE,
+      buildRequest: () => ({ transactionalIds: [transactionalId] }),
+      errorCodeOf: (response) => response.transactionStates[0]?.errorCode ?? ErrorCode.NONE,
     });
-    const [found] = transactionStates;
-    const errorCode = found?.errorCode ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
-    if (found === undefined || errorCode !== ErrorCode.NONE)
-      throw brokerAnswer(`transactional id ${transactionalId}`, errorCode);
-    const startMs = Number(found.transactionStartTimeMs);
+    const [state] = transactionStates;
+    const errorCode = state?.errorCode ?? ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
+    if (state === undefined || errorCode !== ErrorCode.NONE)
+      throw responseError(`transactional id ${transactionalId}`, errorCode);
+    const startMs = Number(state.transactionStartTimeMs);
     return {
       transactionalId,
       coordinator: await this.#coordinators.find(transactionalId),
-      state: found.transactionState,
-      producerId: found.producerId,
-      producerEpoch: found.producerEpoch,
-      timeoutMs: found.transactionTimeoutMs,
-      startTimeMs: startMs < 0 || found.topics.length === 0 ? null : startMs,
-      partitions: found.topics
+      state: state.transactionState,
+      producerId: state.producerId,
+      producerEpoch: state.producerEpoch,
+      timeoutMs: state.transactionTimeoutMs,
+      startTimeMs: startMs < 0 || state.topics.length === 0 ? null : startMs,
+      partitions: state.topics
         .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
-        .sort(byPartition),
+        .sort(compareTopicPartitions),
     };
   }
 
@@ -137,18 +138,20 @@ export class TransactionAdmin {
    * @throws ClientError
    */
   async producers(partitions: readonly TopicPartition[]): Promise<PartitionProducer[]> {
-    const found: PartitionProducer[] = [];
-    const answers = await this.#askLeaders(partitions, {
+    const result: PartitionProducer[] = [];
+    const responses = await this.#sendToLeaders(partitions, {
       call: DESCRIBE_PRODUCERS,
-      requestOf: (topics) => ({ topics }),
-      outcomesOf: ({ topics }) =>
-        topics.flatMap(({ name, partitions: answered }) => outcomes(name, answered)),
+      buildRequest: (topics) => ({ topics }),
+      resultsOf: ({ topics }) =>
+        topics.flatMap(({ name, partitions: partitionResponses }) =>
+          toPartitionResults(name, partitionResponses),
+        ),
     });
-    for (const answer of answers)
-      for (const { name: topic, partitions: answered } of answer.topics)
-        for (const { partitionIndex: partition, activeProducers } of answered)
+    for (const response of responses)
+      for (const { name: topic, partitions: partitionResponses } of response.topics)
+        for (const { partitionIndex: partition, activeProducers } of partitionResponses)
           for (const { currentTxnStartOffset, lastTimestamp, ...producer } of activeProducers)
-            found.push({
+            result.push({
               topic,
               partition,
               producerId: producer.producerId,
@@ -158,7 +161,7 @@ export class TransactionAdmin {
               lastTimeMs: Number(lastTimestamp),
               transactionStart: currentTxnStartOffset < 0 ? null : currentTxnStartOffset,
             });
-    return found.sort((a, b) => byPartition(a, b) || a.producerId - b.producerId);
+    return result.sort((a, b) => compareTopicPartitions(a, b) || a.producerId - b.producerId);
   }
 
   /**
@@ -173,11 +176,13 @@ export class TransactionAdmin {
       transactionResult: false,
       coordinatorEpoch: Math.max(0, producer.coordinatorEpoch),
     };
-    await this.#askLeaders([{ topic, partition }], {
+    await this.#sendToLeaders([{ topic, partition }], {
       call: WRITE_TXN_MARKERS,
-      requestOf: (topics) => ({ markers: [{ ...marker, topics }] }),
-      outcomesOf: ({ markers }) =>
-        markers.flatMap(({ topics }) => topics.flatMap(({ name, partitions }) => outcomes(name, partitions))),
+      buildRequest: (topics) => ({ markers: [{ ...marker, topics }] }),
+      resultsOf: ({ markers }) =>
+        markers.flatMap(({ topics }) =>
+          topics.flatMap(({ name, partitions }) => toPartitionResults(name, partitions)),
+        ),
     });
   }
 
@@ -190,72 +195,79 @@ export class TransactionAdmin {
    * Sends a request to each partition leader, and starts over if any of them has lost leadership or is
    * unreachable.
    */
-  #askLeaders<Request, Response>(
+  #sendToLeaders<Request, Response>(
     partitions: readonly TopicPartition[],
-    question: LeaderQuestion<Request, Response>,
+    request: LeaderRequest<Request, Response>,
   ): Promise<Response[]> {
     const cluster = this.#cluster;
     const topics = [...new Set(partitions.map(({ topic }) => topic))];
-    return retrying(cluster, this.#timeoutMs, (done: Done<Response[]>) =>
+    return withRetries(cluster, this.#timeoutMs, (done: Done<Response[]>) =>
       cluster.refresh(topics, false, (error) => {
         if (error !== null) return done(error);
         const leaders = Map.groupBy(partitions, ({ topic, partition }) =>
           cluster.metadata.leader(topic, partition),
         );
-        const [lost] = leaders.get(-1) ?? [];
-        if (lost === undefined) return this.#askEach([...leaders], question, [], done);
-        const errorCode = cluster.metadata.topic(lost.topic)?.errorCode || ErrorCode.LEADER_NOT_AVAILABLE;
-        return done(brokerAnswer(`find the leader of ${lost.topic}:${lost.partition}`, errorCode));
+        const [leaderless] = leaders.get(-1) ?? [];
+        if (leaderless === undefined) return this.#sendSequentially([...leaders], request, [], done);
+        const errorCode =
+          cluster.metadata.topic(leaderless.topic)?.errorCode || ErrorCode.LEADER_NOT_AVAILABLE;
+        return done(
+          responseError(`find the leader of ${leaderless.topic}:${leaderless.partition}`, errorCode),
+        );
       }),
     );
   }
 
-  #askEach<Request, Response>(
-    [next, ...later]: readonly (readonly [number, readonly TopicPartition[]])[],
-    question: LeaderQuestion<Request, Response>,
-    answers: readonly Response[],
+  #sendSequentially<Request, Response>(
+    [next, ...remaining]: readonly (readonly [number, readonly TopicPartition[]])[],
+    request: LeaderRequest<Request, Response>,
+    responses: readonly Response[],
     done: Done<Response[]>,
   ): void {
-    if (next === undefined) return done([...answers]);
-    const { call, requestOf, outcomesOf } = question;
-    const topics = [...byTopic(next[1])].map(([name, partitionIndexes]) => ({ name, partitionIndexes }));
+    if (next === undefined) return done([...responses]);
+    const { call, buildRequest, resultsOf } = request;
+    const topics = [...groupPartitionsByTopic(next[1])].map(([name, partitionIndexes]) => ({
+      name,
+      partitionIndexes,
+    }));
     const options = { timeoutMs: this.#timeoutMs };
     return this.#cluster.send(
       next[0],
       call,
-      () => requestOf(topics),
+      () => buildRequest(topics),
       options,
-      (answer) => {
-        if (answer instanceof ClientError) return done(answer);
-        const failed = outcomesOf(answer).find(({ errorCode }) => errorCode !== ErrorCode.NONE);
-        if (failed === undefined) return this.#askEach(later, question, [...answers, answer], done);
-        return done(brokerAnswer(`${call.name} for ${failed.place}`, failed.errorCode));
+      (response) => {
+        if (response instanceof ClientError) return done(response);
+        const failed = resultsOf(response).find(({ errorCode }) => errorCode !== ErrorCode.NONE);
+        if (failed === undefined)
+          return this.#sendSequentially(remaining, request, [...responses, response], done);
+        return done(responseError(`${call.name} for ${failed.partitionName}`, failed.errorCode));
       },
     );
   }
 }
 
 /** Describes how to build a per-leader request and how to extract the partition results from its response. */
-interface LeaderQuestion<Request, Response> {
+interface LeaderRequest<Request, Response> {
   readonly call: Call<Request, Response>;
-  readonly requestOf: (
+  readonly buildRequest: (
     topics: { readonly name: string; readonly partitionIndexes: readonly number[] }[],
   ) => Request;
-  readonly outcomesOf: (answer: Response) => readonly Outcome[];
+  readonly resultsOf: (response: Response) => readonly PartitionResult[];
 }
 
-interface Outcome {
+interface PartitionResult {
   /** Formatted as `topic:partition`. */
-  readonly place: string;
+  readonly partitionName: string;
   readonly errorCode: ErrorCode;
 }
 
-function outcomes(
+function toPartitionResults(
   topic: string,
   partitions: readonly { readonly partitionIndex: number; readonly errorCode: ErrorCode }[],
-): Outcome[] {
+): PartitionResult[] {
   return partitions.map(({ partitionIndex, errorCode }) => ({
-    place: `${topic}:${partitionIndex}`,
+    partitionName: `${topic}:${partitionIndex}`,
     errorCode,
   }));
 }

@@ -6,10 +6,10 @@ import {
 import { EndTxnRequest, EndTxnResponse } from '../protocol/messages/end-txn.ts';
 import { TxnOffsetCommitRequest, TxnOffsetCommitResponse } from '../protocol/messages/txn-offset-commit.ts';
 import { WriteTxnMarkersRequest, WriteTxnMarkersResponse } from '../protocol/messages/write-txn-markers.ts';
-import { callOf } from './apis.ts';
+import { defineCall } from './apis.ts';
 
-export const ADD_PARTITIONS_TO_TXN = callOf(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse);
-export const ADD_OFFSETS_TO_TXN = callOf(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse);
-export const TXN_OFFSET_COMMIT = callOf(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
-export const END_TXN = callOf(EndTxnRequest, EndTxnResponse);
-export const WRITE_TXN_MARKERS = callOf(WriteTxnMarkersRequest, WriteTxnMarkersResponse);
+export const ADD_PARTITIONS_TO_TXN = defineCall(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse);
+export const ADD_OFFSETS_TO_TXN = defineCall(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse);
+export const TXN_OFFSET_COMMIT = defineCall(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
+export const END_TXN = defineCall(EndTxnRequest, EndTxnResponse);
+export const WRITE_TXN_MARKERS = defineCall(WriteTxnMarkersRequest, WriteTxnMarkersResponse);

@@ -19,9 +19,9 @@
  */
 import { ErrorCode } from '../base/errors.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from './apis.ts';
-import { brokerAnswer, ClientError } from './client-error.ts';
+import { responseError, ClientError } from './client-error.ts';
 import type { Cluster } from './cluster.ts';
-import { Coordinators, errorCodeAmong } from './coordinators.ts';
+import { CoordinatorClient, primaryErrorCode } from './coordinators.ts';
 import type { GroupMetadata, OffsetToCommit } from './group-member.ts';
 import type { ProducerIdentity } from './producer-identity.ts';
 import { ADD_OFFSETS_TO_TXN, ADD_PARTITIONS_TO_TXN, END_TXN, TXN_OFFSET_COMMIT } from './transaction-apis.ts';
@@ -35,26 +35,26 @@ export interface TransactionSettings {
 }
 
 /** The transaction manager's callbacks into the producer. */
-export interface TransactionOwner {
+export interface TransactionCallbacks {
   /** Called when batches have become sendable or must be dropped. */
-  wake(): void;
+  scheduleRun(): void;
   /** Resolves once every record has been acknowledged or has failed. */
   flushed(): Promise<void>;
   /** Called when the producer ID or epoch changes. Nothing is in flight at that point. */
-  restartSequences(): void;
+  resetSequences(): void;
 }
 
-const FEATURE = 'transaction.version';
-const LEVEL_WITH_EPOCHS = 2;
+const TRANSACTION_VERSION_FEATURE = 'transaction.version';
+const V2_FEATURE_LEVEL = 2;
 /** The first API versions that use transaction protocol V2. */
-const PRODUCE_WITH_EPOCHS = 12;
-const END_WITH_EPOCHS = 5;
-const OFFSETS_WITH_EPOCHS = 5;
+const V2_PRODUCE_VERSION = 12;
+const V2_END_TXN_VERSION = 5;
+const V2_TXN_OFFSET_COMMIT_VERSION = 5;
 /** Later versions are for inter-broker use only. */
-const ADD_PARTITIONS_OF_CLIENTS = 3;
+const ADD_PARTITIONS_MAX_VERSION = 3;
 
 /** Errors that fail the current transaction but leave the producer usable. */
-const ABORTABLE: ReadonlySet<ErrorCode> = new Set([
+const ABORTABLE_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.TRANSACTION_ABORTABLE,
   ErrorCode.UNKNOWN_PRODUCER_ID,
   ErrorCode.INVALID_PRODUCER_ID_MAPPING,
@@ -76,62 +76,62 @@ export class TransactionManager {
   readonly #settings: TransactionSettings;
   readonly #cluster: Cluster;
   readonly #identity: ProducerIdentity;
-  readonly #owner: TransactionOwner;
-  readonly #coordinators: Coordinators;
-  readonly #groups: Coordinators;
+  readonly #callbacks: TransactionCallbacks;
+  readonly #coordinators: CoordinatorClient;
+  readonly #groupCoordinators: CoordinatorClient;
   #state: State = 'idle';
   /** If set, the open transaction can only be aborted. */
-  #failure: ClientError | null = null;
+  #abortableError: ClientError | null = null;
   /** If set, the producer cannot start another transaction. */
-  #end: ClientError | null = null;
+  #fatalError: ClientError | null = null;
   #isAborting = false;
-  #hasEpochs = false;
+  #isV2 = false;
   /** Whether the next transaction must first obtain a new producer ID or epoch. */
-  #needsIdentity = true;
+  #needsInitProducerId = true;
   /** Whether the coordinator may have started the open transaction. */
-  #mayBeKnown = false;
+  #mayBeStarted = false;
   /** Whether the coordinator has confirmed that it started the transaction. */
-  #isKnown = false;
+  #isStarted = false;
   /** The `topic-partition` keys already added to the transaction. Used only with protocol V1. */
   readonly #partitions = new Set<string>();
-  readonly #toAdd = new Map<string, { readonly topic: string; readonly partition: number }>();
+  readonly #partitionsToAdd = new Map<string, { readonly topic: string; readonly partition: number }>();
   #isAdding = false;
   /** Requests that must complete before the transaction can end. */
-  readonly #requests = new Set<Promise<unknown>>();
+  readonly #pendingRequests = new Set<Promise<unknown>>();
 
   constructor(
     cluster: Cluster,
     identity: ProducerIdentity,
     settings: TransactionSettings,
-    owner: TransactionOwner,
+    callbacks: TransactionCallbacks,
   ) {
     this.transactionalId = settings.transactionalId;
     this.#settings = settings;
     this.#cluster = cluster;
     this.#identity = identity;
-    this.#owner = owner;
-    this.#coordinators = new Coordinators(cluster, settings.timeoutMs, 'transactional id');
-    this.#groups = new Coordinators(cluster, settings.timeoutMs);
+    this.#callbacks = callbacks;
+    this.#coordinators = new CoordinatorClient(cluster, settings.timeoutMs, 'transactional id');
+    this.#groupCoordinators = new CoordinatorClient(cluster, settings.timeoutMs);
   }
 
   /** The highest Produce version allowed by the transaction protocol in use. */
   get maxProduceVersion(): number {
-    return this.#hasEpochs ? Number.POSITIVE_INFINITY : PRODUCE_WITH_EPOCHS - 1;
+    return this.#isV2 ? Number.POSITIVE_INFINITY : V2_PRODUCE_VERSION - 1;
   }
 
   /** The error with which to fail unsent records, or null if they may be sent. */
   get dropReason(): ClientError | null {
-    if (this.#end !== null) return this.#end;
-    if (this.#failure !== null) return this.#failure;
+    if (this.#fatalError !== null) return this.#fatalError;
+    if (this.#abortableError !== null) return this.#abortableError;
     return this.#isAborting
       ? new ClientError('TRANSACTION_FAILED', `the transaction of ${this.transactionalId} was aborted`)
       : null;
   }
 
   /** The error with which to reject new records, or null if they are accepted. */
-  get refusal(): ClientError | null {
-    if (this.#end !== null || this.#failure !== null) return this.dropReason;
-    return this.#state === 'open' ? null : this.#misuse('no transaction is open; call begin first');
+  get rejection(): ClientError | null {
+    if (this.#fatalError !== null || this.#abortableError !== null) return this.dropReason;
+    return this.#state === 'open' ? null : this.#stateError('no transaction is open; call begin first');
   }
 
   /**
@@ -140,17 +140,17 @@ export class TransactionManager {
    * @throws ClientError
    */
   async begin(): Promise<void> {
-    if (this.#end !== null) throw this.#end;
+    if (this.#fatalError !== null) throw this.#fatalError;
     if (this.#state !== 'idle')
-      throw this.#misuse('the previous transaction is still in progress; commit or abort it first');
+      throw this.#stateError('the previous transaction is still in progress; commit or abort it first');
     this.#state = 'beginning';
     try {
-      if (this.#needsIdentity) await this.#renewIdentity();
-      const hasEpochs = this.#supportsEpochs();
+      if (this.#needsInitProducerId) await this.#initProducerId();
+      const isV2 = this.#supportsV2();
       // The brokers' producer state belongs to the other protocol version, so switching needs a new epoch.
-      if (hasEpochs !== this.#hasEpochs && !this.#needsIdentity) await this.#renewIdentity();
-      this.#hasEpochs = hasEpochs;
-      this.#needsIdentity = false;
+      if (isV2 !== this.#isV2 && !this.#needsInitProducerId) await this.#initProducerId();
+      this.#isV2 = isV2;
+      this.#needsInitProducerId = false;
       this.#state = 'open';
     } finally {
       if (this.#state === 'beginning') this.#state = 'idle';
@@ -162,9 +162,9 @@ export class TransactionManager {
    * @throws ClientError
    */
   async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
-    const { refusal } = this;
-    if (refusal !== null) throw refusal;
-    if (offsets.length > 0) await this.#awaited(this.#sendOffsets(offsets, group));
+    const { rejection } = this;
+    if (rejection !== null) throw rejection;
+    if (offsets.length > 0) await this.#trackRequest(this.#sendOffsets(offsets, group));
   }
 
   /**
@@ -173,15 +173,15 @@ export class TransactionManager {
    * @throws ClientError
    */
   async commit(): Promise<void> {
-    if (this.#end !== null) throw this.#end;
+    if (this.#fatalError !== null) throw this.#fatalError;
     if (this.#state !== 'undecided') {
-      if (this.#state !== 'open') throw this.#misuse('there is no open transaction to commit');
+      if (this.#state !== 'open') throw this.#stateError('there is no open transaction to commit');
       this.#state = 'ending';
-      await this.#settled();
-      this.#checkFailure();
+      await this.#awaitPending();
+      this.#throwIfFailed();
     }
     this.#state = 'ending';
-    await this.#finish(true);
+    await this.#endTransaction(true);
   }
 
   /**
@@ -189,16 +189,16 @@ export class TransactionManager {
    * @throws ClientError
    */
   async abort(): Promise<void> {
-    if (this.#end !== null) throw this.#end;
+    if (this.#fatalError !== null) throw this.#fatalError;
     if (this.#state === 'undecided')
-      throw this.#misuse('the outcome of the commit is unknown; call commit again');
-    if (this.#state !== 'open') throw this.#misuse('there is no open transaction to abort');
+      throw this.#stateError('the outcome of the commit is unknown; call commit again');
+    if (this.#state !== 'open') throw this.#stateError('there is no open transaction to abort');
     this.#state = 'ending';
     this.#isAborting = true;
     try {
-      this.#owner.wake();
-      await this.#settled();
-      await this.#finish(false);
+      this.#callbacks.scheduleRun();
+      await this.#awaitPending();
+      await this.#endTransaction(false);
     } finally {
       this.#isAborting = false;
     }
@@ -207,14 +207,14 @@ export class TransactionManager {
   /**
    * Returns whether records may be sent to the partition now. If not, starts adding it to the transaction.
    */
-  admits(topic: string, partition: number): boolean {
-    if (this.#hasEpochs) {
-      this.#mayBeKnown = true;
+  ensurePartitionAdded(topic: string, partition: number): boolean {
+    if (this.#isV2) {
+      this.#mayBeStarted = true;
       return true;
     }
     const key = `${topic}-${partition}`;
     if (this.#partitions.has(key)) return true;
-    this.#toAdd.set(key, { topic, partition });
+    this.#partitionsToAdd.set(key, { topic, partition });
     if (!this.#isAdding) {
       this.#isAdding = true;
       // Defer the request so that it covers all partitions found in this event loop iteration.
@@ -223,7 +223,7 @@ export class TransactionManager {
           void this.#addPartitions().finally(resolve);
         });
       });
-      void this.#awaited(added);
+      void this.#trackRequest(added);
     }
     return false;
   }
@@ -231,72 +231,76 @@ export class TransactionManager {
   /**
    * Called when a record fails or its outcome is unknown. The transaction can then no longer be committed.
    */
-  recordFailed(error: ClientError): void {
+  onRecordFailed(error: ClientError): void {
     // The failure may leave a sequence gap, which only an epoch bump can close.
-    if (!this.#hasEpochs) this.#needsIdentity = true;
+    if (!this.#isV2) this.#needsInitProducerId = true;
     if (!this.#isAborting) this.#fail(error);
   }
 
   /** Registers a request that must complete before the transaction ends. */
-  async #awaited(request: Promise<void>): Promise<void> {
-    this.#requests.add(request);
+  async #trackRequest(request: Promise<void>): Promise<void> {
+    this.#pendingRequests.add(request);
     try {
       await request;
     } finally {
-      this.#requests.delete(request);
+      this.#pendingRequests.delete(request);
     }
   }
 
-  async #settled(): Promise<void> {
-    await this.#owner.flushed();
-    await Promise.allSettled(this.#requests);
+  async #awaitPending(): Promise<void> {
+    await this.#callbacks.flushed();
+    await Promise.allSettled(this.#pendingRequests);
   }
 
-  #supportsEpochs(): boolean {
+  #supportsV2(): boolean {
     const { features } = this.#cluster;
     return (
-      features.level(FEATURE) >= LEVEL_WITH_EPOCHS &&
-      features.allSpeak(PRODUCE.key, PRODUCE_WITH_EPOCHS) &&
-      features.allSpeak(END_TXN.key, END_WITH_EPOCHS)
+      features.level(TRANSACTION_VERSION_FEATURE) >= V2_FEATURE_LEVEL &&
+      features.isSupportedByAll(PRODUCE.key, V2_PRODUCE_VERSION) &&
+      features.isSupportedByAll(END_TXN.key, V2_END_TXN_VERSION)
     );
   }
 
-  async #renewIdentity(): Promise<void> {
+  async #initProducerId(): Promise<void> {
     const { transactionalId, transactionTimeoutMs } = this.#settings;
     const { producerId, producerEpoch } = this.#identity;
     // Sending the current ID makes the coordinator reject this producer if it was fenced, instead of fencing
     // its successor.
-    const own = producerId >= 0 ? { producerId, producerEpoch } : {};
-    const answer = await this.#coordinators.send(transactionalId, {
+    const currentIdentity = producerId >= 0 ? { producerId, producerEpoch } : {};
+    const response = await this.#coordinators.send(transactionalId, {
       call: INIT_PRODUCER_ID,
-      prepare: (version) => ({ transactionalId, transactionTimeoutMs, ...(version >= 3 ? own : {}) }),
+      buildRequest: (version) => ({
+        transactionalId,
+        transactionTimeoutMs,
+        ...(version >= 3 ? currentIdentity : {}),
+      }),
       errorCodeOf: ({ errorCode }) => errorCode,
     });
-    const { errorCode } = answer;
-    if (errorCode === ErrorCode.NONE) return this.#take(answer);
-    if (isFenced(errorCode)) throw this.#fenced();
+    const { errorCode } = response;
+    if (errorCode === ErrorCode.NONE) return this.#setIdentity(response);
+    if (isFenced(errorCode)) throw this.#markFenced();
     const detail =
       errorCode === ErrorCode.INVALID_TRANSACTION_TIMEOUT
         ? `${transactionTimeoutMs} ms exceeds the broker's transaction.max.timeout.ms`
         : null;
-    throw brokerAnswer(`begin a transaction for ${transactionalId}`, errorCode, detail);
+    throw responseError(`begin a transaction for ${transactionalId}`, errorCode, detail);
   }
 
-  #take({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }): void {
-    this.#identity.take(producerId, producerEpoch);
-    this.#owner.restartSequences();
+  #setIdentity({ producerId, producerEpoch }: { producerId: number; producerEpoch: number }): void {
+    this.#identity.assign(producerId, producerEpoch);
+    this.#callbacks.resetSequences();
   }
 
   async #addPartitions(): Promise<void> {
-    const partitions = [...this.#toAdd];
-    this.#toAdd.clear();
-    this.#mayBeKnown = true;
+    const partitions = [...this.#partitionsToAdd];
+    this.#partitionsToAdd.clear();
+    this.#mayBeStarted = true;
     const topics = Map.groupBy(partitions, ([, { topic }]) => topic);
     const { producerId, producerEpoch } = this.#identity;
     try {
-      const answer = await this.#coordinators.send(this.transactionalId, {
+      const response = await this.#coordinators.send(this.transactionalId, {
         call: ADD_PARTITIONS_TO_TXN,
-        prepare: () => ({
+        buildRequest: () => ({
           v3AndBelowTransactionalId: this.transactionalId,
           v3AndBelowProducerId: producerId,
           v3AndBelowProducerEpoch: producerEpoch,
@@ -305,20 +309,24 @@ export class TransactionManager {
             partitions: added.map(([, { partition }]) => partition),
           })),
         }),
-        errorCodeOf: ({ resultsByTopicV3AndBelow }) => errorCodeAmong(resultsByTopicV3AndBelow.map(asTopic)),
-        maxVersion: ADD_PARTITIONS_OF_CLIENTS,
+        errorCodeOf: ({ resultsByTopicV3AndBelow }) =>
+          primaryErrorCode(resultsByTopicV3AndBelow.map(asTopic)),
+        maxVersion: ADD_PARTITIONS_MAX_VERSION,
         // A newly created topic may not have reached every broker yet.
-        passing: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+        retriableErrors: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
       });
-      this.#check('add partitions to', errorCodeAmong(answer.resultsByTopicV3AndBelow.map(asTopic)));
-      this.#isKnown = true;
+      this.#throwIfError(
+        'add partitions to',
+        primaryErrorCode(response.resultsByTopicV3AndBelow.map(asTopic)),
+      );
+      this.#isStarted = true;
       for (const [key] of partitions) this.#partitions.add(key);
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       this.#fail(error);
     } finally {
       this.#isAdding = false;
-      this.#owner.wake();
+      this.#callbacks.scheduleRun();
     }
   }
 
@@ -336,46 +344,46 @@ export class TransactionManager {
         committedMetadata: '',
       })),
     }));
-    this.#mayBeKnown = true;
+    this.#mayBeStarted = true;
     try {
-      if (!this.#hasEpochs) {
+      if (!this.#isV2) {
         const added = await this.#coordinators.send(transactionalId, {
           call: ADD_OFFSETS_TO_TXN,
-          prepare: () => producer,
+          buildRequest: () => producer,
           errorCodeOf: ({ errorCode }) => errorCode,
         });
-        this.#check(`add group ${groupId} to`, added.errorCode);
-        this.#isKnown = true;
+        this.#throwIfError(`add group ${groupId} to`, added.errorCode);
+        this.#isStarted = true;
       }
       const member = { generationId, memberId, groupInstanceId };
-      const answer = await this.#groups.send(groupId, {
+      const response = await this.#groupCoordinators.send(groupId, {
         call: TXN_OFFSET_COMMIT,
-        prepare: (version) => ({ ...producer, ...(version >= 3 ? member : {}), topics }),
-        errorCodeOf: (committed) => errorCodeAmong(committed.topics),
-        maxVersion: this.#hasEpochs ? OFFSETS_WITH_EPOCHS : OFFSETS_WITH_EPOCHS - 1,
-        passing: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+        buildRequest: (version) => ({ ...producer, ...(version >= 3 ? member : {}), topics }),
+        errorCodeOf: (commitResponse) => primaryErrorCode(commitResponse.topics),
+        maxVersion: this.#isV2 ? V2_TXN_OFFSET_COMMIT_VERSION : V2_TXN_OFFSET_COMMIT_VERSION - 1,
+        retriableErrors: [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
       });
-      this.#check(`commit offsets of group ${groupId} in`, errorCodeAmong(answer.topics));
+      this.#throwIfError(`commit offsets of group ${groupId} in`, primaryErrorCode(response.topics));
     } catch (error) {
       if (error instanceof ClientError) this.#fail(error);
       throw error;
     }
   }
 
-  async #finish(committed: boolean): Promise<void> {
-    if (this.#mayBeKnown) {
+  async #endTransaction(committed: boolean): Promise<void> {
+    if (this.#mayBeStarted) {
       const { transactionalId } = this;
       const { producerId, producerEpoch } = this.#identity;
       try {
-        const answer = await this.#coordinators.send(transactionalId, {
+        const response = await this.#coordinators.send(transactionalId, {
           call: END_TXN,
-          prepare: () => ({ transactionalId, producerId, producerEpoch, committed }),
+          buildRequest: () => ({ transactionalId, producerId, producerEpoch, committed }),
           errorCodeOf: ({ errorCode }) => errorCode,
-          maxVersion: this.#hasEpochs ? END_WITH_EPOCHS : END_WITH_EPOCHS - 1,
+          maxVersion: this.#isV2 ? V2_END_TXN_VERSION : V2_END_TXN_VERSION - 1,
         });
-        if (committed || !this.#isGone(answer.errorCode))
-          this.#check(committed ? 'commit' : 'abort', answer.errorCode);
-        if (this.#hasEpochs && answer.producerId >= 0) this.#take(answer);
+        if (committed || !this.#isNothingToAbort(response.errorCode))
+          this.#throwIfError(committed ? 'commit' : 'abort', response.errorCode);
+        if (this.#isV2 && response.producerId >= 0) this.#setIdentity(response);
       } catch (error) {
         const isUndecided = committed && error instanceof ClientError && error.retriable;
         this.#state = isUndecided ? 'undecided' : 'open';
@@ -384,63 +392,63 @@ export class TransactionManager {
       }
     }
     this.#state = 'idle';
-    this.#failure = null;
-    this.#mayBeKnown = false;
-    this.#isKnown = false;
+    this.#abortableError = null;
+    this.#mayBeStarted = false;
+    this.#isStarted = false;
     this.#partitions.clear();
-    this.#toAdd.clear();
+    this.#partitionsToAdd.clear();
   }
 
   /** Whether the error in response to an abort means that there is no transaction to abort. */
-  #isGone(errorCode: ErrorCode): boolean {
-    const isForgotten =
+  #isNothingToAbort(errorCode: ErrorCode): boolean {
+    const isProducerIdUnknown =
       errorCode === ErrorCode.INVALID_PRODUCER_ID_MAPPING || errorCode === ErrorCode.UNKNOWN_PRODUCER_ID;
-    if (isForgotten) {
-      this.#identity.take(-1, -1);
-      this.#needsIdentity = true;
+    if (isProducerIdUnknown) {
+      this.#identity.assign(-1, -1);
+      this.#needsInitProducerId = true;
     }
-    const isUnknown = !this.#hasEpochs && !this.#isKnown;
-    return isForgotten || (errorCode === ErrorCode.INVALID_TXN_STATE && isUnknown);
+    const isUnconfirmed = !this.#isV2 && !this.#isStarted;
+    return isProducerIdUnknown || (errorCode === ErrorCode.INVALID_TXN_STATE && isUnconfirmed);
   }
 
   /** Throws a `ClientError` for a coordinator error, and records it as fatal unless it is abortable. */
-  #check(action: string, errorCode: ErrorCode): void {
+  #throwIfError(action: string, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.NONE) return;
-    if (isFenced(errorCode)) throw this.#fenced();
-    const error = brokerAnswer(`${action} the transaction of ${this.transactionalId}`, errorCode);
-    if (!ABORTABLE.has(errorCode)) this.#end = error;
+    if (isFenced(errorCode)) throw this.#markFenced();
+    const error = responseError(`${action} the transaction of ${this.transactionalId}`, errorCode);
+    if (!ABORTABLE_ERRORS.has(errorCode)) this.#fatalError = error;
     throw error;
   }
 
   #fail(error: ClientError): void {
     if (this.#state === 'idle') return;
-    if (error.errorCode === ErrorCode.PRODUCER_FENCED) this.#fenced();
-    const text = `the transaction of ${this.transactionalId} must be aborted: ${error.message}`;
-    this.#failure ??= new ClientError('TRANSACTION_FAILED', text, { cause: error });
-    this.#owner.wake();
+    if (error.errorCode === ErrorCode.PRODUCER_FENCED) this.#markFenced();
+    const message = `the transaction of ${this.transactionalId} must be aborted: ${error.message}`;
+    this.#abortableError ??= new ClientError('TRANSACTION_FAILED', message, { cause: error });
+    this.#callbacks.scheduleRun();
   }
 
   /** @throws ClientError if the transaction being committed has failed. */
-  #checkFailure(): void {
-    if (this.#end !== null) throw this.#end;
-    if (this.#failure === null) return;
+  #throwIfFailed(): void {
+    if (this.#fatalError !== null) throw this.#fatalError;
+    if (this.#abortableError === null) return;
     this.#state = 'open';
-    throw this.#failure;
+    throw this.#abortableError;
   }
 
-  #fenced(): ClientError {
+  #markFenced(): ClientError {
     const { transactionalId, transactionTimeoutMs } = this.#settings;
-    this.#end ??= new ClientError(
+    this.#fatalError ??= new ClientError(
       'PRODUCER_FENCED',
       `another producer has taken over transactional id ${transactionalId}, or a transaction was open ` +
         `for more than ${transactionTimeoutMs} ms; the open transaction was aborted`,
       { errorCode: ErrorCode.PRODUCER_FENCED },
     );
-    return this.#end;
+    return this.#fatalError;
   }
 
-  #misuse(text: string): ClientError {
-    return new ClientError('TRANSACTION_STATE', text);
+  #stateError(message: string): ClientError {
+    return new ClientError('TRANSACTION_STATE', message);
   }
 }
 

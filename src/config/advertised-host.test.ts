@@ -4,23 +4,23 @@ import { configureForHost } from './advertised-host.ts';
 import { developmentConfig } from './development.ts';
 
 test('the canonical host name is looked up and advertised only for listeners bound to all interfaces', async () => {
-  let asked = 0;
-  const advertisedOf = async (settings: Record<string, string>) => {
+  let lookups = 0;
+  const advertisedHosts = async (settings: Record<string, string>) => {
     const config = await configureForHost(
       (hostName) => developmentConfig(settings, { hostName, workingDirectory: '/' }),
       {
-        own: 'b1',
+        local: 'b1',
         canonical: async (name) => {
-          asked++;
+          lookups++;
           return `${name}.example.com`;
         },
       },
     );
     return config.listeners.advertised.map(({ host }) => host);
   };
-  assert.deepEqual(await advertisedOf({ listeners: 'PLAINTEXT://127.0.0.1:9092' }), ['127.0.0.1']);
-  assert.equal(asked, 0);
-  assert.deepEqual(await advertisedOf({ listeners: 'PLAINTEXT://:9092' }), ['b1.example.com']);
-  const named = { listeners: 'PLAINTEXT://:9092', 'advertised.listeners': 'PLAINTEXT://b1:9092' };
-  assert.deepEqual(await advertisedOf(named), ['b1'], 'an explicitly advertised host is kept');
+  assert.deepEqual(await advertisedHosts({ listeners: 'PLAINTEXT://127.0.0.1:9092' }), ['127.0.0.1']);
+  assert.equal(lookups, 0);
+  assert.deepEqual(await advertisedHosts({ listeners: 'PLAINTEXT://:9092' }), ['b1.example.com']);
+  const explicit = { listeners: 'PLAINTEXT://:9092', 'advertised.listeners': 'PLAINTEXT://b1:9092' };
+  assert.deepEqual(await advertisedHosts(explicit), ['b1'], 'an explicitly advertised host is kept');
 });

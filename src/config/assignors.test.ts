@@ -5,16 +5,16 @@ import { SERVER_ASSIGNORS } from './assignors.ts';
 import { BrokerConfig } from './broker-config.ts';
 import { fileSettings } from './sources.ts';
 
-function read(line: string): BrokerConfig {
+function configWith(line: string): BrokerConfig {
   const file = `node.id=1\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093
 controller.listener.names=CONTROLLER\n${line}\n`;
   return new BrokerConfig(fileSettings('f', Buffer.from(file)), { hostName: 'h', workingDirectory: '/' });
 }
 
 test('assignors are accepted by short name and by class name', () => {
-  const classes = 'org.apache.kafka.coordinator.group.assignor';
-  read(`group.consumer.assignors=${classes}.RangeAssignor,uniform`);
-  read(`group.share.assignors=${classes}.SimpleAssignor`);
+  const javaPackage = 'org.apache.kafka.coordinator.group.assignor';
+  configWith(`group.consumer.assignors=${javaPackage}.RangeAssignor,uniform`);
+  configWith(`group.share.assignors=${javaPackage}.SimpleAssignor`);
   assert.deepEqual([...new Set(SERVER_ASSIGNORS['group.consumer.assignors'].values())], ASSIGNOR_NAMES);
 });
 
@@ -34,5 +34,5 @@ test('an unknown assignor fails startup with a suggestion', () => {
     ],
     ['group.share.assignors=uniform', /unknown assignor uniform; Odradek.*allowed: simple/],
   ] as const)
-    assert.throws(() => read(line), problem);
+    assert.throws(() => configWith(line), problem);
 });

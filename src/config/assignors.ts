@@ -23,18 +23,18 @@ type AssignorConfig = keyof typeof SERVER_ASSIGNORS;
  * Returns a problem for each configured assignor that does not exist. Kafka also fails to start in this case;
  * falling back to another assignor would silently change group assignments.
  */
-export function missingAssignors(config: ConfigReader): (readonly [AssignorConfig, string])[] {
+export function assignorProblems(config: ConfigReader): (readonly [AssignorConfig, string])[] {
   const problems: (readonly [AssignorConfig, string])[] = [];
   for (const name of Object.keys(SERVER_ASSIGNORS) as AssignorConfig[]) {
     const known = SERVER_ASSIGNORS[name];
-    for (const wanted of config.get(name)) {
-      if (known.has(wanted)) continue;
-      const nearest = nearestName(wanted, known.keys());
+    for (const requested of config.get(name)) {
+      if (known.has(requested)) continue;
+      const nearest = nearestName(requested, known.keys());
       const hint = nearest === null ? '' : ` (did you mean ${nearest}?)`;
       const allowed = [...new Set(known.values())].join(', ');
       problems.push([
         name,
-        `unknown assignor ${wanted}${hint}; Odradek does not load Java classes; allowed: ${allowed}`,
+        `unknown assignor ${requested}${hint}; Odradek does not load Java classes; allowed: ${allowed}`,
       ]);
     }
   }

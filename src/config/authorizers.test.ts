@@ -5,7 +5,7 @@ import { developmentConfig } from './development.ts';
 
 const HOST = { hostName: 'here', workingDirectory: '/' };
 
-function configured(settings: Readonly<Record<string, string>>) {
+function authorizerWith(settings: Readonly<Record<string, string>>) {
   return authorizerConfig(
     developmentConfig({ 'authorizer.class.name': STANDARD_AUTHORIZER, ...settings }, HOST),
   );
@@ -13,15 +13,15 @@ function configured(settings: Readonly<Record<string, string>>) {
 
 test('super.users is split on semicolons, and resources without ACLs are denied by default', () => {
   assert.equal(authorizerConfig(developmentConfig({}, HOST)), null);
-  const config = configured({ 'super.users': 'User:anna; User:CN=bert,O=x ;' });
+  const config = authorizerWith({ 'super.users': 'User:anna; User:CN=bert,O=x ;' });
   assert.deepEqual([...(config?.superUsers ?? [])], ['User:anna', 'User:CN=bert,O=x']);
-  assert.equal(config?.allowsWithoutAcl, false);
-  assert.equal(configured({ 'allow.everyone.if.no.acl.found': 'TRUE' })?.allowsWithoutAcl, true);
+  assert.equal(config?.allowEveryoneIfNoAcl, false);
+  assert.equal(authorizerWith({ 'allow.everyone.if.no.acl.found': 'TRUE' })?.allowEveryoneIfNoAcl, true);
 });
 
 test('invalid authorizer settings are reported with the allowed values', () => {
-  assert.throws(() => configured({ 'super.users': 'anna' }), /"anna".*User:NAME/);
-  assert.throws(() => configured({ 'allow.everyone.if.no.acl.found': 'yes' }), /allowed: true, false/);
-  const other = { get: () => 'com.example.Authorizer', isSet: () => true };
-  assert.match(authorizerProblem(other) ?? '', new RegExp(`allowed: ${STANDARD_AUTHORIZER}`));
+  assert.throws(() => authorizerWith({ 'super.users': 'anna' }), /"anna".*User:NAME/);
+  assert.throws(() => authorizerWith({ 'allow.everyone.if.no.acl.found': 'yes' }), /allowed: true, false/);
+  const customAuthorizer = { get: () => 'com.example.Authorizer', isSet: () => true };
+  assert.match(authorizerProblem(customAuthorizer) ?? '', new RegExp(`allowed: ${STANDARD_AUTHORIZER}`));
 });

@@ -14,7 +14,7 @@ export interface AuthorizerConfig {
   /** Principals that bypass all ACL checks, such as `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
   /** Whether everyone may access a resource that has no ACLs. */
-  readonly allowsWithoutAcl: boolean;
+  readonly allowEveryoneIfNoAcl: boolean;
 }
 
 /** Returns why the configured authorizer is unsupported, or null if it is supported. */
@@ -43,13 +43,13 @@ export function authorizerConfig(config: SettingsReader): AuthorizerConfig | nul
     .split(';')
     .map((user) => user.trim())
     .filter((user) => user !== '');
-  const wrong = superUsers.find((user) => !/^[^:]+:./.test(user));
-  if (wrong !== undefined) {
-    const problem = `"${wrong}" is not a principal; use User:NAME and separate entries with semicolons`;
+  const malformed = superUsers.find((user) => !/^[^:]+:./.test(user));
+  if (malformed !== undefined) {
+    const problem = `"${malformed}" is not a principal; use User:NAME and separate entries with semicolons`;
     throw configError([`${SUPER_USERS} = "${superUsers.join(';')}" is not valid; ${problem}`]);
   }
-  const allows = (config.settingText(ALLOW_WITHOUT_ACL) ?? 'false').trim().toLowerCase();
-  if (allows !== 'true' && allows !== 'false')
-    throw configError([`${ALLOW_WITHOUT_ACL} = "${allows}" is not valid; allowed: true, false`]);
-  return { superUsers: new Set(superUsers), allowsWithoutAcl: allows === 'true' };
+  const allowEveryone = (config.settingText(ALLOW_WITHOUT_ACL) ?? 'false').trim().toLowerCase();
+  if (allowEveryone !== 'true' && allowEveryone !== 'false')
+    throw configError([`${ALLOW_WITHOUT_ACL} = "${allowEveryone}" is not valid; allowed: true, false`]);
+  return { superUsers: new Set(superUsers), allowEveryoneIfNoAcl: allowEveryone === 'true' };
 }

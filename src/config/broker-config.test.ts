@@ -6,16 +6,16 @@ import { developmentConfig } from './development.ts';
 import { settingsFrom } from './settings.ts';
 import { Password } from './values.ts';
 
-const SURROUNDINGS = { hostName: 'my-host', workingDirectory: '/work' };
+const HOST_INFO = { hostName: 'my-host', workingDirectory: '/work' };
 
 function config(overrides: Record<string, string> = {}): BrokerConfig {
-  return developmentConfig(overrides, SURROUNDINGS);
+  return developmentConfig(overrides, HOST_INFO);
 }
 
 /** Returns the lines of the error that `create` throws. */
-function problems(make: () => BrokerConfig): string[] {
+function problems(create: () => BrokerConfig): string[] {
   try {
-    make();
+    create();
   } catch (error) {
     assert.ok(error instanceof BrokerError && error.code === 'CONFIG_INVALID', String(error));
     return error.message.split('\n');
@@ -47,29 +47,29 @@ test('the development profile is a single loopback node with its data under the 
 });
 
 test("values are parsed to their config's type, and the string form keeps exact digits", () => {
-  const given = config({ 'log.flush.interval.messages': '9007199254740993', 'ssl.key.password': 'secret' });
-  const bytes: number = given.get('socket.request.max.bytes');
-  const assignors: readonly string[] = given.get('group.consumer.assignors');
-  const rack: string | null = given.get('broker.rack');
+  const parsed = config({ 'log.flush.interval.messages': '9007199254740993', 'ssl.key.password': 'secret' });
+  const bytes: number = parsed.get('socket.request.max.bytes');
+  const assignors: readonly string[] = parsed.get('group.consumer.assignors');
+  const rack: string | null = parsed.get('broker.rack');
   assert.deepEqual([bytes, assignors, rack], [104857600, ['uniform', 'range'], null]);
-  assert.equal(given.text('log.flush.interval.messages'), '9007199254740993');
-  assert.equal(given.text('log.message.timestamp.before.max.ms'), '9223372036854775807');
-  assert.equal(given.get('log.message.timestamp.before.max.ms'), 2 ** 63);
-  assert.equal(given.text('broker.rack'), null);
-  assert.ok(given.get('ssl.key.password') instanceof Password);
-  assert.equal(given.text('ssl.key.password'), '[hidden]');
-  assert.ok(given.isSet('ssl.key.password') && !given.isSet('broker.rack'));
+  assert.equal(parsed.text('log.flush.interval.messages'), '9007199254740993');
+  assert.equal(parsed.text('log.message.timestamp.before.max.ms'), '9223372036854775807');
+  assert.equal(parsed.get('log.message.timestamp.before.max.ms'), 2 ** 63);
+  assert.equal(parsed.text('broker.rack'), null);
+  assert.ok(parsed.get('ssl.key.password') instanceof Password);
+  assert.equal(parsed.text('ssl.key.password'), '[hidden]');
+  assert.ok(parsed.isSet('ssl.key.password') && !parsed.isSet('broker.rack'));
 });
 
 test('all invalid values are reported together, each with its name, origin and allowed values', () => {
-  const bad = {
+  const invalid = {
     'log.roll.hours': '0',
     'socket.request.max.bytes': 'lots\n',
     'compression.type': 'rar',
     'ssl.keystore.password': 'ok',
   };
   assert.deepEqual(
-    problems(() => config(bad)),
+    problems(() => config(invalid)),
     [
       'log.roll.hours = "0" (given) is not valid; allowed: 1 or more',
       'socket.request.max.bytes = "lots\\n" (given) is not valid; allowed: an integer from -2147483648 ' +
@@ -80,7 +80,7 @@ test('all invalid values are reported together, each with its name, origin and a
 });
 
 test('missing required configs are reported', () => {
-  const lines = problems(() => new BrokerConfig(settingsFrom({ 'node.id': 'x' }, 'f'), SURROUNDINGS));
+  const lines = problems(() => new BrokerConfig(settingsFrom({ 'node.id': 'x' }, 'f'), HOST_INFO));
   assert.equal(lines.length, 3);
   assert.match(lines[0] ?? '', /^node.id = "x" \(f\) is not valid/);
   assert.match(lines.slice(1).join(), /controller.listener.names must be set: .*process.roles must be set: /);
@@ -102,7 +102,7 @@ test('an unknown name produces a warning that suggests the closest known name', 
 });
 
 test('plugin and per-listener settings are recognized by their prefixes', () => {
-  const given = config({
+  const parsed = config({
     'rsm.config.bucket': 'b',
     'rlmm.config.x': 'y',
     'config.providers.env.class': 'C',
@@ -111,12 +111,12 @@ test('plugin and per-listener settings are recognized by their prefixes', () => 
     'my.rsm.bucket': 'b',
     'remote.log.storage.manager.impl.prefix': 'my.rsm.',
   });
-  assert.deepEqual(given.warnings, [
+  assert.deepEqual(parsed.warnings, [
     'Unknown setting rsm.config.bucket (given) is ignored',
     'remote.log.storage.manager.impl.prefix (given) has no effect: tiered storage is not supported',
   ]);
-  assert.equal(given.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
-  assert.equal(given.getForListener('OTHER', 'socket.send.buffer.bytes'), 102400);
+  assert.equal(parsed.getForListener('PLAINTEXT', 'socket.send.buffer.bytes'), 1);
+  assert.equal(parsed.getForListener('OTHER', 'socket.send.buffer.bytes'), 102400);
   assert.match(
     problems(() => config({ 'listener.name.a.max.connections': 'x' }))[0] ?? '',
     /^listener\.name\.a\.max\.connections = /,
@@ -157,36 +157,36 @@ test('data directories are resolved to absolute paths and must be distinct', () 
 });
 
 test('listeners are advertised unchanged, with the host name replacing an empty host', () => {
-  const given = config({
+  const parsed = config({
     listeners: 'INTERNAL://:9092,EXTERNAL://127.0.0.1:9093,V6://[::1]:9094,CONTROLLER://localhost:9095',
     'listener.security.protocol.map':
       'INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT,V6:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name': 'internal',
   }).listeners;
-  const texts = (endpoints: readonly { listenerName: string; host: string; port: number }[]) =>
+  const format = (endpoints: readonly { listenerName: string; host: string; port: number }[]) =>
     endpoints.map(({ listenerName, host, port }) => `${listenerName} ${host} ${port}`);
-  assert.deepEqual(texts(given.broker), ['INTERNAL  9092', 'EXTERNAL 127.0.0.1 9093', 'V6 ::1 9094']);
-  assert.deepEqual(texts(given.advertised), [
+  assert.deepEqual(format(parsed.broker), ['INTERNAL  9092', 'EXTERNAL 127.0.0.1 9093', 'V6 ::1 9094']);
+  assert.deepEqual(format(parsed.advertised), [
     'INTERNAL my-host 9092',
     'EXTERNAL 127.0.0.1 9093',
     'V6 ::1 9094',
   ]);
-  assert.deepEqual(texts(given.controller), ['CONTROLLER localhost 9095']);
-  assert.equal(given.interBrokerName, 'INTERNAL');
+  assert.deepEqual(format(parsed.controller), ['CONTROLLER localhost 9095']);
+  assert.equal(parsed.interBrokerName, 'INTERNAL');
 });
 
 test('only the listeners in advertised.listeners are advertised to clients', () => {
   const listeners = 'PLAINTEXT://:9092,EXTERNAL://:9093,CONTROLLER://0.0.0.0:9094';
-  const given = config({
+  const parsed = config({
     listeners,
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'advertised.listeners': 'PLAINTEXT://broker.example.com:19092',
   }).listeners;
-  assert.equal(given.broker.length, 2);
-  assert.deepEqual(given.advertised, [
+  assert.equal(parsed.broker.length, 2);
+  assert.deepEqual(parsed.advertised, [
     { listenerName: 'PLAINTEXT', host: 'broker.example.com', port: 19092, securityProtocol: 'PLAINTEXT' },
   ]);
-  assert.equal(given.advertisedController[0]?.host, 'my-host');
+  assert.equal(parsed.advertisedController[0]?.host, 'my-host');
   const empty = config({ 'advertised.listeners': 'PLAINTEXT://:1' }).listeners.advertised[0];
   assert.deepEqual([empty?.host, empty?.port], ['my-host', 1]);
 });
@@ -246,7 +246,7 @@ test('unsupported settings that affect safety fail startup, and Java classes pro
 });
 
 test('ignored settings produce one warning per reason unless they have their default value', () => {
-  const given = config({
+  const parsed = config({
     'num.io.threads': '16',
     'num.network.threads': ' 3',
     'background.threads': '20',
@@ -254,7 +254,7 @@ test('ignored settings produce one warning per reason unless they have their def
     'share.coordinator.state.topic.replication.factor': '1',
     'ssl.provider': 'hunter2',
   });
-  assert.deepEqual(given.warnings, [
+  assert.deepEqual(parsed.warnings, [
     'num.io.threads (given), background.threads (given) have no effect: this work runs on a single thread',
     'transaction.two.phase.commit.enable (given) has no effect: two-phase commit is not supported',
     'ssl.provider (given) has no effect: Java security providers are not used',
@@ -265,11 +265,11 @@ test('valid voters are parsed and malformed or duplicate voters are rejected', (
   assert.deepEqual(config({ 'controller.quorum.voters': '1@[::1]:9093' }).quorumVoters, [
     { nodeId: 1, host: '::1', port: 9093 },
   ]);
-  for (const bad of ['1@h', 'h:1', '1@h:1,1@g:1', '1@h:70000']) {
+  for (const invalid of ['1@h', 'h:1', '1@h:1,1@g:1', '1@h:70000']) {
     assert.match(
-      problems(() => config({ 'controller.quorum.voters': bad })).join(),
+      problems(() => config({ 'controller.quorum.voters': invalid })).join(),
       /controller.quorum.voters/,
-      bad,
+      invalid,
     );
   }
 });
@@ -298,12 +298,12 @@ test('inconsistent values are rejected', () => {
 });
 
 test('per-address connection limits are parsed', () => {
-  const given = config({
+  const parsed = config({
     'max.connections.per.ip': '0',
     'max.connections.per.ip.overrides': '127.0.0.1:5, ::1:6',
   });
   assert.deepEqual(
-    [...given.maxConnectionsPerIp],
+    [...parsed.maxConnectionsPerIp],
     [
       ['127.0.0.1', 5],
       ['::1', 6],

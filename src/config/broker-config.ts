@@ -3,16 +3,16 @@ import { type BrokerConfigName, type BrokerConfigValue, brokerConfigs } from './
 import { parseConnectionLimits } from './connection-limits.ts';
 import type { ConfigReader, ReportProblem } from './config-reader.ts';
 import { type ConfigDefinition, defaultOf } from './definition.ts';
-import { isForFormat } from './environment.ts';
+import { isFormatOnly } from './environment.ts';
 import type { JaasFile } from './jaas-file.ts';
 import { deriveListeners, type NodeListeners } from './listener-config.ts';
 import { unknownListenerWarnings } from './mistakes.ts';
 import { missingPlugins } from './plugins.ts';
 import { type ProviderSources, resolveDynamicVariables } from './providers.ts';
-import { type ReadSettings, readSettings, suggests } from './read-settings.ts';
-import { checkRelations } from './relations.ts';
+import { type ParsedSettings, parseSettings, suggestsSetting } from './read-settings.ts';
+import { checkConstraints } from './relations.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
-import { complaint, configError, DEVELOPMENT_ORIGIN, type Settings, withoutSecrets } from './settings.ts';
+import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Settings, redactSecrets } from './settings.ts';
 import { findUnsupported } from './support.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
@@ -66,18 +66,18 @@ export class BrokerConfig implements ConfigReader {
    * origin, and the allowed values
    */
   constructor(settings: Settings, hostInfo: HostInfo) {
-    const hide = (line: string) => withoutSecrets(settings, line);
-    const read = readSettings(settings);
-    const values = withSynonyms(read.values);
-    const problems = [...read.problems, ...missing(settings, values, read)];
-    if (problems.length > 0) throw configError(problems.map(hide));
+    const redact = (line: string) => redactSecrets(settings, line);
+    const parsed = parseSettings(settings);
+    const values = withSynonyms(parsed.values);
+    const problems = [...parsed.problems, ...missingConfigProblems(settings, values, parsed)];
+    if (problems.length > 0) throw configError(problems.map(redact));
     this.#settings = settings;
     this.#hostInfo = hostInfo;
     this.#values = values;
     this.hostName = hostInfo.hostName;
 
     const report: ReportProblem = (name, problem) => {
-      const line = this.complaint(name, problem);
+      const line = this.formatProblem(name, problem);
       if (!problems.includes(line)) problems.push(line);
     };
     this.listeners = this.#deriveListeners(hostInfo, report);
@@ -99,22 +99,22 @@ export class BrokerConfig implements ConfigReader {
       this.get('max.connections.per.ip.overrides'),
       (problem) => report('max.connections.per.ip.overrides', problem),
     );
-    checkRelations(this, report);
-    const support = findUnsupported(this, this.listeners, this.quorumVoters);
+    checkConstraints(this, report);
+    const unsupported = findUnsupported(this, this.listeners, this.quorumVoters);
 
-    for (const [name, problem] of support) report(name, problem);
+    for (const [name, problem] of unsupported) report(name, problem);
     const plugins = missingPlugins(this, settings, this.get('odradek.ignored.plugins'));
-    problems.push(...plugins.filter(({ isFatal }) => isFatal).map(({ line }) => line));
-    this.pluginProblems = plugins.map(({ line }) => hide(line));
-    if (problems.length > 0) throw configError(problems.map(hide));
-    this.warnings = [...read.warnings, ...unknownListenerWarnings(this, settings)].map(hide);
+    problems.push(...plugins.filter(({ isFatal }) => isFatal).map(({ message }) => message));
+    this.pluginProblems = plugins.map(({ message }) => redact(message));
+    if (problems.length > 0) throw configError(problems.map(redact));
+    this.warnings = [...parsed.warnings, ...unknownListenerWarnings(this, settings)].map(redact);
   }
 
   /**
    * Returns this configuration with dynamic overrides applied.
    * @throws BrokerError `CONFIG_INVALID` if the result is invalid
    */
-  with(overrides: Settings): BrokerConfig {
+  withOverrides(overrides: Settings): BrokerConfig {
     if (overrides.size === 0) return this;
     const { providers } = this.#hostInfo;
     const resolved =
@@ -167,8 +167,8 @@ export class BrokerConfig implements ConfigReader {
 
   /** Returns the value for a listener. `listener.name.{listener}.{name}` takes precedence over `name`. */
   getForListener<K extends BrokerConfigName>(listenerName: string, name: K): BrokerConfigValue<K> {
-    const own = this.#values.get(`listener.name.${listenerName.toLowerCase()}.${name}`);
-    return own === undefined ? this.get(name) : (own.value as BrokerConfigValue<K>);
+    const override = this.#values.get(`listener.name.${listenerName.toLowerCase()}.${name}`);
+    return override === undefined ? this.get(name) : (override.value as BrokerConfigValue<K>);
   }
 
   /** Whether `listener.name.{listener}.{name}` is set. */
@@ -186,7 +186,7 @@ export class BrokerConfig implements ConfigReader {
     const setting = this.#settings.get('odradek.cluster.id');
     return {
       id: this.get('odradek.cluster.id'),
-      isRequired: setting !== undefined && !isForFormat(setting),
+      isRequired: setting !== undefined && !isFormatOnly(setting),
     };
   }
 
@@ -214,8 +214,8 @@ export class BrokerConfig implements ConfigReader {
   /** Retention time from `log.retention.ms`, `.minutes` or `.hours`, in that order; -1 means unlimited. */
   get logRetentionMs(): number {
     const minutes = this.get('log.retention.minutes');
-    const coarse = minutes === null ? this.get('log.retention.hours') * HOUR_MS : minutes * MINUTE_MS;
-    return Math.max(-1, this.get('log.retention.ms') ?? coarse);
+    const fallbackMs = minutes === null ? this.get('log.retention.hours') * HOUR_MS : minutes * MINUTE_MS;
+    return Math.max(-1, this.get('log.retention.ms') ?? fallbackMs);
   }
 
   /** Age at which a segment is rolled: `log.roll.ms`, falling back to `log.roll.hours`. */
@@ -245,26 +245,26 @@ export class BrokerConfig implements ConfigReader {
    * The explicitly set configs, sorted by name and safe to print: passwords are hidden and provider variables
    * appear unresolved.
    */
-  get given(): { readonly name: string; readonly text: string; readonly origin: string }[] {
+  get explicitSettings(): { readonly name: string; readonly text: string; readonly origin: string }[] {
     return [...this.#settings]
       .filter(([name]) => this.#values.has(name))
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([name, setting]) => {
         const { value, text } = this.#values.get(name) ?? NO_VALUE;
         // A password may contain a literal secret next to a variable, so hide its unresolved form too.
-        const written = value instanceof Password ? undefined : setting.written;
-        return { name, text: written ?? text ?? '', origin: setting.origin };
+        const unresolved = value instanceof Password ? undefined : setting.unresolvedText;
+        return { name, text: unresolved ?? text ?? '', origin: setting.origin };
       });
   }
 
   /** Formats an error message for a config, including its value and origin. */
-  complaint(name: BrokerConfigName, problem: string): string {
+  formatProblem(name: BrokerConfigName, problem: string): string {
     const setting = this.#settings.get(name);
-    if (setting !== undefined) return withoutSecrets(this.#settings, complaint(name, setting, problem));
+    if (setting !== undefined) return redactSecrets(this.#settings, formatProblem(name, setting, problem));
     const text = this.text(name) ?? '';
     return text === ''
       ? `${name} is not set; ${problem}`
-      : complaint(name, { text, origin: 'default' }, problem);
+      : formatProblem(name, { text, origin: 'default' }, problem);
   }
 
   #deriveListeners(hostInfo: HostInfo, report: ReportProblem): NodeListeners {
@@ -293,19 +293,21 @@ function withSynonyms(values: ReadonlyMap<string, TypedValue>): ReadonlyMap<stri
 }
 
 /** Reports required configs that are not set. Configs set to an invalid value have already been reported. */
-function missing(
+function missingConfigProblems(
   settings: Settings,
   values: ReadonlyMap<string, TypedValue>,
-  { problems, warnings }: ReadSettings,
+  { problems, warnings }: ParsedSettings,
 ): string[] {
-  const absent: string[] = [];
+  const messages: string[] = [];
   for (const [name, definition] of Object.entries<ConfigDefinition>(brokerConfigs)) {
     if (definition.defaultText !== undefined || values.has(name)) continue;
     if (problems.some((problem) => problem.startsWith(`${name} = `))) continue;
-    absent.push(`${name} must be set: ${definition.doc}`);
-    absent.push(...warnings.filter((warning) => suggests(warning, name)));
+    messages.push(`${name} must be set: ${definition.doc}`);
+    messages.push(...warnings.filter((warning) => suggestsSetting(warning, name)));
   }
-  if (absent.length > 0 && settings.has('zookeeper.connect'))
-    absent.push('This configuration is for a ZooKeeper cluster, but ZooKeeper mode was removed in Kafka 4.0');
-  return absent;
+  if (messages.length > 0 && settings.has('zookeeper.connect'))
+    messages.push(
+      'This configuration is for a ZooKeeper cluster, but ZooKeeper mode was removed in Kafka 4.0',
+    );
+  return messages;
 }

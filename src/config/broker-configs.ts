@@ -1,5 +1,5 @@
 import type { ConfigDefinition, ValueOf } from './definition.ts';
-import { groupConfigs } from './tables/groups.ts';
+import { groupCoordinatorConfigs } from './tables/groups.ts';
 import { kraftConfigs } from './tables/kraft.ts';
 import { logConfigs } from './tables/log.ts';
 import { networkConfigs } from './tables/network.ts';
@@ -19,7 +19,7 @@ export const kafkaBrokerConfigs = {
   ...logConfigs,
   ...kraftConfigs,
   ...replicationConfigs,
-  ...groupConfigs,
+  ...groupCoordinatorConfigs,
   ...shareGroupConfigs,
   ...transactionConfigs,
   ...remoteStorageConfigs,

@@ -1,9 +1,9 @@
 import { RE2JS } from 're2js';
-import { readText } from './definition.ts';
+import { parseConfigValue } from './definition.ts';
 import { clientMetricsConfigs } from './tables/client-metrics.ts';
 
 /** Client attributes that a `match` pattern can refer to. */
-const MATCHED: ReadonlySet<string> = new Set([
+const MATCH_ATTRIBUTES: ReadonlySet<string> = new Set([
   'client_instance_id',
   'client_id',
   'client_software_name',
@@ -21,7 +21,7 @@ export interface ClientMetricsProblem {
    * True if Kafka reports INVALID_REQUEST rather than INVALID_CONFIG, which it does for an unknown name or an
    * out-of-range interval.
    */
-  readonly isRequest: boolean;
+  readonly isInvalidRequest: boolean;
   readonly message: string;
 }
 
@@ -29,36 +29,40 @@ export interface ClientMetricsProblem {
 export function clientMetricsProblem(entries: ReadonlyMap<string, string>): ClientMetricsProblem | null {
   for (const name of entries.keys()) {
     if (!Object.hasOwn(clientMetricsConfigs, name)) {
-      return { isRequest: true, message: `Unknown client metrics configuration: ${name}` };
+      return { isInvalidRequest: true, message: `Unknown client metrics configuration: ${name}` };
     }
   }
   for (const [name, text] of entries) {
     const definition = clientMetricsConfigs[name as keyof typeof clientMetricsConfigs];
-    const { typed, problem } = readText(definition, text);
+    const { typed, problem } = parseConfigValue(definition, text);
     if (typed === null) {
-      return { isRequest: false, message: `Invalid value ${text} for configuration ${name}; ${problem}` };
+      return {
+        isInvalidRequest: false,
+        message: `Invalid value ${text} for configuration ${name}; ${problem}`,
+      };
     }
-    if (name === 'interval.ms' && !isInterval(Number(typed.value))) {
+    if (name === 'interval.ms' && !isValidInterval(Number(typed.value))) {
       const bounds = `interval must be between ${MIN_INTERVAL_MS} and ${MAX_INTERVAL_MS} (1 hour)`;
-      return { isRequest: true, message: `Invalid value ${text} for ${name}, ${bounds}` };
+      return { isInvalidRequest: true, message: `Invalid value ${text} for ${name}, ${bounds}` };
     }
     if (name === 'match') {
-      const bad = (typed.value as readonly string[]).find((pattern) => !isPattern(pattern));
-      if (bad !== undefined) return { isRequest: false, message: `Illegal client matching pattern: ${bad}` };
+      const invalid = (typed.value as readonly string[]).find((pattern) => !isValidMatchPattern(pattern));
+      if (invalid !== undefined)
+        return { isInvalidRequest: false, message: `Illegal client matching pattern: ${invalid}` };
     }
   }
   return null;
 }
 
-function isInterval(ms: number): boolean {
+function isValidInterval(ms: number): boolean {
   return ms >= MIN_INTERVAL_MS && ms <= MAX_INTERVAL_MS;
 }
 
 /** Whether the text has the form `attribute=regex`. */
-function isPattern(text: string): boolean {
-  const [attribute = '', regex = '', ...more] = text.split('=');
-  if (regex === '' || more.some((part) => part !== '')) return false;
-  return MATCHED.has(attribute.trim()) && isRegularExpression(regex.trim());
+function isValidMatchPattern(text: string): boolean {
+  const [attribute = '', regex = '', ...rest] = text.split('=');
+  if (regex === '' || rest.some((part) => part !== '')) return false;
+  return MATCH_ATTRIBUTES.has(attribute.trim()) && isRegularExpression(regex.trim());
 }
 
 /** Approximates Java's regex syntax, which includes all of RE2's and much of JavaScript's. */

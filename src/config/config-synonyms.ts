@@ -2,7 +2,7 @@
 import type { BrokerConfig } from './broker-config.ts';
 import { brokerConfigByName } from './broker-configs.ts';
 import type { ConfigDefinition } from './definition.ts';
-import type { ConfigTexts } from './dynamic-broker-configs.ts';
+import type { RawConfigs } from './dynamic-broker-configs.ts';
 
 /** Config source ids, as returned by DescribeConfigs. */
 export const ConfigSource = {
@@ -25,7 +25,7 @@ export interface ConfigSynonym {
 }
 
 /** Configs that express the same value in different units, in order of precedence. */
-const UNITS: readonly (readonly string[])[] = [
+const UNIT_SYNONYMS: readonly (readonly string[])[] = [
   ['log.roll.ms', 'log.roll.hours'],
   ['log.roll.jitter.ms', 'log.roll.jitter.hours'],
   ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
@@ -47,7 +47,7 @@ const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
  * back to the broker-wide config.
  */
 export function synonymsOf(name: string): readonly string[] {
-  const units = UNITS.find((names) => names.includes(name));
+  const units = UNIT_SYNONYMS.find((names) => names.includes(name));
   if (units !== undefined) return units;
   if (name === 'log.flush.interval.ms') return [name, 'log.flush.scheduler.interval.ms'];
   const base = LISTENER_CONFIG.exec(name)?.[1];
@@ -69,32 +69,34 @@ export function brokerConfigDefinition(name: string): ConfigDefinition | undefin
 
 /** Looks up a broker's config values in all sources: dynamic, static and default. */
 export class BrokerSynonyms {
-  readonly #atStart: BrokerConfig;
-  readonly #common: ConfigTexts;
-  readonly #own: ConfigTexts;
+  readonly #staticConfig: BrokerConfig;
+  readonly #clusterConfigs: RawConfigs;
+  readonly #perBrokerConfigs: RawConfigs;
 
   /**
    * @param staticConfig the configuration that the broker started with
    * @param clusterConfigs cluster-wide dynamic configs
    * @param perBrokerConfigs dynamic configs of this broker
    */
-  constructor(atStart: BrokerConfig, common: ConfigTexts, own: ConfigTexts) {
-    this.#atStart = atStart;
-    this.#common = common;
-    this.#own = own;
+  constructor(staticConfig: BrokerConfig, clusterConfigs: RawConfigs, perBrokerConfigs: RawConfigs) {
+    this.#staticConfig = staticConfig;
+    this.#clusterConfigs = clusterConfigs;
+    this.#perBrokerConfigs = perBrokerConfigs;
   }
 
   /** Returns the names set in any source, including unknown ones. */
   names(): Set<string> {
-    const dynamic = [...this.#common, ...this.#own].map(([name]) => name);
-    return new Set([...this.#atStart.settingNames(), ...dynamic]);
+    const dynamic = [...this.#clusterConfigs, ...this.#perBrokerConfigs].map(([name]) => name);
+    return new Set([...this.#staticConfig.settingNames(), ...dynamic]);
   }
 
   /** Whether the config is set statically or dynamically. */
   isSet(name: string): boolean {
-    return [this.#own.get(name), this.#common.get(name), this.#atStart.settingText(name)].some(
-      (text) => text !== undefined,
-    );
+    return [
+      this.#perBrokerConfigs.get(name),
+      this.#clusterConfigs.get(name),
+      this.#staticConfig.settingText(name),
+    ].some((text) => text !== undefined);
   }
 
   /**
@@ -105,21 +107,21 @@ export class BrokerSynonyms {
     const definition = brokerConfigDefinition(name);
     const isSensitive = definition === undefined || definition.type === 'PASSWORD';
     const names = synonymsOf(name);
-    const found: ConfigSynonym[] = [];
-    const places: readonly (readonly [number, (synonym: string) => string | null | undefined])[] = [
-      [ConfigSource.DYNAMIC_BROKER, (synonym) => this.#own.get(synonym)],
-      [ConfigSource.DYNAMIC_DEFAULT_BROKER, (synonym) => this.#common.get(synonym)],
-      [ConfigSource.STATIC_BROKER, (synonym) => this.#atStart.settingText(synonym)],
+    const synonyms: ConfigSynonym[] = [];
+    const sources: readonly (readonly [number, (synonym: string) => string | null | undefined])[] = [
+      [ConfigSource.DYNAMIC_BROKER, (synonym) => this.#perBrokerConfigs.get(synonym)],
+      [ConfigSource.DYNAMIC_DEFAULT_BROKER, (synonym) => this.#clusterConfigs.get(synonym)],
+      [ConfigSource.STATIC_BROKER, (synonym) => this.#staticConfig.settingText(synonym)],
       [ConfigSource.DEFAULT, defaultText],
     ];
-    for (const [source, textOf] of places) {
+    for (const [source, textOf] of sources) {
       for (const synonym of names) {
         const text = textOf(synonym) ?? null;
-        if (text !== null) found.push({ name: synonym, value: isSensitive ? null : text, source });
+        if (text !== null) synonyms.push({ name: synonym, value: isSensitive ? null : text, source });
       }
     }
-    const first = found.findIndex((synonym) => synonym.name === name);
-    return first < 0 ? [] : found.slice(first);
+    const first = synonyms.findIndex((synonym) => synonym.name === name);
+    return first < 0 ? [] : synonyms.slice(first);
   }
 }
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
 import { mountedConfigFile } from './container.ts';
 import { formatEndpoint } from './listeners.ts';
-import { gatherSettings } from './sources.ts';
+import { loadSettings } from './sources.ts';
 
 const DOCKERFILE = readFileSync(new URL('../../Dockerfile', import.meta.url), 'utf8');
 const IMAGE = Object.fromEntries([...DOCKERFILE.matchAll(/^ENV (\w+)=(.*)$/gm)].map(([, k, v]) => [k, v]));
@@ -12,13 +12,13 @@ const NODE = 'process.roles=broker,controller\nnode.id=1\ncontroller.listener.na
 const SECRETS: Readonly<Record<string, string>> = { '/etc/kafka/secrets/store_creds': 'abcdefgh\n' };
 
 /** @param formatted the directories that have a `meta.properties` */
-function inImage(
+function imageConfig(
   variables: Record<string, string>,
   file?: string,
   formatted: readonly string[] = [],
 ): BrokerConfig {
   const environment = { ...IMAGE, ...variables };
-  const settings = gatherSettings({
+  const settings = loadSettings({
     file: file === undefined ? null : { name: 'server.properties', content: Buffer.from(file) },
     environment,
     flags: {},
@@ -31,21 +31,23 @@ function inImage(
   return new BrokerConfig(settings, { hostName: 'container-1', workingDirectory: '/' });
 }
 
-function endpointsOf({ listeners }: BrokerConfig): string {
-  return [listeners.broker, listeners.advertised].map((each) => each.map(formatEndpoint).join()).join(' as ');
+function describeEndpoints({ listeners }: BrokerConfig): string {
+  return [listeners.broker, listeners.advertised]
+    .map((endpoints) => endpoints.map(formatEndpoint).join())
+    .join(' as ');
 }
 
 test('the image works on a published port without any settings', () => {
-  const config = inImage({});
-  assert.equal(endpointsOf(config), 'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:9092');
+  const config = imageConfig({});
+  assert.equal(describeEndpoints(config), 'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://localhost:9092');
   assert.deepEqual(config.logDirs, ['/var/lib/odradek']);
   assert.equal(config.admin?.port, 9644);
   assert.deepEqual(config.warnings, []);
 });
 
 test('a mounted file overrides every default of the image', () => {
-  const config = inImage({}, `${NODE}listeners=SASL_SSL://:9092\nlog.dir=/data\nodradek.admin.port=-1`);
-  assert.equal(endpointsOf(config), 'SASL_SSL://:9092 as SASL_SSL://container-1:9092');
+  const config = imageConfig({}, `${NODE}listeners=SASL_SSL://:9092\nlog.dir=/data\nodradek.admin.port=-1`);
+  assert.equal(describeEndpoints(config), 'SASL_SSL://:9092 as SASL_SSL://container-1:9092');
   assert.deepEqual(config.logDirs, ['/data']);
   assert.equal(config.admin, null);
 });
@@ -70,21 +72,21 @@ test('listeners and advertised.listeners each default to match the other', () =>
       'PLAINTEXT://0.0.0.0:9092 as PLAINTEXT://container-1:9092',
     ],
   ] as const)
-    assert.equal(endpointsOf(inImage(variables)), expected);
+    assert.equal(describeEndpoints(imageConfig(variables)), expected);
 });
 
 test('a dedicated controller gets no broker listener from the image', () => {
-  const config = inImage({ KAFKA_PROCESS_ROLES: 'controller', KAFKA_LISTENERS: 'CONTROLLER://:9093' });
+  const config = imageConfig({ KAFKA_PROCESS_ROLES: 'controller', KAFKA_LISTENERS: 'CONTROLLER://:9093' });
   assert.deepEqual([config.listeners.broker, config.listeners.advertised], [[], []]);
 });
 
 test('with a mounted file, the image formats storage only if a cluster id is set', () => {
-  assert.equal(inImage({}, NODE).get('odradek.auto.format'), false);
-  assert.equal(inImage({ CLUSTER_ID: 'c' }, NODE).get('odradek.auto.format'), true);
+  assert.equal(imageConfig({}, NODE).get('odradek.auto.format'), false);
+  assert.equal(imageConfig({ CLUSTER_ID: 'c' }, NODE).get('odradek.auto.format'), true);
 });
 
 test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc/kafka/secrets", () => {
-  const config = inImage({
+  const config = imageConfig({
     KAFKA_SSL_KEYSTORE_FILENAME: 'node.jks',
     KAFKA_SSL_KEYSTORE_CREDENTIALS: 'store_creds',
     KAFKA_SSL_KEY_CREDENTIALS: 'missing',
@@ -95,8 +97,8 @@ test("the FILENAME and CREDENTIALS variables of Kafka's image name files in /etc
   assert.equal(config.get('ssl.key.password')?.reveal(), 'explicit');
   assert.deepEqual(config.warnings, []);
   const unreadable = { KAFKA_SSL_KEY_CREDENTIALS: 'missing' };
-  assert.equal(inImage(unreadable).get('ssl.key.password'), null);
-  assert.throws(() => inImage({ ...unreadable, KAFKA_LISTENERS: 'SSL://:9094' }), {
+  assert.equal(imageConfig(unreadable).get('ssl.key.password'), null);
+  assert.throws(() => imageConfig({ ...unreadable, KAFKA_LISTENERS: 'SSL://:9094' }), {
     message: /^Cannot read \/etc\/kafka\/secrets\/missing \(KAFKA_SSL_KEY_CREDENTIALS\)/,
   });
 });
@@ -105,16 +107,16 @@ test('existing data in the volume is kept in use if older images ignored the con
   const volume = '/var/lib/odradek';
   const file = `${NODE}log.dirs=/data`;
   for (const config of [
-    inImage({}, file, [volume]),
-    inImage({ KAFKA_LOG_DIR: '/data' }, undefined, [volume]),
-    inImage({ KAFKA_CFG_LOG_DIRS: '/data' }, undefined, [volume]),
+    imageConfig({}, file, [volume]),
+    imageConfig({ KAFKA_LOG_DIR: '/data' }, undefined, [volume]),
+    imageConfig({ KAFKA_CFG_LOG_DIRS: '/data' }, undefined, [volume]),
   ]) {
     assert.deepEqual(config.logDirs, [volume]);
     assert.match(config.warnings.join(), /is ignored: \/var\/lib\/odradek contains data/);
   }
-  assert.deepEqual(inImage({ KAFKA_LOG_DIRS: '/data' }, file, [volume]).logDirs, ['/data']);
-  assert.deepEqual(inImage({}, file, [volume, '/data']).logDirs, ['/data']);
-  assert.deepEqual(inImage({}, file).logDirs, ['/data']);
+  assert.deepEqual(imageConfig({ KAFKA_LOG_DIRS: '/data' }, file, [volume]).logDirs, ['/data']);
+  assert.deepEqual(imageConfig({}, file, [volume, '/data']).logDirs, ['/data']);
+  assert.deepEqual(imageConfig({}, file).logDirs, ['/data']);
 });
 
 test("a file mounted at the path used by Kafka's image is read only inside the image", () => {

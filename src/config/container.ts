@@ -30,13 +30,16 @@ export function mountedConfigFile({ environment, kindOf }: ProviderSources): str
  */
 export function containerSettings(
   environment: Readonly<Record<string, string | undefined>>,
-  given: Settings,
+  userSettings: Settings,
 ): Settings {
   if (environment[PROFILE_VARIABLE] !== 'container') return new Map();
-  const defaults: Record<string, string> = { 'odradek.admin.port': '9644', ...listenerDefaults(given) };
-  if (!given.has('log.dir')) defaults['log.dirs'] = DATA_DIRECTORY;
+  const defaults: Record<string, string> = {
+    'odradek.admin.port': '9644',
+    ...listenerDefaults(userSettings),
+  };
+  if (!userSettings.has('log.dir')) defaults['log.dirs'] = DATA_DIRECTORY;
   // Kafka's image formats empty storage with the cluster id, even when a configuration file is mounted.
-  if (given.has('odradek.cluster.id')) defaults['odradek.auto.format'] = 'true';
+  if (userSettings.has('odradek.cluster.id')) defaults['odradek.auto.format'] = 'true';
   return settingsFrom(defaults, ORIGIN);
 }
 
@@ -46,45 +49,49 @@ export function containerSettings(
  * formatting the new directories would hide the existing data.
  * @returns settings that take precedence over `userSettings`
  */
-export function volumeInUse({ environment, kindOf }: ProviderSources, given: Settings): Settings {
-  const name = given.has('log.dirs') ? 'log.dirs' : 'log.dir';
-  const origin = given.get(name)?.origin;
+export function existingVolumeSettings(
+  { environment, kindOf }: ProviderSources,
+  userSettings: Settings,
+): Settings {
+  const name = userSettings.has('log.dirs') ? 'log.dirs' : 'log.dir';
+  const origin = userSettings.get(name)?.origin;
   if (environment[PROFILE_VARIABLE] !== 'container' || origin === undefined) return new Map();
   const isExplicit = name === 'log.dirs' && (origin === 'KAFKA_LOG_DIRS' || origin.startsWith('--'));
   const isFormatted = (path: string): boolean => kindOf(`${path}/meta.properties`) === 'file';
-  if (isExplicit || !isFormatted(DATA_DIRECTORY) || listOf(given, name).some(isFormatted)) return new Map();
+  if (isExplicit || !isFormatted(DATA_DIRECTORY) || listOf(userSettings, name).some(isFormatted))
+    return new Map();
   const warning =
     `${name} (${origin}) is ignored: ${DATA_DIRECTORY} contains data and the configured directories are ` +
     'not formatted. Set KAFKA_LOG_DIRS to use them anyway';
   return new Map([['log.dirs', { text: DATA_DIRECTORY, origin: ORIGIN, warning }]]);
 }
 
-function listenerDefaults(given: Settings): Record<string, string> {
-  const advertised = brokerEndpoints(given, 'advertised.listeners');
+function listenerDefaults(userSettings: Settings): Record<string, string> {
+  const advertised = brokerEndpoints(userSettings, 'advertised.listeners');
   // A single plaintext listener binds to the exposed port, regardless of the port that the host publishes.
   const fallback =
     advertised === null || isSinglePlaintext(advertised)
       ? [DEFAULT_LISTENER]
       : advertised.map((endpoint) => ({ ...endpoint, host: DEFAULT_LISTENER.host }));
   const defaults: Record<string, string> = { listeners: fallback.map(formatEndpoint).join() };
-  const listeners = brokerEndpoints(given, 'listeners') ?? fallback;
+  const listeners = brokerEndpoints(userSettings, 'listeners') ?? fallback;
   // Kafka advertises `listeners` by default, but 0.0.0.0 cannot be advertised.
   const needsHost = isSinglePlaintext(listeners)
     ? listeners.some(({ host }) => isWildcard(host))
     : listeners.some(({ host }) => host === DEFAULT_LISTENER.host);
   if (!needsHost) return defaults;
   // Other nodes cannot reach localhost. An empty host means the container's host name.
-  const host = namesOtherControllers(given) ? '' : 'localhost';
-  const reachable = listeners.map((each) => (isWildcard(each.host) ? { ...each, host } : each));
+  const host = hasRemoteControllers(userSettings) ? '' : 'localhost';
+  const reachable = listeners.map((entry) => (isWildcard(entry.host) ? { ...entry, host } : entry));
   return { ...defaults, 'advertised.listeners': reachable.map(formatEndpoint).join() };
 }
 
 /** Returns the endpoints in a setting, excluding controller listeners, or null if it is not set. */
-function brokerEndpoints(given: Settings, name: string): Endpoint[] | null {
-  if (!given.has(name)) return null;
-  const controllers = listOf(given, 'controller.listener.names').map((each) => each.toUpperCase());
+function brokerEndpoints(userSettings: Settings, name: string): Endpoint[] | null {
+  if (!userSettings.has(name)) return null;
+  const controllers = listOf(userSettings, 'controller.listener.names').map((entry) => entry.toUpperCase());
   const excluded = controllers.length > 0 ? controllers : ['CONTROLLER'];
-  return listOf(given, name)
+  return listOf(userSettings, name)
     .flatMap((text) => parseEndpoint(text) ?? [])
     .filter(({ listenerName }) => !excluded.includes(listenerName));
 }
@@ -93,15 +100,15 @@ function isSinglePlaintext(endpoints: readonly Endpoint[]): boolean {
   return endpoints.length === 1 && endpoints[0]?.listenerName === DEFAULT_LISTENER.listenerName;
 }
 
-function namesOtherControllers(given: Settings): boolean {
-  const roles = listOf(given, 'process.roles');
+function hasRemoteControllers(userSettings: Settings): boolean {
+  const roles = listOf(userSettings, 'process.roles');
   return (
     (roles.length > 0 && !roles.includes('controller')) ||
-    listOf(given, 'controller.quorum.voters').length > 1 ||
-    listOf(given, 'controller.quorum.bootstrap.servers').length > 1
+    listOf(userSettings, 'controller.quorum.voters').length > 1 ||
+    listOf(userSettings, 'controller.quorum.bootstrap.servers').length > 1
   );
 }
 
-function listOf(given: Settings, name: string): string[] {
-  return (given.get(name)?.text ?? '').split(',').flatMap((item) => item.trim() || []);
+function listOf(userSettings: Settings, name: string): string[] {
+  return (userSettings.get(name)?.text ?? '').split(',').flatMap((item) => item.trim() || []);
 }

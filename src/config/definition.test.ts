@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { kafkaBrokerConfigs } from './broker-configs.ts';
-import { checkText, type ConfigTable, double, int } from './definition.ts';
+import { validateValue, type ConfigTable, double, int } from './definition.ts';
 import { dynamicGroupConfigs } from './tables/group.ts';
 import { topicConfigs } from './tables/topic.ts';
 
@@ -29,11 +29,11 @@ test('values of every type and rule are accepted, formatted and rejected as in K
   for (const { table, name, accepted, refused: rejected } of golden) {
     const definition = tables[table][name];
     assert.ok(definition !== undefined, name);
-    for (const [text, spelled] of Object.entries(accepted)) {
-      assert.equal(checkText(definition, text).typed?.text, spelled, `${name} = "${text}"`);
+    for (const [text, canonical] of Object.entries(accepted)) {
+      assert.equal(validateValue(definition, text).typed?.text, canonical, `${name} = "${text}"`);
     }
     for (const text of rejected)
-      assert.notEqual(checkText(definition, text).problem, null, `${name} = "${text}"`);
+      assert.notEqual(validateValue(definition, text).problem, null, `${name} = "${text}"`);
   }
 });
 

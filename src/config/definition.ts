@@ -4,12 +4,12 @@ import {
   type ConfigType,
   type ConfigValue,
   describeType,
-  doubleText,
+  formatDouble,
   NO_VALUE,
   type Password,
   parseValue,
   type TypedValue,
-  withoutRepeats,
+  withoutDuplicates,
 } from './values.ts';
 
 export type Importance = 'HIGH' | 'MEDIUM' | 'LOW';
@@ -48,7 +48,7 @@ export type ValueOf<D> = D extends ConfigDefinition<infer V> ? V : never;
  * The fields of a config table entry. Omitted fields default to null, `read-only` or false. Omitting
  * `default` makes the config required.
  */
-interface Row<D> {
+interface ConfigSpec<D> {
   readonly default?: D;
   readonly rule?: Rule;
   readonly nonEmpty?: boolean;
@@ -64,65 +64,69 @@ type OrNull<T extends ConfigValue, R> = R extends { readonly default: null } ? T
 /** The maximum LONG, as a string because a number cannot represent it exactly. */
 export const LONG_MAX = '9223372036854775807';
 
-export function boolean(row: Row<boolean>): ConfigDefinition<boolean> {
-  return define<boolean>('BOOLEAN', row, row.default === undefined ? undefined : String(row.default));
+export function boolean(spec: ConfigSpec<boolean>): ConfigDefinition<boolean> {
+  return define<boolean>('BOOLEAN', spec, spec.default === undefined ? undefined : String(spec.default));
 }
 
 /** Defines a 32-bit integer config. */
-export function int<R extends Row<number | null>>(row: R): ConfigDefinition<OrNull<number, R>> {
-  return define<OrNull<number, R>>('INT', row, textOf(row.default));
+export function int<R extends ConfigSpec<number | null>>(spec: R): ConfigDefinition<OrNull<number, R>> {
+  return define<OrNull<number, R>>('INT', spec, textOf(spec.default));
 }
 
 /** Defines a 16-bit integer config. */
-export function short(row: Row<number>): ConfigDefinition<number> {
-  return define<number>('SHORT', row, textOf(row.default));
+export function short(spec: ConfigSpec<number>): ConfigDefinition<number> {
+  return define<number>('SHORT', spec, textOf(spec.default));
 }
 
 /** Defines a 64-bit integer config. Pass a default above 2^53 as a string. */
-export function long<R extends Row<number | string | null>>(row: R): ConfigDefinition<OrNull<number, R>> {
-  return define<OrNull<number, R>>('LONG', row, textOf(row.default));
+export function long<R extends ConfigSpec<number | string | null>>(
+  spec: R,
+): ConfigDefinition<OrNull<number, R>> {
+  return define<OrNull<number, R>>('LONG', spec, textOf(spec.default));
 }
 
-export function double(row: Row<number>): ConfigDefinition<number> {
-  return define<number>('DOUBLE', row, row.default === undefined ? undefined : doubleText(row.default));
+export function double(spec: ConfigSpec<number>): ConfigDefinition<number> {
+  return define<number>('DOUBLE', spec, spec.default === undefined ? undefined : formatDouble(spec.default));
 }
 
-export function string<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<string, R>> {
-  return define<OrNull<string, R>>('STRING', row, textOf(row.default));
+export function string<R extends ConfigSpec<string | null>>(spec: R): ConfigDefinition<OrNull<string, R>> {
+  return define<OrNull<string, R>>('STRING', spec, textOf(spec.default));
 }
 
 /** Defines a CLASS config, whose value is a Java class name. */
-export function javaClass<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<string, R>> {
-  return define<OrNull<string, R>>('CLASS', row, textOf(row.default));
+export function javaClass<R extends ConfigSpec<string | null>>(spec: R): ConfigDefinition<OrNull<string, R>> {
+  return define<OrNull<string, R>>('CLASS', spec, textOf(spec.default));
 }
 
 /** Defines a LIST config. The default is a comma-separated string. */
-export function list<R extends Row<string | null>>(row: R): ConfigDefinition<OrNull<readonly string[], R>> {
-  return define<OrNull<readonly string[], R>>('LIST', row, textOf(row.default));
+export function list<R extends ConfigSpec<string | null>>(
+  spec: R,
+): ConfigDefinition<OrNull<readonly string[], R>> {
+  return define<OrNull<readonly string[], R>>('LIST', spec, textOf(spec.default));
 }
 
 /** Defines a PASSWORD config. Its default is always null. */
-export function password(row: Row<null>): ConfigDefinition<Password | null> {
-  return define<Password | null>('PASSWORD', row, null);
+export function password(spec: ConfigSpec<null>): ConfigDefinition<Password | null> {
+  return define<Password | null>('PASSWORD', spec, null);
 }
 
 /** A parsed value, or a problem phrased to follow the config's name and value in an error message. */
-export type Checked =
+export type ParseResult =
   | { readonly typed: TypedValue; readonly problem: null }
   | { readonly typed: null; readonly problem: string };
 
 /** Parses and validates a user-supplied value. Duplicate list elements are dropped. */
-export function readText(definition: ConfigDefinition, text: string): Checked {
-  return checkText(definition, definition.type === 'LIST' ? withoutRepeats(text) : text);
+export function parseConfigValue(definition: ConfigDefinition, text: string): ParseResult {
+  return validateValue(definition, definition.type === 'LIST' ? withoutDuplicates(text) : text);
 }
 
 /** Validates a string against the config's type and rule. */
-export function checkText(definition: ConfigDefinition, text: string): Checked {
+export function validateValue(definition: ConfigDefinition, text: string): ParseResult {
   const typed = parseValue(definition.type, text);
   const { rule } = definition;
   if (typed === null || typed.value === null) {
-    const both = rule === null ? '' : `, ${rule.allowed}`;
-    return { typed: null, problem: `allowed: ${describeType(definition.type)}${both}` };
+    const constraint = rule === null ? '' : `, ${rule.allowed}`;
+    return { typed: null, problem: `allowed: ${describeType(definition.type)}${constraint}` };
   }
   if (definition.nonEmpty && typed.text === '') return { typed: null, problem: 'allowed: a non-empty list' };
   if (rule !== null && !rule.accepts(typed.value)) {
@@ -144,19 +148,19 @@ function textOf(value: string | number | null | undefined): string | null | unde
 
 function define<V extends ConfigValue | null>(
   type: ConfigType,
-  row: Omit<Row<unknown>, 'default'>,
+  spec: Omit<ConfigSpec<unknown>, 'default'>,
   defaultText: string | null | undefined,
 ): ConfigDefinition<V> {
   return {
     type,
     defaultText,
     defaultValue: defaultValue(type, defaultText) as V | undefined,
-    rule: row.rule ?? null,
-    nonEmpty: row.nonEmpty ?? false,
-    importance: row.importance,
-    updateMode: row.updateMode ?? 'read-only',
-    internal: row.internal ?? false,
-    doc: row.doc,
+    rule: spec.rule ?? null,
+    nonEmpty: spec.nonEmpty ?? false,
+    importance: spec.importance,
+    updateMode: spec.updateMode ?? 'read-only',
+    internal: spec.internal ?? false,
+    doc: spec.doc,
   };
 }
 

@@ -31,9 +31,9 @@ export const DEVELOPMENT_PROFILE: Readonly<Record<string, string>> = {
  * Returns the development profile for use as the lowest layer. Its `node.id` is dropped if `userSettings`
  * identifies the node by the legacy `broker.id`.
  */
-export function developmentSettings(above: Settings): Settings {
+export function developmentSettings(userSettings: Settings): Settings {
   const settings = new Map(settingsFrom(DEVELOPMENT_PROFILE, DEVELOPMENT_ORIGIN));
-  if (above.has('broker.id') && !above.has('node.id')) settings.delete('node.id');
+  if (userSettings.has('broker.id') && !userSettings.has('node.id')) settings.delete('node.id');
   return settings;
 }
 
@@ -56,7 +56,7 @@ export function developmentConfig(
   hostInfo: HostInfo,
   providers?: ProviderSources,
 ): BrokerConfig {
-  const written = settingsFrom(overrides, 'given');
-  const given = providers === undefined ? written : resolveVariables(written, providers);
-  return new BrokerConfig(overlay(developmentSettings(given), given), { ...hostInfo, providers });
+  const unresolved = settingsFrom(overrides, 'given');
+  const resolved = providers === undefined ? unresolved : resolveVariables(unresolved, providers);
+  return new BrokerConfig(overlay(developmentSettings(resolved), resolved), { ...hostInfo, providers });
 }

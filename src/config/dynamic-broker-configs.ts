@@ -6,20 +6,20 @@ import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { type BrokerConfigName, brokerConfigByName } from './broker-configs.ts';
-import { readText, type ConfigDefinition } from './definition.ts';
-import { FIXED_WHILE_RUNNING } from './effects.ts';
+import { parseConfigValue, type ConfigDefinition } from './definition.ts';
+import { RESTART_REQUIRED_CONFIGS } from './effects.ts';
 import type { Setting, Settings } from './settings.ts';
-import { namesStoreFile, storeFileProblem } from './store-files.ts';
+import { isStoreLocationConfig, storePathProblem } from './store-files.ts';
 
 /** The unparsed configs of one resource. */
-export interface ConfigTexts extends Iterable<readonly [string, string]> {
+export interface RawConfigs extends Iterable<readonly [string, string]> {
   get(name: string): string | undefined;
 }
 
 /** The dynamic configs in the cluster metadata that apply to one broker. */
 interface StoredConfigs {
-  readonly common: ConfigTexts;
-  readonly own: ConfigTexts;
+  readonly clusterConfigs: RawConfigs;
+  readonly perBrokerConfigs: RawConfigs;
 }
 
 export type ConfigScope = 'all-brokers' | 'one-broker';
@@ -28,7 +28,7 @@ export type ConfigScope = 'all-brokers' | 'one-broker';
 export type ConfigValidator = (next: BrokerConfig) => string | null;
 
 /** Keystore and truststore configs, which can be updated dynamically only with a listener prefix. */
-const LISTENER_STORES: ReadonlySet<string> = new Set([
+const KEYSTORE_CONFIGS: ReadonlySet<string> = new Set([
   'ssl.keystore.type',
   'ssl.keystore.location',
   'ssl.keystore.password',
@@ -42,7 +42,7 @@ const LISTENER_STORES: ReadonlySet<string> = new Set([
 ]);
 
 /** Listener configs that can also be set cluster-wide. */
-const LISTENER_LIMITS: ReadonlySet<string> = new Set([
+const CLUSTER_WIDE_LISTENER_CONFIGS: ReadonlySet<string> = new Set([
   'max.connections',
   'max.connection.creation.rate',
   'num.network.threads',
@@ -68,7 +68,7 @@ const JAVA_CLASSES = [
 ] as const satisfies readonly BrokerConfigName[];
 
 /** A listener's SASL configs, with or without a mechanism prefix. They are read only at startup. */
-const LOGIN_CONFIG = /^(?:[^.]+\.)?sasl\./;
+const SASL_CONFIG = /^(?:[^.]+\.)?sasl\./;
 
 const LISTENER_CONFIG = /^listener\.name\.[^.]*\.(.*)$/s;
 
@@ -83,27 +83,27 @@ const ORIGIN = 'dynamic config';
  */
 export class DynamicBrokerConfigs {
   /** The configuration that the broker started with. */
-  readonly atStart: BrokerConfig;
-  #common: ConfigTexts = new Map<string, string>();
-  #own: ConfigTexts = new Map<string, string>();
-  #inForce: BrokerConfig;
+  readonly staticConfig: BrokerConfig;
+  #clusterConfigs: RawConfigs = new Map<string, string>();
+  #perBrokerConfigs: RawConfigs = new Map<string, string>();
+  #effectiveConfig: BrokerConfig;
 
-  constructor(atStart: BrokerConfig) {
-    this.atStart = atStart;
-    this.#inForce = atStart;
+  constructor(staticConfig: BrokerConfig) {
+    this.staticConfig = staticConfig;
+    this.#effectiveConfig = staticConfig;
   }
 
   /**
    * Returns the static configuration overlaid with the cluster-wide and then the per-broker configs. Invalid
    * values are ignored. The last result is cached by the identity of the two maps.
    */
-  inForce(common: ConfigTexts, own: ConfigTexts): BrokerConfig {
-    if (common !== this.#common || own !== this.#own) {
-      this.#inForce = this.#resolve(common, own);
-      this.#common = common;
-      this.#own = own;
+  effectiveConfig(clusterConfigs: RawConfigs, perBrokerConfigs: RawConfigs): BrokerConfig {
+    if (clusterConfigs !== this.#clusterConfigs || perBrokerConfigs !== this.#perBrokerConfigs) {
+      this.#effectiveConfig = this.#resolve(clusterConfigs, perBrokerConfigs);
+      this.#clusterConfigs = clusterConfigs;
+      this.#perBrokerConfigs = perBrokerConfigs;
     }
-    return this.#inForce;
+    return this.#effectiveConfig;
   }
 
   /**
@@ -112,26 +112,29 @@ export class DynamicBrokerConfigs {
    * @param stored the current cluster-wide and per-broker configs
    * @param validate checks the result against running components, such as TLS listeners
    */
-  problem(
+  validateUpdate(
     scope: ConfigScope,
-    proposed: ConfigTexts,
+    proposed: RawConfigs,
     stored: StoredConfigs,
     validate: ConfigValidator = () => null,
   ): string | null {
-    const { common, own } = stored;
-    const before = scope === 'all-brokers' ? common : own;
+    const { clusterConfigs, perBrokerConfigs } = stored;
+    const previous = scope === 'all-brokers' ? clusterConfigs : perBrokerConfigs;
     for (const [name, text] of proposed) {
-      const problem = dynamicConfigProblem(scope, name, text);
+      const validateUpdate = dynamicConfigProblem(scope, name, text);
       // A stored value that is no longer allowed must not block unrelated updates.
-      if (problem !== null && before.get(name) !== text) return problem;
+      if (validateUpdate !== null && previous.get(name) !== text) return validateUpdate;
     }
-    const settings = scope === 'all-brokers' ? overrides(proposed, own) : overrides(common, proposed);
+    const settings =
+      scope === 'all-brokers'
+        ? toOverrides(proposed, perBrokerConfigs)
+        : toOverrides(clusterConfigs, proposed);
     try {
-      const next = this.atStart.with(settings);
-      const current = this.inForce(common, own);
+      const next = this.staticConfig.withOverrides(settings);
+      const current = this.effectiveConfig(clusterConfigs, perBrokerConfigs);
       return (
-        changeProblem(current, next) ??
-        storeProblem({ staticConfig: this.atStart, current, next }) ??
+        transitionProblem(current, next) ??
+        keystoreProblem({ staticConfig: this.staticConfig, current, next }) ??
         withoutResolvedPaths(validate(next), settings)
       );
     } catch (error) {
@@ -140,19 +143,19 @@ export class DynamicBrokerConfigs {
     }
   }
 
-  #resolve(common: ConfigTexts, own: ConfigTexts): BrokerConfig {
-    const settings = overrides(common, own);
+  #resolve(clusterConfigs: RawConfigs, perBrokerConfigs: RawConfigs): BrokerConfig {
+    const settings = toOverrides(clusterConfigs, perBrokerConfigs);
     try {
-      return this.atStart.with(settings);
+      return this.staticConfig.withOverrides(settings);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
     }
     // The values conflict, so they were accepted under different rules or a different static configuration.
     // Apply them one by one and skip those that fail.
-    let config = this.atStart;
+    let config = this.staticConfig;
     for (const setting of settings) {
       try {
-        config = config.with(new Map([setting]));
+        config = config.withOverrides(new Map([setting]));
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
       }
@@ -163,48 +166,50 @@ export class DynamicBrokerConfigs {
 
 /** Validates a single dynamic config in isolation. Returns an error message, or null if it is valid. */
 export function dynamicConfigProblem(scope: ConfigScope, name: string, text: string): string | null {
-  const ofListener = LISTENER_CONFIG.exec(name)?.[1];
-  const definition = brokerConfigByName(ofListener ?? name);
-  if (ofListener === undefined) {
+  const baseName = LISTENER_CONFIG.exec(name)?.[1];
+  const definition = brokerConfigByName(baseName ?? name);
+  if (baseName === undefined) {
     if (definition?.updateMode === 'read-only') return `Cannot update these configs dynamically: ${name}`;
-    if (FIXED_WHILE_RUNNING.has(name)) return fixed(name);
-    if (LISTENER_STORES.has(name)) {
+    if (RESTART_REQUIRED_CONFIGS.has(name)) return restartRequiredMessage(name);
+    if (KEYSTORE_CONFIGS.has(name)) {
       return `These security configs can be dynamically updated only per-listener using the listener prefix: ${name}`;
     }
   }
-  if (ofListener !== undefined && LOGIN_CONFIG.test(ofListener)) return fixed(name);
+  if (baseName !== undefined && SASL_CONFIG.test(baseName)) return restartRequiredMessage(name);
   const problem = definition === undefined ? null : valueProblem(name, definition, text);
   if (problem !== null) return problem;
   const isPerBroker =
-    ofListener === undefined ? definition?.updateMode === 'per-broker' : !LISTENER_LIMITS.has(ofListener);
+    baseName === undefined
+      ? definition?.updateMode === 'per-broker'
+      : !CLUSTER_WIDE_LISTENER_CONFIGS.has(baseName);
   return scope === 'all-brokers' && isPerBroker
     ? `Cannot update these configs at default cluster level, broker id must be specified: ${name}`
     : null;
 }
 
-function fixed(name: string): string {
+function restartRequiredMessage(name: string): string {
   return `Cannot update ${name} dynamically: change the static configuration and restart the broker`;
 }
 
 function valueProblem(name: string, definition: ConfigDefinition, text: string): string | null {
   if (definition.updateMode === 'read-only') return null;
-  const { problem } = readText(definition, text);
+  const { problem } = parseConfigValue(definition, text);
   if (problem === null) return null;
-  const shown = definition.type === 'PASSWORD' ? '[hidden]' : printable(text, MAX_SHOWN_LENGTH);
-  return `Invalid value ${shown} for configuration ${name}; ${problem}`;
+  const printed = definition.type === 'PASSWORD' ? '[hidden]' : printable(text, MAX_SHOWN_LENGTH);
+  return `Invalid value ${printed} for configuration ${name}; ${problem}`;
 }
 
 /**
  * Converts dynamic configs to settings that override the static ones. Unknown names and invalid values are
  * dropped.
  */
-function overrides(common: ConfigTexts, own: ConfigTexts): Settings {
+function toOverrides(clusterConfigs: RawConfigs, perBrokerConfigs: RawConfigs): Settings {
   const settings = new Map<string, Setting>();
-  for (const [scope, texts] of [
-    ['all-brokers', common],
-    ['one-broker', own],
+  for (const [scope, rawConfigs] of [
+    ['all-brokers', clusterConfigs],
+    ['one-broker', perBrokerConfigs],
   ] as const) {
-    for (const [name, text] of texts) {
+    for (const [name, text] of rawConfigs) {
       const definition = brokerConfigByName(LISTENER_CONFIG.exec(name)?.[1] ?? name);
       if (definition === undefined || definition.updateMode === 'read-only') continue;
       if (dynamicConfigProblem(scope, name, text) === null)
@@ -215,9 +220,9 @@ function overrides(common: ConfigTexts, own: ConfigTexts): Settings {
 }
 
 /** Returns why a running broker cannot switch from `current` to `next`, or null if it can. */
-function changeProblem(current: BrokerConfig, next: BrokerConfig): string | null {
+function transitionProblem(current: BrokerConfig, next: BrokerConfig): string | null {
   for (const name of THREAD_COUNTS) {
-    const problem = threadProblem(name, current.get(name), next.get(name));
+    const problem = threadCountProblem(name, current.get(name), next.get(name));
     if (problem !== null) return problem;
   }
   for (const name of JAVA_CLASSES) {
@@ -235,11 +240,11 @@ function changeProblem(current: BrokerConfig, next: BrokerConfig): string | null
 }
 
 /** Returns why a listener cannot use the keystore or truststore named in `next`, or null if all can. */
-function storeProblem(
+function keystoreProblem(
   configs: Readonly<Record<'staticConfig' | 'current' | 'next', BrokerConfig>>,
 ): string | null {
   for (const { listenerName } of configs.next.listeners.broker) {
-    const problem = storeFileProblem(listenerName, configs);
+    const problem = storePathProblem(listenerName, configs);
     if (problem !== null) return problem;
   }
   return null;
@@ -252,12 +257,12 @@ function storeProblem(
 function withoutResolvedPaths(problem: string | null, settings: Settings): string | null {
   if (problem === null) return null;
   for (const [name, { text }] of settings)
-    if (namesStoreFile(LISTENER_CONFIG.exec(name)?.[1] ?? name) && text.includes('${'))
+    if (isStoreLocationConfig(LISTENER_CONFIG.exec(name)?.[1] ?? name) && text.includes('${'))
       return `Invalid TLS configuration; details are hidden because ${printable(name, MAX_SHOWN_LENGTH)} contains a variable`;
   return problem;
 }
 
-function threadProblem(name: string, current: number, next: number): string | null {
+function threadCountProblem(name: string, current: number, next: number): string | null {
   if (next === current) return null;
   const failure = `Dynamic thread count update validation failed for ${name}=${next}`;
   if (next < 1) return `${failure}, value should be at least 1`;
@@ -275,7 +280,7 @@ function listenerProblem(listener: string, current: BrokerConfig, next: BrokerCo
     if (limit < 1 && limit !== current.getForListener(listener, name)) return `Invalid ${name} ${limit}`;
   }
   const threads = 'num.network.threads';
-  return threadProblem(
+  return threadCountProblem(
     threads,
     current.getForListener(listener, threads),
     next.getForListener(listener, threads),
@@ -298,10 +303,11 @@ function localRetentionProblem(config: BrokerConfig): string | null {
       config.get('log.retention.bytes'),
     ],
   ] as const;
-  for (const [localName, local, name, all] of limits) {
-    if (all < 0 || local === -2) continue;
-    if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${all}`;
-    if (local > all) return `Invalid value ${local} for ${localName}: it must not exceed ${name} (${all})`;
+  for (const [localName, local, name, total] of limits) {
+    if (total < 0 || local === -2) continue;
+    if (local === -1) return `Invalid value -1 for ${localName}: ${name} is ${total}`;
+    if (local > total)
+      return `Invalid value ${local} for ${localName}: it must not exceed ${name} (${total})`;
   }
   return null;
 }

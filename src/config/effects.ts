@@ -5,14 +5,14 @@
  */
 import type { BrokerConfigName } from './broker-configs.ts';
 import type { Settings } from './settings.ts';
-import { warnOfUnsignedTokens } from './unsigned-tokens.ts';
+import { unsignedTokenWarnings } from './unsigned-tokens.ts';
 import type { GroupConfigName } from './tables/group.ts';
 import type { TopicConfigName } from './tables/topic.ts';
 
 /** A set of configs that have no effect for the same reason. */
-interface Ineffective<Name extends string> {
+interface IgnoredConfigs<Name extends string> {
   /** Phrased to follow "no effect: ". */
-  readonly why: string;
+  readonly reason: string;
   readonly names: readonly Name[];
   /** Name prefixes, for features that are missing entirely. */
   readonly prefixes?: readonly string[];
@@ -23,9 +23,9 @@ const NO_STREAMS_GROUPS = 'streams groups are not supported';
 const NO_TIERED_STORAGE = 'tiered storage is not supported';
 const NO_CLIENT_METRICS = 'client metrics are not collected';
 
-const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
+const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
   {
-    why: 'Odradek does not load Java classes',
+    reason: 'Odradek does not load Java classes',
     names: [
       'alter.config.policy.class.name',
       'client.quota.callback.class',
@@ -36,7 +36,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'this work runs on a single thread',
+    reason: 'this work runs on a single thread',
     names: [
       'background.threads',
       'group.coordinator.threads',
@@ -46,7 +46,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'delayed operations are removed when they complete',
+    reason: 'delayed operations are removed when they complete',
     names: [
       'delete.records.purgatory.purge.interval.requests',
       'fetch.purgatory.purge.interval.requests',
@@ -54,7 +54,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'metrics are cumulative since startup',
+    reason: 'metrics are cumulative since startup',
     names: [
       'controller.performance.always.log.threshold.ms',
       'controller.performance.sample.period.ms',
@@ -64,9 +64,9 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
       'metrics.sample.window.ms',
     ],
   },
-  { why: NO_CLIENT_METRICS, names: ['telemetry.max.bytes'] },
+  { reason: NO_CLIENT_METRICS, names: ['telemetry.max.bytes'] },
   {
-    why: 'not implemented in this version',
+    reason: 'not implemented in this version',
     names: [
       'controller.socket.timeout.ms',
       'early.start.listeners',
@@ -79,13 +79,13 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'two-phase commit is not supported',
+    reason: 'two-phase commit is not supported',
     names: ['transaction.two.phase.commit.enable'],
   },
-  { why: NO_SHARE_GROUPS, names: [], prefixes: ['group.share.', 'share.'] },
-  { why: NO_STREAMS_GROUPS, names: [], prefixes: ['group.streams.'] },
+  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['group.share.', 'share.'] },
+  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['group.streams.'] },
   {
-    why: NO_TIERED_STORAGE,
+    reason: NO_TIERED_STORAGE,
     names: [],
     prefixes: [
       'log.local.retention.',
@@ -99,7 +99,7 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'Java security providers are not used',
+    reason: 'Java security providers are not used',
     names: [
       'security.providers',
       'ssl.engine.factory.class',
@@ -110,58 +110,58 @@ const BROKERS: readonly Ineffective<BrokerConfigName>[] = [
     ],
   },
   {
-    why: 'Odradek does not load Java classes',
+    reason: 'Odradek does not load Java classes',
     names: ['sasl.client.callback.handler.class', 'sasl.login.class'],
   },
-  { why: 'Kerberos is not supported', names: [], prefixes: ['sasl.kerberos.'] },
+  { reason: 'Kerberos is not supported', names: [], prefixes: ['sasl.kerberos.'] },
   {
-    why: 'expired tokens are removed within a minute',
+    reason: 'expired tokens are removed within a minute',
     names: ['delegation.token.expiry.check.interval.ms'],
   },
   {
-    why: 'metadata is written immediately, and records that arrive during a flush share the next flush',
+    reason: 'metadata is written immediately, and records that arrive during a flush share the next flush',
     names: ['controller.quorum.append.linger.ms'],
   },
 ];
 
-const TOPICS: readonly Ineffective<TopicConfigName>[] = [
+const IGNORED_TOPIC_CONFIGS: readonly IgnoredConfigs<TopicConfigName>[] = [
   {
-    why: NO_TIERED_STORAGE,
+    reason: NO_TIERED_STORAGE,
     names: [],
     prefixes: ['local.retention.', 'remote.log.'],
   },
 ];
 
-const GROUPS: readonly Ineffective<GroupConfigName>[] = [
-  { why: NO_SHARE_GROUPS, names: [], prefixes: ['share.'] },
-  { why: NO_STREAMS_GROUPS, names: [], prefixes: ['streams.'] },
+const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
+  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['share.'] },
+  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['streams.'] },
 ];
 
-const INEFFECTIVE = {
-  broker: BROKERS,
-  topic: TOPICS,
-  group: GROUPS,
+const IGNORED_CONFIGS = {
+  broker: IGNORED_BROKER_CONFIGS,
+  topic: IGNORED_TOPIC_CONFIGS,
+  group: IGNORED_GROUP_CONFIGS,
   quota: [],
-  clientMetrics: [{ why: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
-} as const satisfies Readonly<Record<string, readonly Ineffective<string>[]>>;
+  clientMetrics: [{ reason: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
+} as const satisfies Readonly<Record<string, readonly IgnoredConfigs<string>[]>>;
 
 /** The kind of resource that a config applies to. */
-export type ConfigKind = keyof typeof INEFFECTIVE;
+export type ConfigKind = keyof typeof IGNORED_CONFIGS;
 
 /** Returns why a config has no effect, or null if it has an effect. */
-export function whyIneffective(kind: ConfigKind, name: string): string | null {
-  const reasons: readonly Ineffective<string>[] = INEFFECTIVE[kind];
+export function ignoredReason(kind: ConfigKind, name: string): string | null {
+  const reasons: readonly IgnoredConfigs<string>[] = IGNORED_CONFIGS[kind];
   const found = reasons.find(
     ({ names, prefixes = [] }) => names.includes(name) || prefixes.some((prefix) => name.startsWith(prefix)),
   );
-  return found?.why ?? null;
+  return found?.reason ?? null;
 }
 
 /**
  * Values from Kafka's sample configuration files. They match this version's behavior, so they cause no
  * warning.
  */
-const HARMLESS: ReadonlyMap<string, string> = new Map([
+const HARMLESS_VALUES: ReadonlyMap<string, string> = new Map([
   ['share.coordinator.state.topic.min.isr', '1'],
   ['share.coordinator.state.topic.replication.factor', '1'],
 ]);
@@ -171,23 +171,23 @@ const HARMLESS: ReadonlyMap<string, string> = new Map([
  * callback handlers and unsecured tokens.
  * @param isDefault whether a setting is empty or equal to its default
  */
-export function warnOfIneffective(settings: Settings, isDefault: (name: string) => boolean): string[] {
+export function ignoredConfigWarnings(settings: Settings, isDefault: (name: string) => boolean): string[] {
   const byReason = new Map<string, string[]>();
   for (const [name, setting] of settings) {
-    const why = whyIneffective('broker', name);
-    if (why === null || isDefault(name) || setting.text.trim() === HARMLESS.get(name)) continue;
-    byReason.set(why, [...(byReason.get(why) ?? []), `${name} (${setting.origin})`]);
+    const reason = ignoredReason('broker', name);
+    if (reason === null || isDefault(name) || setting.text.trim() === HARMLESS_VALUES.get(name)) continue;
+    byReason.set(reason, [...(byReason.get(reason) ?? []), `${name} (${setting.origin})`]);
   }
   const lines = [...byReason].map(
-    ([why, names]) => `${names.join(', ')} ${names.length === 1 ? 'has' : 'have'} no effect: ${why}`,
+    ([reason, names]) => `${names.join(', ')} ${names.length === 1 ? 'has' : 'have'} no effect: ${reason}`,
   );
-  return [...lines, ...warnOfHandlers(settings), ...warnOfUnsignedTokens(settings)];
+  return [...lines, ...callbackHandlerWarnings(settings), ...unsignedTokenWarnings(settings)];
 }
 
 /**
  * Warns about SASL server callback handlers. OAUTHBEARER handlers are exempt: they are recognized by name.
  */
-function warnOfHandlers(settings: Settings): string[] {
+function callbackHandlerWarnings(settings: Settings): string[] {
   return [...settings]
     .filter(
       ([name, { text }]) =>
@@ -199,7 +199,7 @@ function warnOfHandlers(settings: Settings): string[] {
 }
 
 /** Configs that Kafka can update dynamically but this version reads only at startup. */
-export const FIXED_WHILE_RUNNING: ReadonlySet<string> = new Set<BrokerConfigName>([
+export const RESTART_REQUIRED_CONFIGS: ReadonlySet<string> = new Set<BrokerConfigName>([
   'config.providers',
   'listener.security.protocol.map',
   'listeners',

@@ -7,19 +7,19 @@ import { overlay } from './settings.ts';
 
 const HOST = { hostName: 'h', workingDirectory: '/' };
 
-function texts(variables: Readonly<Record<string, string>>): string[] {
+function describeSettings(variables: Readonly<Record<string, string>>): string[] {
   return [...environmentSettings(variables)].map(([name, { text, origin }]) => `${name}=${text} (${origin})`);
 }
 
 /** Builds the configuration used when no file is given. */
 function configOf(variables: Readonly<Record<string, string>>): BrokerConfig {
-  const given = environmentSettings(variables);
-  return new BrokerConfig(overlay(developmentSettings(given), given), HOST);
+  const userSettings = environmentSettings(variables);
+  return new BrokerConfig(overlay(developmentSettings(userSettings), userSettings), HOST);
 }
 
 test('Bitnami variables are read, including listener names that contain an underscore', () => {
   assert.deepEqual(
-    texts({
+    describeSettings({
       KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_KEY_PASSWORD: 'a',
       KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_SASL_ENABLED_MECHANISMS: 'b',
       KAFKA_CFG_NUM_PARTITIONS: '3',

@@ -61,34 +61,38 @@ const CLUSTER_ID_VARIABLES = ['KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID', 'CLU
  */
 export function environmentSettings(variables: Readonly<Record<string, string | undefined>>): Settings {
   const settings = new Map<string, Setting>();
-  const given = Object.entries(variables).filter(([variable]) => variable.startsWith(PREFIX));
+  const prefixed = Object.entries(variables).filter(([variable]) => variable.startsWith(PREFIX));
   const isBitnami = (variable: string) => variable.startsWith(BITNAMI_PREFIX);
   for (const [variable, text] of [
-    ...given.filter(([name]) => isBitnami(name)),
-    ...given.filter(([name]) => !isBitnami(name)),
+    ...prefixed.filter(([name]) => isBitnami(name)),
+    ...prefixed.filter(([name]) => !isBitnami(name)),
   ]) {
     if (text === undefined || isIgnored(variable, text)) continue;
     const name = isBitnami(variable)
       ? // Bitnami's names use only single underscores.
         settingName(variable.slice(BITNAMI_PREFIX.length)).replace(/sasl\.(ssl|plaintext)/g, 'sasl_$1')
       : settingName(variable.slice(PREFIX.length));
-    if (name !== '') addSetting(settings, name, { text, origin: variable, isVariable: true });
+    if (name !== '') addSetting(settings, name, { text, origin: variable, isFromEnvironment: true });
   }
   const clusterId = CLUSTER_ID_VARIABLES.find((variable) => variables[variable]);
   if (clusterId !== undefined && !settings.has(CLUSTER_ID))
-    settings.set(CLUSTER_ID, { text: variables[clusterId] ?? '', origin: clusterId, isVariable: true });
+    settings.set(CLUSTER_ID, {
+      text: variables[clusterId] ?? '',
+      origin: clusterId,
+      isFromEnvironment: true,
+    });
   return settings;
 }
 
 /** Whether a cluster id applies only when formatting new directories, so existing ones need not match it. */
-export function isForFormat({ origin }: Setting): boolean {
+export function isFormatOnly({ origin }: Setting): boolean {
   return CLUSTER_ID_VARIABLES.includes(origin);
 }
 
 /** Returns the environment variable for a setting, with the same prefix as the variable `sibling`. */
-export function variableOf(name: string, like: string): string {
+export function variableNameFor(name: string, sibling: string): string {
   const words = name.replaceAll('_', '__').replaceAll('-', '___').replaceAll('.', '_');
-  return (like.startsWith(BITNAMI_PREFIX) ? BITNAMI_PREFIX : PREFIX) + words.toUpperCase();
+  return (sibling.startsWith(BITNAMI_PREFIX) ? BITNAMI_PREFIX : PREFIX) + words.toUpperCase();
 }
 
 function isIgnored(variable: string, text: string): boolean {

@@ -3,31 +3,31 @@ import { test } from 'node:test';
 import { developmentConfig } from './development.ts';
 import { validateGroupConfigs } from './group-config.ts';
 
-const SURROUNDINGS = { hostName: 'h', workingDirectory: '/w' };
+const HOST_INFO = { hostName: 'h', workingDirectory: '/w' };
 
-function problem(
+function validate(
   configs: Readonly<Record<string, string>>,
   settings: Readonly<Record<string, string>> = {},
 ): string | null {
-  return validateGroupConfigs(developmentConfig(settings, SURROUNDINGS), new Map(Object.entries(configs)));
+  return validateGroupConfigs(developmentConfig(settings, HOST_INFO), new Map(Object.entries(configs)));
 }
 
 test("group configs are validated against the broker's bounds and against each other", () => {
-  assert.equal(problem({}), null);
-  assert.equal(problem({ 'consumer.session.timeout.ms': '50000' }), null);
-  assert.equal(problem({ 'no.such': '1' }), 'Unknown group config name: no.such');
-  assert.match(problem({ 'consumer.session.timeout.ms': 'x' }) ?? '', /^Invalid value x for/);
+  assert.equal(validate({}), null);
+  assert.equal(validate({ 'consumer.session.timeout.ms': '50000' }), null);
+  assert.equal(validate({ 'no.such': '1' }), 'Unknown group config name: no.such');
+  assert.match(validate({ 'consumer.session.timeout.ms': 'x' }) ?? '', /^Invalid value x for/);
   assert.equal(
-    problem({ 'consumer.heartbeat.interval.ms': '1' }),
+    validate({ 'consumer.heartbeat.interval.ms': '1' }),
     'consumer.heartbeat.interval.ms must be greater than or equal to group.consumer.min.heartbeat.interval.ms',
   );
   assert.equal(
-    problem({ 'consumer.session.timeout.ms': '60001' }),
+    validate({ 'consumer.session.timeout.ms': '60001' }),
     'consumer.session.timeout.ms must be less than or equal to group.consumer.max.session.timeout.ms',
   );
   const settings = { 'group.consumer.max.heartbeat.interval.ms': '60000' };
   assert.equal(
-    problem({ 'consumer.heartbeat.interval.ms': '45000' }, settings),
+    validate({ 'consumer.heartbeat.interval.ms': '45000' }, settings),
     'consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms',
   );
 });

@@ -1,5 +1,5 @@
 import type { BrokerConfig } from './broker-config.ts';
-import { readText, defaultOf } from './definition.ts';
+import { parseConfigValue, defaultOf } from './definition.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from './tables/group.ts';
 
 /**
@@ -20,7 +20,7 @@ export function validateGroupConfigs(
   const values = new Map<string, unknown>();
   for (const [name, definition] of Object.entries<GroupConfigDefinition>(dynamicGroupConfigs)) {
     const text = entries.get(name);
-    const checked = text === undefined ? null : readText(definition, text);
+    const checked = text === undefined ? null : parseConfigValue(definition, text);
     if (checked !== null && checked.typed === null)
       return `Invalid value ${text} for configuration ${name}; ${checked.problem}`;
     values.set(name, (checked?.typed ?? defaultOf(definition))?.value);

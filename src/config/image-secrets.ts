@@ -24,10 +24,10 @@ export const SECRET_VARIABLES: ReadonlyMap<string, string> = new Map([
 export function secretSettings(
   { environment, readFile }: ProviderSources,
   explicit: Settings,
-  inFile: Settings,
+  fromFile: Settings,
 ): Settings {
   const mayUseTls = PROTOCOL_SETTINGS.some((name) =>
-    /SSL/i.test((explicit.get(name) ?? inFile.get(name))?.text ?? ''),
+    /SSL/i.test((explicit.get(name) ?? fromFile.get(name))?.text ?? ''),
   );
   const settings = new Map<string, Setting>();
   for (const [variable, name] of SECRET_VARIABLES) {
@@ -36,7 +36,7 @@ export function secretSettings(
     const path = posix.resolve(SECRETS_DIRECTORY, fileName);
     try {
       const text = name.endsWith('.location') ? path : decodePropertiesFile(readFile(path)).trim();
-      settings.set(name, { text, origin: variable, isVariable: true });
+      settings.set(name, { text, origin: variable, isFromEnvironment: true });
     } catch (error) {
       if (mayUseTls) throw configError([`Cannot read ${path} (${variable}): ${(error as Error).message}`]);
     }

@@ -1,5 +1,5 @@
 /** The JAAS file named by `-Djava.security.auth.login.config` in `KAFKA_OPTS`. */
-import { type JaasLogin, parseJaasFile } from './jaas.ts';
+import { type JaasEntry, parseJaasFile } from './jaas.ts';
 import { decodePropertiesFile } from './properties.ts';
 import type { ProviderSources } from './providers.ts';
 import { configError } from './settings.ts';
@@ -13,7 +13,7 @@ export interface JaasFile {
    * Returns the entries of the first named section that exists.
    * @throws BrokerError `CONFIG_INVALID`
    */
-  section(...names: readonly string[]): readonly JaasLogin[];
+  section(...names: readonly string[]): readonly JaasEntry[];
 }
 
 /** Returns the JAAS file named in the environment, or null if there is none. */
@@ -27,8 +27,8 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
   const path = properties.get(PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
   if (!path) return null;
   const expand = (value: string): string =>
-    value.replace(/\$\{([^}]+)\}/g, (written, name: string) => properties.get(name) ?? written);
-  const read = (): Map<string, JaasLogin[]> => {
+    value.replace(/\$\{([^}]+)\}/g, (placeholder, name: string) => properties.get(name) ?? placeholder);
+  const read = (): Map<string, JaasEntry[]> => {
     try {
       return parseJaasFile(decodePropertiesFile(readFile(path)));
     } catch (error) {
@@ -39,8 +39,8 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
     path,
     section(...names) {
       const sections = read();
-      const logins = names.map((name) => sections.get(name)).find((found) => found !== undefined) ?? [];
-      return logins.map(({ module, options }) => ({
+      const entries = names.map((name) => sections.get(name)).find((found) => found !== undefined) ?? [];
+      return entries.map(({ module, options }) => ({
         module,
         options: new Map([...options].map(([name, value]) => [name, expand(value)])),
       }));
@@ -49,7 +49,7 @@ export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile
 }
 
 /** Returns the entry whose login module implements the mechanism, or null if the section has none. */
-export function loginOfMechanism(section: readonly JaasLogin[], mechanism: string): JaasLogin | null {
+export function entryForMechanism(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
   const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
   return section.find(({ module }) => module.toLowerCase().endsWith(suffix)) ?? null;
 }
@@ -58,8 +58,8 @@ export function loginOfMechanism(section: readonly JaasLogin[], mechanism: strin
  * Returns the entry that a client authenticates with. As in Kafka, the first module with a `username` option
  * supplies the credentials for both PLAIN and SCRAM.
  */
-export function clientLoginOf(section: readonly JaasLogin[], mechanism: string): JaasLogin | null {
-  const named =
+export function clientEntryFor(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
+  const withUsername =
     mechanism === 'OAUTHBEARER' ? undefined : section.find(({ options }) => options.has('username'));
-  return named ?? loginOfMechanism(section, mechanism);
+  return withUsername ?? entryForMechanism(section, mechanism);
 }

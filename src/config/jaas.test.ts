@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JaasError, parseJaasLogin } from './jaas.ts';
+import { JaasError, parseJaasEntry } from './jaas.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
 
 test('a multi-line entry is parsed with its options', () => {
-  const { module, options } = parseJaasLogin(`${PLAIN} required
+  const { module, options } = parseJaasEntry(`${PLAIN} required
     username="admin" // who this node is
     password="a;b=\\"c\\" \\\\ \\u"
     user_anna='it is "x"' user_b_2=plain-word.1;`);
@@ -22,11 +22,11 @@ test('a multi-line entry is parsed with its options', () => {
 });
 
 test('the control flag is case-insensitive and comments are skipped', () => {
-  assert.equal(parseJaasLogin('/* a */ M REQUIRED; // b').module, 'M');
+  assert.equal(parseJaasEntry('/* a */ M REQUIRED; // b').module, 'M');
 });
 
 test('syntax errors do not reveal option values', () => {
-  const wrong: readonly (readonly [string, RegExp])[] = [
+  const cases: readonly (readonly [string, RegExp])[] = [
     ['', /names no login module/],
     [`${PLAIN} username="u";`, /not followed by one of required/],
     [`${PLAIN} required username="u"`, /does not end with a semicolon/],
@@ -36,9 +36,9 @@ test('syntax errors do not reveal option values', () => {
     [`${PLAIN} required password="geheim;`, /quote is not closed/],
     [`${PLAIN} required a=b; ${PLAIN} required c=d;`, /more than one login module/],
   ];
-  for (const [text, message] of wrong)
+  for (const [text, message] of cases)
     assert.throws(
-      () => parseJaasLogin(text),
+      () => parseJaasEntry(text),
       (error) => error instanceof JaasError && message.test(error.message) && !/geh/.test(error.message),
       text,
     );

@@ -4,7 +4,7 @@
  */
 
 /** One login module entry. */
-export interface JaasLogin {
+export interface JaasEntry {
   /** Class name of the login module, which determines the meaning of the options. */
   readonly module: string;
   readonly options: ReadonlyMap<string, string>;
@@ -15,12 +15,12 @@ export class JaasError extends Error {
   override readonly name = 'JaasError';
 }
 
-const FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
+const CONTROL_FLAGS = ['required', 'requisite', 'sufficient', 'optional'];
 
 /** Skips comments and whitespace, then matches one word, quoted string or punctuation character. */
 const TOKEN =
   /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*(?:([\w.$\u00a1-\uffff-]+)|"((?:[^"\\\n]|\\.)*)"|'((?:[^'\\\n]|\\.)*)'|(.))/y;
-const REST = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*$/y;
+const END_OF_INPUT = /(?:\s|\/\/[^\r\n]*|\/\*[\s\S]*?\*\/)*$/y;
 
 const ESCAPES: Readonly<Record<string, string>> = {
   a: '\u0007',
@@ -35,56 +35,56 @@ const ESCAPES: Readonly<Record<string, string>> = {
 interface Token {
   /** A word or the content of a quoted string; null for punctuation. */
   readonly text: string | null;
-  readonly sign: string;
+  readonly punctuation: string;
 }
 
 /**
  * Parses exactly one login module entry.
  * @throws JaasError
  */
-export function parseJaasLogin(text: string): JaasLogin {
-  const tokens = tokensOf(text);
-  const login = takeLogin(tokens);
+export function parseJaasEntry(text: string): JaasEntry {
+  const tokens = tokenize(text);
+  const entry = consumeEntry(tokens);
   if (tokens.length > 0) throw new JaasError('it has more than one login module');
-  return login;
+  return entry;
 }
 
 /**
  * Parses a JAAS file into its sections, such as `KafkaServer { ... };`.
  * @throws JaasError
  */
-export function parseJaasFile(text: string): Map<string, JaasLogin[]> {
-  const tokens = tokensOf(text);
-  const sections = new Map<string, JaasLogin[]>();
+export function parseJaasFile(text: string): Map<string, JaasEntry[]> {
+  const tokens = tokenize(text);
+  const sections = new Map<string, JaasEntry[]>();
   while (tokens.length > 0) {
     const name = tokens.shift()?.text ?? null;
-    if (name === null || tokens.shift()?.sign !== '{')
+    if (name === null || tokens.shift()?.punctuation !== '{')
       throw new JaasError('a section does not begin with NAME {');
     if (sections.has(name)) throw new JaasError(`it has two sections named ${name}`);
-    const logins: JaasLogin[] = [];
-    while (tokens.length > 0 && tokens[0]?.sign !== '}') logins.push(takeLogin(tokens));
-    if (tokens.shift()?.sign !== '}' || tokens.shift()?.sign !== ';')
+    const entries: JaasEntry[] = [];
+    while (tokens.length > 0 && tokens[0]?.punctuation !== '}') entries.push(consumeEntry(tokens));
+    if (tokens.shift()?.punctuation !== '}' || tokens.shift()?.punctuation !== ';')
       throw new JaasError(`the section ${name} does not end with };`);
-    sections.set(name, logins);
+    sections.set(name, entries);
   }
   return sections;
 }
 
 /** Consumes one entry, including its semicolon, from the front of `tokens`. */
-function takeLogin(tokens: Token[]): JaasLogin {
-  const next = (): Token => tokens.shift() ?? { text: null, sign: '' };
+function consumeEntry(tokens: Token[]): JaasEntry {
+  const next = (): Token => tokens.shift() ?? { text: null, punctuation: '' };
   const module = next().text;
   if (module === null) throw new JaasError('it names no login module');
   const flag = next().text;
-  if (flag === null || !FLAGS.includes(flag.toLowerCase()))
-    throw new JaasError(`the login module is not followed by one of ${FLAGS.join(', ')}`);
+  if (flag === null || !CONTROL_FLAGS.includes(flag.toLowerCase()))
+    throw new JaasError(`the login module is not followed by one of ${CONTROL_FLAGS.join(', ')}`);
   const options = new Map<string, string>();
-  for (let token = next(); token.sign !== ';'; token = next()) {
+  for (let token = next(); token.punctuation !== ';'; token = next()) {
     const name = token.text;
     if (name === null) throw new JaasError('it does not end with a semicolon');
-    const sign = next().sign;
+    const punctuation = next().punctuation;
     const value = next().text;
-    if (sign !== '=' || value === null)
+    if (punctuation !== '=' || value === null)
       throw new JaasError(
         options.size === 0
           ? 'its first option is not written as name="value"'
@@ -96,21 +96,21 @@ function takeLogin(tokens: Token[]): JaasLogin {
   return { module, options };
 }
 
-function tokensOf(text: string): Token[] {
+function tokenize(text: string): Token[] {
   const tokens: Token[] = [];
-  for (let at = 0; ; at = TOKEN.lastIndex) {
-    REST.lastIndex = at;
-    if (REST.test(text)) return tokens;
-    TOKEN.lastIndex = at;
-    const [, word, double, single, sign = ''] = TOKEN.exec(text) ?? [];
+  for (let position = 0; ; position = TOKEN.lastIndex) {
+    END_OF_INPUT.lastIndex = position;
+    if (END_OF_INPUT.test(text)) return tokens;
+    TOKEN.lastIndex = position;
+    const [, word, double, single, punctuation = ''] = TOKEN.exec(text) ?? [];
     const quoted = double ?? single;
-    if (sign === '"' || sign === "'") throw new JaasError('a quote is not closed');
-    tokens.push({ text: word ?? (quoted === undefined ? null : unescaped(quoted)), sign });
+    if (punctuation === '"' || punctuation === "'") throw new JaasError('a quote is not closed');
+    tokens.push({ text: word ?? (quoted === undefined ? null : resolveEscapes(quoted)), punctuation });
   }
 }
 
 /** Resolves Java escapes: a backslash followed by a control letter, octal digits or a literal character. */
-function unescaped(text: string): string {
+function resolveEscapes(text: string): string {
   return text.replace(/\\([0-3]?[0-7]{1,2}|[\s\S])/g, (_, escaped: string) =>
     /^[0-7]/.test(escaped) ? String.fromCharCode(Number.parseInt(escaped, 8)) : (ESCAPES[escaped] ?? escaped),
   );

@@ -1,7 +1,7 @@
 /** Derives and validates a node's listeners from the listener-related configs. */
 import {
-  clash,
-  ENDPOINT_FORM,
+  endpointConflict,
+  ENDPOINT_SYNTAX,
   type Endpoint,
   formatEndpoint,
   isWildcard,
@@ -62,21 +62,21 @@ type Report = (name: ListenerConfigName, problem: string) => void;
  */
 export function deriveListeners(settings: ListenerSettings, report: Report): NodeListeners {
   const endpoints = parseEndpoints('listeners', settings.listeners, report);
-  const clashing = clash(endpoints);
-  if (clashing !== null) report('listeners', clashing);
+  const conflict = endpointConflict(endpoints);
+  if (conflict !== null) report('listeners', conflict);
   const all = withProtocols(settings, endpoints, report);
   const isController = (endpoint: Endpoint) =>
     settings.controllerListenerNames.includes(endpoint.listenerName);
   const broker = all.filter((listener) => !isController(listener));
   const controller = all.filter(isController);
   checkRoles(settings, broker, controller, report);
-  const given = advertisedByName(settings, endpoints, report);
-  const advertised = advertise(settings, broker, given, report);
+  const configured = advertisedByName(settings, endpoints, report);
+  const advertised = advertiseBroker(settings, broker, configured, report);
   return {
     broker,
     controller,
     advertised,
-    advertisedController: controller.map((listener) => advertiseController(settings, listener, given)),
+    advertisedController: controller.map((listener) => advertiseController(settings, listener, configured)),
     interBrokerName: settings.isBroker ? interBrokerName(settings, advertised, report) : null,
   };
 }
@@ -85,7 +85,7 @@ function parseEndpoints(name: ListenerConfigName, texts: readonly string[], repo
   const endpoints: Endpoint[] = [];
   for (const text of texts) {
     const endpoint = parseEndpoint(text);
-    if (endpoint === null) report(name, `"${text}" is not an endpoint; allowed: ${ENDPOINT_FORM}`);
+    if (endpoint === null) report(name, `"${text}" is not an endpoint; allowed: ${ENDPOINT_SYNTAX}`);
     else endpoints.push(endpoint);
   }
   return endpoints;
@@ -129,9 +129,9 @@ function checkRoles(
       'a controller-only node can only have listeners that are in controller.listener.names',
     );
   const present = controller.map((endpoint) => endpoint.listenerName);
-  const absent = settings.controllerListenerNames.filter((name) => !present.includes(name));
-  if (present.length > 0 && absent.length > 0)
-    report('controller.listener.names', `${absent.join(', ')} is not in listeners`);
+  const missing = settings.controllerListenerNames.filter((name) => !present.includes(name));
+  if (present.length > 0 && missing.length > 0)
+    report('controller.listener.names', `${missing.join(', ')} is not in listeners`);
 }
 
 /** Parses `advertised.listeners`, replacing an empty host with the local host name. */
@@ -147,28 +147,28 @@ function advertisedByName(
     if (byName.has(listenerName)) report(name, `duplicate listener name ${listenerName}`);
     if (!listeners.some((listener) => listener.listenerName === listenerName))
       report(name, `${formatEndpoint(endpoint)} has a name that is not in listeners`);
-    if (host !== '' && isWildcard(host)) report(name, cannotAdvertise(endpoint));
+    if (host !== '' && isWildcard(host)) report(name, unroutableMessage(endpoint));
     byName.set(listenerName, host === '' ? { ...endpoint, host: settings.hostName } : endpoint);
   }
   return byName;
 }
 
-function advertise(
+function advertiseBroker(
   settings: ListenerSettings,
   broker: readonly ListenerEndpoint[],
-  given: ReadonlyMap<string, Endpoint>,
+  configured: ReadonlyMap<string, Endpoint>,
   report: Report,
 ): ListenerEndpoint[] {
   if (settings.advertised === null) {
     return broker.map((listener) => {
       if (listener.host === '') return { ...listener, host: settings.hostName };
-      if (isWildcard(listener.host)) report('advertised.listeners', cannotAdvertise(listener));
+      if (isWildcard(listener.host)) report('advertised.listeners', unroutableMessage(listener));
       return listener;
     });
   }
   const advertised = broker.flatMap((listener) => {
-    const told = given.get(listener.listenerName);
-    return told === undefined ? [] : [{ ...listener, host: told.host, port: told.port }];
+    const endpoint = configured.get(listener.listenerName);
+    return endpoint === undefined ? [] : [{ ...listener, host: endpoint.host, port: endpoint.port }];
   });
   if (broker.length > 0 && advertised.length === 0)
     report('advertised.listeners', 'at least one broker listener must be advertised');
@@ -178,14 +178,14 @@ function advertise(
 function advertiseController(
   settings: ListenerSettings,
   listener: ListenerEndpoint,
-  given: ReadonlyMap<string, Endpoint>,
+  configured: ReadonlyMap<string, Endpoint>,
 ): ListenerEndpoint {
-  const told = given.get(listener.listenerName);
-  if (told !== undefined) return { ...listener, host: told.host, port: told.port };
+  const endpoint = configured.get(listener.listenerName);
+  if (endpoint !== undefined) return { ...listener, host: endpoint.host, port: endpoint.port };
   return isWildcard(listener.host) ? { ...listener, host: settings.hostName } : listener;
 }
 
-function cannotAdvertise(endpoint: Endpoint): string {
+function unroutableMessage(endpoint: Endpoint): string {
   return (
     `clients cannot connect to ${formatEndpoint(endpoint)}; advertise a routable host, such as ` +
     `${endpoint.listenerName}://localhost:${endpoint.port}`

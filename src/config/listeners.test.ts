@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  clash,
+  endpointConflict,
   formatAddress,
   formatEndpoint,
   isWildcard,
@@ -61,11 +61,11 @@ test('wildcard addresses are recognized', () => {
 
 test('duplicate names and ports conflict, but one port on two addresses does not', () => {
   const endpoints = (...texts: string[]) => texts.map((text) => parseEndpoint(text) ?? assert.fail(text));
-  assert.equal(clash(endpoints('A://h:1', 'B://h:2', 'C://h:0', 'D://h:0')), null);
-  assert.equal(clash(endpoints('A://127.0.0.1:1', 'B://[::1]:1')), null);
-  assert.match(clash(endpoints('A://h:1', 'a://h:2')) ?? '', /duplicate listener name A/);
-  assert.match(clash(endpoints('A://h:1', 'B://h:1')) ?? '', /both use port 1/);
-  assert.match(clash(endpoints('A://127.0.0.1:1', 'B://:1')) ?? '', /both use port 1/);
+  assert.equal(endpointConflict(endpoints('A://h:1', 'B://h:2', 'C://h:0', 'D://h:0')), null);
+  assert.equal(endpointConflict(endpoints('A://127.0.0.1:1', 'B://[::1]:1')), null);
+  assert.match(endpointConflict(endpoints('A://h:1', 'a://h:2')) ?? '', /duplicate listener name A/);
+  assert.match(endpointConflict(endpoints('A://h:1', 'B://h:1')) ?? '', /both use port 1/);
+  assert.match(endpointConflict(endpoints('A://127.0.0.1:1', 'B://:1')) ?? '', /both use port 1/);
 });
 
 test('the protocol map rejects unknown protocols and conflicting entries', () => {

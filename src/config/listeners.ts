@@ -25,7 +25,7 @@ export interface ListenerEndpoint extends Endpoint {
 }
 
 /** The endpoint syntax, for error messages. */
-export const ENDPOINT_FORM =
+export const ENDPOINT_SYNTAX =
   'NAME://host:port, such as PLAINTEXT://127.0.0.1:9092, PLAINTEXT://[::1]:9092 or PLAINTEXT://:9092';
 
 const ENDPOINT =
@@ -78,19 +78,19 @@ export function isWildcard(host: string): boolean {
 }
 
 /** Returns an error message if two endpoints have the same name or conflicting ports, or null otherwise. */
-export function clash(endpoints: readonly Endpoint[]): string | null {
+export function endpointConflict(endpoints: readonly Endpoint[]): string | null {
   const names = new Set<string>();
   for (const endpoint of endpoints) {
     if (names.has(endpoint.listenerName)) return `duplicate listener name ${endpoint.listenerName}`;
     names.add(endpoint.listenerName);
-    const twin = endpoints.find((other) => other !== endpoint && other.port === endpoint.port);
-    if (endpoint.port !== 0 && twin !== undefined && sharesAddress(endpoint.host, twin.host))
-      return `${formatEndpoint(endpoint)} and ${formatEndpoint(twin)} cannot both use port ${endpoint.port}`;
+    const samePort = endpoints.find((other) => other !== endpoint && other.port === endpoint.port);
+    if (endpoint.port !== 0 && samePort !== undefined && addressesOverlap(endpoint.host, samePort.host))
+      return `${formatEndpoint(endpoint)} and ${formatEndpoint(samePort)} cannot both use port ${endpoint.port}`;
   }
   return null;
 }
 
 /** Two listeners can share a port only if they bind to different, non-wildcard addresses. */
-function sharesAddress(a: string, b: string): boolean {
+function addressesOverlap(a: string, b: string): boolean {
   return a === b || isWildcard(a) || isWildcard(b);
 }

@@ -8,28 +8,31 @@ import {
   localNodeSettings,
   nodeEnvironment,
 } from './local-cluster.ts';
-import { readsNearby } from './replica-selector.ts';
+import { usesRackAwareSelector } from './replica-selector.ts';
 import { overlay, settingsFrom } from './settings.ts';
 
 const HOST = { hostName: 'laptop', workingDirectory: '/w' };
 
 /** Builds the configuration of each node. Free ports are numbered from 1001. */
-function nodesOf(
+function nodeConfigs(
   nodeCount: number,
-  given: Readonly<Record<string, string>> = {},
+  overrides: Readonly<Record<string, string>> = {},
   racks: readonly string[] = [],
 ): BrokerConfig[] {
-  const written = settingsFrom(given, '--set');
-  const settings = developmentClusterSettings(overlay(developmentSettings(written), written), nodeCount);
+  const userSettings = settingsFrom(overrides, '--set');
+  const settings = developmentClusterSettings(
+    overlay(developmentSettings(userSettings), userSettings),
+    nodeCount,
+  );
   const config = new BrokerConfig(settings, HOST);
   const freePorts = Array.from({ length: freePortCount(config, nodeCount) }, (_, i) => 1001 + i);
   return localNodeSettings({ settings, config, nodeCount, freePorts, racks, origin: '--nodes' }).map(
-    (own) => new BrokerConfig(own, HOST),
+    (nodeSettings) => new BrokerConfig(nodeSettings, HOST),
   );
 }
 
 test('nodes use consecutive ports and subdirectories of the configured directories', () => {
-  const nodes = nodesOf(3, {
+  const nodes = nodeConfigs(3, {
     listeners: 'PLAINTEXT://:9092,INSIDE://127.0.0.1:19092,CONTROLLER://127.0.0.1:29092',
     'advertised.listeners': 'PLAINTEXT://laptop.example.com:9092,INSIDE://broker:19092',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -55,7 +58,7 @@ test('nodes use consecutive ports and subdirectories of the configured directori
 
 test('the default replication factor depends on the node count and can be overridden', () => {
   const factors = [1, 2, 3, 5].map((nodeCount) => {
-    const [first] = nodesOf(nodeCount);
+    const [first] = nodeConfigs(nodeCount);
     return [
       first?.get('default.replication.factor'),
       first?.get('offsets.topic.replication.factor'),
@@ -68,11 +71,11 @@ test('the default replication factor depends on the node count and can be overri
     [3, 3, 2],
     [3, 3, 2],
   ]);
-  assert.equal(nodesOf(3, { 'min.insync.replicas': '3' })[0]?.get('min.insync.replicas'), 3);
+  assert.equal(nodeConfigs(3, { 'min.insync.replicas': '3' })[0]?.get('min.insync.replicas'), 3);
 });
 
 test('each listener with port 0 gets a different free port', () => {
-  const nodes = nodesOf(4, { listeners: 'PLAINTEXT://127.0.0.1:0' });
+  const nodes = nodeConfigs(4, { listeners: 'PLAINTEXT://127.0.0.1:0' });
   const ports = nodes.flatMap(({ listeners }) => [...listeners.broker, ...listeners.controller]);
   assert.equal(ports.length, 7);
   const expected = [1001, 1002, 1003, 1004, 1005, 1006, 1007];
@@ -88,7 +91,7 @@ test('the voter count is odd and at most five, and all nodes have the same voter
     [5, 5],
     [8, 5],
   ] as const) {
-    const nodes = nodesOf(nodeCount);
+    const nodes = nodeConfigs(nodeCount);
     assert.equal(nodes.filter(({ isController }) => isController).length, voters);
     const controllers = nodes.slice(0, voters).map(({ nodeId, listeners }) => {
       return { nodeId, host: '127.0.0.1', port: listeners.controller[0]?.port };
@@ -99,15 +102,18 @@ test('the voter count is odd and at most five, and all nodes have the same voter
 
 test('racks are assigned round-robin and enable rack-aware fetching', () => {
   const racksOf = (nodes: readonly BrokerConfig[]) => nodes.map(({ rack }) => rack);
-  const nodes = nodesOf(5, {}, ['a', ' b']);
+  const nodes = nodeConfigs(5, {}, ['a', ' b']);
   assert.deepEqual(racksOf(nodes), ['a', 'b', 'a', 'b', 'a']);
-  assert.ok(nodes.every(readsNearby));
-  assert.deepEqual(racksOf(nodesOf(2)), [null, null]);
-  assert.deepEqual(racksOf(nodesOf(2, { 'broker.rack': 'r' })), ['r', 'r']);
-  assert.equal(nodesOf(1, { 'replica.selector.class': '' }, ['a']).some(readsNearby), false);
-  assert.throws(() => nodesOf(2, { 'broker.rack': 'r' }, ['a']), /broker\.rack = "?r"?.*assigned per node/);
-  assert.throws(() => nodesOf(2, {}, ['a', '']), /rack names must not be empty/);
-  assert.throws(() => nodesOf(2, {}, ['a', 'b', 'c']), /3 racks for 2 nodes/);
+  assert.ok(nodes.every(usesRackAwareSelector));
+  assert.deepEqual(racksOf(nodeConfigs(2)), [null, null]);
+  assert.deepEqual(racksOf(nodeConfigs(2, { 'broker.rack': 'r' })), ['r', 'r']);
+  assert.equal(nodeConfigs(1, { 'replica.selector.class': '' }, ['a']).some(usesRackAwareSelector), false);
+  assert.throws(
+    () => nodeConfigs(2, { 'broker.rack': 'r' }, ['a']),
+    /broker\.rack = "?r"?.*assigned per node/,
+  );
+  assert.throws(() => nodeConfigs(2, {}, ['a', '']), /rack names must not be empty/);
+  assert.throws(() => nodeConfigs(2, {}, ['a', 'b', 'c']), /3 racks for 2 nodes/);
 });
 
 test("variables for per-node settings are removed from the nodes' environment", () => {

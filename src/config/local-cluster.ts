@@ -6,8 +6,8 @@ import type { BrokerConfig } from './broker-config.ts';
 import type { BrokerConfigName } from './broker-configs.ts';
 import { environmentSettings } from './environment.ts';
 import { type Endpoint, formatAddress, formatEndpoint, parseEndpoint } from './listeners.ts';
-import { RACK_AWARE } from './replica-selector.ts';
-import { complaint, configError, DEVELOPMENT_ORIGIN, type Setting, type Settings } from './settings.ts';
+import { RACK_AWARE_SELECTOR } from './replica-selector.ts';
+import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Setting, type Settings } from './settings.ts';
 
 export const MAX_LOCAL_NODES = 20;
 /** Maximum number of nodes that also act as controllers. */
@@ -17,7 +17,7 @@ const LOOPBACK = '127.0.0.1';
 const CONTROLLER_LISTENER = 'CONTROLLER';
 
 /** Settings that are assigned to each node and that the user must not set. */
-const OWN_SETTINGS: readonly BrokerConfigName[] = [
+const PER_NODE_SETTINGS: readonly BrokerConfigName[] = [
   'broker.id',
   'node.id',
   'process.roles',
@@ -42,25 +42,25 @@ const DERIVED_SETTINGS: readonly BrokerConfigName[] = [
 /**
  * Shorter timeouts than Kafka's defaults, so that a killed node is detected quickly and can rejoin quickly.
  */
-const PROFILE: Readonly<Record<string, string>> = {
+const LOCAL_TIMEOUTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '3000',
   'controller.quorum.election.timeout.ms': '200',
 };
 
 /** Default data directory. It differs from the single-node default to keep their data apart. */
-const DIRECTORY = 'odradek-cluster';
+const DEFAULT_DIRECTORY = 'odradek-cluster';
 
 /** Capped at the number of nodes. */
-const REPLICAS = 3;
+const REPLICATION_FACTOR = 3;
 
 /**
  * Replication settings that tolerate the loss of any one node: an acks=all write reaches at least two of
  * three replicas, and two replicas are enough to keep accepting writes.
  */
-function replication(nodeCount: number): Readonly<Record<string, string>> {
-  const replicas = String(Math.min(nodeCount, REPLICAS));
-  const minInSync = nodeCount < REPLICAS ? '1' : '2';
+function replicationSettings(nodeCount: number): Readonly<Record<string, string>> {
+  const replicas = String(Math.min(nodeCount, REPLICATION_FACTOR));
+  const minInSync = nodeCount < REPLICATION_FACTOR ? '1' : '2';
   return {
     'default.replication.factor': replicas,
     'min.insync.replicas': minInSync,
@@ -74,9 +74,9 @@ function replication(nodeCount: number): Readonly<Record<string, string>> {
 export function developmentClusterSettings(settings: Settings, nodeCount: number): Settings {
   const shared = new Map(settings);
   for (const [name, text] of Object.entries({
-    ...PROFILE,
-    ...replication(nodeCount),
-    'log.dir': DIRECTORY,
+    ...LOCAL_TIMEOUTS,
+    ...replicationSettings(nodeCount),
+    'log.dir': DEFAULT_DIRECTORY,
   })) {
     const setting = settings.get(name);
     if (setting === undefined || setting.origin === DEVELOPMENT_ORIGIN)
@@ -102,8 +102,8 @@ export interface LocalClusterOptions {
 
 /** Returns the number of free ports that the nodes need. */
 export function freePortCount({ listeners }: BrokerConfig, nodeCount: number): number {
-  const open = listeners.broker.filter(({ port }) => port === 0).length;
-  return nodeCount * open + (isFixed(listeners.controller) ? 0 : controllerCount(nodeCount));
+  const ephemeralCount = listeners.broker.filter(({ port }) => port === 0).length;
+  return nodeCount * ephemeralCount + (hasFixedPort(listeners.controller) ? 0 : controllerCount(nodeCount));
 }
 
 /**
@@ -114,11 +114,11 @@ export function freePortCount({ listeners }: BrokerConfig, nodeCount: number): n
 export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   const { settings, config, nodeCount, origin } = options;
   const { racks = [] } = options;
-  const owned = racks.length > 0 ? [...OWN_SETTINGS, 'broker.rack' as const] : OWN_SETTINGS;
-  const problems = owned.flatMap((name) => {
+  const reserved = racks.length > 0 ? [...PER_NODE_SETTINGS, 'broker.rack' as const] : PER_NODE_SETTINGS;
+  const problems = reserved.flatMap((name) => {
     const setting = settings.get(name);
     if (setting === undefined || setting.origin === DEVELOPMENT_ORIGIN) return [];
-    return [complaint(name, setting, 'this setting is assigned per node in a local cluster')];
+    return [formatProblem(name, setting, 'this setting is assigned per node in a local cluster')];
   });
   if (racks.some((rack) => rack.trim() === '')) problems.push('rack names must not be empty');
   if (racks.length > nodeCount)
@@ -128,35 +128,42 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
   if (problems.length > 0) throw configError(problems);
   const free = [...options.freePorts];
   const used = new Set<number>();
-  const portOf = (given: number, index: number): number => {
-    const port = given === 0 ? (free.shift() ?? 0) : given + index;
+  const assignPort = (basePort: number, index: number): number => {
+    const port = basePort === 0 ? (free.shift() ?? 0) : basePort + index;
     if (port > MAX_PORT || used.has(port))
       throw configError([
-        `cannot assign ports to ${nodeCount} nodes starting at listener port ${given}: ${port} is ` +
+        `cannot assign ports to ${nodeCount} nodes starting at listener port ${basePort}: ${port} is ` +
           `${port > MAX_PORT ? 'out of range' : 'used by another listener'}`,
       ]);
     used.add(port);
     return port;
   };
   const indexes = Array.from({ length: nodeCount }, (_, index) => index);
-  const brokers = indexes.map((index) => moved(config.listeners.broker, (port) => portOf(port, index)));
+  const brokers = indexes.map((index) =>
+    mapPorts(config.listeners.broker, (port) => assignPort(port, index)),
+  );
   const [controller] = config.listeners.controller;
   const base = controller ?? { listenerName: CONTROLLER_LISTENER, host: LOOPBACK, port: 0 };
   const controllers = indexes
     .slice(0, controllerCount(nodeCount))
-    .map((index) => ({ ...base, port: portOf(base.port, index) }));
+    .map((index) => ({ ...base, port: assignPort(base.port, index) }));
   const voters = controllers.map(({ host, port }, i) => {
     return `${i + 1}@${formatAddress({ host: host === '' ? LOOPBACK : host, port })}`;
   });
   return indexes.map((index) => {
-    const own = controllers[index];
+    const controllerEndpoint = controllers[index];
     const values = {
-      ...directories(options, index),
-      ...advertised(options, index),
-      ...rackOf(options, index),
+      ...directorySettings(options, index),
+      ...addressSettings(options, index),
+      ...rackSettings(options, index),
       'node.id': String(index + 1),
-      'process.roles': own === undefined ? 'broker' : 'broker,controller',
-      listeners: [...(brokers[index] ?? []), ...(own === undefined ? [] : [own])].map(formatEndpoint).join(),
+      'process.roles': controllerEndpoint === undefined ? 'broker' : 'broker,controller',
+      listeners: [
+        ...(brokers[index] ?? []),
+        ...(controllerEndpoint === undefined ? [] : [controllerEndpoint]),
+      ]
+        .map(formatEndpoint)
+        .join(),
       'controller.quorum.voters': voters.join(),
       'odradek.auto.format': 'false',
     };
@@ -168,10 +175,10 @@ export function localNodeSettings(options: LocalClusterOptions): Settings[] {
 export function nodeEnvironment(
   variables: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
-  const own: ReadonlySet<string> = new Set([...OWN_SETTINGS, ...DERIVED_SETTINGS]);
+  const perNode: ReadonlySet<string> = new Set([...PER_NODE_SETTINGS, ...DERIVED_SETTINGS]);
   const isShared = (variable: string): boolean => {
     const [name] = environmentSettings({ [variable]: variables[variable] }).keys();
-    return name === undefined || !own.has(name);
+    return name === undefined || !perNode.has(name);
   };
   return Object.fromEntries(Object.entries(variables).filter(([variable]) => isShared(variable)));
 }
@@ -181,19 +188,19 @@ function controllerCount(nodeCount: number): number {
   return Math.min(nodeCount % 2 === 0 ? nodeCount - 1 : nodeCount, MAX_CONTROLLERS);
 }
 
-function isFixed([controller]: readonly Endpoint[]): boolean {
+function hasFixedPort([controller]: readonly Endpoint[]): boolean {
   return controller !== undefined && controller.port !== 0;
 }
 
-function moved(endpoints: readonly Endpoint[], portOf: (port: number) => number): Endpoint[] {
-  return endpoints.map((endpoint) => ({ ...endpoint, port: portOf(endpoint.port) }));
+function mapPorts(endpoints: readonly Endpoint[], assignPort: (port: number) => number): Endpoint[] {
+  return endpoints.map((endpoint) => ({ ...endpoint, port: assignPort(endpoint.port) }));
 }
 
-function directories({ settings, config }: LocalClusterOptions, index: number): Record<string, string> {
-  const inside = (path: string): string => `${path}/${nodeDirectoryName(index + 1)}`;
-  const values = { 'log.dirs': config.logDirs.map(inside).join() };
+function directorySettings({ settings, config }: LocalClusterOptions, index: number): Record<string, string> {
+  const nodeDirectoryIn = (path: string): string => `${path}/${nodeDirectoryName(index + 1)}`;
+  const values = { 'log.dirs': config.logDirs.map(nodeDirectoryIn).join() };
   return settings.has('metadata.log.dir')
-    ? { ...values, 'metadata.log.dir': inside(config.metadataLogDir) }
+    ? { ...values, 'metadata.log.dir': nodeDirectoryIn(config.metadataLogDir) }
     : values;
 }
 
@@ -202,22 +209,24 @@ export function nodeDirectoryName(nodeId: number): string {
   return `node${nodeId}`;
 }
 
-function advertised({ settings, config }: LocalClusterOptions, index: number): Record<string, string> {
+function addressSettings({ settings, config }: LocalClusterOptions, index: number): Record<string, string> {
   const { admin } = config;
   const adminPort: Record<string, string> =
     admin === null ? {} : { 'odradek.admin.port': String(admin.port === 0 ? 0 : admin.port + index) };
-  const given = settings.get('advertised.listeners');
-  if (given === undefined) return adminPort;
-  const endpoints = given.text.split(',').flatMap((text) => parseEndpoint(text.trim()) ?? []);
-  const own = moved(endpoints, (port) => (port === 0 ? 0 : port + index));
-  return { ...adminPort, 'advertised.listeners': own.map(formatEndpoint).join() };
+  const configured = settings.get('advertised.listeners');
+  if (configured === undefined) return adminPort;
+  const endpoints = configured.text.split(',').flatMap((text) => parseEndpoint(text.trim()) ?? []);
+  const shifted = mapPorts(endpoints, (port) => (port === 0 ? 0 : port + index));
+  return { ...adminPort, 'advertised.listeners': shifted.map(formatEndpoint).join() };
 }
 
 /** Also enables rack-aware fetching by default, since trying it out is the reason to assign racks locally. */
-function rackOf({ settings, racks = [] }: LocalClusterOptions, index: number): Record<string, string> {
+function rackSettings({ settings, racks = [] }: LocalClusterOptions, index: number): Record<string, string> {
   const rack = racks[index % racks.length];
   if (rack === undefined) return {};
-  const selector = settings.has('replica.selector.class') ? {} : { 'replica.selector.class': RACK_AWARE };
+  const selector = settings.has('replica.selector.class')
+    ? {}
+    : { 'replica.selector.class': RACK_AWARE_SELECTOR };
   return { 'broker.rack': rack.trim(), ...selector };
 }
 
@@ -226,10 +235,10 @@ function withValues(
   values: Readonly<Record<string, string>>,
   origin: string,
 ): Map<string, Setting> {
-  const all = new Map<string, Setting>(settings);
+  const merged = new Map<string, Setting>(settings);
   // The cluster id is already stored in the formatted directories, and `log.dirs` overrides `log.dir`.
-  all.delete('odradek.cluster.id');
-  all.delete('log.dir');
-  for (const [name, text] of Object.entries(values)) all.set(name, { text, origin });
-  return all;
+  merged.delete('odradek.cluster.id');
+  merged.delete('log.dir');
+  for (const [name, text] of Object.entries(values)) merged.set(name, { text, origin });
+  return merged;
 }

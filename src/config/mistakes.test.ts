@@ -7,15 +7,15 @@ import { overlay } from './settings.ts';
 import { fileSettings } from './sources.ts';
 
 /** Builds a configuration from the file content on top of the development profile. */
-function read(file: string): BrokerConfig {
-  const given = fileSettings('f', Buffer.from(file));
-  const settings = overlay(developmentSettings(given), given);
+function configFrom(file: string): BrokerConfig {
+  const userSettings = fileSettings('f', Buffer.from(file));
+  const settings = overlay(developmentSettings(userSettings), userSettings);
   return new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' });
 }
 
-function problem(line: string): string {
+function errorMessageFor(line: string): string {
   try {
-    read(line);
+    configFrom(line);
   } catch (error) {
     assert.ok(error instanceof BrokerError, String(error));
     return error.message;
@@ -38,13 +38,13 @@ test('a value with a unit, separators, quotes or a comment is rejected with a su
     ['auto.create.topics.enable=yes', 'write true'],
     ['auto.create.topics.enable=off', 'write false'],
   ] as const)
-    assert.ok(problem(line).endsWith(hint), `${line}: ${problem(line)}`);
+    assert.ok(errorMessageFor(line).endsWith(hint), `${line}: ${errorMessageFor(line)}`);
   for (const line of ['num.partitions=many', 'log.retention.hours=90s', 'log.segment.bytes=1 parsec'])
-    assert.doesNotMatch(problem(line), /write/, line);
+    assert.doesNotMatch(errorMessageFor(line), /write/, line);
 });
 
 test('quotes and trailing comments in string values are kept, with a warning', () => {
-  const { warnings, logDirs } = read('log.dirs="/data/kafka"\nbroker.rack=a # the first\n');
+  const { warnings, logDirs } = configFrom('log.dirs="/data/kafka"\nbroker.rack=a # the first\n');
   assert.deepEqual(warnings, [
     'log.dirs = ""/data/kafka"" (f, line 1): the quotation marks are part of the value, as in Kafka',
     'broker.rack = "a # the first" (f, line 2): the text after # is part of the value, as in Kafka',
@@ -63,23 +63,26 @@ test('conflicting settings produce a warning that says which value is used', () 
     'broker.rack=a',
     'broker.rack=a',
   ].join('\n');
-  const config = read(file);
+  const config = configFrom(file);
   assert.deepEqual(config.warnings, [
     'log.dir (f, line 1) has no effect: log.dirs (f, line 2) takes precedence',
     'log.retention.hours (f, line 3) has no effect: log.retention.ms (f, line 4) takes precedence',
     'num.partitions is set twice (f, line 5; f, line 6); the last value is used',
   ]);
   assert.deepEqual([config.logDirs, config.logRetentionMs, config.get('num.partitions')], [['/b'], 1000, 2]);
-  assert.deepEqual(read('log.retention.hours=168\nlog.retention.ms=1000\nlog.dirs=/b').warnings, []);
+  assert.deepEqual(configFrom('log.retention.hours=168\nlog.retention.ms=1000\nlog.dirs=/b').warnings, []);
 });
 
 test('settings removed in Kafka 4 produce a warning with an explanation', () => {
-  assert.deepEqual(read('zookeeper.connect=localhost:2181\ninter.broker.protocol.version=3.5\n').warnings, [
-    'zookeeper.connect (f, line 1) is ignored: it does not exist in Kafka 4 (ZooKeeper is not used; ' +
-      'this node runs a separate KRaft cluster)',
-    'inter.broker.protocol.version (f, line 2) is ignored: it does not exist in Kafka 4 (use the ' +
-      'metadata.version feature instead)',
-  ]);
+  assert.deepEqual(
+    configFrom('zookeeper.connect=localhost:2181\ninter.broker.protocol.version=3.5\n').warnings,
+    [
+      'zookeeper.connect (f, line 1) is ignored: it does not exist in Kafka 4 (ZooKeeper is not used; ' +
+        'this node runs a separate KRaft cluster)',
+      'inter.broker.protocol.version (f, line 2) is ignored: it does not exist in Kafka 4 (use the ' +
+        'metadata.version feature instead)',
+    ],
+  );
 });
 
 test('the error for missing configs points out a ZooKeeper configuration', () => {
@@ -90,7 +93,9 @@ test('the error for missing configs points out a ZooKeeper configuration', () =>
 });
 
 test('a misspelled name gets a suggestion, which is repeated in the error if the config is required', () => {
-  const { warnings } = read('NUM_PARTITIONS=3\nKAFKA_LOG_DIRS=/x\nadvertised.listner=PLAINTEXT://h:1\n');
+  const { warnings } = configFrom(
+    'NUM_PARTITIONS=3\nKAFKA_LOG_DIRS=/x\nadvertised.listner=PLAINTEXT://h:1\n',
+  );
   assert.deepEqual(
     warnings.map((warning) => warning.replace(/.*did you mean /, '')),
     ['num.partitions?', 'log.dirs?', 'advertised.listeners?'],
@@ -103,10 +108,10 @@ test('a misspelled name gets a suggestion, which is repeated in the error if the
 });
 
 test('a listener prefix that matches no listener produces a warning', () => {
-  assert.deepEqual(read('listener.name.plaintext.max.connections=5').warnings, []);
+  assert.deepEqual(configFrom('listener.name.plaintext.max.connections=5').warnings, []);
   for (const listener of ['PLAINTEXT', 'plain'])
     assert.match(
-      read(`listener.name.${listener}.max.connections=5`).warnings.join(),
+      configFrom(`listener.name.${listener}.max.connections=5`).warnings.join(),
       /has no effect: the prefix/,
     );
 });

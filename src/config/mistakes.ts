@@ -5,15 +5,21 @@
 import { brokerConfigs } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
 import type { ConfigDefinition } from './definition.ts';
-import { type Setting, type Settings, DEVELOPMENT_ORIGIN, shownText } from './settings.ts';
+import { type Setting, type Settings, DEVELOPMENT_ORIGIN, displayValue } from './settings.ts';
 
 const KIB = 1024;
 
 /** Multipliers for size suffixes. They are powers of two, like Kafka's default sizes. */
-const SIZES: Readonly<Record<string, number>> = { '': 1, k: KIB, m: KIB ** 2, g: KIB ** 3, t: KIB ** 4 };
+const SIZE_SUFFIXES: Readonly<Record<string, number>> = {
+  '': 1,
+  k: KIB,
+  m: KIB ** 2,
+  g: KIB ** 3,
+  t: KIB ** 4,
+};
 
 /** Milliseconds per time suffix. */
-const TIMES: Readonly<Record<string, number>> = {
+const TIME_SUFFIXES: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,
   sec: 1000,
@@ -45,33 +51,35 @@ export function valueHint(name: string, definition: ConfigDefinition, text: stri
   if (quoted !== null) return `; Kafka treats quotation marks as part of the value: write ${quoted[2] ?? ''}`;
   if (COMMENTED.test(trimmed))
     return '; Kafka treats a trailing comment as part of the value: move it to a separate line';
-  const meant = definition.type === 'BOOLEAN' ? meantBoolean(trimmed) : meantNumber(name, trimmed);
-  return meant === null ? '' : `; Kafka does not accept ${meant.what} here: write ${meant.value}`;
+  const guess = definition.type === 'BOOLEAN' ? guessBoolean(trimmed) : guessNumber(name, trimmed);
+  return guess === null ? '' : `; Kafka does not accept ${guess.mistake} here: write ${guess.value}`;
 }
 
 const QUOTED = /^(["'])(.*)\1$/;
 const COMMENTED = /\s#/;
 
-function meantBoolean(text: string): { what: string; value: string } | null {
+function guessBoolean(text: string): { mistake: string; value: string } | null {
   const word = text.toLowerCase();
-  if (TRUE_WORDS.includes(word)) return { what: 'other words', value: 'true' };
-  return FALSE_WORDS.includes(word) ? { what: 'other words', value: 'false' } : null;
+  if (TRUE_WORDS.includes(word)) return { mistake: 'other words', value: 'true' };
+  return FALSE_WORDS.includes(word) ? { mistake: 'other words', value: 'false' } : null;
 }
 
-function meantNumber(name: string, text: string): { what: string; value: string } | null {
-  if (/^\d{1,3}([,_ ]\d{3})+$/.test(text)) return { what: 'separators', value: text.replace(/\D/g, '') };
+function guessNumber(name: string, text: string): { mistake: string; value: string } | null {
+  if (/^\d{1,3}([,_ ]\d{3})+$/.test(text)) return { mistake: 'separators', value: text.replace(/\D/g, '') };
   const [, digits = '', unit = ''] = /^(\d+(?:\.\d+)?) ?([a-z]+)$/i.exec(text) ?? [];
   if (unit === '') return null;
-  const own = NAME_UNITS.find(([ending]) => name.endsWith(ending));
+  const nameUnit = NAME_UNITS.find(([suffix]) => name.endsWith(suffix));
   const factor =
-    own === undefined ? SIZES[unit.toLowerCase().replace(/i?b(ytes)?$/, '')] : TIMES[unit.toLowerCase()];
+    nameUnit === undefined
+      ? SIZE_SUFFIXES[unit.toLowerCase().replace(/i?b(ytes)?$/, '')]
+      : TIME_SUFFIXES[unit.toLowerCase()];
   if (factor === undefined) return null;
-  const value = (Number(digits) * factor) / (own?.[1] ?? 1);
-  return Number.isSafeInteger(value) ? { what: 'units', value: String(value) } : null;
+  const value = (Number(digits) * factor) / (nameUnit?.[1] ?? 1);
+  return Number.isSafeInteger(value) ? { mistake: 'units', value: String(value) } : null;
 }
 
 /** Settings that no longer exist in Kafka 4, with an explanation. A name that ends in a dot is a prefix. */
-const REMOVED: readonly (readonly [string, string])[] = [
+const REMOVED_SETTINGS: readonly (readonly [string, string])[] = [
   ['zookeeper.', 'ZooKeeper is not used; this node runs a separate KRaft cluster'],
   ['inter.broker.protocol.version', 'use the metadata.version feature instead'],
   ['log.message.format.version', 'only message format v2 is supported'],
@@ -87,13 +95,15 @@ const REMOVED: readonly (readonly [string, string])[] = [
 ];
 
 /** Returns an explanation if the setting no longer exists in Kafka 4, or null otherwise. */
-export function removedSince(name: string): string | null {
-  const found = REMOVED.find(([start]) => (start.endsWith('.') ? name.startsWith(start) : name === start));
+export function removalNotice(name: string): string | null {
+  const found = REMOVED_SETTINGS.find(([pattern]) =>
+    pattern.endsWith('.') ? name.startsWith(pattern) : name === pattern,
+  );
   return found === undefined ? null : `it does not exist in Kafka 4 (${found[1]})`;
 }
 
 /** Configs that set the same value, in order of precedence. */
-const ALTERNATIVES: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
+const SYNONYMS: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
   ['log.dirs', 'log.dir'],
   ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
   ['log.roll.ms', 'log.roll.hours'],
@@ -101,24 +111,24 @@ const ALTERNATIVES: readonly (readonly (keyof typeof brokerConfigs)[])[] = [
 ];
 
 /** Returns a warning for each setting that is overridden by a synonym or set twice. */
-export function contradictions(settings: Settings): string[] {
-  const lines: string[] = [];
-  for (const names of ALTERNATIVES) {
-    const [winner, ...rest] = names.filter((name) => isWish(name, settings.get(name)));
+export function conflictWarnings(settings: Settings): string[] {
+  const warnings: string[] = [];
+  for (const names of SYNONYMS) {
+    const [winner, ...rest] = names.filter((name) => isCustomized(name, settings.get(name)));
     for (const name of rest)
-      lines.push(
+      warnings.push(
         `${name} (${originOf(settings, name)}) has no effect: ` +
           `${String(winner)} (${originOf(settings, String(winner))}) takes precedence`,
       );
   }
   for (const [name, { earlierOrigin, origin }] of settings)
     if (earlierOrigin !== undefined)
-      lines.push(`${name} is set twice (${earlierOrigin}; ${origin}); the last value is used`);
-  return lines;
+      warnings.push(`${name} is set twice (${earlierOrigin}; ${origin}); the last value is used`);
+  return warnings;
 }
 
 /** Whether the user set the config to a non-default value. */
-function isWish(name: keyof typeof brokerConfigs, setting: Setting | undefined): boolean {
+function isCustomized(name: keyof typeof brokerConfigs, setting: Setting | undefined): boolean {
   if (setting === undefined || setting.origin === DEVELOPMENT_ORIGIN) return false;
   return setting.text.trim() !== brokerConfigs[name].defaultText;
 }
@@ -128,16 +138,20 @@ function originOf(settings: Settings, name: string): string {
 }
 
 /** Returns a warning if a valid value contains quotes or a trailing comment, or null otherwise. */
-export function oddText(name: string, definition: ConfigDefinition, setting: Setting): string | null {
+export function suspiciousValueWarning(
+  name: string,
+  definition: ConfigDefinition,
+  setting: Setting,
+): string | null {
   if (definition.type !== 'STRING' && definition.type !== 'LIST') return null;
   const text = setting.text.trim();
-  const oddity = QUOTED.test(text)
+  const subject = QUOTED.test(text)
     ? 'the quotation marks are'
     : COMMENTED.test(text)
       ? 'the text after # is'
       : null;
-  if (oddity === null) return null;
-  return `${name} = "${shownText(setting)}" (${setting.origin}): ${oddity} part of the value, as in Kafka`;
+  if (subject === null) return null;
+  return `${name} = "${displayValue(setting)}" (${setting.origin}): ${subject} part of the value, as in Kafka`;
 }
 
 /**
@@ -155,7 +169,8 @@ export function unknownListenerWarnings(config: ConfigReader, settings: Settings
   return [...settings]
     .filter(
       ([name]) =>
-        name.startsWith('listener.name.') && !known.some((each) => name.startsWith(`listener.name.${each}.`)),
+        name.startsWith('listener.name.') &&
+        !known.some((listener) => name.startsWith(`listener.name.${listener}.`)),
     )
     .map(
       ([name, { origin }]) =>

@@ -1,5 +1,5 @@
 /** Maximum edit distance of a suggestion, as a fraction of the name's length. */
-const MAX_DISTANCE_SHARE = 0.34;
+const MAX_DISTANCE_RATIO = 0.34;
 
 /**
  * Returns the known name with the smallest edit distance to `name`, or null if none is close enough.
@@ -8,10 +8,10 @@ const MAX_DISTANCE_SHARE = 0.34;
 export function nearestName(
   name: string,
   known: Iterable<string>,
-  maxShare: number = MAX_DISTANCE_SHARE,
+  maxRatio: number = MAX_DISTANCE_RATIO,
 ): string | null {
   let best: string | null = null;
-  let bestDistance = Math.ceil(name.length * maxShare) + 1;
+  let bestDistance = Math.ceil(name.length * maxRatio) + 1;
   for (const candidate of known) {
     if (Math.abs(candidate.length - name.length) >= bestDistance) continue;
     const distance = editDistance(name, candidate);

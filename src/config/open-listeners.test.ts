@@ -2,41 +2,43 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { STANDARD_AUTHORIZER } from './authorizers.ts';
 import { developmentConfig } from './development.ts';
-import { isAddress, isLoopback, openListeners } from './open-listeners.ts';
+import { isAddress, isLoopback, unauthenticatedListeners } from './open-listeners.ts';
 
-function open(settings: Record<string, string>): [string, string][] {
+function findUnauthenticated(settings: Record<string, string>): [string, string][] {
   const config = developmentConfig(settings, { hostName: 'here', workingDirectory: '/' });
-  return openListeners(config).map(({ endpoint, remedy }) => [endpoint, remedy]);
+  return unauthenticatedListeners(config).map(({ endpoint, remedy }) => [endpoint, remedy]);
 }
 
-const MAP = 'listener.security.protocol.map';
-const AUTH = 'ssl.client.auth';
+const PROTOCOL_MAP = 'listener.security.protocol.map';
+const CLIENT_AUTH = 'ssl.client.auth';
 
 test('PLAINTEXT broker and controller listeners are reported as unauthenticated', () => {
   const listeners = 'CLIENTS://:9092,USERS://:9093,CONTROLLER://:9094';
   const settings = {
     listeners,
-    [MAP]: 'CLIENTS:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    [PROTOCOL_MAP]: 'CLIENTS:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name': 'CLIENTS',
     'controller.quorum.voters': '1@here:9094',
   };
-  assert.deepEqual(open(settings), [
-    ['CLIENTS://:9092', `map CLIENTS to SASL_SSL or SSL in ${MAP}`],
-    ['CONTROLLER://:9094', `map CONTROLLER to SASL_SSL or SSL in ${MAP}`],
+  assert.deepEqual(findUnauthenticated(settings), [
+    ['CLIENTS://:9092', `map CLIENTS to SASL_SSL or SSL in ${PROTOCOL_MAP}`],
+    ['CONTROLLER://:9094', `map CONTROLLER to SASL_SSL or SSL in ${PROTOCOL_MAP}`],
   ]);
 });
 
 test('an SSL listener is reported unless it requires client certificates, or requests them and enforces ACLs', () => {
   const listeners = 'SSL://here:9092';
   const remedy = 'set listener.name.ssl.ssl.client.auth=required';
-  assert.deepEqual(open({ listeners }), [['SSL://here:9092', remedy]]);
-  assert.deepEqual(open({ listeners, [AUTH]: 'requested' }), [['SSL://here:9092', remedy]]);
-  assert.deepEqual(open({ listeners, [AUTH]: 'required' }), []);
-  assert.deepEqual(open({ listeners, 'listener.name.ssl.ssl.client.auth': 'required' }), []);
-  const rights = { 'authorizer.class.name': STANDARD_AUTHORIZER };
-  assert.deepEqual(open({ listeners, ...rights, [AUTH]: 'requested' }), []);
-  const generous = { ...rights, 'allow.everyone.if.no.acl.found': 'true' };
-  assert.equal(open({ listeners, ...generous, [AUTH]: 'requested' }).length, 1);
+  assert.deepEqual(findUnauthenticated({ listeners }), [['SSL://here:9092', remedy]]);
+  assert.deepEqual(findUnauthenticated({ listeners, [CLIENT_AUTH]: 'requested' }), [
+    ['SSL://here:9092', remedy],
+  ]);
+  assert.deepEqual(findUnauthenticated({ listeners, [CLIENT_AUTH]: 'required' }), []);
+  assert.deepEqual(findUnauthenticated({ listeners, 'listener.name.ssl.ssl.client.auth': 'required' }), []);
+  const withAuthorizer = { 'authorizer.class.name': STANDARD_AUTHORIZER };
+  assert.deepEqual(findUnauthenticated({ listeners, ...withAuthorizer, [CLIENT_AUTH]: 'requested' }), []);
+  const allowEveryone = { ...withAuthorizer, 'allow.everyone.if.no.acl.found': 'true' };
+  assert.equal(findUnauthenticated({ listeners, ...allowEveryone, [CLIENT_AUTH]: 'requested' }).length, 1);
 });
 
 test('loopback addresses, other addresses and host names are distinguished', () => {

@@ -3,7 +3,7 @@ import { authorizerConfig } from './authorizers.ts';
 import type { BrokerConfig } from './broker-config.ts';
 import { formatEndpoint, isWildcard, type ListenerEndpoint } from './listeners.ts';
 
-export interface OpenListener {
+export interface UnauthenticatedListener {
   /** Empty or a wildcard address if bound to all interfaces. */
   readonly host: string;
   /** In the syntax of `listeners`. */
@@ -13,7 +13,7 @@ export interface OpenListener {
 }
 
 /** Returns the broker and controller listeners that do not require authentication. */
-export function openListeners(config: BrokerConfig): OpenListener[] {
+export function unauthenticatedListeners(config: BrokerConfig): UnauthenticatedListener[] {
   const { broker, controller } = config.listeners;
   return [...broker, ...controller].flatMap((listener) => {
     const remedy = remedyFor(config, listener);
@@ -40,6 +40,6 @@ function remedyFor(config: BrokerConfig, listener: ListenerEndpoint): string | n
   const clientAuth = config.getForListener(listenerName, 'ssl.client.auth');
   if (clientAuth === 'required') return null;
   // Clients without a certificate are then anonymous and can do only what ACLs grant that principal.
-  if (clientAuth === 'requested' && authorizerConfig(config)?.allowsWithoutAcl === false) return null;
+  if (clientAuth === 'requested' && authorizerConfig(config)?.allowEveryoneIfNoAcl === false) return null;
   return `set listener.name.${listenerName.toLowerCase()}.ssl.client.auth=required`;
 }

@@ -4,7 +4,7 @@
  */
 import { brokerConfigByName } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
-import { complaint, type Settings } from './settings.ts';
+import { formatProblem, type Settings } from './settings.ts';
 
 const OPT_OUT = 'odradek.ignored.plugins';
 const PRINCIPAL_BUILDER = 'principal.builder.class';
@@ -24,7 +24,7 @@ const CONSEQUENCES: ReadonlyMap<string, string> = new Map([
 
 /** A plugin that is configured but cannot be loaded. */
 export interface MissingPlugin {
-  readonly line: string;
+  readonly message: string;
   /** True if the authorizer depends on the plugin, in which case the node must not start. */
   readonly isFatal: boolean;
 }
@@ -45,7 +45,7 @@ export function missingPlugins(
         `Odradek does not load Java classes, so ${consequence}. Remove the setting, or ignore it with ` +
         `${OPT_OUT}=${plugin}`;
       const isFatal = plugin === PRINCIPAL_BUILDER && config.get('authorizer.class.name') !== '';
-      missing.push({ line: complaint(name, setting, problem), isFatal });
+      missing.push({ message: formatProblem(name, setting, problem), isFatal });
     }
   }
   return missing;

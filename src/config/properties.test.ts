@@ -54,9 +54,9 @@ test('arbitrary keys and values survive a round trip', () => {
   const entry = fc.tuple(fc.oneof(text, blanks), fc.oneof(text, blanks));
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 8 }), (entries) => {
-      const read = parseProperties(formatProperties(entries), 'test');
+      const parsed = parseProperties(formatProperties(entries), 'test');
       assert.deepEqual(
-        read.map(({ key, value }) => [key, value]),
+        parsed.map(({ key, value }) => [key, value]),
         entries,
       );
     }),
@@ -70,9 +70,15 @@ test('files are decoded as UTF-8, falling back to Latin-1', () => {
 
 test('a byte order mark is not part of the first key in any encoding', () => {
   const text = '\uFEFFa=é';
-  const little = Buffer.from(text, 'utf16le');
-  const big = Buffer.from(little).swap16();
-  for (const content of [Buffer.from(text), little, big, little.subarray(2), big.subarray(2)])
+  const littleEndian = Buffer.from(text, 'utf16le');
+  const bigEndian = Buffer.from(littleEndian).swap16();
+  for (const content of [
+    Buffer.from(text),
+    littleEndian,
+    bigEndian,
+    littleEndian.subarray(2),
+    bigEndian.subarray(2),
+  ])
     assert.deepEqual(asObject(decodePropertiesFile(content)), { a: 'é' });
   assert.deepEqual(asObject(decodePropertiesFile(Buffer.alloc(0))), {});
 });

@@ -75,14 +75,14 @@ function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = [];
   let content = '';
   let line = 0;
-  for (const [i, natural] of `${text}\n`.split(/\r\n|\n|\r/).entries()) {
-    const part = trimStart(natural);
+  for (const [i, physicalLine] of `${text}\n`.split(/\r\n|\n|\r/).entries()) {
+    const part = trimStart(physicalLine);
     if (content === '') {
       if (part.startsWith('#') || part.startsWith('!')) continue;
       line = i + 1;
     }
     content += part;
-    if (continues(content)) {
+    if (hasContinuation(content)) {
       content = content.slice(0, -1);
     } else {
       if (content !== '') lines.push({ content, line });
@@ -99,7 +99,7 @@ function trimStart(text: string): string {
 }
 
 /** Whether the line ends with an unescaped backslash. */
-function continues(content: string): boolean {
+function hasContinuation(content: string): boolean {
   let backslashes = 0;
   while (content[content.length - 1 - backslashes] === '\\') backslashes++;
   return backslashes % 2 === 1;
@@ -122,7 +122,7 @@ function findSeparator(content: string): { start: number; end: number } {
   return { start, end };
 }
 
-const ESCAPED: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
+const CONTROL_CHARACTERS: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
 function unescape(text: string, fail: () => never): string {
   if (!text.includes('\\')) return text;
@@ -135,7 +135,7 @@ function unescape(text: string, fail: () => never): string {
     }
     const next = text[++i] ?? '';
     if (next !== 'u') {
-      out += ESCAPED[next] ?? next;
+      out += CONTROL_CHARACTERS[next] ?? next;
       continue;
     }
     const digits = text.slice(i + 1, i + 5);
@@ -152,8 +152,8 @@ function escape(text: string, isKey: boolean): string {
   for (let i = 0; i < text.length; i++) {
     const character = text[i] ?? '';
     const code = text.charCodeAt(i);
-    const short = SHORT[character];
-    if (short !== undefined) out += short;
+    const shortEscape = SHORT_ESCAPES[character];
+    if (shortEscape !== undefined) out += shortEscape;
     else if (character === ' ') out += isKey || i === 0 ? '\\ ' : ' ';
     else if ('\\=:#!'.includes(character)) out += `\\${character}`;
     else if (code < 0x20 || code > 0x7e) out += `\\u${code.toString(16).toUpperCase().padStart(4, '0')}`;
@@ -162,4 +162,9 @@ function escape(text: string, isKey: boolean): string {
   return out;
 }
 
-const SHORT: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r', '\f': '\\f' };
+const SHORT_ESCAPES: Readonly<Record<string, string>> = {
+  '\t': '\\t',
+  '\n': '\\n',
+  '\r': '\\r',
+  '\f': '\\f',
+};

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { developmentConfig } from './development.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
-import { gatherSettings } from './sources.ts';
+import { loadSettings } from './sources.ts';
 import { settingsFrom } from './settings.ts';
 
-const CLASSES = 'org.apache.kafka.common.config.provider';
+const PROVIDER_PACKAGE = 'org.apache.kafka.common.config.provider';
 
 /** Secrets mounted in the Kubernetes layout, and a properties file. */
 const FILES: Readonly<Record<string, string>> = {
@@ -26,14 +26,14 @@ const SOURCES: ProviderSources = {
 
 const PROVIDERS: Readonly<Record<string, string>> = {
   'config.providers': 'env,file,dir',
-  'config.providers.env.class': `${CLASSES}.EnvVarConfigProvider`,
-  'config.providers.file.class': `${CLASSES}.FileConfigProvider`,
-  'config.providers.dir.class': `${CLASSES}.DirectoryConfigProvider`,
+  'config.providers.env.class': `${PROVIDER_PACKAGE}.EnvVarConfigProvider`,
+  'config.providers.file.class': `${PROVIDER_PACKAGE}.FileConfigProvider`,
+  'config.providers.dir.class': `${PROVIDER_PACKAGE}.DirectoryConfigProvider`,
 };
 
 /** Resolves the variables in `text`. */
-function value(text: string, more: Readonly<Record<string, string>> = {}): string | undefined {
-  const settings = settingsFrom({ ...PROVIDERS, ...more, 'broker.rack': text }, 'f');
+function resolveText(text: string, extraSettings: Readonly<Record<string, string>> = {}): string | undefined {
+  const settings = settingsFrom({ ...PROVIDERS, ...extraSettings, 'broker.rack': text }, 'f');
   return resolveVariables(settings, SOURCES).get('broker.rack')?.text;
 }
 
@@ -49,19 +49,19 @@ test('variables are resolved as in Kafka', () => {
     ['${dir:/etc/secrets:../other/file}', '${dir:/etc/secrets:../other/file}'],
     ['$HOSTNAME ${HOSTNAME}', '$HOSTNAME ${HOSTNAME}'],
   ] as const)
-    assert.equal(value(text), expected, text);
-  const unused = settingsFrom({ 'broker.rack': '${env:HOSTNAME}' }, 'f');
-  assert.equal(resolveVariables(unused, SOURCES).get('broker.rack')?.text, '${env:HOSTNAME}');
+    assert.equal(resolveText(text), expected, text);
+  const withoutProviders = settingsFrom({ 'broker.rack': '${env:HOSTNAME}' }, 'f');
+  assert.equal(resolveVariables(withoutProviders, SOURCES).get('broker.rack')?.text, '${env:HOSTNAME}');
 });
 
 test('allowlist.pattern and allowed.paths are enforced', () => {
   const pattern = { 'config.providers.env.param.allowlist.pattern': 'KAFKA_.*' };
-  assert.equal(value('${env:KAFKA_SECRET}', pattern), 's3cret');
-  assert.equal(value('${env:HOSTNAME}', pattern), '${env:HOSTNAME}');
+  assert.equal(resolveText('${env:KAFKA_SECRET}', pattern), 's3cret');
+  assert.equal(resolveText('${env:HOSTNAME}', pattern), '${env:HOSTNAME}');
   const paths = { 'config.providers.file.param.allowed.paths': '/etc/kafka/,/etc/secrets' };
-  assert.equal(value('${file:/etc/kafka/common.properties:partitions}', paths), '12');
+  assert.equal(resolveText('${file:/etc/kafka/common.properties:partitions}', paths), '12');
   for (const path of ['/etc/other/file', '/etc/kafka/../other/file', '/etc/kafka-2/file'])
-    assert.equal(value(`\${file:${path}:x}`, paths), `\${file:${path}:x}`);
+    assert.equal(resolveText(`\${file:${path}:x}`, paths), `\${file:${path}:x}`);
 });
 
 test('a misconfigured provider fails startup', () => {
@@ -73,8 +73,8 @@ test('a misconfigured provider fails startup', () => {
     ['x', { 'config.providers.dir.param.allowed.paths': '/none' }, /does not exist/],
     ['x', { 'config.providers.env.param.allowlist.pattern': '(' }, /not a valid regular expression/],
   ];
-  for (const [text, more, message] of cases)
-    assert.throws(() => value(text, more), { code: 'CONFIG_INVALID', message }, text);
+  for (const [text, extraSettings, message] of cases)
+    assert.throws(() => resolveText(text, extraSettings), { code: 'CONFIG_INVALID', message }, text);
 });
 
 test('resolved values never appear in errors or warnings', () => {
@@ -108,7 +108,7 @@ test('a password that mixes a literal secret with a variable is hidden', () => {
     { hostName: 'h', workingDirectory: '/' },
     SOURCES,
   );
-  assert.equal(config.given.find((setting) => setting.name === name)?.text, '[hidden]');
+  assert.equal(config.explicitSettings.find((setting) => setting.name === name)?.text, '[hidden]');
 });
 
 test('--port applies to a listener that contains a variable, and an unresolved variable produces a warning', () => {
@@ -116,7 +116,7 @@ test('--port applies to a listener that contains a variable, and an unresolved v
     .map(([name, text]) => `${name}=${text}\n`)
     .join('');
   const content = Buffer.from(`${providers}listeners=PLAINTEXT://\${dir:/etc/secrets:host}:9092\n`);
-  const settings = gatherSettings({
+  const settings = loadSettings({
     file: { name: 'f', content },
     environment: {},
     flags: { port: '1' },

@@ -4,9 +4,9 @@
  * variable without a value is left unchanged.
  */
 import { posix } from 'node:path';
-import { wholeMatchRegExp } from '../base/java-regex.ts';
+import { fullMatchRegExp } from '../base/java-regex.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
-import { complaint, configError, type Setting, type Settings, settingsFrom } from './settings.ts';
+import { formatProblem, configError, type Setting, type Settings, settingsFrom } from './settings.ts';
 
 /** The environment and file system access available to providers. */
 export interface ProviderSources {
@@ -23,22 +23,22 @@ export interface ProviderSources {
 type Provider = (path: string, key: string) => string | null;
 
 /** Creates a provider from its parameters. `fail` throws a configuration error. */
-type MakeProvider = (
+type ProviderFactory = (
   parameters: ReadonlyMap<string, string>,
   sources: ProviderSources,
   fail: (problem: string) => never,
 ) => Provider;
 
-const LIST = 'config.providers';
+const PROVIDERS_CONFIG = 'config.providers';
 
 /** Kafka's variable syntax: provider, optional path, key. */
 const VARIABLE = /\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}/g;
 
-const LISTENER_STORE_SETTING =
+const LISTENER_KEYSTORE_SETTING =
   /^listener\.name\.[^.]+\.ssl\.(key\.password|(key|trust)store\.(location|password|key|certificate\.chain|certificates))$/;
 
 /** The built-in providers, by Kafka class name. */
-const CLASSES: Readonly<Record<string, MakeProvider>> = {
+const PROVIDER_FACTORIES: Readonly<Record<string, ProviderFactory>> = {
   'org.apache.kafka.common.config.provider.EnvVarConfigProvider': environmentProvider,
   'org.apache.kafka.common.config.provider.FileConfigProvider': fileProvider,
   'org.apache.kafka.common.config.provider.DirectoryConfigProvider': directoryProvider,
@@ -49,12 +49,12 @@ const CLASSES: Readonly<Record<string, MakeProvider>> = {
  * @throws BrokerError `CONFIG_INVALID` if a provider is unknown or cannot read its source
  */
 export function resolveVariables(settings: Settings, sources: ProviderSources): Settings {
-  const providers = providersOf(settings, sources);
+  const providers = createProviders(settings, sources);
   if (providers.size === 0) return settings;
   return new Map(
     [...settings].map(([name, setting]) => [
       name,
-      name.startsWith(LIST) ? setting : resolve(setting, providers),
+      name.startsWith(PROVIDERS_CONFIG) ? setting : resolve(setting, providers),
     ]),
   );
 }
@@ -82,7 +82,7 @@ export function resolveProperties(
  */
 export function resolveDynamicVariables(
   dynamic: Settings,
-  fixed: Settings,
+  staticSettings: Settings,
   sources: ProviderSources,
 ): Settings {
   const readFile = (path: string): Buffer => {
@@ -91,8 +91,8 @@ export function resolveDynamicVariables(
   };
   const resolved = new Map(dynamic);
   for (const [name, setting] of dynamic) {
-    if (!LISTENER_STORE_SETTING.test(name) || !setting.text.includes('${')) continue;
-    resolved.set(name, resolve(setting, providersOf(fixed, { ...sources, readFile })));
+    if (!LISTENER_KEYSTORE_SETTING.test(name) || !setting.text.includes('${')) continue;
+    resolved.set(name, resolve(setting, createProviders(staticSettings, { ...sources, readFile })));
   }
   return resolved;
 }
@@ -101,39 +101,43 @@ export function resolveDynamicVariables(
  * Returns the variables, such as `${env:HOST}`, that remain in a resolved setting because they have no value.
  */
 export function unresolvedVariables(settings: Settings, setting: Setting): string[] {
-  const names = (settings.get(LIST)?.text ?? '').split(',').map((name) => name.trim());
+  const names = (settings.get(PROVIDERS_CONFIG)?.text ?? '').split(',').map((name) => name.trim());
   return [...setting.text.matchAll(VARIABLE)]
     .filter(([, provider = '']) => names.includes(provider))
     .map(([variable]) => variable);
 }
 
-function providersOf(settings: Settings, sources: ProviderSources): Map<string, Provider> {
+function createProviders(settings: Settings, sources: ProviderSources): Map<string, Provider> {
   const providers = new Map<string, Provider>();
-  for (const name of (settings.get(LIST)?.text ?? '').split(',').flatMap((text) => text.trim() || [])) {
-    const provider = makeProvider(name, settings, sources);
+  for (const name of (settings.get(PROVIDERS_CONFIG)?.text ?? '')
+    .split(',')
+    .flatMap((text) => text.trim() || [])) {
+    const provider = createProvider(name, settings, sources);
     if (provider !== null) providers.set(name, provider);
   }
   return providers;
 }
 
-function makeProvider(name: string, settings: Settings, sources: ProviderSources): Provider | null {
-  const className = `${LIST}.${name}.class`;
-  const chosen = settings.get(className);
+function createProvider(name: string, settings: Settings, sources: ProviderSources): Provider | null {
+  const classConfig = `${PROVIDERS_CONFIG}.${name}.class`;
+  const classSetting = settings.get(classConfig);
   // Kafka skips a provider that has no class.
-  if (chosen === undefined) return null;
-  const make = Object.hasOwn(CLASSES, chosen.text.trim()) ? CLASSES[chosen.text.trim()] : undefined;
-  if (make === undefined) {
-    const allowed = `Odradek does not load Java classes; allowed: ${Object.keys(CLASSES).join(', ')}`;
-    throw configError([complaint(className, chosen, allowed)]);
+  if (classSetting === undefined) return null;
+  const factory = Object.hasOwn(PROVIDER_FACTORIES, classSetting.text.trim())
+    ? PROVIDER_FACTORIES[classSetting.text.trim()]
+    : undefined;
+  if (factory === undefined) {
+    const allowed = `Odradek does not load Java classes; allowed: ${Object.keys(PROVIDER_FACTORIES).join(', ')}`;
+    throw configError([formatProblem(classConfig, classSetting, allowed)]);
   }
-  const prefix = `${LIST}.${name}.param.`;
+  const prefix = `${PROVIDERS_CONFIG}.${name}.param.`;
   const parameters = new Map(
     [...settings]
       .filter(([key]) => key.startsWith(prefix))
       .map(([key, { text }]) => [key.slice(prefix.length), text]),
   );
-  return make(parameters, sources, (problem) => {
-    throw configError([`Cannot use provider ${name} in ${LIST}: ${problem}`]);
+  return factory(parameters, sources, (problem) => {
+    throw configError([`Cannot use provider ${name} in ${PROVIDERS_CONFIG}: ${problem}`]);
   });
 }
 
@@ -149,15 +153,20 @@ function resolve(setting: Setting, providers: ReadonlyMap<string, Provider>): Se
     },
   );
   if (text === setting.text) return setting;
-  return { ...setting, text, written: setting.text, secrets: secrets.filter((secret) => secret !== '') };
+  return {
+    ...setting,
+    text,
+    unresolvedText: setting.text,
+    secrets: secrets.filter((secret) => secret !== ''),
+  };
 }
 
 /** `EnvVarConfigProvider`: reads environment variables whose entire name matches `allowlist.pattern`. */
-function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
+function environmentProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
   const pattern = parameters.get('allowlist.pattern');
   let allowed: RegExp | null = null;
   try {
-    if (pattern !== undefined) allowed = wholeMatchRegExp(pattern);
+    if (pattern !== undefined) allowed = fullMatchRegExp(pattern);
   } catch {
     fail(`allowlist.pattern "${pattern}" is not a valid regular expression`);
   }
@@ -168,7 +177,7 @@ function environmentProvider(...[parameters, sources, fail]: Parameters<MakeProv
 }
 
 /** `FileConfigProvider`: reads keys from a properties file. */
-function fileProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
+function fileProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
   const isAllowed = allowedPaths(parameters, sources, fail);
   const files = new Map<string, ReadonlyMap<string, string>>();
   const read = (path: string) => {
@@ -184,7 +193,7 @@ function fileProvider(...[parameters, sources, fail]: Parameters<MakeProvider>):
 }
 
 /** `DirectoryConfigProvider`: reads the entire file named by the key, as with mounted Kubernetes secrets. */
-function directoryProvider(...[parameters, sources, fail]: Parameters<MakeProvider>): Provider {
+function directoryProvider(...[parameters, sources, fail]: Parameters<ProviderFactory>): Provider {
   const isAllowed = allowedPaths(parameters, sources, fail);
   return (path, key) => {
     const file = posix.join(path, key);
@@ -197,21 +206,25 @@ function directoryProvider(...[parameters, sources, fail]: Parameters<MakeProvid
  * Returns a predicate for `allowed.paths`, a list of existing absolute paths. A path must be at or below one
  * of them. An empty list allows every path.
  */
-function allowedPaths(...[parameters, sources, fail]: Parameters<MakeProvider>): (path: string) => boolean {
+function allowedPaths(
+  ...[parameters, sources, fail]: Parameters<ProviderFactory>
+): (path: string) => boolean {
   const text = parameters.get('allowed.paths') ?? '';
   if (text === '') return () => true;
-  const allowed = text.split(',').map((path) => withoutEndSlash(posix.normalize(path.trim())));
+  const allowed = text.split(',').map((path) => withoutTrailingSlash(posix.normalize(path.trim())));
   for (const path of allowed) {
     if (!posix.isAbsolute(path)) fail(`allowed.paths contains ${path}, which is not absolute`);
     if (sources.kindOf(path) === 'missing') fail(`allowed.paths contains ${path}, which does not exist`);
   }
   return (path) => {
-    const wanted = withoutEndSlash(posix.normalize(path));
-    return allowed.some((parent) => wanted === parent || wanted.startsWith(`${parent}/`) || parent === '/');
+    const requested = withoutTrailingSlash(posix.normalize(path));
+    return allowed.some(
+      (parent) => requested === parent || requested.startsWith(`${parent}/`) || parent === '/',
+    );
   };
 }
 
-function withoutEndSlash(path: string): string {
+function withoutTrailingSlash(path: string): string {
   return path.length > 1 && path.endsWith('/') ? path.slice(0, -1) : path;
 }
 

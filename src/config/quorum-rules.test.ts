@@ -13,28 +13,28 @@ controller.listener.names=CONTROLLER
 `;
 
 /** The state on disk: unformatted, formatted, or formatted with a single-node quorum. */
-type Directories = 'blank' | 'formatted' | 'alone';
+type DiskState = 'blank' | 'formatted' | 'alone';
 
 /**
  * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `gone` does not resolve.
  */
-async function check(file: string, directories: Directories = 'blank'): Promise<string[]> {
+async function check(file: string, diskState: DiskState = 'blank'): Promise<string[]> {
   const config = new BrokerConfig(fileSettings('f', Buffer.from(file)), {
     hostName: 'kafka-1',
     workingDirectory: '/',
   });
   return checkMembership(config, {
-    isFormatted: (directory) => directories !== 'blank' && directory !== '/new-disk',
-    hasSoleVoter: () => directories === 'alone',
-    isOwnHost: (host) => Promise.resolve(host === 'gone' ? null : host === 'alias'),
+    isFormatted: (directory) => diskState !== 'blank' && directory !== '/new-disk',
+    hasSoleVoter: () => diskState === 'alone',
+    isLocalHost: (host) => Promise.resolve(host === 'gone' ? null : host === 'alias'),
   });
 }
 
-const FORMATS = 'odradek.auto.format=true\n';
+const AUTO_FORMAT = 'odradek.auto.format=true\n';
 const servers = (list: string) => `${COMBINED}controller.quorum.bootstrap.servers=${list}\n`;
 
 test('a node whose quorum settings refer only to itself starts', async () => {
-  for (const own of [
+  for (const localServer of [
     '',
     'localhost:9093',
     '127.0.0.1:9093',
@@ -43,10 +43,14 @@ test('a node whose quorum settings refer only to itself starts', async () => {
     'alias:9093',
     'CONTROLLER://localhost:9093',
   ])
-    assert.deepEqual(await check((own === '' ? COMBINED : servers(own)) + FORMATS), [], own);
-  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@broker:29093\n${FORMATS}`), []);
-  const named = `advertised.listeners=PLAINTEXT://kafka.example.com:9092\n${FORMATS}`;
-  assert.deepEqual(await check(`${servers('kafka.example.com:9093')}${named}`), []);
+    assert.deepEqual(
+      await check((localServer === '' ? COMBINED : servers(localServer)) + AUTO_FORMAT),
+      [],
+      localServer,
+    );
+  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@broker:29093\n${AUTO_FORMAT}`), []);
+  const advertised = `advertised.listeners=PLAINTEXT://kafka.example.com:9092\n${AUTO_FORMAT}`;
+  assert.deepEqual(await check(`${servers('kafka.example.com:9093')}${advertised}`), []);
 });
 
 const OBSERVER = `
@@ -57,20 +61,24 @@ controller.listener.names=CONTROLLER
 `;
 
 test('without a cluster id, startup does not format a cluster member and suggests the format command', async () => {
-  const [id, both] = [
+  const [clusterIdHint, initialControllersHint] = [
     /--cluster-id ID", where ID is the same/,
     /--initial-controllers VOTERS", where both values/,
   ];
   for (const [file, name, command] of [
-    [servers('kafka-1:9093,kafka-2:9093,kafka-3:9093'), 'controller.quorum.bootstrap.servers', both],
-    [servers('kafka-2:9093'), 'controller.quorum.bootstrap.servers', both],
-    [servers('localhost:9094'), 'controller.quorum.bootstrap.servers', both],
-    [servers('gone:9093'), 'controller.quorum.bootstrap.servers', both],
-    [`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'controller.quorum.voters', id],
-    [`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'process.roles', id],
-    [`${OBSERVER}controller.quorum.voters=2@b:9093\n`, 'controller.quorum.voters', id],
+    [
+      servers('kafka-1:9093,kafka-2:9093,kafka-3:9093'),
+      'controller.quorum.bootstrap.servers',
+      initialControllersHint,
+    ],
+    [servers('kafka-2:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
+    [servers('localhost:9094'), 'controller.quorum.bootstrap.servers', initialControllersHint],
+    [servers('gone:9093'), 'controller.quorum.bootstrap.servers', initialControllersHint],
+    [`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
+    [`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'process.roles', clusterIdHint],
+    [`${OBSERVER}controller.quorum.voters=2@b:9093\n`, 'controller.quorum.voters', clusterIdHint],
   ] as const) {
-    const refused = ({ code, message }: Error & { code: string }): boolean => {
+    const isExpectedError = ({ code, message }: Error & { code: string }): boolean => {
       assert.equal(code, 'CONFIG_INVALID');
       assert.ok(message.startsWith(`${name} = "`), message);
       assert.match(message, /\(f, line \d+\).* is not formatted: .*"odradek format --config FILE/);
@@ -78,18 +86,27 @@ test('without a cluster id, startup does not format a cluster member and suggest
       assert.ok(!message.includes('\n'), message);
       return true;
     };
-    await assert.rejects(check(file + FORMATS), refused);
-    await assert.rejects(check(`${file}metadata.log.dir=/new-disk\n${FORMATS}`, 'formatted'), refused);
-    assert.deepEqual(await check(file + FORMATS, 'formatted'), [], file);
+    await assert.rejects(check(file + AUTO_FORMAT), isExpectedError);
+    await assert.rejects(
+      check(`${file}metadata.log.dir=/new-disk\n${AUTO_FORMAT}`, 'formatted'),
+      isExpectedError,
+    );
+    assert.deepEqual(await check(file + AUTO_FORMAT, 'formatted'), [], file);
     assert.deepEqual(await check(file), [], file);
   }
 });
 
 test('with a cluster id, startup formats static voters and brokers but not a controller of a dynamic quorum', async () => {
-  const formats = `${FORMATS}odradek.cluster.id=c\n`;
-  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n${formats}`), []);
-  assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n${formats}`), []);
-  await assert.rejects(check(servers('kafka-1:9093,kafka-2:9093') + formats), /--initial-controllers/);
+  const formatSettings = `${AUTO_FORMAT}odradek.cluster.id=c\n`;
+  assert.deepEqual(
+    await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n${formatSettings}`),
+    [],
+  );
+  assert.deepEqual(
+    await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n${formatSettings}`),
+    [],
+  );
+  await assert.rejects(check(servers('kafka-1:9093,kafka-2:9093') + formatSettings), /--initial-controllers/);
 });
 
 test('inconsistent voters and roles are rejected', async () => {
@@ -109,10 +126,10 @@ test('inconsistent voters and roles are rejected', async () => {
 });
 
 test('a node with a single-node cluster starts with a warning when its settings name other controllers', async () => {
-  for (const formats of ['', FORMATS]) {
-    const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formats, 'alone');
+  for (const formatSettings of ['', AUTO_FORMAT]) {
+    const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formatSettings, 'alone');
     assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* will not join another$/);
-    assert.deepEqual(await check(servers('gone:9093') + formats, 'alone'), []);
+    assert.deepEqual(await check(servers('gone:9093') + formatSettings, 'alone'), []);
   }
   // No warning once the node is reconfigured as a broker only or as one of several static voters.
   assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'alone'), []);

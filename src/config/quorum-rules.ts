@@ -54,7 +54,7 @@ interface QuorumSettings extends ConfigReader {
   readonly metadataLogDir: string;
   readonly quorumVoters: readonly QuorumVoter[];
   readonly quorumServers: readonly QuorumServer[];
-  complaint(name: BrokerConfigName, problem: string): string;
+  formatProblem(name: BrokerConfigName, problem: string): string;
 }
 
 /** Disk and DNS lookups needed to determine quorum membership. */
@@ -63,12 +63,12 @@ export interface QuorumHostInfo {
   /** Whether the metadata log in the directory belongs to a static quorum with a single voter. */
   readonly hasSoleVoter: (metadataLogDir: string) => boolean;
   /** Whether a host name or address refers to this machine; null if it cannot be resolved. */
-  readonly isOwnHost: (host: string) => Promise<boolean | null>;
+  readonly isLocalHost: (host: string) => Promise<boolean | null>;
 }
 
 /** Whether the settings name other controllers and the node does not already run a single-node cluster. */
 export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<boolean> {
-  return !hasOwnCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
+  return !hasStandaloneCluster(config, hostInfo) && (await otherControllers(config, hostInfo)) !== null;
 }
 
 /**
@@ -80,21 +80,24 @@ export async function isClusterMember(config: QuorumSettings, hostInfo: QuorumHo
  */
 export async function checkMembership(config: QuorumSettings, hostInfo: QuorumHostInfo): Promise<string[]> {
   const { metadataLogDir } = config;
-  const isAlone = hasOwnCluster(config, hostInfo);
-  const formats = config.get('odradek.auto.format') && !hostInfo.isFormatted(metadataLogDir);
-  if (!isAlone && !formats) return [];
+  const isStandalone = hasStandaloneCluster(config, hostInfo);
+  const willFormat = config.get('odradek.auto.format') && !hostInfo.isFormatted(metadataLogDir);
+  if (!isStandalone && !willFormat) return [];
   const others = await otherControllers(config, hostInfo);
   if (others === null) return [];
-  const [name, found] = others;
-  if (formats && canFormatAsMember(config)) return [];
-  if (formats)
+  const [name, description] = others;
+  if (willFormat && canFormatAsMember(config)) return [];
+  if (willFormat)
     throw configError([
-      config.complaint(name, `${found}, and ${metadataLogDir} is not formatted: ${formatHint(config)}`),
+      config.formatProblem(
+        name,
+        `${description}, and ${metadataLogDir} is not formatted: ${formatHint(config)}`,
+      ),
     ]);
-  return [`${name}: ${found}; this node already has a single-node cluster and will not join another`];
+  return [`${name}: ${description}; this node already has a single-node cluster and will not join another`];
 }
 
-function hasOwnCluster(config: QuorumSettings, hostInfo: QuorumHostInfo): boolean {
+function hasStandaloneCluster(config: QuorumSettings, hostInfo: QuorumHostInfo): boolean {
   return (
     config.isController && config.quorumVoters.length === 0 && hostInfo.hasSoleVoter(config.metadataLogDir)
   );
@@ -120,10 +123,10 @@ async function otherControllers(
   if (config.quorumVoters.length > 0) return null;
   const others: string[] = [];
   for (const server of config.quorumServers) {
-    if (!hasOwnPort(config, server)) others.push(formatAddress(server));
-    else if (!hasKnownHost(config, server)) {
-      const isOwn = await hostInfo.isOwnHost(server.host);
-      if (isOwn === false || (isOwn === null && !hostInfo.isFormatted(config.metadataLogDir)))
+    if (!matchesControllerPort(config, server)) others.push(formatAddress(server));
+    else if (!isKnownLocalHost(config, server)) {
+      const isLocal = await hostInfo.isLocalHost(server.host);
+      if (isLocal === false || (isLocal === null && !hostInfo.isFormatted(config.metadataLogDir)))
         others.push(formatAddress(server));
     }
   }
@@ -143,7 +146,7 @@ function formatHint({ isController, quorumVoters }: QuorumSettings): string {
   );
 }
 
-function hasOwnPort({ listeners }: QuorumSettings, server: QuorumServer): boolean {
+function matchesControllerPort({ listeners }: QuorumSettings, server: QuorumServer): boolean {
   return [...listeners.controller, ...listeners.advertisedController].some(
     ({ port }) => port === server.port,
   );
@@ -152,9 +155,15 @@ function hasOwnPort({ listeners }: QuorumSettings, server: QuorumServer): boolea
 /**
  * Whether the host is known to be local without a DNS lookup: loopback, the host name or a listener's host.
  */
-function hasKnownHost({ hostName, listeners }: QuorumSettings, server: QuorumServer): boolean {
+function isKnownLocalHost({ hostName, listeners }: QuorumSettings, server: QuorumServer): boolean {
   const host = server.host.toLowerCase();
   if (isWildcard(host) || host === 'localhost' || host === '::1' || /^127(\.\d+){3}$/.test(host)) return true;
-  const own = [...listeners.controller, ...listeners.advertisedController, ...listeners.advertised];
-  return [hostName, ...own.map((listener) => listener.host)].some((name) => name.toLowerCase() === host);
+  const localListeners = [
+    ...listeners.controller,
+    ...listeners.advertisedController,
+    ...listeners.advertised,
+  ];
+  return [hostName, ...localListeners.map((listener) => listener.host)].some(
+    (name) => name.toLowerCase() === host,
+  );
 }

@@ -1,17 +1,17 @@
 /** Parses raw settings into typed values and reports unknown names, wrong types and out-of-range values. */
 import { AuthorizerSetting } from './authorizers.ts';
 import { brokerConfigByName, brokerConfigNames } from './broker-configs.ts';
-import { readText, type ConfigDefinition } from './definition.ts';
-import { warnOfIneffective } from './effects.ts';
-import { variableOf } from './environment.ts';
-import { contradictions, oddText, removedSince, valueHint } from './mistakes.ts';
+import { parseConfigValue, type ConfigDefinition } from './definition.ts';
+import { ignoredConfigWarnings } from './effects.ts';
+import { variableNameFor } from './environment.ts';
+import { conflictWarnings, suspiciousValueWarning, removalNotice, valueHint } from './mistakes.ts';
 import { nearestName } from './nearest.ts';
 import { unresolvedVariables } from './providers.ts';
-import { complaint, type Setting, type Settings } from './settings.ts';
+import { formatProblem, type Setting, type Settings } from './settings.ts';
 import { topicConfigs } from './tables/topic.ts';
 import type { TypedValue } from './values.ts';
 
-export interface ReadSettings {
+export interface ParsedSettings {
   /** Values by name. A per-listener config keeps its `listener.name.{name}.` prefix. */
   readonly values: ReadonlyMap<string, TypedValue>;
   /** Messages about settings that have no effect or look like mistakes. */
@@ -35,23 +35,23 @@ const LISTENER_PREFIX = 'listener.name.';
  * Stricter than for settings, so that a client variable such as KAFKA_BROKERS is not reported as a
  * misspelling of KAFKA_BROKER_ID.
  */
-const MAX_VARIABLE_DISTANCE_SHARE = 0.15;
+const MAX_VARIABLE_DISTANCE_RATIO = 0.15;
 
 /** Names are truncated to this length before they are compared with known names. */
 const MAX_COMPARED_LENGTH = 100;
 
 /** Parses all settings. Problems are returned, never thrown. */
-export function readSettings(settings: Settings): ReadSettings {
+export function parseSettings(settings: Settings): ParsedSettings {
   const values = new Map<string, TypedValue>();
   const warnings: string[] = [];
   const problems: string[] = [];
-  const strangers: string[] = [];
+  const unrelatedVariables: string[] = [];
   for (const [name, setting] of settings) {
     const definition = definitionOf(name);
     if (definition === undefined) {
-      if (isForOthers(name, settings)) continue;
-      const warning = unknown(name, setting);
-      if (warning === null) strangers.push(setting.origin);
+      if (isPluginSetting(name, settings)) continue;
+      const warning = unknownNameWarning(name, setting);
+      if (warning === null) unrelatedVariables.push(setting.origin);
       else warnings.push(warning);
       continue;
     }
@@ -59,41 +59,41 @@ export function readSettings(settings: Settings): ReadSettings {
       warnings.push(`${name} (${setting.origin}) is ignored: it can only be set dynamically`);
       continue;
     }
-    const { typed, problem } = readText(definition, setting.text);
+    const { typed, problem } = parseConfigValue(definition, setting.text);
     if (typed === null) {
       const hint = definition.type === 'PASSWORD' ? '' : valueHint(name, definition, setting.text);
-      problems.push(complaint(name, shown(definition, setting), problem + hint));
+      problems.push(formatProblem(name, redactPassword(definition, setting), problem + hint));
       continue;
     }
     values.set(name, typed);
     if (setting.warning !== undefined) warnings.push(setting.warning);
-    const odd = oddText(name, definition, setting);
-    if (odd !== null) warnings.push(odd);
+    const suspicious = suspiciousValueWarning(name, definition, setting);
+    if (suspicious !== null) warnings.push(suspicious);
     for (const variable of unresolvedVariables(settings, setting))
       warnings.push(`${name} (${setting.origin}): ${variable} has no value and is left unresolved`);
   }
-  if (strangers.length > 0)
-    warnings.push(`Ignoring variables that are not broker settings: ${strangers.join(', ')}`);
+  if (unrelatedVariables.length > 0)
+    warnings.push(`Ignoring variables that are not broker settings: ${unrelatedVariables.join(', ')}`);
   const isDefault = (name: string) =>
     !values.has(name) || values.get(name)?.text === brokerConfigByName(name)?.defaultText;
-  warnings.push(...warnOfIneffective(settings, isDefault), ...contradictions(settings));
+  warnings.push(...ignoredConfigWarnings(settings, isDefault), ...conflictWarnings(settings));
   return { values, warnings, problems };
 }
 
 /** Returns a message for each name that is neither a current nor a removed setting. */
-export function unknownSettings(settings: Settings): string[] {
+export function unknownSettingMessages(settings: Settings): string[] {
   return [...settings.keys()]
     .filter(
       (name) =>
-        definitionOf(name) === undefined && removedSince(name) === null && !isForOthers(name, settings),
+        definitionOf(name) === undefined && removalNotice(name) === null && !isPluginSetting(name, settings),
     )
-    .map((name) => `Unknown setting ${name}${hintOf(suggest(asSettingName(shortened(name))))}`);
+    .map((name) => `Unknown setting ${name}${didYouMean(suggest(asSettingName(truncateName(name))))}`);
 }
 
 const AUTHORIZER_SETTINGS: ReadonlySet<string> = new Set(Object.values(AuthorizerSetting));
 
 /** Whether the setting belongs to a config provider, the authorizer or a plugin. */
-function isForOthers(name: string, settings: Settings): boolean {
+function isPluginSetting(name: string, settings: Settings): boolean {
   if (name === PROVIDERS || name.startsWith(`${PROVIDERS}.`)) return true;
   if (AUTHORIZER_SETTINGS.has(name)) return true;
   return PLUGIN_PREFIXES.some(({ fallback, setting }) =>
@@ -112,37 +112,39 @@ function definitionOf(name: string): ConfigDefinition | undefined {
 }
 
 /** Hides the value of a password so that the setting can appear in a message. */
-function shown(definition: ConfigDefinition, setting: Setting): Setting {
-  return definition.type === 'PASSWORD' ? { ...setting, text: '[hidden]', written: '[hidden]' } : setting;
+function redactPassword(definition: ConfigDefinition, setting: Setting): Setting {
+  return definition.type === 'PASSWORD'
+    ? { ...setting, text: '[hidden]', unresolvedText: '[hidden]' }
+    : setting;
 }
 
 /**
  * Returns the warning for an unknown name, or null for a variable that is probably meant for another program.
  */
-function unknown(name: string, setting: Setting): string | null {
-  const { isVariable = false, origin } = setting;
-  const removed = removedSince(name);
+function unknownNameWarning(name: string, setting: Setting): string | null {
+  const { isFromEnvironment = false, origin } = setting;
+  const removed = removalNotice(name);
   if (removed !== null) return `${name} (${origin}) is ignored: ${removed}`;
-  const written = asSettingName(shortened(name));
-  const suggestion = suggest(written, isVariable ? MAX_VARIABLE_DISTANCE_SHARE : undefined);
-  if (isVariable)
+  const normalized = asSettingName(truncateName(name));
+  const suggestion = suggest(normalized, isFromEnvironment ? MAX_VARIABLE_DISTANCE_RATIO : undefined);
+  if (isFromEnvironment)
     return suggestion === null
       ? null
-      : `Unknown variable ${origin} is ignored; did you mean ${variableOf(suggestion, origin)}?`;
-  return `Unknown setting ${name} (${origin}) is ignored${hintOf(suggestion)}`;
+      : `Unknown variable ${origin} is ignored; did you mean ${variableNameFor(suggestion, origin)}?`;
+  return `Unknown setting ${name} (${origin}) is ignored${didYouMean(suggestion)}`;
 }
 
-function hintOf(suggestion: string | null): string {
+function didYouMean(suggestion: string | null): string {
   return suggestion === null ? '' : `; did you mean ${suggestion}?`;
 }
 
-function shortened(name: string): string {
+function truncateName(name: string): string {
   return name.slice(0, MAX_COMPARED_LENGTH);
 }
 
 /** Whether a warning suggests this setting, by its name or as an environment variable. */
-export function suggests(warning: string, name: string): boolean {
-  const forms = [name, variableOf(name, ''), variableOf(name, 'KAFKA_CFG_')];
+export function suggestsSetting(warning: string, name: string): boolean {
+  const forms = [name, variableNameFor(name, ''), variableNameFor(name, 'KAFKA_CFG_')];
   return forms.some((form) => warning.endsWith(`did you mean ${form}?`));
 }
 
@@ -155,10 +157,10 @@ function asSettingName(name: string): string {
 }
 
 /** Suggests the broker equivalent of a topic config, or else the most similar broker config. */
-function suggest(name: string, maxDistanceShare?: number): string | null {
+function suggest(name: string, maxDistanceRatio?: number): string | null {
   if (Object.hasOwn(topicConfigs, name)) {
     const topicConfig = topicConfigs[name as keyof typeof topicConfigs];
     return topicConfig.serverDefaults[0] ?? null;
   }
-  return nearestName(name, brokerConfigNames(), maxDistanceShare);
+  return nearestName(name, brokerConfigNames(), maxDistanceRatio);
 }

@@ -39,7 +39,7 @@ const STRICTLY_ORDERED: readonly (readonly [NumberConfigName, NumberConfigName])
 const MIN_DEDUPE_BUFFER_BYTES = 1024 * 1024;
 
 /** Reports every violated constraint. */
-export function checkRelations(config: ConfigReader, report: ReportProblem): void {
+export function checkConstraints(config: ConfigReader, report: ReportProblem): void {
   for (const [low, high] of ORDERED) {
     const limit = config.get(high);
     if (config.get(low) > limit) report(low, `allowed: at most ${high}, which is ${limit}`);
@@ -48,9 +48,9 @@ export function checkRelations(config: ConfigReader, report: ReportProblem): voi
     const limit = config.get(high);
     if (config.get(low) >= limit) report(low, `allowed: less than ${high}, which is ${limit}`);
   }
-  checkTimes(config, report);
-  checkIdentity(config, report);
-  checkRequests(config, report);
+  checkLogTimes(config, report);
+  checkNodeId(config, report);
+  checkNetworkLimits(config, report);
   const cleaners = Math.max(1, config.get('log.cleaner.threads'));
   if (config.get('log.cleaner.dedupe.buffer.size') / cleaners <= MIN_DEDUPE_BUFFER_BYTES)
     report(
@@ -59,7 +59,7 @@ export function checkRelations(config: ConfigReader, report: ReportProblem): voi
     );
 }
 
-function checkTimes(config: ConfigReader, report: ReportProblem): void {
+function checkLogTimes(config: ConfigReader, report: ReportProblem): void {
   const retention = (['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'] as const).find(
     (name) => config.get(name) !== null,
   );
@@ -69,14 +69,14 @@ function checkTimes(config: ConfigReader, report: ReportProblem): void {
   if ((config.get('log.roll.jitter.ms') ?? 0) < 0) report('log.roll.jitter.ms', 'allowed: 0 or more');
 }
 
-function checkIdentity(config: ConfigReader, report: ReportProblem): void {
+function checkNodeId(config: ConfigReader, report: ReportProblem): void {
   const nodeId = config.get('node.id');
   const brokerId = config.get('broker.id');
   if (config.isSet('broker.id') && brokerId !== nodeId)
     report('broker.id', `it is a legacy synonym of node.id, which is ${nodeId}; set only node.id`);
 }
 
-function checkRequests(config: ConfigReader, report: ReportProblem): void {
+function checkNetworkLimits(config: ConfigReader, report: ReportProblem): void {
   const queuedBytes = config.get('queued.max.request.bytes');
   const requestBytes = config.get('socket.request.max.bytes');
   if (queuedBytes > 0 && queuedBytes < requestBytes)

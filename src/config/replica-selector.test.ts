@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
-import { readsNearby } from './replica-selector.ts';
+import { usesRackAwareSelector } from './replica-selector.ts';
 import { fileSettings } from './sources.ts';
 
 const PACKAGE = 'org.apache.kafka.common.replica';
 
-function read(line: string): BrokerConfig {
+function configWith(line: string): BrokerConfig {
   const file = `node.id=1\nprocess.roles=broker,controller\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093
 controller.listener.names=CONTROLLER\n${line}\n`;
   return new BrokerConfig(fileSettings('f', Buffer.from(file)), { hostName: 'h', workingDirectory: '/' });
 }
 
 test('the rack-aware selector is enabled by its class name, and consumers otherwise fetch from the leader', () => {
-  const config = read(`replica.selector.class=${PACKAGE}.RackAwareReplicaSelector`);
-  assert.equal(readsNearby(config), true);
+  const config = configWith(`replica.selector.class=${PACKAGE}.RackAwareReplicaSelector`);
+  assert.equal(usesRackAwareSelector(config), true);
   assert.deepEqual(config.warnings, []);
   for (const line of ['', 'replica.selector.class=', `replica.selector.class=${PACKAGE}.LeaderSelector`])
-    assert.equal(readsNearby(read(line)), false, line);
+    assert.equal(usesRackAwareSelector(configWith(line)), false, line);
 });
 
 test('an unknown selector fails startup with a single line that lists the allowed values', () => {
@@ -32,7 +32,7 @@ test('an unknown selector fails startup with a single line that lists the allowe
     ],
   ] as const)
     assert.throws(
-      () => read(`replica.selector.class=${name}`),
+      () => configWith(`replica.selector.class=${name}`),
       (error: Error) => {
         assert.equal(error.message.split('\n').filter((line) => line.includes('selector')).length, 1);
         assert.match(error.message, problem);

@@ -3,29 +3,29 @@ import { nearestName } from './nearest.ts';
 
 const PACKAGE = 'org.apache.kafka.common.replica';
 /** The selector that directs consumers to a replica in their own rack. */
-export const RACK_AWARE = `${PACKAGE}.RackAwareReplicaSelector`;
+export const RACK_AWARE_SELECTOR = `${PACKAGE}.RackAwareReplicaSelector`;
 
 /** The built-in replica selectors, by Kafka class name (KIP-392). */
 const SELECTORS: ReadonlyMap<string, 'rack' | 'leader'> = new Map([
-  [RACK_AWARE, 'rack'],
+  [RACK_AWARE_SELECTOR, 'rack'],
   [`${PACKAGE}.LeaderSelector`, 'leader'],
   ['', 'leader'],
 ]);
 
 /** Whether consumers are directed to a replica in their own rack. */
-export function readsNearby(config: ConfigReader): boolean {
-  return SELECTORS.get(nameOf(config)) === 'rack';
+export function usesRackAwareSelector(config: ConfigReader): boolean {
+  return SELECTORS.get(selectorName(config)) === 'rack';
 }
 
 /** Returns why the configured selector is unsupported, or null if it is supported. */
 export function selectorProblem(config: ConfigReader): string | null {
-  const name = nameOf(config);
+  const name = selectorName(config);
   if (SELECTORS.has(name)) return null;
-  const nearest = nearestName(name, [RACK_AWARE]);
+  const nearest = nearestName(name, [RACK_AWARE_SELECTOR]);
   const hint = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-  return `unknown selector${hint}; Odradek does not load Java classes; allowed: ${RACK_AWARE}, or an empty value`;
+  return `unknown selector${hint}; Odradek does not load Java classes; allowed: ${RACK_AWARE_SELECTOR}, or an empty value`;
 }
 
-function nameOf(config: ConfigReader): string {
+function selectorName(config: ConfigReader): string {
   return (config.get('replica.selector.class') ?? '').trim();
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
-import { openListeners } from './open-listeners.ts';
-import { securedSettings } from './secured-settings.ts';
-import { type ConfigFlags, gatherSettings } from './sources.ts';
+import { unauthenticatedListeners } from './open-listeners.ts';
+import { secureSettings } from './secured-settings.ts';
+import { type ConfigFlags, loadSettings } from './sources.ts';
 
-function secured(flags: ConfigFlags, tls: Record<string, string> = {}): BrokerConfig {
-  const settings = securedSettings(gatherSettings({ file: null, environment: {}, flags }), tls);
+function secureConfig(flags: ConfigFlags, tls: Record<string, string> = {}): BrokerConfig {
+  const settings = secureSettings(loadSettings({ file: null, environment: {}, flags }), tls);
   return new BrokerConfig(settings, { hostName: 'here', workingDirectory: '/' });
 }
 
@@ -15,13 +15,13 @@ function endpoints({ listeners }: BrokerConfig): string[] {
 }
 
 test('the development listener is replaced by an SSL and a SASL_SSL listener', () => {
-  const config = secured({}, { 'ssl.keystore.location': '/node.pem' });
+  const config = secureConfig({}, { 'ssl.keystore.location': '/node.pem' });
   assert.deepEqual(endpoints(config), ['SSL 127.0.0.1:9092', 'SASL_SSL 127.0.0.1:9192']);
   assert.equal(config.listeners.interBrokerName, 'SSL');
-  assert.deepEqual(openListeners(config), []);
+  assert.deepEqual(unauthenticatedListeners(config), []);
   assert.equal(config.text('ssl.keystore.location'), '/node.pem');
-  assert.deepEqual(endpoints(secured({ port: '0' })), ['SSL 127.0.0.1:0', 'SASL_SSL 127.0.0.1:0']);
-  assert.deepEqual(endpoints(secured({ port: '65500' })), [
+  assert.deepEqual(endpoints(secureConfig({ port: '0' })), ['SSL 127.0.0.1:0', 'SASL_SSL 127.0.0.1:0']);
+  assert.deepEqual(endpoints(secureConfig({ port: '65500' })), [
     'SSL 127.0.0.1:65500',
     'SASL_SSL 127.0.0.1:65400',
   ]);
@@ -29,7 +29,7 @@ test('the development listener is replaced by an SSL and a SASL_SSL listener', (
 
 test('user settings override the secure profile', () => {
   const set = ['listeners=SSL://:9093', 'sasl.enabled.mechanisms=PLAIN', 'ssl.keystore.location=/own.pem'];
-  const config = secured({ set, port: '19093' }, { 'ssl.keystore.location': '/node.pem' });
+  const config = secureConfig({ set, port: '19093' }, { 'ssl.keystore.location': '/node.pem' });
   assert.deepEqual(endpoints(config), ['SSL :19093']);
   assert.deepEqual(config.get('sasl.enabled.mechanisms'), ['PLAIN']);
   assert.equal(config.text('ssl.keystore.location'), '/own.pem');

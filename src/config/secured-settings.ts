@@ -4,15 +4,15 @@ import { formatEndpoint, parseEndpoint } from './listeners.ts';
 import { DEVELOPMENT_ORIGIN, type Setting, type Settings } from './settings.ts';
 
 /** Certificate common names: one shared by all nodes, and one for the administrator. */
-export const SecuredUser = { NODE: 'node', ADMIN: 'admin' } as const;
+export const SecureProfileUser = { NODE: 'node', ADMIN: 'admin' } as const;
 
 const ORIGIN = '--secure';
 /** Listener for clients and nodes that authenticate with a certificate. */
-const BY_CERTIFICATE = 'SSL';
+const CERTIFICATE_LISTENER = 'SSL';
 /** Listener for users who authenticate with a password. */
-const BY_PASSWORD = 'SASL_SSL';
+const PASSWORD_LISTENER = 'SASL_SSL';
 /** Offset of the SASL listener's port from the SSL listener's port. */
-const PORT_DISTANCE = 100;
+const SASL_PORT_OFFSET = 100;
 const MAX_PORT = 65_535;
 
 const PROFILE: Readonly<Record<string, string>> = {
@@ -23,7 +23,7 @@ const PROFILE: Readonly<Record<string, string>> = {
   'ssl.principal.mapping.rules': 'RULE:^CN=([^,]+)$/$1/,DEFAULT',
   'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
   'authorizer.class.name': STANDARD_AUTHORIZER,
-  [AuthorizerSetting.SUPER_USERS]: Object.values(SecuredUser)
+  [AuthorizerSetting.SUPER_USERS]: Object.values(SecureProfileUser)
     .map((name) => `User:${name}`)
     .join(';'),
 };
@@ -32,12 +32,12 @@ const PROFILE: Readonly<Record<string, string>> = {
  * Adds the secure defaults to the development settings. Values that the user set are kept.
  * @param tls the `ssl.*` settings for the node certificate
  */
-export function securedSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
+export function secureSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
   const secured = new Map<string, Setting>(settings);
-  const values = { ...PROFILE, ...listenersOf(settings), ...tls };
+  const values = { ...PROFILE, ...secureListeners(settings), ...tls };
   for (const [name, text] of Object.entries(values)) {
-    const given = settings.get(name);
-    if (given === undefined || given.origin === DEVELOPMENT_ORIGIN || name === 'listeners')
+    const existing = settings.get(name);
+    if (existing === undefined || existing.origin === DEVELOPMENT_ORIGIN || name === 'listeners')
       secured.set(name, { text, origin: ORIGIN });
   }
   return secured;
@@ -47,17 +47,17 @@ export function securedSettings(settings: Settings, tls: Readonly<Record<string,
  * Replaces the development listener, on any port, with an SSL and a SASL_SSL listener. Other listeners are
  * left unchanged.
  */
-function listenersOf(settings: Settings): Record<string, string> {
+function secureListeners(settings: Settings): Record<string, string> {
   const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
   if (endpoint?.listenerName !== 'PLAINTEXT' || endpoint.host !== '127.0.0.1') return {};
   const { host, port } = endpoint;
-  const distance = port > MAX_PORT - 2 * PORT_DISTANCE ? -PORT_DISTANCE : PORT_DISTANCE;
+  const offset = port > MAX_PORT - 2 * SASL_PORT_OFFSET ? -SASL_PORT_OFFSET : SASL_PORT_OFFSET;
   const listeners = [
-    { listenerName: BY_CERTIFICATE, host, port },
-    { listenerName: BY_PASSWORD, host, port: port === 0 ? 0 : port + distance },
+    { listenerName: CERTIFICATE_LISTENER, host, port },
+    { listenerName: PASSWORD_LISTENER, host, port: port === 0 ? 0 : port + offset },
   ];
   return {
     listeners: listeners.map(formatEndpoint).join(),
-    'inter.broker.listener.name': BY_CERTIFICATE,
+    'inter.broker.listener.name': CERTIFICATE_LISTENER,
   };
 }

@@ -7,7 +7,7 @@ export interface Setting {
   /** Where the value was set, for messages: `server.properties, line 3`, `KAFKA_NODE_ID` or `--set`. */
   readonly origin: string;
   /** True if `origin` is an environment variable. */
-  readonly isVariable?: boolean;
+  readonly isFromEnvironment?: boolean;
   /** True for a dynamic config, which is stored in the cluster metadata. */
   readonly isDynamic?: boolean;
   /** A warning to log when the value was chosen on the operator's behalf. */
@@ -15,7 +15,7 @@ export interface Setting {
   /** The origin of an earlier, different value for this name in the same source. */
   readonly earlierOrigin?: string;
   /** The value before `config.providers` variables were resolved. Messages show only this form. */
-  readonly written?: string;
+  readonly unresolvedText?: string;
   /** The values that the variables resolved to. They must never appear in a message. */
   readonly secrets?: readonly string[];
 }
@@ -41,8 +41,8 @@ const MAX_SHOWN_LENGTH = 200;
  * Formats a complete error message, for example: `log.roll.hours = "0" (KAFKA_LOG_ROLL_HOURS) is not valid;
  * allowed: 1 or more`.
  */
-export function complaint(name: string, setting: Setting, problem: string): string {
-  return `${name} = "${shownText(setting)}" (${setting.origin}) is not valid; ${problem}`;
+export function formatProblem(name: string, setting: Setting, problem: string): string {
+  return `${name} = "${displayValue(setting)}" (${setting.origin}) is not valid; ${problem}`;
 }
 
 const HIDDEN = '[hidden]';
@@ -51,7 +51,7 @@ const HIDDEN = '[hidden]';
 const MIN_SECRET_LENGTH = 4;
 
 /** Masks every value that a config provider resolved, ignoring case. */
-export function withoutSecrets(settings: Settings, message: string): string {
+export function redactSecrets(settings: Settings, message: string): string {
   const secrets = [...settings.values()]
     .flatMap((setting) => setting.secrets ?? [])
     .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
@@ -64,8 +64,8 @@ export function withoutSecrets(settings: Settings, message: string): string {
 }
 
 /** Returns the value in a form that is safe to print. */
-export function shownText(setting: Setting): string {
-  return printable(setting.written ?? setting.text, MAX_SHOWN_LENGTH);
+export function displayValue(setting: Setting): string {
+  return printable(setting.unresolvedText ?? setting.text, MAX_SHOWN_LENGTH);
 }
 
 /** Adds a setting from a single source. A duplicate replaces the earlier value and records its origin. */

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
 import { environmentSettings } from './environment.ts';
-import { type ConfigFlags, fileSettings, gatherSettings } from './sources.ts';
+import { type ConfigFlags, fileSettings, loadSettings } from './sources.ts';
 
-function gather(options: { file?: string; environment?: Record<string, string>; flags?: ConfigFlags }) {
+function load(options: { file?: string; environment?: Record<string, string>; flags?: ConfigFlags }) {
   const file = options.file === undefined ? null : { name: 'f', content: Buffer.from(options.file) };
-  const settings = gatherSettings({
+  const settings = loadSettings({
     file,
     environment: options.environment ?? {},
     flags: options.flags ?? {},
@@ -19,7 +19,7 @@ function gather(options: { file?: string; environment?: Record<string, string>; 
 
 test('flags override the environment, which overrides the file', () => {
   const file = 'a=1\nb=1\nc=1\nlog.dirs=/f\na=2';
-  const get = gather({
+  const get = load({
     file,
     environment: { KAFKA_B: '3', KAFKA_C: '3' },
     flags: { set: ['c=4', 'c=5', 'd=x=y'], dataDir: '/d' },
@@ -33,14 +33,14 @@ test('flags override the environment, which overrides the file', () => {
 });
 
 test('without a file, the development profile is the lowest layer', () => {
-  const get = gather({ environment: { KAFKA_NUM_PARTITIONS: '3' } });
+  const get = load({ environment: { KAFKA_NUM_PARTITIONS: '3' } });
   assert.equal(get('process.roles'), 'broker,controller (development profile)');
   assert.equal(get('num.partitions'), '3 (KAFKA_NUM_PARTITIONS)');
-  assert.equal(gather({ environment: { KAFKA_BROKER_ID: '5' } })('node.id'), null);
+  assert.equal(load({ environment: { KAFKA_BROKER_ID: '5' } })('node.id'), null);
 });
 
 test('each flag maps to its setting', () => {
-  const get = gather({
+  const get = load({
     flags: { adminPort: '1', clusterId: 'c', format: true, logFormat: 'json', logLevel: 'warn' },
   });
   assert.equal(get('odradek.admin.port'), '1 (--admin-port)');
@@ -51,29 +51,29 @@ test('each flag maps to its setting', () => {
 });
 
 test('--port changes the first broker listener, and its advertised endpoint if that had the same port', () => {
-  assert.equal(gather({ flags: { port: '1' } })('listeners'), 'PLAINTEXT://127.0.0.1:1 (--port)');
+  assert.equal(load({ flags: { port: '1' } })('listeners'), 'PLAINTEXT://127.0.0.1:1 (--port)');
   const listeners =
     'listeners=CONTROLLER://:9093,A://[::1]:9092,B://h:9094\ncontroller.listener.names=controller\n';
-  const get = gather({
+  const get = load({
     file: `${listeners}advertised.listeners=B://x:9092,A://y:9092`,
     flags: { port: '1' },
   });
   assert.equal(get('listeners'), 'CONTROLLER://:9093,A://[::1]:1,B://h:9094 (--port)');
   assert.equal(get('advertised.listeners'), 'B://x:9092,A://y:1 (f, line 3)');
-  const nat = gather({ file: `${listeners}advertised.listeners=A://y:30092`, flags: { port: '1' } });
+  const nat = load({ file: `${listeners}advertised.listeners=A://y:30092`, flags: { port: '1' } });
   assert.equal(nat('advertised.listeners'), 'A://y:30092 (f, line 3)');
-  assert.equal(gather({ file: '', flags: { port: '1' } })('listeners'), 'PLAINTEXT://:1 (--port)');
+  assert.equal(load({ file: '', flags: { port: '1' } })('listeners'), 'PLAINTEXT://:1 (--port)');
 });
 
 test('malformed --port and --set values are rejected', () => {
   for (const port of ['', 'x', '65536', '-1', '1.5']) {
-    assert.throws(() => gather({ flags: { port } }), {
+    assert.throws(() => load({ flags: { port } }), {
       code: 'CONFIG_INVALID',
       message: /\(--port\).*0 to 65535/,
     });
   }
   for (const set of ['', 'name', '=value']) {
-    assert.throws(() => gather({ flags: { set: [set] } }), {
+    assert.throws(() => load({ flags: { set: [set] } }), {
       code: 'CONFIG_INVALID',
       message: /--set name=value/,
     });

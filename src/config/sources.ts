@@ -2,7 +2,7 @@
  * Merges the configuration sources. From lowest to highest precedence: development profile, container image,
  * file, environment, flags.
  */
-import { containerSettings, volumeInUse } from './container.ts';
+import { containerSettings, existingVolumeSettings } from './container.ts';
 import { environmentSettings } from './environment.ts';
 import { developmentSettings } from './development.ts';
 import { secretSettings } from './image-secrets.ts';
@@ -10,7 +10,7 @@ import { formatEndpoint, parseEndpoint } from './listeners.ts';
 import { decodePropertiesFile, parseProperties } from './properties.ts';
 import { type ProviderSources, resolveVariables } from './providers.ts';
 import { brokerConfigs } from './broker-configs.ts';
-import { addSetting, complaint, configError, overlay, type Setting, type Settings } from './settings.ts';
+import { addSetting, formatProblem, configError, overlay, type Setting, type Settings } from './settings.ts';
 
 export interface ConfigSources {
   /** A properties file, or null to use the development profile. */
@@ -39,20 +39,20 @@ export interface ConfigFlags {
  * Returns the merged settings of all sources.
  * @throws BrokerError `CONFIG_INVALID` if a source cannot be read or parsed
  */
-export function gatherSettings(sources: ConfigSources): Settings {
+export function loadSettings(sources: ConfigSources): Settings {
   const { file, environment, flags, providers } = sources;
   const explicit = overlay(environmentSettings(environment), flagSettings(flags));
-  const inFile = file === null ? new Map() : fileSettings(file.name, file.content);
-  const given = overlay(
-    inFile,
-    providers === undefined ? new Map() : secretSettings(providers, explicit, inFile),
+  const fromFile = file === null ? new Map() : fileSettings(file.name, file.content);
+  const userSettings = overlay(
+    fromFile,
+    providers === undefined ? new Map() : secretSettings(providers, explicit, fromFile),
     explicit,
   );
-  const settings = providers === undefined ? given : resolveVariables(given, providers);
+  const settings = providers === undefined ? userSettings : resolveVariables(userSettings, providers);
   const profile = file === null ? developmentSettings(settings) : new Map();
-  const volume = providers === undefined ? new Map() : volumeInUse(providers, settings);
-  const all = overlay(profile, containerSettings(environment, settings), settings, volume);
-  return flags.port === undefined ? all : withPort(all, flags.port);
+  const volume = providers === undefined ? new Map() : existingVolumeSettings(providers, settings);
+  const merged = overlay(profile, containerSettings(environment, settings), settings, volume);
+  return flags.port === undefined ? merged : withPort(merged, flags.port);
 }
 
 /** Parses a properties file. The last value of a duplicate key wins. */
@@ -97,21 +97,21 @@ function withPort(settings: Settings, text: string): Settings {
   const origin = '--port';
   if (!/^\d{1,5}$/.test(text) || Number(text) > 65535)
     throw configError([
-      complaint('port', { text, origin }, 'allowed: 0 to 65535, where 0 selects a free port'),
+      formatProblem('port', { text, origin }, 'allowed: 0 to 65535, where 0 selects a free port'),
     ]);
   const listeners = splitList(settings.get('listeners')?.text ?? brokerConfigs.listeners.defaultText ?? '');
   const controllers = splitList(settings.get('controller.listener.names')?.text ?? '').map((name) =>
     name.toUpperCase(),
   );
-  const former = listeners
+  const target = listeners
     .map(parseEndpoint)
     .find((endpoint) => endpoint !== null && !controllers.includes(endpoint.listenerName));
-  if (former === undefined || former === null) return settings;
+  if (target === undefined || target === null) return settings;
   const replaced = new Map(settings);
   const replace = (endpoints: readonly string[]) =>
     endpoints.map((endpointText) => {
       const endpoint = parseEndpoint(endpointText);
-      if (endpoint?.listenerName !== former.listenerName || endpoint.port !== former.port)
+      if (endpoint?.listenerName !== target.listenerName || endpoint.port !== target.port)
         return endpointText;
       return formatEndpoint({ ...endpoint, port: Number(text) });
     });

@@ -2,7 +2,7 @@
  * Rejects Kafka features that this version lacks when ignoring them would endanger data or access control.
  * Settings that merely have no effect are listed in `ignored-configs.ts`.
  */
-import { missingAssignors } from './assignors.ts';
+import { assignorProblems } from './assignors.ts';
 import { authorizerProblem } from './authorizers.ts';
 import type { BrokerConfigName } from './broker-configs.ts';
 import type { ConfigReader } from './config-reader.ts';
@@ -20,7 +20,7 @@ export function findUnsupported(
   const problems: (readonly [BrokerConfigName, string])[] = [];
   const authorizer = authorizerProblem(config);
   if (authorizer !== null) problems.push(['authorizer.class.name', authorizer]);
-  problems.push(...missingAssignors(config));
+  problems.push(...assignorProblems(config));
   const selector = selectorProblem(config);
   if (selector !== null) problems.push(['replica.selector.class', selector]);
   problems.push(...quorumProblems(config, listeners, voters));

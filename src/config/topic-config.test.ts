@@ -44,16 +44,16 @@ test("a topic without overrides has Kafka's defaults", () => {
 });
 
 test('with default broker settings, every topic config has the default from its definition', () => {
-  const untouched = broker();
+  const defaultBroker = broker();
   for (const [name, definition] of Object.entries(topicConfigs)) {
-    const typed = topicConfigValue(untouched, new Map(), name as keyof typeof topicConfigs);
+    const typed = topicConfigValue(defaultBroker, new Map(), name as keyof typeof topicConfigs);
     assert.equal(typed.text, definition.defaultText, name);
     assert.deepEqual(typed.value, definition.defaultValue, name);
   }
 });
 
 test('topics inherit broker settings by precedence, and topic overrides win', () => {
-  const given = broker({
+  const brokerConfig = broker({
     'log.retention.minutes': '2',
     'log.roll.ms': '7000',
     'log.roll.jitter.hours': '1',
@@ -63,7 +63,7 @@ test('topics inherit broker settings by precedence, and topic overrides win', ()
     'compression.zstd.level': '7',
     'log.cleanup.policy': 'compact,delete',
   });
-  const resolved = resolveTopicConfig(given, new Map([['max.message.bytes', '5']]));
+  const resolved = resolveTopicConfig(brokerConfig, new Map([['max.message.bytes', '5']]));
   assert.equal(resolved.retentionMs, 120_000);
   assert.equal(resolved.segmentMs, 7000);
   assert.equal(resolved.segmentJitterMs, 3_600_000);
@@ -75,8 +75,8 @@ test('topics inherit broker settings by precedence, and topic overrides win', ()
 });
 
 test("the compression level is null for gzip's -1 and for codecs without levels", () => {
-  const level = (type: string, more: [string, string][] = []) =>
-    resolveTopicConfig(broker(), new Map([['compression.type', type], ...more])).compressionLevel;
+  const level = (type: string, extraOverrides: [string, string][] = []) =>
+    resolveTopicConfig(broker(), new Map([['compression.type', type], ...extraOverrides])).compressionLevel;
   assert.equal(level('gzip'), null);
   assert.equal(level('gzip', [['compression.gzip.level', '9']]), 9);
   assert.equal(level('lz4'), 9);

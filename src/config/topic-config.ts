@@ -1,7 +1,7 @@
 /** Validates topic configs and resolves them against the broker's defaults. */
 import { printable } from '../base/printable.ts';
 import type { BrokerConfig } from './broker-config.ts';
-import { readText, defaultOf, type ValueOf } from './definition.ts';
+import { parseConfigValue, defaultOf, type ValueOf } from './definition.ts';
 import { type TopicConfigDefinition, type TopicConfigName, topicConfigs } from './tables/topic.ts';
 import { NO_VALUE, parseValue, type TypedValue } from './values.ts';
 
@@ -84,7 +84,7 @@ export function isTopicConfig(name: string): name is TopicConfigName {
 export function validateTopicConfig(name: string, text: string | null): string | null {
   if (!isTopicConfig(name)) return `Unknown topic config ${printable(name, MAX_SHOWN_LENGTH)}`;
   if (text === null) return `${name} needs a value`;
-  const { problem } = readText(topicConfigs[name], text);
+  const { problem } = parseConfigValue(topicConfigs[name], text);
   return problem === null ? null : `${name} cannot be "${printable(text, MAX_SHOWN_LENGTH)}"; ${problem}`;
 }
 
@@ -118,8 +118,8 @@ export function topicConfigValue(
 ): TypedValue {
   const definition: TopicConfigDefinition = topicConfigs[name];
   const text = overrides.get(name);
-  const own = text === undefined ? null : readText(definition, text).typed;
-  return own ?? brokerDefault(broker, name, definition);
+  const override = text === undefined ? null : parseConfigValue(definition, text).typed;
+  return override ?? brokerDefault(broker, name, definition);
 }
 
 export function resolveTopicConfig(broker: BrokerConfig, overrides: TopicOverrides): ResolvedTopicConfig {

@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type ConfigType, doubleText, Password, parseValue } from './values.ts';
+import { type ConfigType, formatDouble, Password, parseValue } from './values.ts';
 
-function text(type: ConfigType, input: string): string | null | undefined {
+function canonical(type: ConfigType, input: string): string | null | undefined {
   return parseValue(type, input)?.text;
 }
 
 test('integers are range-checked and stripped of plus signs, leading zeros and whitespace', () => {
   assert.deepEqual(parseValue('INT', ' +007 '), { value: 7, text: '7' });
-  assert.equal(text('INT', '2147483647'), '2147483647');
-  assert.equal(text('INT', '2147483648'), undefined);
-  assert.equal(text('INT', '-2147483648'), '-2147483648');
-  assert.equal(text('SHORT', '32768'), undefined);
+  assert.equal(canonical('INT', '2147483647'), '2147483647');
+  assert.equal(canonical('INT', '2147483648'), undefined);
+  assert.equal(canonical('INT', '-2147483648'), '-2147483648');
+  assert.equal(canonical('SHORT', '32768'), undefined);
   for (const bad of ['', '1.0', '1e3', '0x10', 'abc', '1 2', '٣', '9'.repeat(100)]) {
     assert.equal(parseValue('LONG', bad), null, bad);
   }
@@ -23,16 +23,16 @@ test('a LONG above 2^53 keeps its exact digits in the string form', () => {
     value: 2 ** 63,
     text: '9223372036854775807',
   });
-  assert.equal(text('LONG', '9007199254740993'), '9007199254740993');
-  assert.equal(text('LONG', '-9223372036854775808'), '-9223372036854775808');
-  assert.equal(text('LONG', '9223372036854775808'), undefined);
+  assert.equal(canonical('LONG', '9007199254740993'), '9007199254740993');
+  assert.equal(canonical('LONG', '-9223372036854775808'), '-9223372036854775808');
+  assert.equal(canonical('LONG', '9223372036854775808'), undefined);
 });
 
 test('every LONG survives a round trip through its string form', () => {
   fc.assert(
     fc.property(
       fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
-      (n) => text('LONG', `${n}`) === `${n}`,
+      (n) => canonical('LONG', `${n}`) === `${n}`,
     ),
   );
 });
@@ -58,10 +58,10 @@ test('doubles are formatted as in Java', () => {
     [Number.MAX_VALUE, '1.7976931348623157E308'],
     [-1.5e-10, '-1.5E-10'],
   ];
-  for (const [value, expected] of cases) assert.equal(doubleText(value), expected);
-  assert.equal(text('DOUBLE', '.5'), '0.5');
-  assert.equal(text('DOUBLE', '5.'), '5.0');
-  assert.equal(text('DOUBLE', '1e400'), undefined);
+  for (const [value, expected] of cases) assert.equal(formatDouble(value), expected);
+  assert.equal(canonical('DOUBLE', '.5'), '0.5');
+  assert.equal(canonical('DOUBLE', '5.'), '5.0');
+  assert.equal(canonical('DOUBLE', '1e400'), undefined);
   for (const bad of ['', 'NaN', 'Infinity', '1,5', '0x1p3']) assert.equal(parseValue('DOUBLE', bad), null);
 });
 
@@ -76,6 +76,6 @@ test('a password is exposed only by reveal()', () => {
   assert.ok(typed?.value instanceof Password);
   assert.equal(typed.value.reveal(), 'secret');
   assert.equal(typed.text, '[hidden]');
-  const shown = `${String(typed.value)} ${JSON.stringify({ typed })} ${Object.keys(typed.value).join()}`;
-  assert.doesNotMatch(shown, /secret/);
+  const rendered = `${String(typed.value)} ${JSON.stringify({ typed })} ${Object.keys(typed.value).join()}`;
+  assert.doesNotMatch(rendered, /secret/);
 });

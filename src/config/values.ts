@@ -114,7 +114,7 @@ function parseInteger(text: string, bits: number): TypedValue | null {
 function parseDouble(text: string): TypedValue | null {
   if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(text)) return null;
   const value = Number(text);
-  return Number.isFinite(value) ? { value, text: doubleText(value) } : null;
+  return Number.isFinite(value) ? { value, text: formatDouble(value) } : null;
 }
 
 /** Parses a comma-separated list, rejecting empty and duplicate elements. */
@@ -130,10 +130,10 @@ function parseList(text: string): TypedValue | null {
  * Formats a double as Java does: always with a fractional part, and in scientific notation outside [10^-3,
  * 10^7).
  */
-export function doubleText(value: number): string {
-  const size = Math.abs(value);
-  if (size === 0) return Object.is(value, -0) ? '-0.0' : '0.0';
-  if (size >= 1e-3 && size < 1e7) {
+export function formatDouble(value: number): string {
+  const magnitude = Math.abs(value);
+  if (magnitude === 0) return Object.is(value, -0) ? '-0.0' : '0.0';
+  if (magnitude >= 1e-3 && magnitude < 1e7) {
     const text = String(value);
     return text.includes('.') ? text : `${text}.0`;
   }
@@ -142,6 +142,6 @@ export function doubleText(value: number): string {
 }
 
 /** Removes duplicate elements from a list. Existing Kafka configuration files may contain duplicates. */
-export function withoutRepeats(list: string): string {
+export function withoutDuplicates(list: string): string {
   return [...new Set(list.split(',').map((item) => item.trim()))].join(',');
 }

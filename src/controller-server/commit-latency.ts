@@ -12,7 +12,7 @@ interface Window {
 export class CommitLatency {
   readonly #monotonicMs: () => number;
   /** Uncommitted appends, oldest first. */
-  readonly #open: { readonly endOffset: number; readonly atMs: number }[] = [];
+  readonly #pending: { readonly endOffset: number; readonly atMs: number }[] = [];
   #windows: Window[] = [];
 
   constructor(monotonicMs: () => number) {
@@ -21,40 +21,43 @@ export class CommitLatency {
 
   /** Returns 0 if nothing was committed recently. */
   get averageMs(): number {
-    const windows = this.#recent();
+    const windows = this.#recentWindows();
     const count = windows.reduce((sum, window) => sum + window.count, 0);
     return count === 0 ? 0 : windows.reduce((sum, window) => sum + window.sumMs, 0) / count;
   }
 
   /** Returns 0 if nothing was committed recently. */
   get maxMs(): number {
-    return Math.max(0, ...this.#recent().map((window) => window.maxMs));
+    return Math.max(0, ...this.#recentWindows().map((window) => window.maxMs));
   }
 
   /** Called when records up to `endOffset` (exclusive) have been appended. */
   appended(endOffset: number): void {
-    this.#open.push({ endOffset, atMs: this.#monotonicMs() });
+    this.#pending.push({ endOffset, atMs: this.#monotonicMs() });
   }
 
   /** Called when records up to `endOffset` (exclusive) have been committed. */
   committed(endOffset: number): void {
     const nowMs = this.#monotonicMs();
-    const still = this.#open.findIndex((batch) => batch.endOffset > endOffset);
-    for (const { atMs } of this.#open.splice(0, still < 0 ? this.#open.length : still)) {
-      const window = this.#current(nowMs);
-      const tookMs = nowMs - atMs;
-      window.sumMs += tookMs;
-      window.maxMs = Math.max(window.maxMs, tookMs);
+    const firstUncommitted = this.#pending.findIndex((batch) => batch.endOffset > endOffset);
+    for (const { atMs } of this.#pending.splice(
+      0,
+      firstUncommitted < 0 ? this.#pending.length : firstUncommitted,
+    )) {
+      const window = this.#currentWindow(nowMs);
+      const latencyMs = nowMs - atMs;
+      window.sumMs += latencyMs;
+      window.maxMs = Math.max(window.maxMs, latencyMs);
       window.count++;
     }
   }
 
   /** Discards the pending appends, which may never be committed. */
   abandon(): void {
-    this.#open.length = 0;
+    this.#pending.length = 0;
   }
 
-  #current(nowMs: number): Window {
+  #currentWindow(nowMs: number): Window {
     const last = this.#windows.at(-1);
     if (last !== undefined && nowMs < last.startMs + WINDOW_MS) return last;
     const next = { startMs: nowMs, sumMs: 0, maxMs: 0, count: 0 };
@@ -62,7 +65,7 @@ export class CommitLatency {
     return next;
   }
 
-  #recent(): Window[] {
+  #recentWindows(): Window[] {
     const sinceMs = this.#monotonicMs() - 2 * WINDOW_MS;
     return this.#windows.filter(({ startMs }) => startMs > sinceMs);
   }

@@ -30,7 +30,7 @@ export interface ControllerApisOptions extends Omit<AdminServices, 'partitions'>
   readonly channel: ControllerChannel;
   readonly quorum: QuorumChannel;
   /** See `NodeApisServices`. */
-  readonly brokerLost: (brokerId: number, brokerEpoch: number) => void;
+  readonly onBrokerLost: (brokerId: number, brokerEpoch: number) => void;
 }
 
 /**
@@ -57,7 +57,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
       endpointType: EndpointType.CONTROLLER,
       clusterId,
       authorizer,
-      neededOperation: AclOperation.ALTER,
+      requiredOperation: AclOperation.ALTER,
       controllerId: () => quorum.leaderId,
       nodes: (listener) => controllersOf(view.image, listener),
     }),

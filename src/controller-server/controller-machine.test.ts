@@ -18,7 +18,7 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { QuorumController } from './quorum-controller.ts';
 
-const ANYONE = { principal: 'User:ANONYMOUS', clientHost: '127.0.0.1' };
+const ANONYMOUS = { principal: 'User:ANONYMOUS', clientHost: '127.0.0.1' };
 const compute = new PortableCompute();
 
 /** Returns the contents of an image in a comparable form. */
@@ -27,7 +27,7 @@ export function contentOf(image: MetadataImage): unknown {
 }
 
 /** A subscriber that verifies that publications form an unbroken chain. */
-export class Follower implements MetadataPublisher {
+export class RecordingSubscriber implements MetadataPublisher {
   image = MetadataImage.EMPTY;
   calls = 0;
   /** Every published image, in order. */
@@ -46,7 +46,7 @@ export class Follower implements MetadataPublisher {
 }
 
 /** The outcome of a request. Both fields are null while it is pending. */
-export interface Answer<R> {
+export interface RequestOutcome<R> {
   errorCode: ErrorCode | null;
   response: R | null;
 }
@@ -54,14 +54,14 @@ export interface Answer<R> {
 /**
  * A simulated host with a virtual disk, on which a `QuorumController` can be started, stopped and crashed.
  */
-export class Machine {
+export class ControllerMachine {
   readonly clock = new VirtualClock();
   readonly disk: VirtualDisk;
   readonly random: Random;
   readonly config: BrokerConfig;
   driver: QuorumController | null = null;
   directory: LogDirectory | null = null;
-  follower = new Follower();
+  subscriber = new RecordingSubscriber();
   #host: HostClock;
 
   constructor(options: { seed?: number; disk?: VirtualDiskOptions; configs?: Record<string, string> } = {}) {
@@ -82,7 +82,7 @@ export class Machine {
   tryStart(): BrokerError | null {
     this.#host.stop();
     this.#host = this.clock.forHost();
-    this.follower = new Follower();
+    this.subscriber = new RecordingSubscriber();
     const environment = {
       clock: this.#host,
       disk: this.disk,
@@ -101,10 +101,10 @@ export class Machine {
           return;
         }
         this.directory = directory;
-        QuorumController.open({ environment, config: this.config, directory }, (problem, driver) => {
-          outcome = problem;
+        QuorumController.open({ environment, config: this.config, directory }, (failure, driver) => {
+          outcome = failure;
           this.driver = driver;
-          driver?.subscribe(this.follower);
+          driver?.subscribe(this.subscriber);
         });
       },
     );
@@ -118,8 +118,8 @@ export class Machine {
 
   /** Like `tryStart`, but throws the startup error. */
   start(): QuorumController {
-    const problem = this.tryStart();
-    if (problem !== null) throw problem;
+    const failure = this.tryStart();
+    if (failure !== null) throw failure;
     return this.driver as QuorumController;
   }
 
@@ -135,9 +135,9 @@ export class Machine {
   }
 
   /** Writes the snapshot that precedes a clean shutdown. */
-  writeLastSnapshot(): void {
+  writeFinalSnapshot(): void {
     let done = false;
-    this.driver?.writeLastSnapshot(() => {
+    this.driver?.writeFinalSnapshot(() => {
       done = true;
     });
     assert.ok(this.clock.runUntilTrue(() => done));
@@ -151,21 +151,21 @@ export class Machine {
   }
 
   /** Sends a request. The returned outcome is filled in when the response arrives. */
-  ask<K extends ControllerApiKey>(
+  send<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],
     apiVersion: number,
-  ): Answer<ControllerApis[K]['response']> {
-    const answer: Answer<ControllerApis[K]['response']> = { errorCode: null, response: null };
+  ): RequestOutcome<ControllerApis[K]['response']> {
+    const outcome: RequestOutcome<ControllerApis[K]['response']> = { errorCode: null, response: null };
     let inCall = true;
-    this.driver?.forward(apiKey, apiVersion, body, ANYONE, (errorCode, response) => {
+    this.driver?.forward(apiKey, apiVersion, body, ANONYMOUS, (errorCode, response) => {
       assert.ok(!inCall, 'the callback must not be called synchronously');
-      assert.equal(answer.errorCode, null, 'the callback must be called only once');
-      answer.errorCode = errorCode;
-      answer.response = response;
+      assert.equal(outcome.errorCode, null, 'the callback must be called only once');
+      outcome.errorCode = errorCode;
+      outcome.response = response;
     });
     inCall = false;
-    return answer;
+    return outcome;
   }
 
   /** Sends a request and runs until the response arrives. */
@@ -173,22 +173,28 @@ export class Machine {
     apiKey: K,
     body: ControllerApis[K]['request'],
     apiVersion: number,
-  ): Answer<ControllerApis[K]['response']> {
-    const answer = this.ask(apiKey, body, apiVersion);
+  ): RequestOutcome<ControllerApis[K]['response']> {
+    const outcome = this.send(apiKey, body, apiVersion);
     assert.ok(
-      this.clock.runUntilTrue(() => answer.errorCode !== null),
+      this.clock.runUntilTrue(() => outcome.errorCode !== null),
       'no response arrived',
     );
-    return answer;
+    return outcome;
   }
 
   /** Registers and unfences broker 1, and returns its broker epoch. */
   joinBroker(incarnation = 1): number {
     const brokerEpoch =
       this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), 4).response?.brokerEpoch ?? -1;
-    const currentMetadataOffset = this.follower.image.provenance.offset;
-    const beat = { brokerId: 1, brokerEpoch, currentMetadataOffset, wantFence: false, wantShutDown: false };
-    this.call(ApiKey.BROKER_HEARTBEAT, { ...beat, offlineLogDirs: [] }, 1);
+    const currentMetadataOffset = this.subscriber.image.provenance.offset;
+    const heartbeat = {
+      brokerId: 1,
+      brokerEpoch,
+      currentMetadataOffset,
+      wantFence: false,
+      wantShutDown: false,
+    };
+    this.call(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, offlineLogDirs: [] }, 1);
     return brokerEpoch;
   }
 }

@@ -28,9 +28,9 @@ export interface ControllerRegistrarOptions {
  */
 export class ControllerRegistrar implements MetadataPublisher {
   readonly #options: ControllerRegistrarOptions;
-  #isAsking = false;
+  #isInFlight = false;
   #isClosed = false;
-  #retry: TimerHandle | null = null;
+  #retryTimer: TimerHandle | null = null;
   #image: MetadataImage | null = null;
 
   constructor(options: ControllerRegistrarOptions) {
@@ -44,17 +44,17 @@ export class ControllerRegistrar implements MetadataPublisher {
 
   close(): void {
     this.#isClosed = true;
-    if (this.#retry !== null) this.#options.clock.cancel(this.#retry);
-    this.#retry = null;
+    if (this.#retryTimer !== null) this.#options.clock.cancel(this.#retryTimer);
+    this.#retryTimer = null;
   }
 
   #register(): void {
     const { channel, endpoints, incarnationId, logger, nodeId } = this.#options;
     const image = this.#image;
-    if (image === null || this.#isAsking || this.#isClosed || this.#retry !== null) return;
+    if (image === null || this.#isInFlight || this.#isClosed || this.#retryTimer !== null) return;
     if (!hasControllerRegistration(image.features.metadataVersion)) return;
     if (image.cluster.controllers.get(nodeId)?.incarnationId === incarnationId) return;
-    this.#isAsking = true;
+    this.#isInFlight = true;
     const request = {
       controllerId: nodeId,
       incarnationId,
@@ -67,7 +67,7 @@ export class ControllerRegistrar implements MetadataPublisher {
       })),
     };
     channel.registerController(request, (errorCode, response) => {
-      this.#isAsking = false;
+      this.#isInFlight = false;
       const code = response?.errorCode ?? errorCode;
       if (code === ErrorCode.NONE || this.#isClosed) return;
       logger.debug('Controller registration failed; retrying', {
@@ -80,8 +80,8 @@ export class ControllerRegistrar implements MetadataPublisher {
 
   #retryLater(): void {
     const { clock } = this.#options;
-    this.#retry = clock.schedule(clock.monotonicMs() + RETRY_DELAY_MS, () => {
-      this.#retry = null;
+    this.#retryTimer = clock.schedule(clock.monotonicMs() + RETRY_DELAY_MS, () => {
+      this.#retryTimer = null;
       this.#register();
     });
   }

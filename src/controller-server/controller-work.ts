@@ -10,14 +10,14 @@ import type { LogEnvironment } from '../log/log-environment.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ProtocolError } from '../protocol/protocol-error.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
-import type { ControllerAnswer } from '../metadata/channel/controller-channel.ts';
+import type { ControllerCallback } from '../metadata/channel/controller-channel.ts';
 import { buildMetadataBatches, type MetadataBatch } from '../quorum/metadata-batches.ts';
 import { type ChangeCause, causeOf, EventLog } from './event-log.ts';
-import { MAX_WAITING_ANSWERS, type MetadataCommits } from './metadata-commits.ts';
+import { MAX_PENDING_RESPONSES, type MetadataCommits } from './metadata-commits.ts';
 import type { RaftClient } from '../quorum/raft-client.ts';
 import { SerialQueue } from './serial-queue.ts';
 
-export interface ControllerWorkOptions {
+export interface ActiveControllerOptions {
   readonly environment: LogEnvironment;
   readonly logger: Logger;
   readonly controller: Controller;
@@ -34,46 +34,49 @@ export interface ControllerWorkOptions {
  * such as ten thousand partitions, may span many time slices, but its records are appended and replayed in a
  * single event loop iteration.
  */
-export class ControllerWork {
+export class ActiveController {
   readonly events: EventLog;
-  readonly #options: ControllerWorkOptions;
-  readonly #turns: SerialQueue;
+  readonly #options: ActiveControllerOptions;
+  readonly #queue: SerialQueue;
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
-  constructor(options: ControllerWorkOptions) {
+  constructor(options: ActiveControllerOptions) {
     this.#options = options;
     this.events = new EventLog(options.logger);
-    this.#turns = new SerialQueue(options.environment.clock, MAX_WAITING_ANSWERS);
+    this.#queue = new SerialQueue(options.environment.clock, MAX_PENDING_RESPONSES);
   }
 
   /** Whether new requests should be rejected. */
   get isFull(): boolean {
-    return this.#turns.isFull;
+    return this.#queue.isFull;
   }
 
   /**
    * Queues a request. `done` is called once, in a later event loop iteration, when the state that the
    * response depends on is committed or the request has failed.
    */
-  serve<K extends ControllerApiKey>(request: ControllerRequest<K>, done: ControllerAnswer<K>): void {
-    this.#turns.add(() => this.#serve(request, done));
+  serve<K extends ControllerApiKey>(request: ControllerRequest<K>, done: ControllerCallback<K>): void {
+    this.#queue.add(() => this.#serve(request, done));
   }
 
-  *#serve<K extends ControllerApiKey>(request: ControllerRequest<K>, done: ControllerAnswer<K>): Steps<void> {
+  *#serve<K extends ControllerApiKey>(
+    request: ControllerRequest<K>,
+    done: ControllerCallback<K>,
+  ): Steps<void> {
     const { environment, controller, commits, node, onWork } = this.#options;
     const { clock } = environment;
-    const refuse = (errorCode: ErrorCode): void => clock.defer(() => done(errorCode, null));
-    if (node() === null) return refuse(ErrorCode.NOT_CONTROLLER);
+    const reject = (errorCode: ErrorCode): void => clock.defer(() => done(errorCode, null));
+    if (node() === null) return reject(ErrorCode.NOT_CONTROLLER);
     const result = yield* this.#whileLeading(controller.handleInSteps(request, clock.monotonicMs()));
-    if (result?.raisesKraftVersionTo !== undefined)
-      node()?.upgradeKraftVersion(result.raisesKraftVersionTo, false);
+    if (result?.kraftVersionUpgrade !== undefined)
+      node()?.upgradeKraftVersion(result.kraftVersionUpgrade, false);
     // A failed append may have ended the leadership synchronously.
-    if (result === undefined || node() === null) return refuse(ErrorCode.NOT_CONTROLLER);
+    if (result === undefined || node() === null) return reject(ErrorCode.NOT_CONTROLLER);
     const cause = causeOf(request);
     const batches = yield* this.#whileLeading(this.#batchesOfRequest(result, cause));
-    if (batches === undefined) return refuse(ErrorCode.NOT_CONTROLLER);
-    if (batches === null) return refuse(ErrorCode.INVALID_REQUEST);
-    commits.addAnswer(controller.nextOffset + result.records.length, (errorCode) =>
+    if (batches === undefined) return reject(ErrorCode.NOT_CONTROLLER);
+    if (batches === null) return reject(ErrorCode.INVALID_REQUEST);
+    commits.awaitCommit(controller.nextOffset + result.records.length, (errorCode) =>
       done(errorCode, errorCode === ErrorCode.NONE ? result.response : null),
     );
     this.#appendAll(batches, cause);
@@ -98,12 +101,12 @@ export class ControllerWork {
    */
   append(result: ControllerResult<unknown>): boolean {
     const batches = finishSteps(this.#batchesOf(result));
-    if (batches !== null) this.#appendAll(batches, ownCause(result));
+    if (batches !== null) this.#appendAll(batches, internalCause(result));
     return batches !== null;
   }
 
   /** Appends a `NoOpRecord` if this controller is active. */
-  appendIdle(): void {
+  appendNoOp(): void {
     if (this.#options.node() !== null)
       this.append({ records: [metadataRecord('NoOpRecord', {})], response: null });
   }
@@ -133,8 +136,8 @@ export class ControllerWork {
     const { environment, controller } = this.#options;
     const { compute, clock } = environment;
     // The epoch is assigned at append time.
-    const place = { baseOffset: controller.nextOffset, epoch: 0, timestampMs: clock.wallMs() };
-    return yield* buildMetadataBatches(records, isAtomic, place, compute);
+    const header = { baseOffset: controller.nextOffset, epoch: 0, timestampMs: clock.wallMs() };
+    return yield* buildMetadataBatches(records, isAtomic, header, compute);
   }
 
   /** An append that fails synchronously ends the leadership during this call. */
@@ -153,8 +156,8 @@ export class ControllerWork {
       before,
       after: controller.image,
     };
-    commits.addAnswer(controller.nextOffset, (errorCode) => {
-      if (errorCode === ErrorCode.NONE) this.events.committed(change);
+    commits.awaitCommit(controller.nextOffset, (errorCode) => {
+      if (errorCode === ErrorCode.NONE) this.events.logCommitted(change);
     });
   }
 
@@ -180,7 +183,7 @@ export class ControllerWork {
     this.stop();
     const handle = environment.clock.schedule(deadlineMs, () => {
       this.#timer = null;
-      this.#turns.add(() => this.#tick());
+      this.#queue.add(() => this.#tick());
     });
     this.#timer = { handle, deadlineMs };
   }
@@ -197,12 +200,12 @@ export class ControllerWork {
     while (node() !== null) {
       const deadlineMs = controller.nextDeadlineMs();
       if (deadlineMs === null || deadlineMs > nowMs) break;
-      const due = controller.tick(nowMs);
-      const batches = yield* this.#whileLeading(this.#batchesOf(due));
+      const result = controller.tick(nowMs);
+      const batches = yield* this.#whileLeading(this.#batchesOf(result));
       assert(batches !== null, 'the records of a timed task must be splittable into batches');
-      this.#appendAll(batches ?? [], ownCause(due));
+      this.#appendAll(batches ?? [], internalCause(result));
       // More tasks may be due, but queued requests run first.
-      if (due.records.length > 0) break;
+      if (result.records.length > 0) break;
       yield;
     }
     this.armTimer();
@@ -210,6 +213,6 @@ export class ControllerWork {
   }
 }
 
-function ownCause({ reason = 'controller maintenance' }: ControllerResult<unknown>): ChangeCause {
+function internalCause({ reason = 'controller maintenance' }: ControllerResult<unknown>): ChangeCause {
   return { reason, isShutdown: false };
 }

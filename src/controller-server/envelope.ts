@@ -7,15 +7,15 @@ import type { Logger } from '../base/logger.ts';
 import type { SendPart } from '../io/network.ts';
 import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../protocol/messages/envelope.ts';
-import { isMisdirected } from '../protocol/misdirected.ts';
+import { isNotControllerResponse } from '../protocol/misdirected.ts';
 import { decodeAddress, decodePrincipal } from '../protocol/principal-bytes.ts';
 import type { InputOf } from '../protocol/schema.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
 import { type ApiHandler, api, type DispatchTable } from '../server/dispatch.ts';
 import { OwnedFrame } from '../server/frame.ts';
-import type { AnswerSink, RequestContext } from '../server/request-context.ts';
+import type { ResponseSink, RequestContext } from '../server/request-context.ts';
 
-type Outer = RequestContext<InputOf<typeof EnvelopeResponse>>;
+type EnvelopeContext = RequestContext<InputOf<typeof EnvelopeResponse>>;
 
 const SIZE_PREFIX_BYTES = 4;
 
@@ -29,22 +29,22 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
     response: EnvelopeResponse,
     keepsFrame: true,
     handle(context, { requestData, requestPrincipal, clientHostAddress }) {
-      const refuse = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
+      const reject = (errorCode: ErrorCode) => context.respond({ responseData: null, errorCode });
       // The broker retries NOT_CONTROLLER, whereas an authorization failure would be final for the client.
-      if (authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
+      if (authorizer.isLoading) return reject(ErrorCode.NOT_CONTROLLER);
       const isAllowed = authorizer.authorize(
         context,
         AclOperation.CLUSTER_ACTION,
         ResourceType.CLUSTER,
         CLUSTER_RESOURCE,
       );
-      if (!isAllowed) return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+      if (!isAllowed) return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
       const forwarded = decodePrincipal(requestPrincipal);
-      if (forwarded === null) return refuse(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE);
+      if (forwarded === null) return reject(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE);
       const peerHost = decodeAddress(clientHostAddress);
       const apiKey = requestData.length < 2 ? -1 : requestData.readInt16BE(0);
       if (peerHost === null || apiByKey(apiKey)?.forwardable !== true)
-        return refuse(ErrorCode.INVALID_REQUEST);
+        return reject(ErrorCode.INVALID_REQUEST);
       const { id, listener } = context.connection;
       const client = {
         id,
@@ -54,12 +54,12 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
         isForwarded: true,
         clientSoftwareName: '',
         clientSoftwareVersion: '',
-        onEnded: null,
+        onClosed: null,
         isReplica: false,
       };
       const sink = new EnvelopeSink(table, context, logger);
       const request = table.parse(client, new OwnedFrame().set(requestData), sink);
-      if (typeof request === 'string') return refuse(ErrorCode.UNSUPPORTED_VERSION);
+      if (typeof request === 'string') return reject(ErrorCode.UNSUPPORTED_VERSION);
       context.onCancelled = () => {
         request.context.cancelled = true;
         request.context.onCancelled?.();
@@ -70,24 +70,24 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
 }
 
 /** Wraps the response to the inner request in the Envelope response. */
-class EnvelopeSink implements AnswerSink {
+class EnvelopeSink implements ResponseSink {
   readonly #table: DispatchTable;
-  readonly #outer: Outer;
+  readonly #outer: EnvelopeContext;
   readonly #logger: Logger;
   #isMisdirected = false;
 
-  constructor(table: DispatchTable, outer: Outer, logger: Logger) {
+  constructor(table: DispatchTable, outer: EnvelopeContext, logger: Logger) {
     this.#logger = logger;
     this.#table = table;
     this.#outer = outer;
   }
 
   encode(context: RequestContext, body: object): SendPart[] {
-    this.#isMisdirected = isMisdirected(body);
+    this.#isMisdirected = isNotControllerResponse(body);
     return this.#table.encode(context, body);
   }
 
-  settled({ outcome, parts }: RequestContext): void {
+  onCompleted({ outcome, parts }: RequestContext): void {
     if (outcome !== 'answered') return this.#outer.closeConnection();
     // The broker retries with another controller only if the envelope itself carries NOT_CONTROLLER.
     if (this.#isMisdirected)
@@ -103,7 +103,7 @@ class EnvelopeSink implements AnswerSink {
    * Responds with an error instead of closing the connection, which would fail the requests of other clients
    * and make the broker retry this request.
    */
-  failed({ apiKey, apiVersion, connection }: RequestContext, error: unknown): void {
+  onFailed({ apiKey, apiVersion, connection }: RequestContext, error: unknown): void {
     const { principal } = connection;
     this.#logger.error('Failed to handle forwarded request', {
       event: 'request.forwarded_failed',
@@ -116,7 +116,7 @@ class EnvelopeSink implements AnswerSink {
       this.#outer.respond({ responseData: null, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
   }
 
-  frameReleased(): void {}
+  onFrameReleased(): void {}
 
-  laterMayPass(): void {}
+  onUnblocked(): void {}
 }

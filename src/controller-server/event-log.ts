@@ -8,7 +8,7 @@ import {
 import type { ControllerRequest } from '../controller/controller-request.ts';
 import { type ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
-import { formatKey, keyOf, type VoterSet } from '../raft/voter-set.ts';
+import { formatKey, replicaKeyOf, type VoterSet } from '../raft/voter-set.ts';
 
 /** If a change has more events of one kind than this, they are logged as a single summary line. */
 const MAX_LINES_PER_KIND = 10;
@@ -32,7 +32,7 @@ export class EventLog {
   }
 
   /** Logs the events of a committed change. */
-  committed(change: MetadataChange & ChangeCause): void {
+  logCommitted(change: MetadataChange & ChangeCause): void {
     const { reason } = change;
     const kinds = new Map<ClusterEvent['event'], { count: number; readonly first: ClusterEvent[] }>();
     for (const event of clusterEvents(change)) {
@@ -84,5 +84,5 @@ function heartbeatReason(heartbeat: ControllerApis[typeof ApiKey.BROKER_HEARTBEA
 function votersOnlyIn(set: VoterSet, other: VoterSet): string[] {
   return set.voters
     .filter(({ voterId }) => other.get(voterId) === null)
-    .map((voter) => formatKey(keyOf(voter)));
+    .map((voter) => formatKey(replicaKeyOf(voter)));
 }

@@ -9,7 +9,7 @@ export class IdleRecords {
   readonly #clock: Clock;
   readonly #intervalMs: number;
   readonly #write: () => void;
-  #lastMs = 0;
+  #lastAppendMs = 0;
   #timer: TimerHandle | null = null;
 
   /**
@@ -26,9 +26,9 @@ export class IdleRecords {
    * Called after each append.
    * @param isFollowed whether any other node fetches the log
    */
-  written(isFollowed: boolean): void {
-    this.#lastMs = this.#clock.monotonicMs();
-    if (isFollowed && this.#intervalMs > 0 && this.#timer === null) this.#arm();
+  onAppend(isFollowed: boolean): void {
+    this.#lastAppendMs = this.#clock.monotonicMs();
+    if (isFollowed && this.#intervalMs > 0 && this.#timer === null) this.#armTimer();
   }
 
   stop(): void {
@@ -36,10 +36,10 @@ export class IdleRecords {
     this.#timer = null;
   }
 
-  #arm(): void {
-    this.#timer = this.#clock.schedule(this.#lastMs + this.#intervalMs, () => {
+  #armTimer(): void {
+    this.#timer = this.#clock.schedule(this.#lastAppendMs + this.#intervalMs, () => {
       this.#timer = null;
-      if (this.#clock.monotonicMs() < this.#lastMs + this.#intervalMs) this.#arm();
+      if (this.#clock.monotonicMs() < this.#lastAppendMs + this.#intervalMs) this.#armTimer();
       else this.#write();
     });
   }

@@ -2,7 +2,7 @@ import type { Logger } from '../base/logger.ts';
 import type { ForwardContext } from '../metadata/channel/controller-channel.ts';
 import type { DispatchTable } from '../server/dispatch.ts';
 import { OwnedFrame } from '../server/frame.ts';
-import type { AnswerSink } from '../server/request-context.ts';
+import type { ResponseSink } from '../server/request-context.ts';
 
 const SIZE_PREFIX_BYTES = 4;
 
@@ -33,12 +33,13 @@ export class LocalForwarding {
       });
       done(null);
     };
-    const sink: AnswerSink = {
+    const sink: ResponseSink = {
       encode: (context, body) => this.#table.encode(context, body),
-      settled: ({ outcome, parts }) => done(outcome === 'answered' ? Buffer.concat(parts as Buffer[]) : null),
-      failed: (_context, error) => fail(error),
-      frameReleased: () => undefined,
-      laterMayPass: () => undefined,
+      onCompleted: ({ outcome, parts }) =>
+        done(outcome === 'answered' ? Buffer.concat(parts as Buffer[]) : null),
+      onFailed: (_context, error) => fail(error),
+      onFrameReleased: () => undefined,
+      onUnblocked: () => undefined,
     };
     const connection = {
       id: -1,
@@ -50,7 +51,7 @@ export class LocalForwarding {
       isLocal: true,
       clientSoftwareName: '',
       clientSoftwareVersion: '',
-      onEnded: null,
+      onClosed: null,
       isReplica: false,
     };
     const content = new OwnedFrame().set(frame.subarray(SIZE_PREFIX_BYTES));

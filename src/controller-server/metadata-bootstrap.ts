@@ -5,7 +5,7 @@ import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 import { BOOTSTRAP_FILE } from '../log/file-names.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
-import { readSnapshot, snapshotBatches } from '../quorum/snapshot-format.ts';
+import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshot-format.ts';
 
 /**
  * Returns the records that bootstrap a new cluster. They come from `bootstrap.checkpoint` if the directory
@@ -34,7 +34,7 @@ export function* openBootstrap(
 /** Encodes the records as a bootstrap file, which is a snapshot with epoch 0. */
 export function formatBootstrap(records: readonly MetadataRecord[], nowMs: number, compute: Compute): Buffer {
   const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 0, voters: null };
-  return Buffer.concat([...snapshotBatches(preamble, records, { epoch: 0, nowMs }, compute)]);
+  return Buffer.concat([...encodeSnapshotBatches(preamble, records, { epoch: 0, nowMs }, compute)]);
 }
 
 /**

@@ -3,7 +3,7 @@ import { ErrorCode } from '../base/errors.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 
 /** Maximum number of requests waiting for a commit. Further requests are rejected. */
-export const MAX_WAITING_ANSWERS = 10_000;
+export const MAX_PENDING_RESPONSES = 10_000;
 
 /** Called once, with `NONE` when the awaited offset is committed or with the error that ended the wait. */
 export type CommitCallback = (errorCode: ErrorCode) => void;
@@ -13,7 +13,7 @@ export class MetadataCommits {
   /** Exclusive. */
   committedEndOffset = 0;
   #publications: { readonly endOffset: number; readonly publication: MetadataPublication }[] = [];
-  #answers: { readonly endOffset: number; readonly done: CommitCallback }[] = [];
+  #responses: { readonly endOffset: number; readonly done: CommitCallback }[] = [];
   readonly #publish: (publication: MetadataPublication) => void;
 
   constructor(publish: (publication: MetadataPublication) => void) {
@@ -21,14 +21,14 @@ export class MetadataCommits {
   }
 
   /** Whether a response is waiting for an offset that is already committed. */
-  get hasDueAnswer(): boolean {
-    const [first] = this.#answers;
+  get hasReadyResponse(): boolean {
+    const [first] = this.#responses;
     return first !== undefined && first.endOffset <= this.committedEndOffset;
   }
 
   /** Whether new requests should be rejected. */
   get isFull(): boolean {
-    return this.#answers.length >= MAX_WAITING_ANSWERS;
+    return this.#responses.length >= MAX_PENDING_RESPONSES;
   }
 
   /**
@@ -40,26 +40,26 @@ export class MetadataCommits {
   }
 
   /** Calls `done` once `endOffset` (exclusive) is committed. Offsets must not decrease between calls. */
-  addAnswer(endOffset: number, done: CommitCallback): void {
-    const last = this.#answers.at(-1);
+  awaitCommit(endOffset: number, done: CommitCallback): void {
+    const last = this.#responses.at(-1);
     assert(last === undefined || last.endOffset <= endOffset, 'responses must be added in offset order');
-    this.#answers.push({ endOffset, done });
+    this.#responses.push({ endOffset, done });
   }
 
   /** Advances the committed end offset. Images are published before responses are sent. */
   commit(endOffset: number): void {
     assert(endOffset >= this.committedEndOffset, 'the committed end offset must not decrease');
     this.committedEndOffset = endOffset;
-    const due = this.#publications.filter((entry) => entry.endOffset <= endOffset);
-    this.#publications = this.#publications.slice(due.length);
-    for (const { publication } of due) this.#publish(publication);
-    this.answerDue();
+    const ready = this.#publications.filter((entry) => entry.endOffset <= endOffset);
+    this.#publications = this.#publications.slice(ready.length);
+    for (const { publication } of ready) this.#publish(publication);
+    this.completeReady();
   }
 
   /** Completes the responses whose offset is committed. */
-  answerDue(): void {
-    const count = this.#answers.findIndex(({ endOffset }) => endOffset > this.committedEndOffset);
-    for (const { done } of this.#answers.splice(0, count < 0 ? this.#answers.length : count)) {
+  completeReady(): void {
+    const count = this.#responses.findIndex(({ endOffset }) => endOffset > this.committedEndOffset);
+    for (const { done } of this.#responses.splice(0, count < 0 ? this.#responses.length : count)) {
       done(ErrorCode.NONE);
     }
   }
@@ -69,6 +69,6 @@ export class MetadataCommits {
    */
   abandon(): CommitCallback[] {
     this.#publications = [];
-    return this.#answers.splice(0).map(({ done }) => done);
+    return this.#responses.splice(0).map(({ done }) => done);
   }
 }

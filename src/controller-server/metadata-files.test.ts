@@ -6,7 +6,7 @@ import { bootstrapRecords } from '../controller/activation.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { BatchField, BatchView } from '../records/batch.ts';
-import { buildMetadataBatches, MAX_RECORDS_A_BATCH } from '../quorum/metadata-batches.ts';
+import { buildMetadataBatches, MAX_RECORDS_PER_BATCH } from '../quorum/metadata-batches.ts';
 import { formatBootstrap, parseBootstrap } from './metadata-bootstrap.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { formatQuorumState, parseQuorumState } from '../quorum/quorum-state-file.ts';
@@ -34,37 +34,40 @@ function golden(name: string): { hex: string; text: string } {
 }
 
 /** Returns a copy with all timestamps and CRCs zeroed. */
-function withoutTimes(file: Buffer): Buffer {
+function withoutTimestamps(file: Buffer): Buffer {
   const out = Buffer.from(file);
   const view = new BatchView();
-  for (let at = 0; at < out.length; at += view.sizeBytes) {
-    view.at(out, at);
-    out.fill(0, at + BatchField.crc, at + BatchField.attributes);
-    out.fill(0, at + BatchField.baseTimestamp, at + BatchField.producerId);
+  for (let position = 0; position < out.length; position += view.sizeBytes) {
+    view.at(out, position);
+    out.fill(0, position + BatchField.crc, position + BatchField.attributes);
+    out.fill(0, position + BatchField.baseTimestamp, position + BatchField.producerId);
   }
   return out;
 }
 
 test("bootstrap.checkpoint is byte-identical to Kafka's except for timestamps", () => {
-  const kafkas = Buffer.from(golden('bootstrap.checkpoint').hex, 'hex');
-  const records = parse(kafkas, 'bootstrap.checkpoint');
+  const kafkaFile = Buffer.from(golden('bootstrap.checkpoint').hex, 'hex');
+  const records = parse(kafkaFile, 'bootstrap.checkpoint');
   assert.deepEqual(records, [
     metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 29 }),
   ]);
-  assert.deepEqual(withoutTimes(formatBootstrap(records, 12_345, compute)), withoutTimes(kafkas));
-  const ours = formatBootstrap(bootstrapRecords(), 12_345, compute);
-  assert.deepEqual(parse(ours, 'bootstrap.checkpoint'), bootstrapRecords());
+  assert.deepEqual(
+    withoutTimestamps(formatBootstrap(records, 12_345, compute)),
+    withoutTimestamps(kafkaFile),
+  );
+  const ourFile = formatBootstrap(bootstrapRecords(), 12_345, compute);
+  assert.deepEqual(parse(ourFile, 'bootstrap.checkpoint'), bootstrapRecords());
 });
 
 test('a bootstrap.checkpoint with a corrupt or truncated batch is rejected', () => {
   const good = formatBootstrap(bootstrapRecords(), 12_345, compute);
   const view = new BatchView();
-  for (let at = 0; at < good.length; at += view.sizeBytes) {
-    view.at(good, at);
+  for (let position = 0; position < good.length; position += view.sizeBytes) {
+    view.at(good, position);
     const bad = Buffer.from(good);
-    bad[at + view.sizeBytes - 2] = (bad[at + view.sizeBytes - 2] as number) ^ 1;
-    assert.throws(() => parse(bad, 'f'), { code: 'METADATA_CORRUPT' }, `batch at ${at}`);
-    const short = good.subarray(0, at + view.sizeBytes - 1);
+    bad[position + view.sizeBytes - 2] = (bad[position + view.sizeBytes - 2] as number) ^ 1;
+    assert.throws(() => parse(bad, 'f'), { code: 'METADATA_CORRUPT' }, `batch at ${position}`);
+    const short = good.subarray(0, position + view.sizeBytes - 1);
     assert.throws(() => parse(short, 'f'), { code: 'METADATA_CORRUPT' });
   }
 });
@@ -76,37 +79,39 @@ test("quorum-state is byte-identical to Kafka's", () => {
   assert.deepEqual(state, { ...common, votedDirectoryId: ZERO_UUID, kraftVersion: 0, voterIds: [1] });
   assert.equal(formatQuorumState(state), text);
   const dynamic = golden('quorum-state-v1').text;
-  const inLog = parseQuorumState(dynamic, 'quorum-state');
-  assert.equal(inLog.kraftVersion, 1);
-  assert.equal(formatQuorumState(inLog), dynamic);
-  const later = dynamic.replace('"data_version":1', '"data_version":2');
-  assert.throws(() => parseQuorumState(later, 'quorum-state'), { code: 'METADATA_UNSUPPORTED' });
+  const dynamicState = parseQuorumState(dynamic, 'quorum-state');
+  assert.equal(dynamicState.kraftVersion, 1);
+  assert.equal(formatQuorumState(dynamicState), dynamic);
+  const futureVersion = dynamic.replace('"data_version":1', '"data_version":2');
+  assert.throws(() => parseQuorumState(futureVersion, 'quorum-state'), { code: 'METADATA_UNSUPPORTED' });
   for (const bad of ['', '{', '[]', 'null', '{"data_version":0}', '{"data_version":"0"}']) {
     assert.throws(() => parseQuorumState(bad, 'quorum-state'), { code: 'METADATA_CORRUPT' }, bad);
   }
 });
 
 test('atomic records form a single batch, and other records are split', () => {
-  const count = 2 * MAX_RECORDS_A_BATCH + 1;
+  const count = 2 * MAX_RECORDS_PER_BATCH + 1;
   const records = Array.from({ length: count }, (_, i) =>
     metadataRecord('FeatureLevelRecord', { name: `f${i}`, featureLevel: 1 }),
   );
-  const place = { baseOffset: 100, epoch: 3, timestampMs: 5 };
+  const header = { baseOffset: 100, epoch: 3, timestampMs: 5 };
   const sizes = (isAtomic: boolean) =>
-    finishSteps(buildMetadataBatches(records, isAtomic, place, compute))?.map(({ buffer, records: part }) => {
-      const view = new BatchView().at(buffer, 0);
-      assert.equal(view.recordCount, part.length);
-      return [view.baseOffset, view.recordCount];
-    });
+    finishSteps(buildMetadataBatches(records, isAtomic, header, compute))?.map(
+      ({ buffer, records: batchRecords }) => {
+        const view = new BatchView().at(buffer, 0);
+        assert.equal(view.recordCount, batchRecords.length);
+        return [view.baseOffset, view.recordCount];
+      },
+    );
   assert.deepEqual(sizes(true), [[100, count]]);
   assert.deepEqual(sizes(false), [
-    [100, MAX_RECORDS_A_BATCH],
-    [100 + MAX_RECORDS_A_BATCH, MAX_RECORDS_A_BATCH],
-    [100 + 2 * MAX_RECORDS_A_BATCH, 1],
+    [100, MAX_RECORDS_PER_BATCH],
+    [100 + MAX_RECORDS_PER_BATCH, MAX_RECORDS_PER_BATCH],
+    [100 + 2 * MAX_RECORDS_PER_BATCH, 1],
   ]);
   const huge = Array.from({ length: 400 }, () =>
     metadataRecord('FeatureLevelRecord', { name: 'x'.repeat(30_000), featureLevel: 1 }),
   );
-  assert.equal(finishSteps(buildMetadataBatches(huge, true, place, compute)), null);
-  assert.equal(finishSteps(buildMetadataBatches(huge, false, place, compute))?.length, 2);
+  assert.equal(finishSteps(buildMetadataBatches(huge, true, header, compute)), null);
+  assert.equal(finishSteps(buildMetadataBatches(huge, false, header, compute))?.length, 2);
 });

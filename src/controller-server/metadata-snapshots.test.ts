@@ -20,15 +20,15 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { BatchField, BatchView } from '../records/batch.ts';
-import { readSnapshot, snapshotBatches, type SnapshotPreamble } from '../quorum/snapshot-format.ts';
+import { readSnapshot, encodeSnapshotBatches, type SnapshotPreamble } from '../quorum/snapshot-format.ts';
 import { type LoadedSnapshot, MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
 import { metadataLogConfig } from '../quorum/raft-start.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { contentOf, Machine } from './controller-machine.test.ts';
+import { contentOf, ControllerMachine } from './controller-machine.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const compute = new PortableCompute();
-const SMALL = {
+const SMALL_LIMITS = {
   'metadata.log.max.record.bytes.between.snapshots': '1500',
   'metadata.max.retention.bytes': '4000',
   'internal.metadata.log.segment.bytes': '1000',
@@ -63,24 +63,25 @@ function golden(): Buffer {
   const path = new URL('../../testdata/log/files.jsonl', import.meta.url);
   const line = readFileSync(path, 'utf8')
     .split('\n')
-    .find((one) => one.includes('"case":"metadata-snapshot"'));
+    .find((candidate) => candidate.includes('"case":"metadata-snapshot"'));
   return Buffer.from((JSON.parse(line ?? '{}') as { hex: string }).hex, 'hex');
 }
 
 /** Returns the end offsets of the snapshots on disk. */
-function snapshots(machine: Machine): number[] {
+function snapshots(machine: ControllerMachine): number[] {
   return machine.disk
     .list(machine.logPath)
     .map(({ name }) => parseSnapshotFileName(name)?.endOffset)
     .filter((offset) => offset !== undefined);
 }
 
-const placeOf = ({ provenance }: MetadataImage) => `offset ${provenance.offset}, epoch ${provenance.epoch}`;
-const contentWithoutPlace = (image: MetadataImage) => [...image.toRecords()];
+const provenanceKey = ({ provenance }: MetadataImage) =>
+  `offset ${provenance.offset}, epoch ${provenance.epoch}`;
+const recordsOf = (image: MetadataImage) => [...image.toRecords()];
 
 test("a snapshot is byte-identical to Kafka's except for timestamps", () => {
-  const kafkas = golden();
-  const { preamble, records } = read(kafkas);
+  const kafkaFile = golden();
+  const { preamble, records } = read(kafkaFile);
   assert.deepEqual(preamble, {
     lastContainedLogTimestampMs: 1_700_000_000_000,
     kraftVersion: 1,
@@ -90,16 +91,18 @@ test("a snapshot is byte-identical to Kafka's except for timestamps", () => {
     records.map(({ type }) => type),
     ['FeatureLevelRecord', 'TopicRecord'],
   );
-  const ours = Buffer.concat([...snapshotBatches(preamble, records, { epoch: 7, nowMs: 5 }, compute)]);
-  for (const file of [ours, kafkas]) {
+  const ourFile = Buffer.concat([
+    ...encodeSnapshotBatches(preamble, records, { epoch: 7, nowMs: 5 }, compute),
+  ]);
+  for (const file of [ourFile, kafkaFile]) {
     const view = new BatchView();
-    for (let at = 0; at < file.length; at += view.sizeBytes) {
-      view.at(file, at);
-      file.fill(0, at + BatchField.crc, at + BatchField.attributes);
-      file.fill(0, at + BatchField.baseTimestamp, at + BatchField.producerId);
+    for (let byteIndex = 0; byteIndex < file.length; byteIndex += view.sizeBytes) {
+      view.at(file, byteIndex);
+      file.fill(0, byteIndex + BatchField.crc, byteIndex + BatchField.attributes);
+      file.fill(0, byteIndex + BatchField.baseTimestamp, byteIndex + BatchField.producerId);
     }
   }
-  assert.deepEqual(ours, kafkas);
+  assert.deepEqual(ourFile, kafkaFile);
 });
 
 test('a snapshot with voters round-trips', () => {
@@ -116,55 +119,60 @@ test('a snapshot with voters round-trips', () => {
       },
     ],
   } satisfies SnapshotPreamble;
-  const content = Buffer.concat([...snapshotBatches(preamble, [], { epoch: 2, nowMs: 5 }, compute)]);
+  const content = Buffer.concat([...encodeSnapshotBatches(preamble, [], { epoch: 2, nowMs: 5 }, compute)]);
   assert.deepEqual(read(content), { preamble, records: [] });
 });
 
 test('a snapshot that is corrupt or truncated at any byte is rejected', () => {
   const good = golden();
-  for (let at = 0; at < good.length; at++) {
+  for (let byteIndex = 0; byteIndex < good.length; byteIndex++) {
     const bad = Buffer.from(good);
-    bad[at] = (bad[at] as number) ^ 0x10;
+    bad[byteIndex] = (bad[byteIndex] as number) ^ 0x10;
     // The CRC does not cover the partition leader epoch, and no other check detects a change to it.
     const view = new BatchView();
     let start = 0;
-    for (view.at(good, 0); start + view.sizeBytes <= at; view.at(good, start)) start += view.sizeBytes;
+    for (view.at(good, 0); start + view.sizeBytes <= byteIndex; view.at(good, start)) start += view.sizeBytes;
     const isEpoch =
-      at - start >= BatchField.partitionLeaderEpoch && at - start < BatchField.partitionLeaderEpoch + 4;
+      byteIndex - start >= BatchField.partitionLeaderEpoch &&
+      byteIndex - start < BatchField.partitionLeaderEpoch + 4;
     if (isEpoch) continue;
-    assert.throws(() => read(bad), { code: 'METADATA_CORRUPT', message: /a-snapshot/ }, `byte ${at}`);
-    assert.throws(() => read(good.subarray(0, at)), { code: 'METADATA_CORRUPT' }, `${at} bytes`);
+    assert.throws(() => read(bad), { code: 'METADATA_CORRUPT', message: /a-snapshot/ }, `byte ${byteIndex}`);
+    assert.throws(
+      () => read(good.subarray(0, byteIndex)),
+      { code: 'METADATA_CORRUPT' },
+      `${byteIndex} bytes`,
+    );
   }
 });
 
 test('snapshots are written as the log grows, old segments are deleted, and startup loads the latest snapshot', () => {
-  const machine = new Machine({ configs: SMALL });
+  const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(200_000);
-  const there = snapshots(machine);
+  const endOffsets = snapshots(machine);
   assert.ok(
-    there.length >= 1 && (there[0] as number) > 50,
-    `old snapshots must be deleted: ${there.join(', ')}`,
+    endOffsets.length >= 1 && (endOffsets[0] as number) > 50,
+    `old snapshots must be deleted: ${endOffsets.join(', ')}`,
   );
   const segments = machine.disk.list(machine.logPath).filter(({ name }) => name.endsWith('.log'));
   assert.ok(
     !segments.some(({ name }) => name.startsWith('00000000000000000000')),
     'the first segment must be deleted',
   );
-  const before = contentWithoutPlace(machine.follower.image);
+  const before = recordsOf(machine.subscriber.image);
   machine.stop();
   machine.start();
-  assert.equal(machine.follower.first?.provenance.offset, (snapshots(machine).at(-1) as number) - 1);
-  assert.deepEqual(contentWithoutPlace(machine.follower.image), before);
+  assert.equal(machine.subscriber.first?.provenance.offset, (snapshots(machine).at(-1) as number) - 1);
+  assert.deepEqual(recordsOf(machine.subscriber.image), before);
   machine.driver?.checkInvariants();
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
   machine.stop();
 });
 
 test('a time-based snapshot is written only if there are new records', () => {
-  const machine = new Machine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
+  const machine = new ControllerMachine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
   machine.start();
   machine.joinBroker();
   machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
@@ -182,15 +190,15 @@ test('a time-based snapshot is written only if there are new records', () => {
 });
 
 test('shutdown writes a snapshot only if it clearly shortens the next replay, and leaves no partial file', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const many = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('kept'), 7).errorCode, 0);
-  machine.writeLastSnapshot();
+  const largeTopic = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, largeTopic('kept'), 7).errorCode, 0);
+  machine.writeFinalSnapshot();
   assert.deepEqual(snapshots(machine), [], 'the snapshot would be as large as the log');
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, many('gone'), 7).errorCode, 0);
-  const topicId = machine.follower.image.topics.byName('gone')?.id as string;
+  assert.equal(machine.call(ApiKey.CREATE_TOPICS, largeTopic('gone'), 7).errorCode, 0);
+  const topicId = machine.subscriber.image.topics.byName('gone')?.id as string;
   assert.equal(
     machine.call(
       ApiKey.DELETE_TOPICS,
@@ -199,24 +207,24 @@ test('shutdown writes a snapshot only if it clearly shortens the next replay, an
     ).errorCode,
     0,
   );
-  machine.writeLastSnapshot();
-  const { offset } = machine.follower.image.provenance;
+  machine.writeFinalSnapshot();
+  const { offset } = machine.subscriber.image.provenance;
   assert.deepEqual(snapshots(machine), [offset + 1]);
-  machine.writeLastSnapshot();
+  machine.writeFinalSnapshot();
   assert.deepEqual(snapshots(machine), [offset + 1], 'no new records');
   assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
-  const before = contentWithoutPlace(machine.follower.image);
+  const before = recordsOf(machine.subscriber.image);
   machine.stop();
   machine.start();
-  assert.equal(machine.follower.first?.provenance.offset, offset);
-  assert.deepEqual(contentWithoutPlace(machine.follower.image), before);
+  assert.equal(machine.subscriber.first?.provenance.offset, offset);
+  assert.deepEqual(recordsOf(machine.subscriber.image), before);
   machine.stop();
 });
 
 test('a power failure at any point of the shutdown snapshot loses no metadata', () => {
   const snapshotCounts = new Set<number>();
   for (let delayMs = 0; delayMs < 4; delayMs += 0.125) {
-    const machine = new Machine({ seed: 7 });
+    const machine = new ControllerMachine({ seed: 7 });
     machine.start();
     machine.joinBroker();
     for (const name of ['kept', 'gone'])
@@ -225,19 +233,19 @@ test('a power failure at any point of the shutdown snapshot loses no metadata', 
         createTopics([{ name, numPartitions: 600, replicationFactor: 1 }]),
         7,
       );
-    const topicId = machine.follower.image.topics.byName('gone')?.id as string;
+    const topicId = machine.subscriber.image.topics.byName('gone')?.id as string;
     machine.call(
       ApiKey.DELETE_TOPICS,
       { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 },
       6,
     );
-    const before = contentWithoutPlace(machine.follower.image);
-    machine.driver?.writeLastSnapshot(() => undefined);
+    const before = recordsOf(machine.subscriber.image);
+    machine.driver?.writeFinalSnapshot(() => undefined);
     machine.clock.runFor(delayMs);
     machine.crash('power');
     snapshotCounts.add(snapshots(machine).length);
     machine.start();
-    assert.deepEqual(contentWithoutPlace(machine.follower.image), before, `after ${delayMs} ms`);
+    assert.deepEqual(recordsOf(machine.subscriber.image), before, `after ${delayMs} ms`);
     assert.ok(!machine.disk.list(machine.logPath).some(({ name }) => name.endsWith('.part')));
     machine.stop();
   }
@@ -249,13 +257,15 @@ test('a power failure at any point of the shutdown snapshot loses no metadata', 
 });
 
 /** Returns a stopped machine that has snapshots and a complete log, along with its last published records. */
-function stoppedWithSnapshots(): { readonly machine: Machine; readonly before: unknown } {
-  const machine = new Machine({ configs: { ...SMALL, 'metadata.max.retention.bytes': '1000000' } });
+function stoppedWithSnapshots(): { readonly machine: ControllerMachine; readonly before: unknown } {
+  const machine = new ControllerMachine({
+    configs: { ...SMALL_LIMITS, 'metadata.max.retention.bytes': '1000000' },
+  });
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
   machine.clock.runFor(1000);
-  const before = contentWithoutPlace(machine.follower.image);
+  const before = recordsOf(machine.subscriber.image);
   machine.stop();
   return { machine, before };
 }
@@ -263,9 +273,9 @@ function stoppedWithSnapshots(): { readonly machine: Machine; readonly before: u
 test('corrupt snapshots are deleted if the log is complete', () => {
   const { machine, before } = stoppedWithSnapshots();
   assert.ok(snapshots(machine).length > 0);
-  damageSnapshots(machine, 0.5);
+  corruptSnapshots(machine, 0.5);
   machine.start();
-  assert.deepEqual(contentWithoutPlace(machine.follower.image), before);
+  assert.deepEqual(recordsOf(machine.subscriber.image), before);
   assert.deepEqual(snapshots(machine), []);
   machine.stop();
 });
@@ -273,13 +283,13 @@ test('corrupt snapshots are deleted if the log is complete', () => {
 test('a corrupt snapshot fails startup with its file name if the log no longer has its records', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
   const { machine } = stoppedWithSnapshots();
-  damageSnapshots(machine, 0.7);
+  corruptSnapshots(machine, 0.7);
   for (const { name } of machine.disk.list(machine.logPath)) {
     if (name.startsWith('00000000000000000000.')) machine.disk.remove(`${machine.logPath}/${name}`);
   }
-  const problem = machine.tryStart();
-  assert.equal(problem?.code, 'METADATA_CORRUPT');
-  assert.match(problem.message, /\.checkpoint is corrupt/);
+  const error = machine.tryStart();
+  assert.equal(error?.code, 'METADATA_CORRUPT');
+  assert.match(error.message, /\.checkpoint is corrupt/);
   for (const { name } of machine.disk.list(machine.logPath)) {
     if (parseSnapshotFileName(name) !== null) machine.disk.remove(`${machine.logPath}/${name}`);
   }
@@ -287,7 +297,7 @@ test('a corrupt snapshot fails startup with its file name if the log no longer h
 });
 
 test("a log that ends before the latest snapshot restarts at the snapshot's end offset", () => {
-  const machine = new Machine({ configs: SMALL });
+  const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
@@ -299,17 +309,17 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
       machine.disk.remove(`${machine.logPath}/${name}`);
   }
   machine.start();
-  assert.equal(machine.follower.first?.provenance.offset, newest - 1);
-  assert.ok(machine.follower.image.topics.size > 0);
+  assert.equal(machine.subscriber.first?.provenance.offset, newest - 1);
+  assert.ok(machine.subscriber.image.topics.size > 0);
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
   machine.stop();
   machine.start();
-  assert.ok(machine.follower.image.topics.byName('one-more') !== undefined);
+  assert.ok(machine.subscriber.image.topics.byName('one-more') !== undefined);
   machine.stop();
 });
 
 test('a fetched snapshot that has not been installed replaces the log only at startup', () => {
-  const machine = new Machine({ configs: SMALL });
+  const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
   for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
@@ -329,10 +339,10 @@ test('a fetched snapshot that has not been installed replaces the log only at st
   assert.ok(clock.runUntilTrue(() => log !== null));
   const opened = log;
   assert.ok(opened !== null);
-  const own = MetadataSnapshotStore.open(disk, opened.path, new Random(4)).latest as SnapshotId;
-  const fetched = { endOffset: opened.logEndOffset + 100, epoch: own.epoch };
+  const localSnapshot = MetadataSnapshotStore.open(disk, opened.path, new Random(4)).latest as SnapshotId;
+  const fetched = { endOffset: opened.logEndOffset + 100, epoch: localSnapshot.epoch };
   let isWritten = false;
-  const content = disk.readFile(`${opened.path}/${snapshotFileName(own)}`);
+  const content = disk.readFile(`${opened.path}/${snapshotFileName(localSnapshot)}`);
   disk.replaceFile(`${opened.path}/${snapshotFileName(fetched)}`, content, () => {
     isWritten = true;
   });
@@ -343,17 +353,17 @@ test('a fetched snapshot that has not been installed replaces the log only at st
     limits: snapshotLimits(config),
     content: () => null,
   });
-  const target = { take: () => undefined, reset: () => undefined };
-  const load = (isStart: boolean): SnapshotId | null => {
+  const target = { accept: () => undefined, reset: () => undefined };
+  const load = (isStartup: boolean): SnapshotId | null => {
     let loaded: LoadedSnapshot | null | undefined;
-    runSteps(clock, manager.load(target, isStart), (_error, result) => {
+    runSteps(clock, manager.load(target, isStartup), (_error, result) => {
       loaded = result;
     });
     assert.ok(clock.runUntilTrue(() => loaded !== undefined));
     return loaded?.id ?? null;
   };
   const { logEndOffset } = opened;
-  assert.deepEqual(load(false), own);
+  assert.deepEqual(load(false), localSnapshot);
   assert.equal(opened.logEndOffset, logEndOffset);
   assert.deepEqual(load(true), fetched);
   assert.equal(opened.logStartOffset, fetched.endOffset);
@@ -361,14 +371,18 @@ test('a fetched snapshot that has not been installed replaces the log only at st
 });
 
 test('a failed snapshot write is harmless and is retried', () => {
-  const machine = new Machine({ configs: SMALL });
+  const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   const driver = machine.start();
   machine.joinBroker();
-  const lift = machine.disk.faults.add({ operation: 'rename', pathPrefix: machine.logPath, code: 'ENOSPC' });
+  const removeFault = machine.disk.faults.add({
+    operation: 'rename',
+    pathPrefix: machine.logPath,
+    code: 'ENOSPC',
+  });
   for (let i = 0; i < 30; i++)
     assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7).errorCode, 0);
   assert.deepEqual(snapshots(machine), []);
-  lift();
+  removeFault();
   machine.clock.runFor(61_000);
   assert.equal(snapshots(machine).length, 1);
   assert.equal(driver.state, 'leading');
@@ -380,39 +394,41 @@ test('after a crash at any point, startup recovers a state that the log containe
   let loaded = 0;
   for (let seed = 1; seed <= rounds(25); seed++) {
     const random = new Random(seed);
-    const machine = new Machine({ seed, configs: SMALL });
+    const machine = new ControllerMachine({ seed, configs: SMALL_LIMITS });
     const requests = new RandomRequests(random.fork());
     // Keyed by offset and epoch, because offsets lost in a crash are reused.
     const states = new Map<string, unknown>();
-    const note = (image: MetadataImage) => states.set(placeOf(image), contentWithoutPlace(image));
-    for (let life = 0; life < 4; life++) {
+    const recordState = (image: MetadataImage) => states.set(provenanceKey(image), recordsOf(image));
+    for (let incarnation = 0; incarnation < 4; incarnation++) {
       const driver = machine.start();
-      if (life > 0 && snapshots(machine).length > 0) loaded++;
+      if (incarnation > 0 && snapshots(machine).length > 0) loaded++;
       for (let i = 0; i < 60; i++) {
-        note(driver.image);
+        recordState(driver.image);
         const request = requests.next(driver.image);
-        machine.ask(request.apiKey, request.body, request.apiVersion);
-        note(driver.image);
+        machine.send(request.apiKey, request.body, request.apiVersion);
+        recordState(driver.image);
         machine.clock.runFor(random.below(8));
         driver.checkInvariants();
       }
-      const committedOffset = machine.follower.image.provenance.offset;
+      const committedOffset = machine.subscriber.image.provenance.offset;
       machine.crash(random.chance(0.5) ? 'power' : 'process');
-      const again = machine.start();
-      const replayed = machine.follower.images.filter(({ provenance }) => provenance.epoch < again.epoch);
+      const restarted = machine.start();
+      const replayed = machine.subscriber.images.filter(
+        ({ provenance }) => provenance.epoch < restarted.epoch,
+      );
       assert.ok(replayed.length > 0);
       for (const image of replayed) {
-        const expected = states.get(placeOf(image));
-        assert.ok(expected !== undefined, `seed ${seed}: no image ever existed at ${placeOf(image)}`);
-        assert.deepEqual(contentWithoutPlace(image), expected, `seed ${seed}: ${placeOf(image)}`);
+        const expected = states.get(provenanceKey(image));
+        assert.ok(expected !== undefined, `seed ${seed}: no image ever existed at ${provenanceKey(image)}`);
+        assert.deepEqual(recordsOf(image), expected, `seed ${seed}: ${provenanceKey(image)}`);
       }
       assert.ok(
-        machine.follower.image.provenance.offset >= committedOffset,
+        machine.subscriber.image.provenance.offset >= committedOffset,
         `seed ${seed}: committed records were lost`,
       );
-      assert.deepEqual(contentOf(again.image), contentOf(machine.follower.image));
-      again.checkInvariants();
-      note(again.image);
+      assert.deepEqual(contentOf(restarted.image), contentOf(machine.subscriber.image));
+      restarted.checkInvariants();
+      recordState(restarted.image);
       machine.stop();
     }
   }
@@ -420,17 +436,17 @@ test('after a crash at any point, startup recovers a state that the log containe
 });
 
 /** Flips one bit in each snapshot, at the given fraction of its length. */
-function damageSnapshots(machine: Machine, part: number): void {
+function corruptSnapshots(machine: ControllerMachine, fraction: number): void {
   for (const { name } of machine.disk.list(machine.logPath)) {
-    if (parseSnapshotFileName(name) !== null) damage(machine, name, part);
+    if (parseSnapshotFileName(name) !== null) corruptFile(machine, name, fraction);
   }
 }
 
-function damage(machine: Machine, name: string, part: number): void {
+function corruptFile(machine: ControllerMachine, name: string, fraction: number): void {
   const path = `${machine.logPath}/${name}`;
   const file = machine.disk.open(path, 'read-write');
   const byte = Buffer.alloc(1);
-  const position = Math.floor(file.sizeBytes * part);
+  const position = Math.floor(file.sizeBytes * fraction);
   file.read(position, byte, 0, 1);
   byte[0] = (byte[0] as number) ^ 1;
   file.write(position, byte);

@@ -25,7 +25,7 @@ import {
   ControllerRegistrationResponse,
 } from '../protocol/messages/controller-registration.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
-import { spokenVersions } from '../protocol/versions.ts';
+import { stableVersions } from '../protocol/versions.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
 import { type ApiHandler, api } from '../server/dispatch.ts';
 import { forward, type ForwardServices } from '../server/forward.ts';
@@ -42,7 +42,7 @@ const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] =
 export interface NodeApisServices extends ForwardServices {
   readonly authorizer: Authorizer;
   /** Called when the connection that carried a broker's heartbeats closes. */
-  readonly brokerLost: (brokerId: number, brokerEpoch: number) => void;
+  readonly onBrokerLost: (brokerId: number, brokerEpoch: number) => void;
 }
 
 export function nodeApis(services: NodeApisServices): ApiHandler[] {
@@ -52,35 +52,35 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
   return APIS.map(([apiKey, request, response]) => {
     return api({
       apiKey,
-      ...spokenVersions(request),
+      ...stableVersions(request),
       request,
       response,
       handle(context, body) {
-        const refuse = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode });
-        if (services.authorizer.isLoading) return refuse(ErrorCode.NOT_CONTROLLER);
+        const reject = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode });
+        if (services.authorizer.isLoading) return reject(ErrorCode.NOT_CONTROLLER);
         const isAllowed = services.authorizer.authorize(
           context,
           AclOperation.CLUSTER_ACTION,
           ResourceType.CLUSTER,
           CLUSTER_RESOURCE,
         );
-        if (!isAllowed) return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
-        const asked = body as ControllerApis[typeof apiKey]['request'];
+        if (!isAllowed) return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+        const requestBody = body as ControllerApis[typeof apiKey]['request'];
         if (apiKey === ApiKey.BROKER_HEARTBEAT) {
           const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
           const { connection } = context;
           const incarnation = `${brokerId}:${brokerEpoch}`;
           heartbeatConnections.set(incarnation, connection.id);
-          connection.onEnded = () => {
+          connection.onClosed = () => {
             if (heartbeatConnections.get(incarnation) !== connection.id) return;
             heartbeatConnections.delete(incarnation);
-            services.brokerLost(brokerId, brokerEpoch);
+            services.onBrokerLost(brokerId, brokerEpoch);
           };
         }
-        return forward(services, apiKey, context, asked, (errorCode, answer) => {
+        return forward(services, apiKey, context, requestBody, (errorCode, responseBody) => {
           if (context.cancelled) return;
-          if (answer === null) refuse(errorCode);
-          else context.respond(answer);
+          if (responseBody === null) reject(errorCode);
+          else context.respond(responseBody);
         });
       },
     });

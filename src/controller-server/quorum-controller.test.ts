@@ -16,20 +16,20 @@ import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords } from '../records/reader.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { RECLAIM_DELAY_MS } from './quorum-controller.ts';
-import { snapshotBatches } from '../quorum/snapshot-format.ts';
-import { contentOf, Machine } from './controller-machine.test.ts';
+import { encodeSnapshotBatches } from '../quorum/snapshot-format.ts';
+import { contentOf, ControllerMachine } from './controller-machine.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
 
 /** Describes each batch of the metadata log in one line. */
-function batches(machine: Machine): string[] {
+function batches(machine: ControllerMachine): string[] {
   const bytes = machine.disk.readFile(`${machine.logPath}/00000000000000000000.log`);
   const lines: string[] = [];
   const view = new BatchView();
-  for (let at = 0; at < bytes.length; at += view.sizeBytes) {
-    view.at(bytes, at);
-    const [first] = readRecords(bytes, at);
+  for (let position = 0; position < bytes.length; position += view.sizeBytes) {
+    view.at(bytes, position);
+    const [first] = readRecords(bytes, position);
     const control = view.isControl
       ? ` ${JSON.stringify(decodeControlRecord(first?.key ?? null, first?.value ?? null))}`
       : '';
@@ -39,7 +39,7 @@ function batches(machine: Machine): string[] {
 }
 
 test('the first startup writes the same files as Kafka: leader change, bootstrap records, quorum-state and bootstrap.checkpoint', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   assert.equal(driver.state, 'leading');
   assert.deepEqual(batches(machine), [
@@ -47,8 +47,8 @@ test('the first startup writes the same files as Kafka: leader change, bootstrap
     '1+9 e1',
   ]);
   assert.equal(driver.committedEndOffset, 10);
-  assert.equal(machine.follower.image.features.metadataVersion, 29);
-  assert.deepEqual(machine.follower.image.provenance.offset, 9);
+  assert.equal(machine.subscriber.image.features.metadataVersion, 29);
+  assert.deepEqual(machine.subscriber.image.provenance.offset, 9);
   assert.equal(
     machine.disk.readFile(`${machine.logPath}/quorum-state`).toString(),
     '{"clusterId":"","leaderId":1,"leaderEpoch":1,"votedId":1,"appliedOffset":0,"currentVoters":[{"voterId":1}],"data_version":0}',
@@ -57,98 +57,100 @@ test('the first startup writes the same files as Kafka: leader change, bootstrap
 });
 
 test('every startup begins a new epoch, and a late subscriber receives the full image', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
   machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
-  const before = contentOf(machine.follower.image);
+  const before = contentOf(machine.subscriber.image);
   machine.stop();
   const driver = machine.start();
   assert.equal(driver.epoch, 2);
   assert.match(batches(machine).at(-1) as string, /^\d+\+1 e2 .*LEADER_CHANGE/);
   const { records } = before as { records: unknown };
-  assert.deepEqual([...machine.follower.image.toRecords()], records);
+  assert.deepEqual([...machine.subscriber.image.toRecords()], records);
   for (let i = 0; i < 10; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`b${i}`), 7);
-  let late: unknown = null;
+  let lateImage: unknown = null;
   driver.subscribe({
     onMetadata: (delta, image) => {
-      assert.equal(late, null);
+      assert.equal(lateImage, null);
       assert.equal(delta.image.topics.size, 0);
       assert.equal(delta.topics?.changedTopics.size, 11);
-      late = contentOf(image);
+      lateImage = contentOf(image);
     },
   });
-  assert.deepEqual(late, contentOf(machine.follower.image));
+  assert.deepEqual(lateImage, contentOf(machine.subscriber.image));
   machine.stop();
 });
 
 test('a response is sent only after its records are flushed and published', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  const answer = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
   assert.equal(driver.image.topics.size, 1, 'the next request must see the uncommitted topic');
-  while (answer.errorCode === null) {
-    assert.equal(machine.follower.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
+  while (outcome.errorCode === null) {
+    assert.equal(machine.subscriber.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
   }
-  assert.equal(answer.errorCode, 0);
-  assert.equal(machine.follower.image.topics.size, 1);
+  assert.equal(outcome.errorCode, 0);
+  assert.equal(machine.subscriber.image.topics.size, 1);
 });
 
 test('requests that arrive in the same iteration or during a flush share a flush', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
   let flushes = 0;
-  const settled = () =>
-    machine.clock.runUntilTrue(() => answers.every(({ errorCode }) => errorCode !== null));
-  const before = machine.follower.calls;
+  const allCompleted = () =>
+    machine.clock.runUntilTrue(() => outcomes.every(({ errorCode }) => errorCode !== null));
+  const before = machine.subscriber.calls;
   let committed = driver.committedEndOffset;
-  const answers = Array.from({ length: 20 }, (_, i) => machine.ask(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7));
+  const outcomes = Array.from({ length: 20 }, (_, i) =>
+    machine.send(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7),
+  );
   machine.clock.runUntilTrue(() => {
     if (driver.committedEndOffset !== committed) flushes++;
     committed = driver.committedEndOffset;
-    return answers.every(({ errorCode }) => errorCode !== null);
+    return outcomes.every(({ errorCode }) => errorCode !== null);
   });
-  assert.ok(settled());
+  assert.ok(allCompleted());
   assert.ok(flushes <= 2, `${flushes} flushes for 20 requests`);
-  assert.equal(machine.follower.calls - before, 20);
-  assert.equal(machine.follower.image.topics.size, 20);
+  assert.equal(machine.subscriber.calls - before, 20);
+  assert.equal(machine.subscriber.image.topics.size, 20);
 });
 
 test('a request that changes nothing waits until the state it read is committed', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  const created = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
-  const again = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const created = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
   const order: string[] = [];
   machine.clock.runUntilTrue(() => {
     if (created.errorCode !== null && !order.includes('created')) order.push('created');
-    if (again.errorCode !== null && !order.includes('again')) order.push('again');
+    if (duplicate.errorCode !== null && !order.includes('again')) order.push('again');
     return order.length === 2;
   });
   assert.deepEqual(order, ['created', 'again']);
-  assert.equal(again.response?.topics[0]?.errorCode, 36);
+  assert.equal(duplicate.response?.topics[0]?.errorCode, 36);
   assert.equal(driver.committedEndOffset, driver.image.provenance.offset + 1);
 });
 
 test('an idle controller fences a broker whose session expires', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
   machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
-  assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
+  assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
   machine.clock.runFor(8900);
-  assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
+  assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
   machine.clock.runFor(200);
-  assert.equal(machine.follower.image.cluster.isUnfenced(1), false);
-  assert.equal(machine.follower.image.topics.byName('a')?.partition(0)?.leader, -1);
+  assert.equal(machine.subscriber.image.cluster.isUnfenced(1), false);
+  assert.equal(machine.subscriber.image.topics.byName('a')?.partition(0)?.leader, -1);
 });
 
 test('a heartbeat queued after a large request still extends the session', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   const { clock } = machine;
   const brokerEpoch = machine.joinBroker();
@@ -156,36 +158,36 @@ test('a heartbeat queued after a large request still extends the session', () =>
   // Queue order: the large request, the session expiry check, the heartbeat.
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
-  clock.schedule(expiryMs, () => machine.ask(ApiKey.CREATE_TOPICS, large, 7));
-  driver.brokerLost(1, brokerEpoch);
+  clock.schedule(expiryMs, () => machine.send(ApiKey.CREATE_TOPICS, large, 7));
+  driver.onBrokerLost(1, brokerEpoch);
   clock.schedule(expiryMs, () =>
-    machine.ask(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, wantFence: false, wantShutDown: false }, 1),
+    machine.send(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, wantFence: false, wantShutDown: false }, 1),
   );
   clock.runFor(4000);
   assert.equal(driver.timedOutHeartbeats, 0);
 });
 
 test('a colocated broker can re-register without waiting for its previous session to expire', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker(1);
   machine.crash('process');
   machine.start();
   assert.notEqual(machine.joinBroker(2), -1);
-  assert.equal(machine.follower.image.cluster.isUnfenced(1), true);
+  assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
 });
 
 test('on a full disk the controller rolls back, returns NOT_CONTROLLER, and leads a new epoch once space is available', () => {
   expectErrors('log.append_failed');
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
   machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   const committed = contentOf(driver.image);
   machine.disk.capacityBytes = 0;
   const [first, second] = [
-    machine.ask(ApiKey.CREATE_TOPICS, topic('b'), 7),
-    machine.ask(ApiKey.CREATE_TOPICS, topic('c'), 7),
+    machine.send(ApiKey.CREATE_TOPICS, topic('b'), 7),
+    machine.send(ApiKey.CREATE_TOPICS, topic('c'), 7),
   ];
   machine.clock.runUntilTrue(() => first.errorCode !== null && second.errorCode !== null);
   assert.deepEqual([first.errorCode, second.errorCode], [41, 41]);
@@ -199,18 +201,18 @@ test('on a full disk the controller rolls back, returns NOT_CONTROLLER, and lead
   assert.ok(machine.clock.runUntilTrue(() => driver.state === 'leading', 3 * RECLAIM_DELAY_MS));
   assert.ok(driver.epoch > 1);
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).errorCode, 0);
-  assert.deepEqual([...machine.follower.image.topics.all()].map(({ name }) => name).sort(), ['a', 'b']);
-  assert.deepEqual(contentOf(machine.follower.image), contentOf(driver.image));
+  assert.deepEqual([...machine.subscriber.image.topics.all()].map(({ name }) => name).sort(), ['a', 'b']);
+  assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image));
 });
 
 test('a failed flush takes the controller offline permanently', () => {
   expectErrors('controller.offline');
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  const lift = machine.disk.faults.add({ operation: 'flush', pathPrefix: machine.logPath });
+  const removeFault = machine.disk.faults.add({ operation: 'flush', pathPrefix: machine.logPath });
   assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7).errorCode, 56);
-  lift();
+  removeFault();
   assert.equal(driver.state, 'offline');
   assert.equal(driver.image.topics.size, 0);
   machine.clock.runFor(60_000);
@@ -221,18 +223,18 @@ test('a failed flush takes the controller offline permanently', () => {
 
 test('startup on a full disk fails with DISK_FAILED and can be retried', () => {
   expectErrors('metadata.log_close_failed');
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.stop();
-  const lift = machine.disk.faults.add({ operation: 'append', code: 'ENOSPC' });
+  const removeFault = machine.disk.faults.add({ operation: 'append', code: 'ENOSPC' });
   assert.equal(machine.tryStart()?.code, 'DISK_FAILED');
-  lift();
+  removeFault();
   assert.equal(machine.tryStart(), null);
 });
 
 test('startup rejects a quorum-state that is corrupt or lists other voters', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.stop();
   const path = `${machine.logPath}/quorum-state`;
@@ -257,7 +259,7 @@ test('startup rejects a quorum-state that is corrupt or lists other voters', () 
 
 test('a node formatted as the sole dynamic voter becomes the leader only if its directory id matches', () => {
   expectErrors('controller.activation_failed', 'controller.offline');
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   const { directoryId } = machine.directory as LogDirectory;
   machine.stop();
@@ -277,7 +279,7 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
       maxSupportedVersion: 1,
     };
     const preamble = { lastContainedLogTimestampMs: 0, kraftVersion: 1, voters: [voter] };
-    const batches = snapshotBatches(preamble, [], { epoch: 0, nowMs: 0 }, new PortableCompute());
+    const batches = encodeSnapshotBatches(preamble, [], { epoch: 0, nowMs: 0 }, new PortableCompute());
     write('00000000000000000000-0000000000.checkpoint', Buffer.concat([...batches]));
   };
   format('AQIDBAUGBwgJCgsMDQ4PEA');
@@ -294,20 +296,20 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
   const { epoch } = driver;
   machine.stop();
   assert.equal(machine.start().epoch, epoch + 1);
-  assert.equal(machine.follower.image.topics.size, 1);
+  assert.equal(machine.subscriber.image.topics.size, 1);
 });
 
 test('a request that is pending when the controller closes gets NOT_CONTROLLER', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const answer = machine.ask(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
   machine.stop();
-  assert.equal(answer.errorCode, 41);
+  assert.equal(outcome.errorCode, 41);
 });
 
 /** Returns the ids of the topics that a request may delete. */
-function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
+function topicsDeletedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
   if (request.apiKey !== ApiKey.DELETE_TOPICS) return [];
   return request.body.topics.map(({ name, topicId }) =>
     name === null ? topicId : (image.topics.byName(name)?.id ?? topicId),
@@ -315,46 +317,49 @@ function doomedBy(request: AnyControllerRequest, image: MetadataImage): Uuid[] {
 }
 
 /** Returns the ids of the topics that a response reports as created. */
-function madeBy({ request, answer }: Asked): Uuid[] {
-  if (request.apiKey !== ApiKey.CREATE_TOPICS || request.body.validateOnly || answer.errorCode !== 0)
+function topicsCreatedBy({ request, outcome }: SentRequest): Uuid[] {
+  if (request.apiKey !== ApiKey.CREATE_TOPICS || request.body.validateOnly || outcome.errorCode !== 0)
     return [];
-  const { topics } = answer.response as ControllerApis[typeof ApiKey.CREATE_TOPICS]['response'];
+  const { topics } = outcome.response as ControllerApis[typeof ApiKey.CREATE_TOPICS]['response'];
   return topics.filter(({ errorCode }) => errorCode === 0).map(({ topicId }) => topicId as Uuid);
 }
 
-interface Asked {
+interface SentRequest {
   readonly request: AnyControllerRequest;
-  readonly answer: { readonly errorCode: number | null; readonly response: unknown };
+  readonly outcome: { readonly errorCode: number | null; readonly response: unknown };
 }
 
 test('acknowledged changes survive every crash, and a restart recovers a state that the log contained', () => {
   let restarts = 0;
   for (let seed = 1; seed <= rounds(25); seed++) {
     const random = new Random(seed);
-    const machine = new Machine({ seed, configs: { 'internal.metadata.log.segment.bytes': '4000' } });
+    const machine = new ControllerMachine({
+      seed,
+      configs: { 'internal.metadata.log.segment.bytes': '4000' },
+    });
     const requests = new RandomRequests(random.fork());
-    const doomed = new Set<Uuid>();
+    const maybeDeleted = new Set<Uuid>();
     const states = new Map<number, unknown>();
-    for (let life = 0; life < 4; life++) {
+    for (let incarnation = 0; incarnation < 4; incarnation++) {
       const driver = machine.start();
-      const asked: Asked[] = [];
+      const sent: SentRequest[] = [];
       for (let i = 0; i < 40; i++) {
         states.set(driver.image.provenance.offset, [...driver.image.toRecords()]);
         const request = requests.next(driver.image);
-        for (const id of doomedBy(request, driver.image)) doomed.add(id);
-        asked.push({
+        for (const id of topicsDeletedBy(request, driver.image)) maybeDeleted.add(id);
+        sent.push({
           request,
-          answer: machine.ask(request.apiKey, request.body, request.apiVersion),
+          outcome: machine.send(request.apiKey, request.body, request.apiVersion),
         });
         states.set(driver.image.provenance.offset, [...driver.image.toRecords()]);
         machine.clock.runFor(random.below(8));
         driver.checkInvariants();
       }
-      const committedOffset = machine.follower.image.provenance.offset;
+      const committedOffset = machine.subscriber.image.provenance.offset;
       machine.crash(random.chance(0.5) ? 'power' : 'process');
 
       machine.start();
-      const { first, image } = machine.follower;
+      const { first, image } = machine.subscriber;
       assert.ok(
         first !== null && first.provenance.offset >= committedOffset,
         `seed ${seed}: committed records were lost`,
@@ -362,14 +367,14 @@ test('acknowledged changes survive every crash, and a restart recovers a state t
       const expected = states.get(first.provenance.offset);
       assert.ok(expected !== undefined, `seed ${seed}: a batch was partially replayed`);
       assert.deepEqual([...first.toRecords()], expected, `seed ${seed}: offset ${first.provenance.offset}`);
-      for (const id of asked.flatMap(madeBy)) {
+      for (const id of sent.flatMap(topicsCreatedBy)) {
         assert.ok(
-          image.topics.byId(id) !== undefined || doomed.has(id),
+          image.topics.byId(id) !== undefined || maybeDeleted.has(id),
           `seed ${seed}: topic ${id} was lost`,
         );
       }
-      const scratch = MetadataDelta.fromNothing(image).apply(image.provenance);
-      assert.deepEqual(contentOf(scratch), contentOf(image), `seed ${seed}: image from scratch`);
+      const rebuilt = MetadataDelta.fromEmpty(image).apply(image.provenance);
+      assert.deepEqual(contentOf(rebuilt), contentOf(image), `seed ${seed}: image from scratch`);
       machine.driver?.checkInvariants();
       machine.stop();
       restarts++;
@@ -380,19 +385,19 @@ test('acknowledged changes survive every crash, and a restart recovers a state t
 
 test('acknowledged changes survive write failures, and the state, the published image and the log converge', () => {
   expectErrors('log.append_failed');
-  let resigned = 0;
+  let resignations = 0;
   for (let seed = 1; seed <= rounds(20); seed++) {
     const random = new Random(seed);
-    const machine = new Machine({ seed });
+    const machine = new ControllerMachine({ seed });
     const requests = new RandomRequests(random.fork());
     const driver = machine.start();
-    const doomed = new Set<Uuid>();
-    const asked: Asked[] = [];
+    const maybeDeleted = new Set<Uuid>();
+    const sent: SentRequest[] = [];
     for (let i = 0; i < 80; i++) {
       if (random.chance(0.05)) machine.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
       const request = requests.next(driver.image);
-      for (const id of doomedBy(request, driver.image)) doomed.add(id);
-      asked.push({ request, answer: machine.ask(request.apiKey, request.body, request.apiVersion) });
+      for (const id of topicsDeletedBy(request, driver.image)) maybeDeleted.add(id);
+      sent.push({ request, outcome: machine.send(request.apiKey, request.body, request.apiVersion) });
       machine.clock.runFor(random.below(8));
       if (driver.state === 'resigned' && random.chance(0.5)) machine.clock.runFor(RECLAIM_DELAY_MS);
       driver.checkInvariants();
@@ -400,60 +405,60 @@ test('acknowledged changes survive write failures, and the state, the published 
     machine.disk.faults.clear();
     machine.clock.runFor(2 * RECLAIM_DELAY_MS);
     assert.equal(driver.state, 'leading');
-    resigned += driver.epoch - 1;
-    assert.deepEqual(contentOf(machine.follower.image), contentOf(driver.image), `seed ${seed}`);
-    for (const { answer } of asked)
-      assert.ok(answer.errorCode === 0 || answer.errorCode === 41, `seed ${seed}`);
-    for (const id of asked.flatMap(madeBy)) {
+    resignations += driver.epoch - 1;
+    assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image), `seed ${seed}`);
+    for (const { outcome } of sent)
+      assert.ok(outcome.errorCode === 0 || outcome.errorCode === 41, `seed ${seed}`);
+    for (const id of sent.flatMap(topicsCreatedBy)) {
       assert.ok(
-        driver.image.topics.byId(id) !== undefined || doomed.has(id),
+        driver.image.topics.byId(id) !== undefined || maybeDeleted.has(id),
         `seed ${seed}: topic ${id} was lost`,
       );
     }
     const before = [...driver.image.toRecords()];
     machine.stop();
     machine.start();
-    assert.deepEqual([...(machine.follower.first?.toRecords() ?? [])], before, `seed ${seed}`);
+    assert.deepEqual([...(machine.subscriber.first?.toRecords() ?? [])], before, `seed ${seed}`);
   }
-  assert.ok(resigned > rounds(20), 'too few writes failed');
+  assert.ok(resignations > rounds(20), 'too few writes failed');
 });
 
 test('replaying the log from disk yields the same state as replaying at append time', () => {
   for (let seed = 1; seed <= rounds(15); seed++) {
-    const machine = new Machine({ seed, disk: { latency: 'inline' } });
+    const machine = new ControllerMachine({ seed, disk: { latency: 'inline' } });
     const requests = new RandomRequests(new Random(seed));
     const driver = machine.start();
     for (let i = 0; i < 120; i++) {
       const request = requests.next(driver.image);
       machine.call(request.apiKey, request.body, request.apiVersion);
     }
-    const before = [...machine.follower.image.toRecords()];
+    const before = [...machine.subscriber.image.toRecords()];
     assert.deepEqual([...driver.image.toRecords()], before);
     machine.stop();
     machine.start();
-    assert.deepEqual([...(machine.follower.first?.toRecords() ?? [])], before, `seed ${seed}`);
+    assert.deepEqual([...(machine.subscriber.first?.toRecords() ?? [])], before, `seed ${seed}`);
   }
 });
 
 test('a large topic is created in steps: queued requests see the result, and all fail if leadership is lost', () => {
-  const machine = new Machine();
+  const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const many = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
-  const made = machine.ask(ApiKey.CREATE_TOPICS, many('many'), 7);
-  const again = machine.ask(ApiKey.CREATE_TOPICS, topic('many'), 7);
+  const largeTopic = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
+  const created = machine.send(ApiKey.CREATE_TOPICS, largeTopic('many'), 7);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('many'), 7);
   assert.equal(machine.driver?.image.topics.size, 0, 'the creation must not complete synchronously');
-  assert.ok(machine.clock.runUntilTrue(() => again.errorCode !== null));
-  assert.equal(made.response?.topics[0]?.errorCode, ErrorCode.NONE);
-  assert.equal(again.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
-  assert.equal(machine.follower.image.topics.byName('many')?.partitionCount, 5_000);
+  assert.ok(machine.clock.runUntilTrue(() => duplicate.errorCode !== null));
+  assert.equal(created.response?.topics[0]?.errorCode, ErrorCode.NONE);
+  assert.equal(duplicate.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
+  assert.equal(machine.subscriber.image.topics.byName('many')?.partitionCount, 5_000);
   assert.match(
     batches(machine).at(-1) as string,
     /^\d+\+5001 e1$/,
     'the topic must be created in a single atomic batch',
   );
-  const lost = machine.ask(ApiKey.CREATE_TOPICS, many('lost'), 7);
-  const waiting = machine.ask(ApiKey.CREATE_TOPICS, topic('waiting'), 7);
+  const lost = machine.send(ApiKey.CREATE_TOPICS, largeTopic('lost'), 7);
+  const waiting = machine.send(ApiKey.CREATE_TOPICS, topic('waiting'), 7);
   machine.stop();
   assert.ok(machine.clock.runUntilTrue(() => waiting.errorCode !== null));
   assert.deepEqual([lost.errorCode, waiting.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);

@@ -10,23 +10,23 @@ import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { isShortage } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/shortage.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import type { ControllerAnswer, MetadataSource } from '../metadata/channel/controller-channel.ts';
+import type { ControllerCallback, MetadataSource } from '../metadata/channel/controller-channel.ts';
 import { type ControllerCall, RequestChannel } from '../metadata/channel/request-channel.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { CommitLatency } from './commit-latency.ts';
-import { ControllerWork } from './controller-work.ts';
+import { ActiveController } from './controller-work.ts';
 import { IdleRecords } from './idle-records.ts';
 import { openBootstrap } from './metadata-bootstrap.ts';
 import { MetadataCommits } from './metadata-commits.ts';
 import { joinQuorum, snapshotContent } from '../quorum/joining.ts';
 import { MetadataFeed } from '../quorum/metadata-feed.ts';
-import { MetadataFollowing } from '../quorum/metadata-following.ts';
-import { joinPublications, replayLog, replaySnapshot } from '../quorum/metadata-replay.ts';
+import { MetadataFollower } from '../quorum/metadata-following.ts';
+import { mergePublications, replayLog, replaySnapshot } from '../quorum/metadata-replay.ts';
 import { MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
 import { QuorumAccess } from '../quorum/quorum-access.ts';
 import type { BatchPosition, RaftClient, RaftClientListener } from '../quorum/raft-client.ts';
@@ -49,11 +49,11 @@ export type DriverState = 'claiming' | 'leading' | 'resigned' | 'offline' | 'clo
 export const RECLAIM_DELAY_MS = 2100;
 
 /** An epoch in which this node is the leader. */
-interface Lead {
+interface Leadership {
   readonly epoch: number;
   readonly epochStartOffset: number;
   /** End offset of the controller's activation records; Infinity until it is active. */
-  firstEndOffset: number;
+  activationEndOffset: number;
 }
 
 /**
@@ -77,12 +77,12 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   readonly #log: PartitionLog;
   readonly #controller: Controller;
   readonly #commits: MetadataCommits;
-  readonly #work: ControllerWork;
+  readonly #active: ActiveController;
   readonly #feed = new MetadataFeed();
   readonly #snapshots: MetadataSnapshots;
-  readonly #following: MetadataFollowing;
-  readonly #idle: IdleRecords;
-  readonly #leaveDirectory: () => void;
+  readonly #following: MetadataFollower;
+  readonly #idleRecords: IdleRecords;
+  readonly #unwatchDirectory: () => void;
   /** Covers the records that this node appended as the leader. */
   readonly commitLatency: CommitLatency;
   /** Number of failures to read or write the metadata log. */
@@ -92,12 +92,12 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   /** Null until startup has joined the quorum. */
   #node: RaftClient | null = null;
   #state: DriverState = 'claiming';
-  #lead: Lead | null = null;
-  #published: MetadataPublication | null = null;
-  #handsOver = true;
+  #leadership: Leadership | null = null;
+  #lastPublished: MetadataPublication | null = null;
+  #isHandoverEnabled = true;
   #workScheduled = false;
   /** Receives the outcome of `open`; null once it has been called. */
-  #opened: ((error: BrokerError | null) => void) | null = null;
+  #onOpened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
     super();
@@ -108,7 +108,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#directory = directory;
     this.#log = log;
     this.commitLatency = new CommitLatency(() => environment.clock.monotonicMs());
-    this.quorum = new QuorumAccess(environment.clock, () => (this.#isOver() ? null : this.#node));
+    this.quorum = new QuorumAccess(environment.clock, () => (this.#isStopped() ? null : this.#node));
     this.#commits = new MetadataCommits((publication) => this.#publish(publication));
     this.#controller = new Controller({
       clusterId: directory.clusterId,
@@ -117,7 +117,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       colocatedBrokerId: config.isBroker ? config.nodeId : null,
       kraftVersion: this.quorum,
     });
-    this.#work = new ControllerWork({
+    this.#active = new ActiveController({
       environment,
       logger: this.#logger,
       controller: this.#controller,
@@ -129,10 +129,10 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       environment,
       log,
       limits: snapshotLimits(config),
-      content: () => snapshotContent(this.#published, this.#node),
+      content: () => snapshotContent(this.#lastPublished, this.#node),
       onChanged: () => this.#node?.snapshotsChanged(),
     });
-    this.#following = new MetadataFollowing({
+    this.#following = new MetadataFollower({
       clock: environment.clock,
       log,
       snapshots: this.#snapshots,
@@ -144,13 +144,13 @@ export class QuorumController extends RequestChannel implements MetadataSource {
         this.#commit(endOffset);
       },
       onCaughtUp: () => this.#reportOpened(null),
-      onReplayed: () => this.#settle(),
-      onFailed: (error) => this.#failed(error),
-      isOver: () => this.#isOver(),
+      onReplayed: () => this.#advance(),
+      onFailed: (error) => this.#onLoadFailed(error),
+      isStopped: () => this.#isStopped(),
     });
     const idleMs = config.get('metadata.max.idle.interval.ms');
-    this.#idle = new IdleRecords(environment.clock, idleMs, () => this.#work.appendIdle());
-    this.#leaveDirectory = directory.onOffline((cause) => this.#goOffline(cause));
+    this.#idleRecords = new IdleRecords(environment.clock, idleMs, () => this.#active.appendNoOp());
+    this.#unwatchDirectory = directory.onOffline((cause) => this.#goOffline(cause));
   }
 
   /**
@@ -163,7 +163,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   static open(
     options: QuorumOptions,
     done: (error: BrokerError | null, driver: QuorumController | null) => void,
-    created: (driver: QuorumController) => void = () => undefined,
+    onCreated: (driver: QuorumController) => void = () => undefined,
   ): void {
     const { environment, directory, config } = options;
     const { clock } = environment;
@@ -176,14 +176,14 @@ export class QuorumController extends RequestChannel implements MetadataSource {
         if (!(cause instanceof DiskError)) throw cause;
         return log.close(() => done(new BrokerError('DISK_FAILED', cause.message, { cause }), null));
       }
-      driver.#opened = (problem) => {
-        if (problem === null) return done(null, driver);
-        return driver.close(() => done(problem, null));
+      driver.#onOpened = (failure) => {
+        if (failure === null) return done(null, driver);
+        return driver.close(() => done(failure, null));
       };
-      created(driver);
+      onCreated(driver);
       return clock.defer(() =>
-        runSteps(clock, driver.#startSteps(), (problem) => {
-          if (problem !== null && !driver.#isOver()) driver.#failed(problem);
+        runSteps(clock, driver.#startSteps(), (failure) => {
+          if (failure !== null && !driver.#isStopped()) driver.#onLoadFailed(failure);
         }),
       );
     });
@@ -220,14 +220,14 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#feed.subscribe(publisher);
   }
 
-  /** Call before `close` during a clean shutdown; see `MetadataSnapshots.writeLast`. */
-  writeLastSnapshot(done: () => void): void {
-    this.#snapshots.writeLast(done);
+  /** Call before `close` during a clean shutdown; see `MetadataSnapshots.writeFinalSnapshot`. */
+  writeFinalSnapshot(done: () => void): void {
+    this.#snapshots.writeFinalSnapshot(done);
   }
 
   /** Makes `handOver` a no-op. Used when the other voters are shutting down too. */
-  forgoHandOver(): void {
-    this.#handsOver = false;
+  disableHandover(): void {
+    this.#isHandoverEnabled = false;
   }
 
   /**
@@ -235,7 +235,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    * notified.
    */
   handOver(done: () => void): void {
-    if (this.#node === null || !this.#handsOver) done();
+    if (this.#node === null || !this.#isHandoverEnabled) done();
     else this.#node.handOver(done);
   }
 
@@ -248,7 +248,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     assert(this.#state !== 'closed', 'the controller is already closed');
     this.#stop('closed', ErrorCode.NOT_CONTROLLER);
     this.#snapshots.close();
-    this.#leaveDirectory();
+    this.#unwatchDirectory();
     this.#log.close((error) => {
       if (error !== null)
         this.#logger.error('Failed to close the metadata log cleanly', {
@@ -266,7 +266,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     const machine = this.#node?.machine ?? null;
     const committed = this.#commits.committedEndOffset;
     assert(this.#controller.nextOffset >= committed, 'committed records must not be rolled back');
-    if (machine === null || this.#isOver()) return;
+    if (machine === null || this.#isStopped()) return;
     machine.checkInvariants();
     assert(
       committed <= Math.max(machine.highWatermark, 0),
@@ -282,18 +282,18 @@ export class QuorumController extends RequestChannel implements MetadataSource {
 
   protected submit<K extends ControllerApiKey>(
     { apiKey, apiVersion, body }: ControllerCall<K>,
-    done: ControllerAnswer<K>,
+    done: ControllerCallback<K>,
   ): void {
     const { clock } = this.#environment;
     if (apiKey === ApiKey.BROKER_HEARTBEAT) {
       const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
-      this.#controller.heartbeatArrived(brokerId, brokerEpoch, clock.monotonicMs());
+      this.#controller.onHeartbeatReceived(brokerId, brokerEpoch, clock.monotonicMs());
     }
-    if (!this.#mayAppend() || this.#commits.isFull || this.#work.isFull) {
+    if (!this.#mayAppend() || this.#commits.isFull || this.#active.isFull) {
       const errorCode = this.#state === 'offline' ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NOT_CONTROLLER;
       return clock.defer(() => done(errorCode, null));
     }
-    return this.#work.serve({ apiKey, apiVersion, body }, done);
+    return this.#active.serve({ apiKey, apiVersion, body }, done);
   }
 
   /**
@@ -302,16 +302,18 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    */
   #mayAppend(): boolean {
     const machine = this.#node?.machine;
-    return this.#controller.isActive && machine?.role === 'leader' && machine.epoch === this.#lead?.epoch;
+    return (
+      this.#controller.isActive && machine?.role === 'leader' && machine.epoch === this.#leadership?.epoch
+    );
   }
 
   /** Called before a batch of this leader is written. An active controller has already replayed it. */
-  #ownBatch(buffer: Buffer, position: BatchPosition): void {
+  #onOwnBatch(buffer: Buffer, position: BatchPosition): void {
     const { endOffset, epoch, timestampMs } = position;
     this.#snapshots.addBytes(buffer.length);
     this.commitLatency.appended(endOffset);
     if (!this.#controller.isActive) return;
-    this.#idle.written(this.#node?.machine.isFollowed === true);
+    this.#idleRecords.onAppend(this.#node?.machine.hasFollowers === true);
     const provenance = { offset: endOffset - 1, epoch, timestampMs };
     this.#commits.addPublication(endOffset, this.#controller.completeBatch(provenance));
   }
@@ -322,7 +324,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.#workScheduled = true;
     this.#environment.clock.defer(() => {
       this.#workScheduled = false;
-      this.#settle();
+      this.#advance();
     });
   }
 
@@ -330,26 +332,27 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    * Replays committed records as a follower, activates the controller on a new leader, or commits and
    * responds as the active controller.
    */
-  #settle(): void {
+  #advance(): void {
     const node = this.#node;
-    if (node === null || this.#isOver()) return;
-    this.#work.armTimer();
+    if (node === null || this.#isStopped()) return;
+    this.#active.armTimer();
     const { machine } = node;
-    const lead = this.#lead;
-    if (lead === null || machine.epoch !== lead.epoch || machine.role !== 'leader') {
-      if (lead === null && !this.#controller.isActive) this.#following.follow(node);
+    const leadership = this.#leadership;
+    if (leadership === null || machine.epoch !== leadership.epoch || machine.role !== 'leader') {
+      if (leadership === null && !this.#controller.isActive) this.#following.follow(node);
       return;
     }
-    this.#work.events.observeVoters(machine.epoch, machine.voters);
+    this.#active.events.observeVoters(machine.epoch, machine.voters);
     if (!this.#controller.isActive) {
-      if (machine.highWatermark > lead.epochStartOffset && !this.#following.isReplaying) this.#claim(lead);
+      if (machine.highWatermark > leadership.epochStartOffset && !this.#following.isReplaying)
+        this.#activate(leadership);
       return;
     }
     const endOffset = node.readableEndOffset;
     if (endOffset > this.#commits.committedEndOffset) this.#commit(endOffset);
-    else this.#commits.answerDue();
-    if (this.#commits.committedEndOffset >= lead.firstEndOffset) this.#reportOpened(null);
-    if (this.#commits.hasDueAnswer) this.#scheduleWork();
+    else this.#commits.completeReady();
+    if (this.#commits.committedEndOffset >= leadership.activationEndOffset) this.#reportOpened(null);
+    if (this.#commits.hasReadyResponse) this.#scheduleWork();
   }
 
   #commit(endOffset: number): void {
@@ -357,11 +360,11 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     this.commitLatency.committed(endOffset);
     this.#controller.release(endOffset - 1);
     this.#commits.commit(endOffset);
-    this.#snapshots.committed();
+    this.#snapshots.onCommit();
   }
 
   #publish(publication: MetadataPublication): void {
-    this.#published = publication;
+    this.#lastPublished = publication;
     this.#feed.publish(publication);
   }
 
@@ -376,66 +379,68 @@ export class QuorumController extends RequestChannel implements MetadataSource {
       snapshots: this.#snapshots,
       state: this.#controller,
       listener: this.#listener(),
-      isOver: () => this.#isOver(),
+      isStopped: () => this.#isStopped(),
     });
     if (joined === null) return;
-    this.#following.loaded = joined.loaded;
-    this.#node = joined.node;
-    joined.node.begin();
+    this.#following.loadedSnapshot = joined.loadedSnapshot;
+    this.#node = joined.raftClient;
+    joined.raftClient.start();
   }
 
   #listener(): RaftClientListener {
     return {
-      onLead: (epoch, epochStartOffset) => {
+      onBecomeLeader: (epoch, epochStartOffset) => {
         this.#state = 'claiming';
-        this.#lead = { epoch, epochStartOffset, firstEndOffset: Infinity };
+        this.#leadership = { epoch, epochStartOffset, activationEndOffset: Infinity };
       },
-      onStopLeading: () => this.#abdicate('resigned', ErrorCode.NOT_CONTROLLER),
+      onResign: () => this.#renounce('resigned', ErrorCode.NOT_CONTROLLER),
       onLeaderChange: () => this.#options.onLeaderChange?.(),
-      onOwnBatch: (buffer, position) => this.#ownBatch(buffer, position),
+      onLeaderAppend: (buffer, position) => this.#onOwnBatch(buffer, position),
       onProgress: () => this.#scheduleWork(),
-      onCannotWrite: (why) => this.#cannotWrite(why),
-      onBroken: (error) => this.#goOffline(error),
+      onWriteFailure: (reason) => this.#onWriteFailed(reason),
+      onFatalError: (error) => this.#goOffline(error),
     };
   }
 
-  #claim(lead: Lead): void {
+  #activate(leadership: Leadership): void {
     this.#following.isReplaying = true;
-    runSteps(this.#environment.clock, this.#claimSteps(lead), (error) => {
+    runSteps(this.#environment.clock, this.#activationSteps(leadership), (error) => {
       this.#following.isReplaying = false;
-      if (this.#isOver()) return;
-      if (this.#lead !== lead) this.#following.forgetUncommitted();
-      else if (error !== null) this.#failed(error);
-      this.#settle();
+      if (this.#isStopped()) return;
+      if (this.#leadership !== leadership) this.#following.rollbackUncommitted();
+      else if (error !== null) this.#onLoadFailed(error);
+      this.#advance();
     });
   }
 
   /** Replays the log and activates the controller. All records of earlier epochs must be committed. */
-  *#claimSteps(lead: Lead): Steps<void> {
+  *#activationSteps(leadership: Leadership): Steps<void> {
     const { disk, compute, clock } = this.#environment;
-    const { epoch, epochStartOffset } = lead;
+    const { epoch, epochStartOffset } = leadership;
     const log = this.#log;
     if (this.#controller.nextOffset === 0) {
-      this.#following.loaded = yield* replaySnapshot(log, this.#snapshots, this.#controller);
+      this.#following.loadedSnapshot = yield* replaySnapshot(log, this.#snapshots, this.#controller);
     }
-    yield* this.#following.catchUpBySnapshot();
-    const count = (sizeBytes: number): void => this.#snapshots.addBytes(sizeBytes);
-    const replayed = yield* replayLog(log, this.#controller, count, epochStartOffset);
-    const before = yield* joinPublications(this.#following.loaded, replayed);
-    const begun = yield* replayLog(log, this.#controller, count);
+    yield* this.#following.catchUpFromSnapshot();
+    const onBytesReplayed = (sizeBytes: number): void => this.#snapshots.addBytes(sizeBytes);
+    const replayed = yield* replayLog(log, this.#controller, onBytesReplayed, epochStartOffset);
+    const previousEpochs = yield* mergePublications(this.#following.loadedSnapshot, replayed);
+    const currentEpoch = yield* replayLog(log, this.#controller, onBytesReplayed);
     const options = { isNew: epochStartOffset === 0, nowMs: clock.wallMs() };
     const bootstrap = yield* openBootstrap(disk, compute, this.#directory.path, options);
-    if (this.#isOver() || this.#lead !== lead) return;
-    this.#following.loaded = null;
-    if (before !== null) this.#commits.addPublication(before.image.provenance.offset + 1, before);
-    if (begun !== null) this.#commits.addPublication(begun.image.provenance.offset + 1, begun);
+    if (this.#isStopped() || this.#leadership !== leadership) return;
+    this.#following.loadedSnapshot = null;
+    if (previousEpochs !== null)
+      this.#commits.addPublication(previousEpochs.image.provenance.offset + 1, previousEpochs);
+    if (currentEpoch !== null)
+      this.#commits.addPublication(currentEpoch.image.provenance.offset + 1, currentEpoch);
     this.#state = 'leading';
     // Activate before the first append, so that a failure of that append finds the state to roll back.
-    const first = this.#controller.activate(clock.monotonicMs(), bootstrap);
-    const fits = this.#work.append(first);
+    const activation = this.#controller.activate(clock.monotonicMs(), bootstrap);
+    const fits = this.#active.append(activation);
     assert(fits, 'the activation records must fit in one batch');
-    lead.firstEndOffset = this.#controller.nextOffset;
-    this.#doubtUnreached();
+    leadership.activationEndOffset = this.#controller.nextOffset;
+    this.#suspectUnreachableBrokers();
     this.#logger.info('Became the active controller', {
       event: 'controller.activated',
       epoch,
@@ -447,41 +452,41 @@ export class QuorumController extends RequestChannel implements MetadataSource {
    * A controller that was unreachable during the election may have been a combined node, so its broker is
    * suspect too.
    */
-  #doubtUnreached(): void {
+  #suspectUnreachableBrokers(): void {
     const transport = this.#options.quorum?.transport;
     const { brokers, controllers } = this.#controller.image.cluster;
     for (const { id, endpoints } of controllers.values()) {
       const broker = brokers.get(id);
       if (broker !== undefined && endpoints.some(({ host, port }) => transport?.isFailing(host, port)))
-        this.brokerLost(id, broker.epoch);
+        this.onBrokerLost(id, broker.epoch);
     }
   }
 
   /** Called when a broker's connection closes. The broker is fenced unless it sends a heartbeat soon. */
-  brokerLost(brokerId: number, brokerEpoch: number): void {
+  onBrokerLost(brokerId: number, brokerEpoch: number): void {
     if (this.#state !== 'leading') return;
-    this.#controller.brokerLost(brokerId, brokerEpoch, this.#environment.clock.monotonicMs());
-    this.#work.armTimer();
+    this.#controller.onBrokerDisconnect(brokerId, brokerEpoch, this.#environment.clock.monotonicMs());
+    this.#active.armTimer();
   }
 
   /** Fails startup if the log cannot be written. Does nothing after startup. */
-  #cannotWrite(why: string): void {
-    if (this.#opened === null) return;
+  #onWriteFailed(reason: string): void {
+    if (this.#onOpened === null) return;
     this.#reportOpened(
-      new BrokerError('DISK_FAILED', `Cannot write the metadata log in ${this.#directory.path}: ${why}`),
+      new BrokerError('DISK_FAILED', `Cannot write the metadata log in ${this.#directory.path}: ${reason}`),
     );
   }
 
   /** Handles a failure to open or replay the log. */
-  #failed(error: unknown): void {
+  #onLoadFailed(error: unknown): void {
     this.metadataErrors++;
     if (error instanceof DiskError) {
       // Running out of disk space or file descriptors is transient. Any other error leaves the disk state
       // unknown.
-      if (!isShortage(error)) return this.#directory.fail(error);
+      if (!isResourceExhausted(error)) return this.#directory.fail(error);
       const node = this.#node;
-      node?.on((nowMs) => node.machine.resign(node.machine.epoch, nowMs));
-      return this.#cannotWrite(error.message);
+      node?.dispatch((nowMs) => node.machine.resign(node.machine.epoch, nowMs));
+      return this.#onWriteFailed(error.message);
     }
     if (!(error instanceof BrokerError)) throw error;
     this.#logger.error('Failed to become the active controller', {
@@ -492,45 +497,46 @@ export class QuorumController extends RequestChannel implements MetadataSource {
   }
 
   #goOffline(cause: Error): void {
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     this.#logger.error('Metadata log failed; taking the controller offline', {
       event: 'controller.offline',
       error: cause,
     });
     this.#stop('offline', ErrorCode.KAFKA_STORAGE_ERROR);
     const error = metadataLogFailure(this.#options, cause);
-    if (this.#opened === null) this.#options.onFailed?.(error);
+    if (this.#onOpened === null) this.#options.onFailed?.(error);
     else this.#reportOpened(error);
   }
 
   #stop(state: 'offline' | 'closed', errorCode: ErrorCode): void {
-    this.#abdicate(state, errorCode);
+    this.#renounce(state, errorCode);
     this.#node?.close();
-    this.#work.stop();
+    this.#active.stop();
   }
 
   /** Ends the leadership: rolls back uncommitted state and fails pending requests with `errorCode`. */
-  #abdicate(state: DriverState, errorCode: ErrorCode): void {
+  #renounce(state: DriverState, errorCode: ErrorCode): void {
     this.#state = state;
-    this.#lead = null;
-    this.#idle.stop();
+    this.#leadership = null;
+    this.#idleRecords.stop();
     // An activation in progress rolls back its own replay when it notices the loss of leadership.
-    if (!this.#following.isReplaying) this.#following.forgetUncommitted();
+    if (!this.#following.isReplaying) this.#following.rollbackUncommitted();
     this.#controller.deactivate();
     this.commitLatency.abandon();
-    const failed = this.#commits.abandon();
+    const callbacks = this.#commits.abandon();
     // Deferred, because a write may have failed synchronously while one of these requests was being
     // submitted.
-    if (failed.length > 0) this.#environment.clock.defer(() => failed.forEach((done) => done(errorCode)));
+    if (callbacks.length > 0)
+      this.#environment.clock.defer(() => callbacks.forEach((done) => done(errorCode)));
   }
 
-  #isOver(): boolean {
+  #isStopped(): boolean {
     return this.#state === 'offline' || this.#state === 'closed';
   }
 
   #reportOpened(error: BrokerError | null): void {
-    const opened = this.#opened;
-    this.#opened = null;
-    opened?.(error);
+    const onOpened = this.#onOpened;
+    this.#onOpened = null;
+    onOpened?.(error);
   }
 }

@@ -12,17 +12,23 @@ import { PortableCompute } from '../io/node/portable/compute.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import { openLogDirectories } from '../log/open-directories.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
-import type { RequestToSend, ServedApiKey } from '../raft/raft-api.ts';
-import { endpointsOf, overTheWire, VERSIONS_ANSWER, versionOf, voterOf } from '../../sim/raft/fixtures.ts';
+import type { OutboundRequest, ServedApiKey } from '../raft/raft-api.ts';
+import {
+  endpointsOf,
+  roundTrip,
+  API_VERSIONS_RESPONSE,
+  versionOf,
+  voterOf,
+} from '../../sim/raft/fixtures.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { QuorumController } from './quorum-controller.ts';
-import type { PeerAnswer, PeerRequest, RaftReply } from '../quorum/raft-transport.ts';
+import type { PeerResponseCallback, PeerRequest, RaftSendResult } from '../quorum/raft-transport.ts';
 import { contentOf } from './controller-machine.test.ts';
 
 const compute = new PortableCompute();
 /** The client identity used for all requests. */
-export const ANYONE = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' };
-const UNREACHED: RaftReply = { body: null, errorCode: ErrorCode.NETWORK_EXCEPTION };
+export const ANONYMOUS = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' };
+const UNREACHABLE: RaftSendResult = { body: null, errorCode: ErrorCode.NETWORK_EXCEPTION };
 
 export interface Member {
   readonly disk: VirtualDisk;
@@ -34,21 +40,21 @@ export interface Member {
   image: MetadataImage | null;
   /** The first image published since the member last started. */
   firstImage: MetadataImage | null;
-  handle: ((request: PeerRequest, done: PeerAnswer) => void) | null;
+  handle: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
 }
 
 /** Simulates a busy event loop: deferred callbacks run late, but in order. */
 class BusyClock extends HostClock {
-  readonly #turnMs: () => number;
+  readonly #delayMs: () => number;
   #lastMs = 0;
 
-  constructor(clock: VirtualClock, turnMs: () => number) {
+  constructor(clock: VirtualClock, delayMs: () => number) {
     super(clock, 0);
-    this.#turnMs = turnMs;
+    this.#delayMs = delayMs;
   }
 
   override defer(callback: () => void): void {
-    this.#lastMs = Math.max(this.#lastMs, this.monotonicMs() + this.#turnMs());
+    this.#lastMs = Math.max(this.#lastMs, this.monotonicMs() + this.#delayMs());
     this.schedule(this.#lastMs, callback);
   }
 }
@@ -57,12 +63,12 @@ class BusyClock extends HostClock {
  * A quorum of `QuorumController`s on virtual disks. Messages between them pass through the real wire
  * encoding.
  */
-export class QuorumOfDrivers {
+export class QuorumHarness {
   readonly clock = new VirtualClock();
   readonly members = new Map<number, Member>();
-  readonly cut = new Set<number>();
+  readonly isolated = new Set<number>();
   /** Event loop delay by member id, in ms. */
-  readonly busyMs = new Map<number, number>();
+  readonly loopDelayMs = new Map<number, number>();
   readonly #random: Random;
   readonly #voters: number;
   readonly #configs: Record<string, string>;
@@ -95,7 +101,7 @@ export class QuorumOfDrivers {
     if (member.isUp) return;
     member.isUp = true;
     member.firstImage = null;
-    member.host = new BusyClock(this.clock, () => this.busyMs.get(id) ?? 0);
+    member.host = new BusyClock(this.clock, () => this.loopDelayMs.get(id) ?? 0);
     const { host, disk } = member;
     const environment = { clock: host, disk, compute, logger: nullLogger, random: this.#random.fork() };
     const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
@@ -106,8 +112,9 @@ export class QuorumOfDrivers {
     }));
     const quorum = {
       transport: {
-        send: (request: RequestToSend, done: (reply: RaftReply) => void) => this.#send(id, request, done),
-        serve: (handle: (request: PeerRequest, done: PeerAnswer) => void) => {
+        send: (request: OutboundRequest, done: (reply: RaftSendResult) => void) =>
+          this.#send(id, request, done),
+        serve: (handle: (request: PeerRequest, done: PeerResponseCallback) => void) => {
           member.handle = handle;
         },
         isFailing: () => false,
@@ -122,8 +129,8 @@ export class QuorumOfDrivers {
     openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
       if (directory === undefined) throw error ?? new Error('failed to open the log directory');
       member.directory = directory;
-      QuorumController.open({ environment, config, directory, quorum }, (problem, driver) => {
-        if (driver === null) throw problem ?? new Error('failed to open the controller');
+      QuorumController.open({ environment, config, directory, quorum }, (failure, driver) => {
+        if (driver === null) throw failure ?? new Error('failed to open the controller');
         member.driver = driver;
         driver.subscribe({
           onMetadata: (_delta, image) => {
@@ -173,23 +180,23 @@ export class QuorumOfDrivers {
   }
 
   /** Registers and unfences broker 1, so that topics can be created. */
-  join(): void {
+  joinBroker(): void {
     if (this.#brokerEpoch < 0) {
       this.#brokerEpoch =
         this.call(ApiKey.BROKER_REGISTRATION, 4, registration(1, { incarnation: 1 }))?.brokerEpoch ?? -1;
     }
     const currentMetadataOffset = this.leader?.committedEndOffset ?? 0;
-    const beat = { brokerId: 1, brokerEpoch: this.#brokerEpoch, currentMetadataOffset };
+    const heartbeat = { brokerId: 1, brokerEpoch: this.#brokerEpoch, currentMetadataOffset };
     this.call(ApiKey.BROKER_HEARTBEAT, 1, {
-      ...beat,
+      ...heartbeat,
       wantFence: false,
       wantShutDown: false,
       offlineLogDirs: [],
     });
   }
 
-  makeTopic(name: string, numPartitions = 3): void {
-    this.join();
+  createTopic(name: string, numPartitions = 3): void {
+    this.joinBroker();
     this.call(ApiKey.CREATE_TOPICS, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
   }
 
@@ -201,15 +208,15 @@ export class QuorumOfDrivers {
   ): ControllerApis[K]['response'] | null {
     let errorCode: ErrorCode | null = ErrorCode.NOT_CONTROLLER;
     let response: ControllerApis[K]['response'] | null = null;
-    const ask = (): void => {
+    const send = (): void => {
       errorCode = null;
-      this.leader?.forward(apiKey, version, body, ANYONE, (code, answer) => {
+      this.leader?.forward(apiKey, version, body, ANONYMOUS, (code, responseBody) => {
         errorCode = code;
-        response = answer;
+        response = responseBody;
       });
     };
     const isDone = this.clock.runUntilTrue(() => {
-      if (errorCode === ErrorCode.NOT_CONTROLLER && this.leader !== null) ask();
+      if (errorCode === ErrorCode.NOT_CONTROLLER && this.leader !== null) send();
       return errorCode === ErrorCode.NONE;
     }, 60_000);
     assert.ok(isDone, `the request ended with error code ${String(errorCode)}`);
@@ -218,7 +225,7 @@ export class QuorumOfDrivers {
 
   /** Runs until all members have published the same image. */
   converge(): void {
-    const isEqual = (): boolean => {
+    const hasConverged = (): boolean => {
       const { leader } = this;
       if (leader === null) return false;
       const drivers = [...this.members.values()].flatMap(({ driver }) => driver ?? []);
@@ -227,7 +234,7 @@ export class QuorumOfDrivers {
         drivers.every(({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1)
       );
     };
-    assert.ok(this.clock.runUntilTrue(isEqual, 60_000), 'the members did not converge');
+    assert.ok(this.clock.runUntilTrue(hasConverged, 60_000), 'the members did not converge');
     const [first, ...others] = [...this.members.values()].map(({ image }) =>
       contentOf(image as MetadataImage),
     );
@@ -235,32 +242,37 @@ export class QuorumOfDrivers {
     for (const { driver } of this.members.values()) driver?.checkInvariants();
   }
 
-  #send(from: number, request: RequestToSend, done: (reply: RaftReply) => void): void {
+  #send(from: number, request: OutboundRequest, done: (reply: RaftSendResult) => void): void {
     const to = Number(request.destination.host.slice('node'.length));
     const sender = this.members.get(from) as Member;
     const { handle } = sender;
-    const later = (act: () => void): void => {
-      this.clock.schedule(this.clock.monotonicMs() + this.#random.below(5), act);
+    const afterNetworkDelay = (callback: () => void): void => {
+      this.clock.schedule(this.clock.monotonicMs() + this.#random.below(5), callback);
     };
-    const reply = (answer: RaftReply): void =>
-      later(() => {
-        if (sender.handle === handle) done(answer);
+    const reply = (raftReply: RaftSendResult): void =>
+      afterNetworkDelay(() => {
+        if (sender.handle === handle) done(raftReply);
       });
-    later(() => {
+    afterNetworkDelay(() => {
       const target = this.members.get(to);
-      if (target === undefined || target.handle === null || this.cut.has(from) || this.cut.has(to)) {
-        return reply(UNREACHED);
+      if (
+        target === undefined ||
+        target.handle === null ||
+        this.isolated.has(from) ||
+        this.isolated.has(to)
+      ) {
+        return reply(UNREACHABLE);
       }
-      if (request.apiKey === ApiKey.API_VERSIONS) return reply({ body: VERSIONS_ANSWER });
+      if (request.apiKey === ApiKey.API_VERSIONS) return reply({ body: API_VERSIONS_RESPONSE });
       const apiKey: ServedApiKey = request.apiKey;
       const peer = {
         apiKey,
         apiVersion: versionOf(apiKey),
-        body: overTheWire(apiKey, 'request', request.body),
+        body: roundTrip(apiKey, 'request', request.body),
       };
       return target.handle(peer, (body) => {
-        if (body === null || this.cut.has(from) || this.cut.has(to)) return reply(UNREACHED);
-        return reply({ body: overTheWire(apiKey, 'response', body) });
+        if (body === null || this.isolated.has(from) || this.isolated.has(to)) return reply(UNREACHABLE);
+        return reply({ body: roundTrip(apiKey, 'response', body) });
       });
     });
   }

@@ -7,25 +7,25 @@ import { createTopics } from '../controller/controller-harness.test.ts';
 import type { RaftApis } from '../raft/raft-api.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { QuorumController } from './quorum-controller.ts';
-import { ANYONE, type Member, QuorumOfDrivers } from './quorum-harness.test.ts';
+import { ANONYMOUS, type Member, QuorumHarness } from './quorum-harness.test.ts';
 
 test('three controllers elect a leader, and its changes reach every member, including an observer', () => {
-  const quorum = new QuorumOfDrivers(1, 4, 3);
-  for (let i = 0; i < 5; i++) quorum.makeTopic(`t${i}`);
+  const quorum = new QuorumHarness(1, 4, 3);
+  for (let i = 0; i < 5; i++) quorum.createTopic(`t${i}`);
   quorum.converge();
   assert.equal(quorum.members.get(4)?.image?.topics.size, 5);
 });
 
 test('the quorum survives the loss of its leader, and the old leader discards its uncommitted records', () => {
   for (let seed = 1; seed <= rounds(6); seed++) {
-    const quorum = new QuorumOfDrivers(seed, 3);
-    quorum.makeTopic('kept');
-    const former = quorum.leaderId();
+    const quorum = new QuorumHarness(seed, 3);
+    quorum.createTopic('kept');
+    const oldLeaderId = quorum.leaderId();
     const { epoch } = quorum.leader as QuorumController;
-    quorum.cut.add(former);
+    quorum.isolated.add(oldLeaderId);
     let errorCode: ErrorCode | null = null;
     const lost = createTopics([{ name: 'lost', numPartitions: 1, replicationFactor: 1 }]);
-    quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, lost, ANYONE, (code) => {
+    quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, lost, ANONYMOUS, (code) => {
       errorCode = code;
     });
     assert.ok(quorum.clock.runUntilTrue(() => errorCode !== null, 60_000));
@@ -34,47 +34,49 @@ test('the quorum survives the loss of its leader, and the old leader discards it
       quorum.clock.runUntilTrue(() => quorum.leader !== null && quorum.leader.epoch > epoch, 60_000),
       'the remaining voters must elect a leader',
     );
-    quorum.makeTopic('new');
-    quorum.cut.clear();
+    quorum.createTopic('new');
+    quorum.isolated.clear();
     quorum.converge();
-    const names = [...(quorum.members.get(former)?.image?.topics.all() ?? [])].map(({ name }) => name).sort();
+    const names = [...(quorum.members.get(oldLeaderId)?.image?.topics.all() ?? [])]
+      .map(({ name }) => name)
+      .sort();
     assert.deepEqual(names, ['kept', 'new']);
   }
 });
 
 test('a member catches up from a snapshot after a power failure', () => {
-  const quorum = new QuorumOfDrivers(3, 3, 3, {
+  const quorum = new QuorumHarness(3, 3, 3, {
     'metadata.log.max.record.bytes.between.snapshots': '3000',
     'internal.metadata.log.segment.bytes': '4000',
     'metadata.max.retention.bytes': '4000',
   });
-  quorum.join();
-  const gone = [1, 2, 3].find((id) => id !== quorum.leaderId()) ?? 1;
-  quorum.crash(gone);
-  for (let i = 0; i < 60; i++) quorum.makeTopic(`topic-${i}`);
+  quorum.joinBroker();
+  const crashedId = [1, 2, 3].find((id) => id !== quorum.leaderId()) ?? 1;
+  quorum.crash(crashedId);
+  for (let i = 0; i < 60; i++) quorum.createTopic(`topic-${i}`);
   quorum.clock.runFor(120_000);
-  quorum.start(gone);
+  quorum.start(crashedId);
   quorum.converge();
-  assert.equal(quorum.members.get(gone)?.image?.topics.size, 60);
-  const { disk, directory } = quorum.members.get(gone) as Member;
+  assert.equal(quorum.members.get(crashedId)?.image?.topics.size, 60);
+  const { disk, directory } = quorum.members.get(crashedId) as Member;
   const files = [...disk.list(`${directory?.path}/__cluster_metadata-0`)].map(({ name }) => name);
   assert.ok(!files.includes('00000000000000000000.log'), 'the log must restart after the fetched snapshot');
 });
 
 test('DescribeQuorum reports the progress of voters and observers, and drops inactive observers', () => {
-  const quorum = new QuorumOfDrivers(5, 4, 3);
-  for (let i = 0; i < 3; i++) quorum.makeTopic(`t${i}`);
+  const quorum = new QuorumHarness(5, 4, 3);
+  for (let i = 0; i < 3; i++) quorum.createTopic(`t${i}`);
   quorum.converge();
   quorum.clock.runFor(1_000);
   const describe = () => {
     const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
-    let told: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null = null;
-    quorum.leader?.quorum.ask(ApiKey.DESCRIBE_QUORUM, 2, request, (_code, answer) => {
-      told = answer;
+    let response: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null = null;
+    quorum.leader?.quorum.send(ApiKey.DESCRIBE_QUORUM, 2, request, (_code, body) => {
+      response = body;
     });
-    assert.ok(quorum.clock.runUntilTrue(() => told !== null, 1_000));
-    const partition = (told as RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null)?.topics?.[0]
-      ?.partitions[0];
+    assert.ok(quorum.clock.runUntilTrue(() => response !== null, 1_000));
+    const partition = (response as RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'] | null)
+      ?.topics?.[0]?.partitions[0];
     assert.ok(partition !== undefined);
     return partition;
   };
@@ -87,22 +89,22 @@ test('DescribeQuorum reports the progress of voters and observers, and drops ina
     caughtUp.currentVoters.find(({ replicaId }) => replicaId === caughtUp.leaderId)?.logEndOffset,
   );
   assert.notEqual(observer?.replicaDirectoryId, ZERO_UUID, 'an observer must report its directory id');
-  const seenMs = observer?.lastCaughtUpTimestamp ?? 0;
-  assert.ok(seenMs > 0 && Math.abs(seenMs - quorum.clock.wallMs()) < 4_000);
+  const caughtUpMs = observer?.lastCaughtUpTimestamp ?? 0;
+  assert.ok(caughtUpMs > 0 && Math.abs(caughtUpMs - quorum.clock.wallMs()) < 4_000);
 
-  quorum.cut.add(4);
+  quorum.isolated.add(4);
   quorum.clock.runFor(5_000);
-  quorum.makeTopic('later');
-  const behind = describe();
-  const [late] = behind.observers;
-  assert.ok((late?.logEndOffset ?? 0) < behind.highWatermark, 'the isolated observer must lag');
+  quorum.createTopic('later');
+  const lagging = describe();
+  const [laggard] = lagging.observers;
+  assert.ok((laggard?.logEndOffset ?? 0) < lagging.highWatermark, 'the isolated observer must lag');
   assert.ok(
-    (late?.lastCaughtUpTimestamp ?? 0) < quorum.clock.wallMs() - 4_000,
+    (laggard?.lastCaughtUpTimestamp ?? 0) < quorum.clock.wallMs() - 4_000,
     'its last caught-up time must be stale',
   );
   quorum.clock.runFor(400_000);
   assert.deepEqual(describe().observers, []);
-  quorum.cut.clear();
+  quorum.isolated.clear();
   quorum.converge();
   quorum.clock.runFor(5_000);
   assert.deepEqual(
@@ -112,8 +114,8 @@ test('DescribeQuorum reports the progress of voters and observers, and drops ina
 });
 
 test('an idle leader appends periodic no-op records only if it has followers', () => {
-  const quorum = new QuorumOfDrivers(2, 3);
-  quorum.makeTopic('quiet');
+  const quorum = new QuorumHarness(2, 3);
+  quorum.createTopic('quiet');
   quorum.converge();
   const image = quorum.leader?.image;
   const before = quorum.leader?.committedEndOffset ?? 0;
@@ -124,57 +126,57 @@ test('an idle leader appends periodic no-op records only if it has followers', (
   }
   assert.equal(quorum.leader?.image.topics, image?.topics);
 
-  const alone = new QuorumOfDrivers(2, 1);
-  alone.makeTopic('quiet');
-  const { committedEndOffset } = alone.leader as QuorumController;
-  alone.clock.runFor(5_000);
-  assert.equal(alone.leader?.committedEndOffset, committedEndOffset);
+  const single = new QuorumHarness(2, 1);
+  single.createTopic('quiet');
+  const { committedEndOffset } = single.leader as QuorumController;
+  single.clock.runFor(5_000);
+  assert.equal(single.leader?.committedEndOffset, committedEndOffset);
 });
 
 test('a member that fetches a snapshot while replaying its own log continues from the snapshot', () => {
-  const quorum = new QuorumOfDrivers(8, 3, 3, {
+  const quorum = new QuorumHarness(8, 3, 3, {
     'metadata.log.max.record.bytes.between.snapshots': '120000',
     'internal.metadata.log.segment.bytes': '20000',
     'metadata.max.retention.bytes': '20000',
   });
-  quorum.makeTopic('first');
-  const late = [1, 2, 3].find((id) => id !== quorum.leaderId()) ?? 1;
-  quorum.busyMs.set(late, 300);
-  for (let i = 0; i < 8; i++) quorum.makeTopic(`early-${i}`, 2_500);
+  quorum.createTopic('first');
+  const laggard = [1, 2, 3].find((id) => id !== quorum.leaderId()) ?? 1;
+  quorum.loopDelayMs.set(laggard, 300);
+  for (let i = 0; i < 8; i++) quorum.createTopic(`early-${i}`, 2_500);
   quorum.clock.runFor(1_200);
-  quorum.cut.add(late);
-  for (let i = 0; i < 3; i++) quorum.makeTopic(`late-${i}`, 2_500);
-  quorum.cut.clear();
+  quorum.isolated.add(laggard);
+  for (let i = 0; i < 3; i++) quorum.createTopic(`late-${i}`, 2_500);
+  quorum.isolated.clear();
   for (let i = 0; i < 8; i++) {
-    quorum.join();
+    quorum.joinBroker();
     quorum.clock.runFor(2_000);
   }
-  quorum.busyMs.clear();
+  quorum.loopDelayMs.clear();
   quorum.converge();
-  assert.equal(quorum.members.get(late)?.image?.topics.size, 12);
+  assert.equal(quorum.members.get(laggard)?.image?.topics.size, 12);
 });
 
 test('a leader that shuts down hands over leadership well within the election timeout', () => {
   for (let seed = 1; seed <= rounds(5); seed++) {
-    const quorum = new QuorumOfDrivers(seed, 3);
-    quorum.makeTopic('kept');
+    const quorum = new QuorumHarness(seed, 3);
+    quorum.createTopic('kept');
     quorum.converge();
-    const former = quorum.leaderId();
+    const oldLeaderId = quorum.leaderId();
     const { epoch } = quorum.leader as QuorumController;
     const startedMs = quorum.clock.monotonicMs();
-    assert.ok(quorum.stop(former) < 500, 'shutdown must wait only until the other voters are notified');
+    assert.ok(quorum.stop(oldLeaderId) < 500, 'shutdown must wait only until the other voters are notified');
     assert.ok(quorum.clock.runUntilTrue(() => (quorum.leader?.epoch ?? 0) > epoch, 60_000));
-    const tookMs = quorum.clock.monotonicMs() - startedMs;
-    assert.ok(tookMs < 1_000, `electing a new leader took ${tookMs} ms`);
-    quorum.start(former);
-    quorum.makeTopic('new');
+    const elapsedMs = quorum.clock.monotonicMs() - startedMs;
+    assert.ok(elapsedMs < 1_000, `electing a new leader took ${elapsedMs} ms`);
+    quorum.start(oldLeaderId);
+    quorum.createTopic('new');
     quorum.converge();
   }
 });
 
 test('a leader shuts down even if the other voters are unreachable', () => {
-  const quorum = new QuorumOfDrivers(3, 3);
-  quorum.makeTopic('kept');
+  const quorum = new QuorumHarness(3, 3);
+  quorum.createTopic('kept');
   const leader = quorum.leaderId();
   for (const id of quorum.members.keys()) if (id !== leader) quorum.crash(id);
   assert.ok(quorum.stop(leader) <= 2_100);
@@ -182,14 +184,14 @@ test('a leader shuts down even if the other voters are unreachable', () => {
 
 test("a restarted member's first image includes everything that the quorum had committed", () => {
   for (const configs of [{}, { 'metadata.log.max.record.bytes.between.snapshots': '3000' }]) {
-    const quorum = new QuorumOfDrivers(4, 4, 3, configs);
-    for (let i = 0; i < 20; i++) quorum.makeTopic(`early-${i}`);
+    const quorum = new QuorumHarness(4, 4, 3, configs);
+    for (let i = 0; i < 20; i++) quorum.createTopic(`early-${i}`);
     quorum.converge();
     const leader = quorum.leaderId();
     const follower = leader === 1 ? 2 : 1;
     quorum.crash(follower);
     quorum.crash(4);
-    for (let i = 0; i < 20; i++) quorum.makeTopic(`late-${i}`);
+    for (let i = 0; i < 20; i++) quorum.createTopic(`late-${i}`);
     for (const id of [follower, 4]) quorum.start(id);
     quorum.converge();
     for (const id of [follower, 4]) assert.equal(quorum.members.get(id)?.firstImage?.topics.size, 40);
@@ -198,15 +200,15 @@ test("a restarted member's first image includes everything that the quorum had c
 
 test('after a transient read error, a node resumes from its last published image', () => {
   for (let seed = 1; seed <= rounds(4); seed++) {
-    const quorum = new QuorumOfDrivers(seed, 4, 3);
-    quorum.makeTopic('first');
+    const quorum = new QuorumHarness(seed, 4, 3);
+    quorum.createTopic('first');
     quorum.converge();
-    quorum.cut.add(4);
+    quorum.isolated.add(4);
     // Write more than fits in a single read.
-    for (let i = 0; i < 20; i++) quorum.makeTopic(`large-${i}`, 500);
+    for (let i = 0; i < 20; i++) quorum.createTopic(`large-${i}`, 500);
     const { disk } = quorum.members.get(4) as Member;
     disk.faults.add({ operation: 'read', code: 'EMFILE', probability: 0.5, times: 3 });
-    quorum.cut.clear();
+    quorum.isolated.clear();
     quorum.converge();
     assert.equal(quorum.members.get(4)?.image?.topics.size, 21);
   }

@@ -13,8 +13,8 @@ import { FetchRequest, FetchResponse } from '../protocol/messages/fetch.ts';
 import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '../protocol/messages/update-raft-voter.ts';
 import { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
-import { parseVersions, spokenVersions } from '../protocol/versions.ts';
-import type { PeerAnswer, PeerRequest } from '../quorum/raft-transport.ts';
+import { parseVersions, stableVersions } from '../protocol/versions.ts';
+import type { PeerResponseCallback, PeerRequest } from '../quorum/raft-transport.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
 import { type ApiHandler, api } from '../server/dispatch.ts';
 
@@ -28,7 +28,7 @@ const APIS: readonly (readonly [PeerRequest['apiKey'], MessageSpec, MessageSpec]
 ];
 
 /** Valid as a response of every API in `APIS`. */
-const REFUSAL = {
+const UNAUTHORIZED_RESPONSE = {
   throttleTimeMs: 0,
   errorCode: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
   responses: [],
@@ -37,7 +37,7 @@ const REFUSAL = {
 
 /** Receives the requests of other quorum members; see `NetworkTransport.receive`. */
 export interface RaftReceiver {
-  receive(request: PeerRequest, done: PeerAnswer): boolean;
+  receive(request: PeerRequest, done: PeerResponseCallback): boolean;
 }
 
 /**
@@ -47,10 +47,10 @@ export interface RaftReceiver {
 export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHandler[] {
   return APIS.map(([apiKey, request, response]) => {
     const { versions } = response.fields()['nodeEndpoints'] ?? {};
-    const firstWithEndpoints = versions === undefined ? 0 : parseVersions(versions).low;
+    const minVersionWithEndpoints = versions === undefined ? 0 : parseVersions(versions).low;
     return api({
       apiKey,
-      ...spokenVersions(request),
+      ...stableVersions(request),
       request,
       response,
       handle(context, body) {
@@ -60,16 +60,16 @@ export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHan
           ResourceType.CLUSTER,
           CLUSTER_RESOURCE,
         );
-        if (!isAllowed) return context.respond(REFUSAL);
+        if (!isAllowed) return context.respond(UNAUTHORIZED_RESPONSE);
         const { apiVersion } = context;
-        const asked = { apiKey, apiVersion, body: body as PeerRequest['body'] };
-        const isServed = receiver.receive(asked, (answer) => {
+        const peerRequest = { apiKey, apiVersion, body: body as PeerRequest['body'] };
+        const isAccepted = receiver.receive(peerRequest, (peerResponse) => {
           if (context.cancelled) return;
-          if (answer === null) context.closeConnection();
-          else if (apiVersion >= firstWithEndpoints) context.guard(() => context.respond(answer));
-          else context.guard(() => context.respond({ ...answer, nodeEndpoints: [] }));
+          if (peerResponse === null) context.closeConnection();
+          else if (apiVersion >= minVersionWithEndpoints) context.guard(() => context.respond(peerResponse));
+          else context.guard(() => context.respond({ ...peerResponse, nodeEndpoints: [] }));
         });
-        return isServed ? undefined : context.closeConnection();
+        return isAccepted ? undefined : context.closeConnection();
       },
     });
   });

@@ -21,22 +21,22 @@ export class SerialQueue {
   }
 
   /** Runs `task` after all earlier tasks. An exception from a task is a bug and is rethrown. */
-  add(work: () => Steps<void>): void {
-    this.#waiting.push(work);
-    this.#goOn();
+  add(task: () => Steps<void>): void {
+    this.#waiting.push(task);
+    this.#drain();
   }
 
-  #goOn(): void {
+  #drain(): void {
     // A task that completes synchronously continues this loop instead of recursing.
     while (!this.#isBusy) {
-      const work = this.#waiting.shift();
-      if (work === undefined) return;
+      const task = this.#waiting.shift();
+      if (task === undefined) return;
       this.#isBusy = true;
       let isInline = true;
-      runSteps(this.#clock, work(), (error) => {
+      runSteps(this.#clock, task(), (error) => {
         this.#isBusy = false;
         if (error !== null) throw error;
-        if (!isInline) this.#goOn();
+        if (!isInline) this.#drain();
       });
       isInline = false;
     }

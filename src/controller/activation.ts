@@ -19,7 +19,7 @@ export function bootstrapRecords(): MetadataRecord[] {
  * records are wrapped in one, so that a partially written bootstrap is treated as an empty log. With ELR
  * enabled, a cluster-level `min.insync.replicas` is added so that all nodes use the same value.
  */
-export function firstRecords(
+export function initialClusterRecords(
   bootstrap: readonly MetadataRecord[],
   staticMinInsyncReplicas: number,
 ): MetadataRecord[] {

@@ -8,7 +8,12 @@ import {
 } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import type { ApiKey } from '../protocol/api-keys.ts';
-import { type ControllerContext, isActive, mayLeadOf, topicRules } from './controller-context.ts';
+import {
+  type ControllerContext,
+  isActive,
+  acceptableLeaderPredicate,
+  topicRules,
+} from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 import { changePartition } from './partition-change.ts';
@@ -32,20 +37,20 @@ export function alterPartition(
     };
   }
   const records: MetadataRecord[] = [];
-  const answers = request.topics.map(({ topicId, partitions }) => {
+  const topicResponses = request.topics.map(({ topicId, partitions }) => {
     const topic = topics.byId(topicId);
     return {
       topicId,
       partitions: partitions.map((proposal) => {
-        if (topic === undefined) return refused(proposal, ErrorCode.UNKNOWN_TOPIC_ID);
-        return alterOne(context, request.brokerId, topic, proposal, apiVersion, records);
+        if (topic === undefined) return errorResponse(proposal, ErrorCode.UNKNOWN_TOPIC_ID);
+        return alterSinglePartition(context, request.brokerId, topic, proposal, apiVersion, records);
       }),
     };
   });
-  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: answers } };
+  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, topics: topicResponses } };
 }
 
-function alterOne(
+function alterSinglePartition(
   context: ControllerContext,
   brokerId: number,
   topic: TopicImage,
@@ -54,13 +59,13 @@ function alterOne(
   records: MetadataRecord[],
 ): PartitionResponse {
   const partition = topic.partition(proposal.partitionIndex);
-  if (partition === undefined) return refused(proposal, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  if (partition === undefined) return errorResponse(proposal, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const isr = apiVersion >= 3 ? proposal.newIsrWithEpochs.map((state) => state.brokerId) : proposal.newIsr;
   const errorCode =
-    epochProblem(brokerId, partition, proposal) ??
-    isrProblem(brokerId, partition, proposal, isr) ??
-    eligibilityProblem(context, proposal, isr, apiVersion);
-  if (errorCode !== null) return refused(proposal, errorCode);
+    validateEpochs(brokerId, partition, proposal) ??
+    validateIsr(brokerId, partition, proposal, isr) ??
+    validateEligibility(context, proposal, isr, apiVersion);
+  if (errorCode !== null) return errorResponse(proposal, errorCode);
 
   const record = changePartition(
     topic.id,
@@ -69,13 +74,13 @@ function alterOne(
     { isr, leaderRecoveryState: proposal.leaderRecoveryState },
     {
       ...topicRules(context, topic.name),
-      mayLead: mayLeadOf(context, partition),
+      isAcceptableLeader: acceptableLeaderPredicate(context, partition),
     },
   );
   // A no-op proposal succeeds without bumping the epochs.
   const after = record === null ? partition : mergePartition(partition, record.value);
   if (record !== null) records.push(record);
-  if (after.leader !== partition.leader) return refused(proposal, ErrorCode.NEW_LEADER_ELECTED);
+  if (after.leader !== partition.leader) return errorResponse(proposal, ErrorCode.NEW_LEADER_ELECTED);
   return {
     partitionIndex: proposal.partitionIndex,
     errorCode: ErrorCode.NONE,
@@ -87,7 +92,7 @@ function alterOne(
   };
 }
 
-function epochProblem(
+function validateEpochs(
   brokerId: number,
   partition: PartitionRegistration,
   proposal: PartitionRequest,
@@ -102,16 +107,16 @@ function epochProblem(
   return null;
 }
 
-function isrProblem(
+function validateIsr(
   brokerId: number,
   partition: PartitionRegistration,
   proposal: PartitionRequest,
   isr: readonly number[],
 ): ErrorCode | null {
-  const areReplicas = isr.every(
+  const areDistinctReplicas = isr.every(
     (replica, i) => partition.replicas.includes(replica) && isr.indexOf(replica) === i,
   );
-  if (isr.length === 0 || !areReplicas || !isr.includes(brokerId)) return ErrorCode.INVALID_REQUEST;
+  if (isr.length === 0 || !areDistinctReplicas || !isr.includes(brokerId)) return ErrorCode.INVALID_REQUEST;
   const state = proposal.leaderRecoveryState;
   if (state !== RECOVERED && state !== RECOVERING) return ErrorCode.INVALID_REQUEST;
   if (state === RECOVERING && (isr.length > 1 || partition.leaderRecoveryState === RECOVERED)) {
@@ -124,7 +129,7 @@ function isrProblem(
  * A replica cannot be in the ISR if it is fenced or shutting down, or if the leader has a stale broker epoch
  * for it.
  */
-function eligibilityProblem(
+function validateEligibility(
   context: ControllerContext,
   proposal: PartitionRequest,
   isr: readonly number[],
@@ -132,14 +137,14 @@ function eligibilityProblem(
 ): ErrorCode | null {
   const { cluster } = context.state.image;
   for (const [i, replica] of isr.entries()) {
-    const seenEpoch = apiVersion >= 3 ? (proposal.newIsrWithEpochs[i]?.brokerEpoch ?? -1) : -1;
-    const isStale = seenEpoch !== -1 && seenEpoch !== cluster.broker(replica)?.epoch;
+    const proposedEpoch = apiVersion >= 3 ? (proposal.newIsrWithEpochs[i]?.brokerEpoch ?? -1) : -1;
+    const isStale = proposedEpoch !== -1 && proposedEpoch !== cluster.broker(replica)?.epoch;
     if (!isActive(context, replica) || isStale) return ErrorCode.INELIGIBLE_REPLICA;
   }
   return null;
 }
 
-function refused(proposal: PartitionRequest, errorCode: ErrorCode): PartitionResponse {
+function errorResponse(proposal: PartitionRequest, errorCode: ErrorCode): PartitionResponse {
   return {
     partitionIndex: proposal.partitionIndex,
     errorCode,

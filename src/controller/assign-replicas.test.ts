@@ -8,8 +8,8 @@ const DIRS = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
 /** Broker 1 has two log directories and broker 2 has one. Both host a two-partition topic. */
 function cluster(): ControllerHarness {
   const harness = new ControllerHarness();
-  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: DIRS }));
-  harness.beat(1);
+  harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: DIRS }));
+  harness.heartbeat(1);
   harness.startBroker(2);
   harness.createTopic('a', [
     [1, 2],
@@ -26,7 +26,7 @@ function assign(harness: ControllerHarness, id: string, partitions: number[], ch
     { topicId, partitions: partitions.map((partitionIndex) => ({ partitionIndex })), ...change },
   ];
   const brokerEpoch = image.cluster.broker(1)?.epoch as number;
-  const { response } = harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, {
+  const { response } = harness.send(ApiKey.ASSIGN_REPLICAS_TO_DIRS, {
     brokerId: 1,
     brokerEpoch,
     directories: [{ id, topics }],
@@ -50,7 +50,7 @@ test('assignments for an unknown topic, partition, replica or broker epoch are r
   const topicId = harness.controller.image.topics.byName('b')?.id as string;
   assert.deepEqual(assign(harness, DIRS[0] as string, [0], { topicId }), [6]);
   const code = (brokerId: number, brokerEpoch: number) =>
-    harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId, brokerEpoch, directories: [] }).response
+    harness.send(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId, brokerEpoch, directories: [] }).response
       .errorCode;
   assert.equal(code(1, 3), 77);
   assert.equal(code(9, 3), 77);
@@ -60,7 +60,7 @@ test('a replica assigned to a failed directory loses leadership and leaves the I
   const harness = cluster();
   assign(harness, DIRS[0] as string, [0]);
   // The same incarnation re-registers without the directory.
-  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: [DIRS[1] as string] }));
+  harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { logDirs: [DIRS[1] as string] }));
   assert.deepEqual(assign(harness, DIRS[0] as string, [0, 1]), [0, 0]);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[]');
   assert.equal(harness.partition('a', 1), '2 e0 isr=[2] elr=[] last=[]');

@@ -21,13 +21,14 @@ export function assignReplicasToDirs(
   request: Request,
 ): ControllerResult<Response> {
   const { image } = context.state;
-  const refused = (errorCode: ErrorCode) => ({
+  const errorResult = (errorCode: ErrorCode) => ({
     records: [],
     response: { throttleTimeMs: 0, errorCode, directories: [] },
   });
-  if (!hasDirectoryAssignment(image.features.metadataVersion)) return refused(ErrorCode.UNSUPPORTED_VERSION);
+  if (!hasDirectoryAssignment(image.features.metadataVersion))
+    return errorResult(ErrorCode.UNSUPPORTED_VERSION);
   const broker = image.cluster.broker(request.brokerId);
-  if (broker?.epoch !== request.brokerEpoch) return refused(ErrorCode.STALE_BROKER_EPOCH);
+  if (broker?.epoch !== request.brokerEpoch) return errorResult(ErrorCode.STALE_BROKER_EPOCH);
   const records: MetadataRecord[] = [];
   const directories = request.directories.map(({ id, topics }) => ({
     id,
@@ -35,14 +36,14 @@ export function assignReplicasToDirs(
       topicId,
       partitions: partitions.map(({ partitionIndex }) => ({
         partitionIndex,
-        errorCode: assignOne(context, broker, { id, topicId, partitionIndex }, records),
+        errorCode: assignReplica(context, broker, { id, topicId, partitionIndex }, records),
       })),
     })),
   }));
   return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories } };
 }
 
-function assignOne(
+function assignReplica(
   context: ControllerContext,
   broker: { readonly id: number; readonly logDirs: readonly Uuid[] },
   {
@@ -70,7 +71,7 @@ function assignOne(
     {
       ...rules,
       election: isOnline ? 'online' : rules.election,
-      mayLead: (replica) => {
+      isAcceptableLeader: (replica) => {
         if (!isActive(context, replica)) return false;
         return replica === broker.id ? isOnline : isDirectoryOnline(context, partition, replica);
       },

@@ -7,7 +7,7 @@ import { directoryOf, type PartitionRegistration } from '../metadata/partition-r
 import { ELR_FEATURE } from '../metadata/supported-features.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from './controller-context.ts';
-import { changePartition, renewLeader } from './partition-change.ts';
+import { changePartition, bumpLeaderEpoch } from './partition-change.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 /** A broker state change that affects partitions. Each field is a broker id, or null if it does not apply. */
@@ -20,23 +20,31 @@ interface BrokerChange {
   readonly unclean: number | null;
 }
 
-const NOTHING: BrokerChange = { removed: null, added: null, unclean: null };
+const NO_BROKER_CHANGE: BrokerChange = { removed: null, added: null, unclean: null };
 
 /** Maximum partition changes per batch, so that one batch does not block the event loop. */
-const MAX_MOVES = 512;
+const MAX_CHANGES_PER_BATCH = 512;
 
 /** One batch of partition changes. `isComplete` is false if more batches may be needed. */
-export interface Moves {
+export interface ChangeBatch {
   readonly records: MetadataRecord[];
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /** Generates the next batch of records for fencing a broker. The last batch contains the fencing record. */
-export function fenceInPieces(context: ControllerContext, broker: BrokerRegistration): Moves {
-  const partitions = context.state.index.eachWithIsrMember(broker.id);
-  const records = moveLeaders(context, partitions, { ...NOTHING, removed: broker.id }, MAX_MOVES);
-  if (records.length === MAX_MOVES) return { records, isWhole: false };
-  return { records: [...records, registrationChange(broker, { fenced: 1 })], isWhole: true };
+export function fenceBrokerIncrementally(
+  context: ControllerContext,
+  broker: BrokerRegistration,
+): ChangeBatch {
+  const partitions = context.state.index.iterateWithIsrMember(broker.id);
+  const records = leaderAndIsrUpdates(
+    context,
+    partitions,
+    { ...NO_BROKER_CHANGE, removed: broker.id },
+    MAX_CHANGES_PER_BATCH,
+  );
+  if (records.length === MAX_CHANGES_PER_BATCH) return { records, isComplete: false };
+  return { records: [...records, registrationChange(broker, { fenced: 1 })], isComplete: true };
 }
 
 /**
@@ -44,11 +52,13 @@ export function fenceInPieces(context: ControllerContext, broker: BrokerRegistra
  * registered broker retains leadership of its single-replica partitions (see `retainsLeadership`).
  */
 export function fenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
-  const inIsr = context.state.index.withIsrMember(broker.id);
-  const keeps = broker.inControlledShutdown && keepsLeaders(context, broker.id);
-  const partitions = keeps ? inIsr.filter((at) => ownPartition(context, broker, at) === null) : inIsr;
+  const isrPartitions = context.state.index.withIsrMember(broker.id);
+  const isRetaining = broker.inControlledShutdown && retainsLeadership(context, broker.id);
+  const partitions = isRetaining
+    ? isrPartitions.filter((topicPartition) => soleReplicaPartition(context, broker, topicPartition) === null)
+    : isrPartitions;
   return [
-    ...moveLeaders(context, partitions, { ...NOTHING, removed: broker.id }),
+    ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
     registrationChange(broker, { fenced: 1 }),
   ];
 }
@@ -60,16 +70,29 @@ export function fenceBroker(context: ControllerContext, broker: BrokerRegistrati
 export function unfenceBroker(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   return [
     registrationChange(broker, { fenced: -1 }),
-    ...moveLeaders(context, context.state.index.withoutLeader(), { ...NOTHING, added: broker.id }),
+    ...leaderAndIsrUpdates(context, context.state.index.withoutLeader(), {
+      ...NO_BROKER_CHANGE,
+      added: broker.id,
+    }),
   ];
 }
 
 /** Generates the next batch of records for a broker's controlled shutdown. */
-export function shutDownBroker(context: ControllerContext, broker: BrokerRegistration): Moves {
-  const begin = broker.inControlledShutdown ? [] : [registrationChange(broker, { inControlledShutdown: 1 })];
-  const partitions = context.state.index.eachWithIsrMember(broker.id);
-  const moves = moveLeaders(context, partitions, { ...NOTHING, removed: broker.id }, MAX_MOVES);
-  return { records: [...begin, ...moves], isWhole: moves.length < MAX_MOVES };
+export function shutDownBroker(context: ControllerContext, broker: BrokerRegistration): ChangeBatch {
+  const shutdownRecords = broker.inControlledShutdown
+    ? []
+    : [registrationChange(broker, { inControlledShutdown: 1 })];
+  const partitions = context.state.index.iterateWithIsrMember(broker.id);
+  const partitionChanges = leaderAndIsrUpdates(
+    context,
+    partitions,
+    { ...NO_BROKER_CHANGE, removed: broker.id },
+    MAX_CHANGES_PER_BATCH,
+  );
+  return {
+    records: [...shutdownRecords, ...partitionChanges],
+    isComplete: partitionChanges.length < MAX_CHANGES_PER_BATCH,
+  };
 }
 
 /**
@@ -79,17 +102,17 @@ export function shutDownBroker(context: ControllerContext, broker: BrokerRegistr
  * Its partitions get a leader epoch bump at shutdown instead of going offline, so the next startup writes no
  * records for them and truncation is still detected by epoch. See also `releaseRetainedLeadership`.
  */
-export function keepsLeaders({ state }: ControllerContext, brokerId: number): boolean {
+export function retainsLeadership({ state }: ControllerContext, brokerId: number): boolean {
   const { brokers } = state.image.cluster;
   return brokers.size === 1 && brokers.has(brokerId);
 }
 
 /** Takes offline the partitions that a stopped broker still leads. Called when a second broker registers. */
-export function giveUpKept(context: ControllerContext): MetadataRecord[] {
+export function releaseRetainedLeadership(context: ControllerContext): MetadataRecord[] {
   const { image, index } = context.state;
   return [...image.cluster.brokers.values()].flatMap(({ id, fenced }) =>
     fenced && index.leadsAny(id)
-      ? moveLeaders(context, index.withIsrMember(id), { ...NOTHING, removed: id })
+      ? leaderAndIsrUpdates(context, index.withIsrMember(id), { ...NO_BROKER_CHANGE, removed: id })
       : [],
   );
 }
@@ -98,27 +121,27 @@ export function giveUpKept(context: ControllerContext): MetadataRecord[] {
  * Counterpart of `shutDownBroker` for a broker that retains leadership. Bumps the next batch of leader
  * epochs.
  */
-export function renewLeaders(context: ControllerContext, broker: BrokerRegistration): Moves {
+export function bumpLeaderEpochs(context: ControllerContext, broker: BrokerRegistration): ChangeBatch {
   const records = broker.inControlledShutdown
     ? []
     : [registrationChange(broker, { inControlledShutdown: 1 })];
   const { image, index } = context.state;
-  const unrenewed = context.heartbeats.unrenewedLeaders(broker.id, broker.epoch, () =>
-    index.eachWithIsrMember(broker.id),
+  const pending = context.heartbeats.pendingEpochBumps(broker.id, broker.epoch, () =>
+    index.iterateWithIsrMember(broker.id),
   );
-  for (let count = 0; count < MAX_MOVES; count++) {
-    const next = unrenewed.next();
-    if (next.done === true) return { records, isWhole: true };
+  for (let count = 0; count < MAX_CHANGES_PER_BATCH; count++) {
+    const next = pending.next();
+    if (next.done === true) return { records, isComplete: true };
     const { topicId, partitionId } = next.value;
-    const partition = ownPartition(context, broker, next.value);
+    const partition = soleReplicaPartition(context, broker, next.value);
     if (partition !== null)
-      records.push(renewLeader(topicId, partitionId, partition, image.features.metadataVersion));
+      records.push(bumpLeaderEpoch(topicId, partitionId, partition, image.features.metadataVersion));
   }
-  return { records, isWhole: false };
+  return { records, isComplete: false };
 }
 
 /** Returns the partition if the broker is its leader and only replica, or null otherwise. */
-function ownPartition(
+function soleReplicaPartition(
   context: ControllerContext,
   broker: BrokerRegistration,
   { topicId, partitionId }: TopicIdPartition,
@@ -134,29 +157,34 @@ function ownPartition(
 export function electMissingLeaders(context: ControllerContext): MetadataRecord[] {
   // Avoid scanning every partition in vain, for example when a single node restarts after a clean shutdown.
   if (!hasActiveBroker(context)) return [];
-  return moveLeaders(context, context.state.index.withoutLeader(), NOTHING);
+  return leaderAndIsrUpdates(context, context.state.index.withoutLeader(), NO_BROKER_CHANGE);
 }
 
 /**
  * Generates the next batch of elections for leaderless partitions whose topic allows unclean leader election.
  */
-export function electUncleanLeaders(context: ControllerContext): Moves {
-  if (!hasActiveBroker(context)) return { records: [], isWhole: true };
-  const records = moveLeaders(context, uncleanCandidates(context), NOTHING, MAX_MOVES);
-  return { records, isWhole: records.length < MAX_MOVES };
+export function electUncleanLeaders(context: ControllerContext): ChangeBatch {
+  if (!hasActiveBroker(context)) return { records: [], isComplete: true };
+  const records = leaderAndIsrUpdates(
+    context,
+    uncleanCandidates(context),
+    NO_BROKER_CHANGE,
+    MAX_CHANGES_PER_BATCH,
+  );
+  return { records, isComplete: records.length < MAX_CHANGES_PER_BATCH };
 }
 
 function* uncleanCandidates(context: ControllerContext): IterableIterator<TopicIdPartition> {
   const { image, index } = context.state;
   let topicId: Uuid | null = null;
   let isAllowed = false;
-  for (const at of index.withoutLeader()) {
-    if (topicId !== at.topicId) {
-      const { id, name } = image.topics.byId(at.topicId) as TopicImage;
+  for (const topicPartition of index.withoutLeader()) {
+    if (topicId !== topicPartition.topicId) {
+      const { id, name } = image.topics.byId(topicPartition.topicId) as TopicImage;
       topicId = id;
       isAllowed = topicRules(context, name).election === 'unclean';
     }
-    if (isAllowed) yield at;
+    if (isAllowed) yield topicPartition;
   }
 }
 
@@ -171,7 +199,7 @@ export function removeBroker(context: ControllerContext, broker: BrokerRegistrat
   const { index } = context.state;
   const partitions = distinct([...index.withIsrMember(broker.id), ...index.withElrMember(broker.id)]);
   return [
-    ...moveLeaders(context, partitions, { ...NOTHING, removed: broker.id }),
+    ...leaderAndIsrUpdates(context, partitions, { ...NO_BROKER_CHANGE, removed: broker.id }),
     metadataRecord('UnregisterBrokerRecord', { brokerId: broker.id, brokerEpoch: broker.epoch }),
   ];
 }
@@ -188,57 +216,63 @@ export function replaceIncarnation(
 ): MetadataRecord[] {
   const { index, image } = context.state;
   const brokerId = broker.id;
-  const isKept = (at: TopicIdPartition): boolean => {
-    const partition = ownPartition(context, broker, at);
+  const isRetained = (topicPartition: TopicIdPartition): boolean => {
+    const partition = soleReplicaPartition(context, broker, topicPartition);
     return partition !== null && isOnlineDirectory(directoryOf(partition, brokerId), broker.logDirs);
   };
-  const keeps = wasClean && keepsLeaders(context, brokerId);
-  const inIsr = index.withIsrMember(brokerId).filter((at) => !keeps || !isKept(at));
+  const isRetaining = wasClean && retainsLeadership(context, brokerId);
+  const isrPartitions = index
+    .withIsrMember(brokerId)
+    .filter((topicPartition) => !isRetaining || !isRetained(topicPartition));
   if (image.features.level(ELR_FEATURE) === 0)
-    return moveLeaders(context, inIsr, { ...NOTHING, removed: brokerId });
-  const partitions = [...inIsr, ...index.withElrMember(brokerId)];
-  if (!wasClean) return moveLeaders(context, distinct(partitions), { ...NOTHING, unclean: brokerId });
+    return leaderAndIsrUpdates(context, isrPartitions, { ...NO_BROKER_CHANGE, removed: brokerId });
+  const partitions = [...isrPartitions, ...index.withElrMember(brokerId)];
+  if (!wasClean)
+    return leaderAndIsrUpdates(context, distinct(partitions), { ...NO_BROKER_CHANGE, unclean: brokerId });
   const mayBeEmpty = ({ topicId, partitionId }: TopicIdPartition): boolean => {
     const partition = image.topics.partition(topicId, partitionId) as PartitionRegistration;
     const directoryId = directoryOf(partition, brokerId);
     return !isOnlineDirectory(directoryId, broker.logDirs) && !isReservedDirectory(directoryId);
   };
   return [
-    ...moveLeaders(context, distinct(partitions.filter(mayBeEmpty)), { ...NOTHING, unclean: brokerId }),
-    ...moveLeaders(
+    ...leaderAndIsrUpdates(context, distinct(partitions.filter(mayBeEmpty)), {
+      ...NO_BROKER_CHANGE,
+      unclean: brokerId,
+    }),
+    ...leaderAndIsrUpdates(
       context,
-      inIsr.filter((at) => !mayBeEmpty(at)),
-      { ...NOTHING, removed: brokerId },
+      isrPartitions.filter((topicPartition) => !mayBeEmpty(topicPartition)),
+      { ...NO_BROKER_CHANGE, removed: brokerId },
     ),
   ];
 }
 
 /** Removes the broker from the ISR of every partition that it hosts in a failed log directory. */
-export function loseDirectories(
+export function handleOfflineDirectories(
   context: ControllerContext,
   broker: BrokerRegistration,
   offline: readonly Uuid[],
 ): MetadataRecord[] {
-  const left = broker.logDirs.filter((id) => !offline.includes(id));
-  if (left.length === broker.logDirs.length) return [];
+  const remaining = broker.logDirs.filter((id) => !offline.includes(id));
+  if (remaining.length === broker.logDirs.length) return [];
   const { topics } = context.state.image;
-  const hit = context.state.index.withIsrMember(broker.id).filter(({ topicId, partitionId }) => {
+  const affected = context.state.index.withIsrMember(broker.id).filter(({ topicId, partitionId }) => {
     const partition = topics.partition(topicId, partitionId);
-    const at = partition?.replicas.indexOf(broker.id) ?? -1;
-    return at >= 0 && offline.includes(partition?.directories[at] as Uuid);
+    const replicaIndex = partition?.replicas.indexOf(broker.id) ?? -1;
+    return replicaIndex >= 0 && offline.includes(partition?.directories[replicaIndex] as Uuid);
   });
   // Update the registration last. The records may span several batches, and if the controller fails partway
   // through, the broker's next heartbeat reports the directory again.
   return [
-    ...moveLeaders(context, hit, { ...NOTHING, removed: broker.id }),
-    registrationChange(broker, { logDirs: left }),
+    ...leaderAndIsrUpdates(context, affected, { ...NO_BROKER_CHANGE, removed: broker.id }),
+    registrationChange(broker, { logDirs: remaining }),
   ];
 }
 
 /**
  * Generates up to `maxRecords` records that update the ISR and leader of `partitions` after a broker change.
  */
-function moveLeaders(
+function leaderAndIsrUpdates(
   context: ControllerContext,
   partitions: Iterable<TopicIdPartition>,
   { removed, added, unclean }: BrokerChange,
@@ -266,7 +300,7 @@ function moveLeaders(
       },
       {
         ...rules,
-        mayLead: (brokerId) => {
+        isAcceptableLeader: (brokerId) => {
           if (brokerId === removed || brokerId === unclean) return false;
           if (brokerId !== added && !isActive(context, brokerId)) return false;
           return isDirectoryOnline(context, partition, brokerId);

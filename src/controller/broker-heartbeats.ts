@@ -2,15 +2,15 @@ import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { TopicIdPartition } from './replica-index.ts';
 
 /** A broker's heartbeat state. It is not persisted, so a new active controller starts from scratch. */
-interface Contact {
+interface HeartbeatState {
   /** Broker epoch that this state belongs to. */
   readonly epoch: number;
   /** Monotonic time of the last heartbeat or of controller activation; null if the broker has no session. */
-  lastMs: number | null;
+  lastContactMs: number | null;
   /** Monotonic time at which the connection was lost; null while the broker is presumed connected. */
-  lostMs: number | null;
+  disconnectedAtMs: number | null;
   /** False if this incarnation is known to have exited, even though its session has not expired. */
-  readonly mayLive: boolean;
+  readonly mayBeAlive: boolean;
   /** Last metadata offset that the broker reported as applied; -1 before its first heartbeat. */
   metadataOffset: number;
   /** Offset of the last leadership change written for controlled shutdown; -1 if not shutting down. */
@@ -19,25 +19,25 @@ interface Contact {
    * The multi-batch transition in progress, if any. Once started, fencing completes even if heartbeats
    * resume.
    */
-  moving: 'no' | 'shutdown' | 'fence';
+  pendingTransition: 'no' | 'shutdown' | 'fence';
   /** Retained partitions that still need a leader epoch bump; null until the first bump. */
-  unrenewed: Iterator<TopicIdPartition> | null;
+  pendingEpochBumps: Iterator<TopicIdPartition> | null;
   /** Whether the leader epochs of all retained partitions have been bumped. */
-  hasRenewed: boolean;
+  hasBumpedEpochs: boolean;
 }
 
 /** Tracks each broker's session and metadata offset. The state is reset on controller activation. */
 export class BrokerHeartbeats {
   readonly #sessionTimeoutMs: number;
-  readonly #lostTimeoutMs: number;
-  #contacts = new Map<number, Contact>();
+  readonly #disconnectTimeoutMs: number;
+  #states = new Map<number, HeartbeatState>();
   /** Number of brokers fenced because their session expired. */
   timedOutCount = 0;
 
   /** @param disconnectTimeoutMs how long a session survives after the broker's connection is lost */
-  constructor(sessionTimeoutMs: number, lostTimeoutMs: number) {
+  constructor(sessionTimeoutMs: number, disconnectTimeoutMs: number) {
     this.#sessionTimeoutMs = sessionTimeoutMs;
-    this.#lostTimeoutMs = lostTimeoutMs;
+    this.#disconnectTimeoutMs = disconnectTimeoutMs;
   }
 
   /**
@@ -45,90 +45,94 @@ export class BrokerHeartbeats {
    * @param deadBrokerId a broker known to have exited because it shares the controller's process, which has
    * just started. Its next incarnation can register without waiting for the session to expire.
    */
-  restart(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
-    this.#contacts = new Map();
+  reset(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
+    this.#states = new Map();
     for (const broker of image.cluster.brokers.values()) {
-      const mayLive = broker.id !== deadBrokerId;
-      this.#contacts.set(broker.id, fresh(broker.epoch, broker.fenced ? null : nowMs, mayLive));
+      const mayBeAlive = broker.id !== deadBrokerId;
+      this.#states.set(broker.id, newHeartbeatState(broker.epoch, broker.fenced ? null : nowMs, mayBeAlive));
     }
   }
 
   /** Records a heartbeat. */
   touch(brokerId: number, epoch: number, metadataOffset: number, nowMs: number): void {
-    const contact = this.#contact(brokerId, epoch);
-    contact.lastMs = nowMs;
-    contact.lostMs = null;
-    contact.metadataOffset = metadataOffset;
+    const state = this.#getOrCreate(brokerId, epoch);
+    state.lastContactMs = nowMs;
+    state.disconnectedAtMs = null;
+    state.metadataOffset = metadataOffset;
   }
 
   /**
    * Extends an existing session as soon as a heartbeat is received, since the request may be queued for a
    * long time.
    */
-  arrived(brokerId: number, epoch: number, nowMs: number): void {
-    const contact = this.#contacts.get(brokerId);
-    if (contact?.epoch === epoch && contact.lastMs !== null)
-      this.touch(brokerId, epoch, contact.metadataOffset, nowMs);
+  onHeartbeatReceived(brokerId: number, epoch: number, nowMs: number): void {
+    const state = this.#states.get(brokerId);
+    if (state?.epoch === epoch && state.lastContactMs !== null)
+      this.touch(brokerId, epoch, state.metadataOffset, nowMs);
   }
 
   /**
    * Shortens the session when the broker's connection closes, which usually means that its process has
    * exited.
    */
-  lost(brokerId: number, epoch: number, nowMs: number): void {
-    const contact = this.#contacts.get(brokerId);
-    if (contact?.epoch === epoch) contact.lostMs ??= nowMs;
+  onDisconnect(brokerId: number, epoch: number, nowMs: number): void {
+    const state = this.#states.get(brokerId);
+    if (state?.epoch === epoch) state.disconnectedAtMs ??= nowMs;
   }
 
   hasValidSession(brokerId: number, epoch: number, nowMs: number): boolean {
-    const contact = this.#contacts.get(brokerId);
-    if (contact === undefined || contact.epoch !== epoch || contact.lastMs === null || !contact.mayLive) {
+    const state = this.#states.get(brokerId);
+    if (state === undefined || state.epoch !== epoch || state.lastContactMs === null || !state.mayBeAlive) {
       return false;
     }
-    return nowMs < this.#lastMoment(contact, contact.lastMs);
+    return nowMs < this.#expiryMs(state, state.lastContactMs);
   }
 
   setControlledShutdownOffset(brokerId: number, epoch: number, offset: number): void {
-    this.#contact(brokerId, epoch).controlledShutdownOffset = offset;
+    this.#getOrCreate(brokerId, epoch).controlledShutdownOffset = offset;
   }
 
   /**
    * Returns the shared iterator over the retained partitions that still need a leader epoch bump. The caller
    * must bump every partition it consumes. The first call creates the iterator with `listPartitions`.
    */
-  unrenewedLeaders(
+  pendingEpochBumps(
     brokerId: number,
     epoch: number,
-    all: () => Iterator<TopicIdPartition>,
+    listPartitions: () => Iterator<TopicIdPartition>,
   ): Iterator<TopicIdPartition> {
-    return (this.#contact(brokerId, epoch).unrenewed ??= all());
+    return (this.#getOrCreate(brokerId, epoch).pendingEpochBumps ??= listPartitions());
   }
 
   /** Whether the leader epochs of all retained partitions have been bumped. */
-  hasRenewedLeaders(brokerId: number, epoch: number): boolean {
-    return this.#contact(brokerId, epoch).hasRenewed;
+  hasBumpedLeaderEpochs(brokerId: number, epoch: number): boolean {
+    return this.#getOrCreate(brokerId, epoch).hasBumpedEpochs;
   }
 
-  setRenewedLeaders(brokerId: number, epoch: number): void {
-    this.#contact(brokerId, epoch).hasRenewed = true;
+  markLeaderEpochsBumped(brokerId: number, epoch: number): void {
+    this.#getOrCreate(brokerId, epoch).hasBumpedEpochs = true;
   }
 
-  setMoving(brokerId: number, epoch: number, moving: 'no' | 'shutdown' | 'fence'): void {
-    this.#contact(brokerId, epoch).moving = moving;
+  setPendingTransition(
+    brokerId: number,
+    epoch: number,
+    pendingTransition: 'no' | 'shutdown' | 'fence',
+  ): void {
+    this.#getOrCreate(brokerId, epoch).pendingTransition = pendingTransition;
   }
 
   /** Returns a broker whose controlled shutdown needs another batch of partition changes, or null. */
-  shuttingDown(image: MetadataImage): number | null {
-    for (const [brokerId, { epoch, moving }] of this.#contacts) {
+  brokerWithPendingShutdown(image: MetadataImage): number | null {
+    for (const [brokerId, { epoch, pendingTransition }] of this.#states) {
       const broker = image.cluster.broker(brokerId);
-      if (moving === 'shutdown' && broker?.epoch === epoch && !broker.fenced) return brokerId;
+      if (pendingTransition === 'shutdown' && broker?.epoch === epoch && !broker.fenced) return brokerId;
     }
     return null;
   }
 
   /** Offset that all active brokers must have applied before this broker may shut down. */
   controlledShutdownOffset(brokerId: number, epoch: number): number {
-    return this.#contact(brokerId, epoch).controlledShutdownOffset;
+    return this.#getOrCreate(brokerId, epoch).controlledShutdownOffset;
   }
 
   /** Lowest metadata offset reported by an active broker; Infinity if there are no active brokers. */
@@ -136,7 +140,7 @@ export class BrokerHeartbeats {
     let lowest = Infinity;
     for (const broker of image.cluster.brokers.values()) {
       if (broker.fenced || broker.inControlledShutdown) continue;
-      lowest = Math.min(lowest, this.#contact(broker.id, broker.epoch).metadataOffset);
+      lowest = Math.min(lowest, this.#getOrCreate(broker.id, broker.epoch).metadataOffset);
     }
     return lowest;
   }
@@ -145,7 +149,7 @@ export class BrokerHeartbeats {
   staleBrokers(image: MetadataImage, nowMs: number): number[] {
     const stale: number[] = [];
     for (const broker of image.cluster.brokers.values()) {
-      if (!broker.fenced && this.#endOfSession(broker.id, broker.epoch) <= nowMs) stale.push(broker.id);
+      if (!broker.fenced && this.#sessionDeadlineMs(broker.id, broker.epoch) <= nowMs) stale.push(broker.id);
     }
     return stale.sort((a, b) => a - b);
   }
@@ -154,10 +158,10 @@ export class BrokerHeartbeats {
    * Returns the next session expiry, 0 if a controlled shutdown has work pending, or null if neither applies.
    */
   nextDeadlineMs(image: MetadataImage): number | null {
-    if (this.shuttingDown(image) !== null) return 0;
+    if (this.brokerWithPendingShutdown(image) !== null) return 0;
     let next = Infinity;
     for (const broker of image.cluster.brokers.values()) {
-      if (!broker.fenced) next = Math.min(next, this.#endOfSession(broker.id, broker.epoch));
+      if (!broker.fenced) next = Math.min(next, this.#sessionDeadlineMs(broker.id, broker.epoch));
     }
     return next === Infinity ? null : next;
   }
@@ -166,43 +170,45 @@ export class BrokerHeartbeats {
    * Restarts all session timers. Called after a controller stall, which must not cause brokers to be fenced.
    */
   extendAll(nowMs: number): void {
-    for (const contact of this.#contacts.values()) {
-      if (contact.lastMs !== null) contact.lastMs = nowMs;
-      if (contact.lostMs !== null) contact.lostMs = nowMs;
+    for (const state of this.#states.values()) {
+      if (state.lastContactMs !== null) state.lastContactMs = nowMs;
+      if (state.disconnectedAtMs !== null) state.disconnectedAtMs = nowMs;
     }
   }
 
   /** Returns `-Infinity` if the broker has no session or is already being fenced. */
-  #endOfSession(brokerId: number, epoch: number): number {
-    const contact = this.#contact(brokerId, epoch);
-    const { lastMs, moving } = contact;
-    return lastMs === null || moving === 'fence' ? -Infinity : this.#lastMoment(contact, lastMs);
+  #sessionDeadlineMs(brokerId: number, epoch: number): number {
+    const state = this.#getOrCreate(brokerId, epoch);
+    const { lastContactMs, pendingTransition } = state;
+    return lastContactMs === null || pendingTransition === 'fence'
+      ? -Infinity
+      : this.#expiryMs(state, lastContactMs);
   }
 
-  #lastMoment({ lostMs }: Contact, lastMs: number): number {
-    const endMs = lastMs + this.#sessionTimeoutMs;
-    return lostMs === null ? endMs : Math.min(endMs, lostMs + this.#lostTimeoutMs);
+  #expiryMs({ disconnectedAtMs }: HeartbeatState, lastContactMs: number): number {
+    const endMs = lastContactMs + this.#sessionTimeoutMs;
+    return disconnectedAtMs === null ? endMs : Math.min(endMs, disconnectedAtMs + this.#disconnectTimeoutMs);
   }
 
-  #contact(brokerId: number, epoch: number): Contact {
-    const known = this.#contacts.get(brokerId);
-    if (known !== undefined && known.epoch === epoch) return known;
-    const contact = fresh(epoch, null, true);
-    this.#contacts.set(brokerId, contact);
-    return contact;
+  #getOrCreate(brokerId: number, epoch: number): HeartbeatState {
+    const existing = this.#states.get(brokerId);
+    if (existing !== undefined && existing.epoch === epoch) return existing;
+    const state = newHeartbeatState(epoch, null, true);
+    this.#states.set(brokerId, state);
+    return state;
   }
 }
 
-function fresh(epoch: number, lastMs: number | null, mayLive: boolean): Contact {
+function newHeartbeatState(epoch: number, lastContactMs: number | null, mayBeAlive: boolean): HeartbeatState {
   return {
     epoch,
-    lastMs,
-    lostMs: null,
-    mayLive,
+    lastContactMs,
+    disconnectedAtMs: null,
+    mayBeAlive,
     metadataOffset: -1,
     controlledShutdownOffset: -1,
-    moving: 'no',
-    unrenewed: null,
-    hasRenewed: false,
+    pendingTransition: 'no',
+    pendingEpochBumps: null,
+    hasBumpedEpochs: false,
   };
 }

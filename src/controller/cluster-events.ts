@@ -77,11 +77,11 @@ export function* clusterEvents(change: MetadataChange): IterableIterator<Cluster
 
 function brokerIdOf({ type, value }: MetadataRecord): number | never[] {
   if (type === 'FenceBrokerRecord' || type === 'UnfenceBrokerRecord') return value.id;
-  const isAboutBroker =
+  const isBrokerRecord =
     type === 'RegisterBrokerRecord' ||
     type === 'UnregisterBrokerRecord' ||
     type === 'BrokerRegistrationChangeRecord';
-  return isAboutBroker ? value.brokerId : [];
+  return isBrokerRecord ? value.brokerId : [];
 }
 
 function* brokerEvents(

@@ -16,7 +16,7 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
   return harness;
 }
 
-const named = (records: readonly string[]) => records.map((record) => record.split(' ')[0]);
+const recordTypes = (records: readonly string[]) => records.map((record) => record.split(' ')[0]);
 
 test('a new cluster writes its bootstrap records in a transaction', () => {
   const harness = new ControllerHarness({ 'min.insync.replicas': '2' });
@@ -38,7 +38,7 @@ test('a new cluster writes its bootstrap records in a transaction', () => {
 
 test('a broker registers as fenced with its record offset as the epoch, and is unfenced once it has caught up', () => {
   const harness = new ControllerHarness();
-  const { records, response } = harness.ask(ApiKey.BROKER_REGISTRATION, {
+  const { records, response } = harness.send(ApiKey.BROKER_REGISTRATION, {
     ...registration(1),
     features: [...registration(1).features],
   });
@@ -46,12 +46,12 @@ test('a broker registers as fenced with its record offset as the epoch, and is u
   assert.equal(records.length, 1);
   assert.match(records[0] as string, /^RegisterBrokerRecord v3 brokerId=1 .*brokerEpoch=9 .*logDirs=/);
   assert.ok(!(records[0] as string).includes('fenced'), 'fenced is the default');
-  const behind = harness.beat(1, { currentMetadataOffset: 8 });
-  assert.deepEqual(behind.records, []);
-  assert.equal(behind.response.isCaughtUp, false);
-  assert.equal(behind.response.isFenced, true);
-  assert.equal(harness.beat(1, { wantFence: true }).response.isFenced, true);
-  const caughtUp = harness.beat(1, { currentMetadataOffset: 9 });
+  const lagging = harness.heartbeat(1, { currentMetadataOffset: 8 });
+  assert.deepEqual(lagging.records, []);
+  assert.equal(lagging.response.isCaughtUp, false);
+  assert.equal(lagging.response.isFenced, true);
+  assert.equal(harness.heartbeat(1, { wantFence: true }).response.isFenced, true);
+  const caughtUp = harness.heartbeat(1, { currentMetadataOffset: 9 });
   assert.deepEqual(caughtUp.records, [
     'BrokerRegistrationChangeRecord v0 brokerId=1 brokerEpoch=9 fenced=-1',
   ]);
@@ -63,7 +63,7 @@ test('registration is rejected for a wrong cluster id, invalid directories, unsu
   const harness = new ControllerHarness();
   harness.startBroker(1);
   const code = (change: object) =>
-    harness.ask(ApiKey.BROKER_REGISTRATION, { ...registration(2), ...change }).response.errorCode;
+    harness.send(ApiKey.BROKER_REGISTRATION, { ...registration(2), ...change }).response.errorCode;
   assert.equal(code({ clusterId: `${HARNESS_CLUSTER_ID}x` }), 104);
   assert.equal(code({ logDirs: [] }), 119);
   assert.equal(code({ logDirs: ['AAAAAAAAAAAAAAAAAAAAAQ'] }), 119);
@@ -72,33 +72,33 @@ test('registration is rejected for a wrong cluster id, invalid directories, unsu
   assert.equal(code({ features: rest }), 119, 'without metadata.version');
   assert.equal(code({ features: [metadataVersion] }), 35);
   const successor = registration(1, { incarnation: 7 });
-  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 101);
+  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 101);
   assert.equal(code({}), 0);
   harness.advance(9000);
-  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
+  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, successor).response.errorCode, 0);
 });
 
 test('re-registering the same incarnation keeps its epoch and leaves it unfenced', () => {
   const harness = new ControllerHarness();
   const epoch = harness.startBroker(1);
-  const again = harness.ask(ApiKey.BROKER_REGISTRATION, registration(1));
-  assert.equal(again.response.brokerEpoch, epoch);
-  assert.match(again.records[0] as string, /fenced=false/);
-  assert.equal(harness.beat(1).response.isFenced, false);
+  const reregistration = harness.send(ApiKey.BROKER_REGISTRATION, registration(1));
+  assert.equal(reregistration.response.brokerEpoch, epoch);
+  assert.match(reregistration.records[0] as string, /fenced=false/);
+  assert.equal(harness.heartbeat(1).response.isFenced, false);
 });
 
 test('heartbeats from an unknown broker or with a stale epoch are rejected', () => {
   const harness = new ControllerHarness();
-  assert.equal(harness.beat(1, { brokerEpoch: 3 }).response.errorCode, 77);
+  assert.equal(harness.heartbeat(1, { brokerEpoch: 3 }).response.errorCode, 77);
   const epoch = harness.startBroker(1);
-  assert.equal(harness.beat(1, { brokerEpoch: epoch - 1 }).response.errorCode, 77);
+  assert.equal(harness.heartbeat(1, { brokerEpoch: epoch - 1 }).response.errorCode, 77);
 });
 
 test('a broker whose session expires is fenced, loses leadership and leaves the ISR', () => {
   const harness = cluster();
   harness.advance(5000);
-  harness.beat(2);
-  harness.beat(3);
+  harness.heartbeat(2);
+  harness.heartbeat(3);
   assert.deepEqual(harness.advance(3999), []);
   assert.deepEqual(harness.advance(1).sort(), [
     'BrokerRegistrationChangeRecord v0 brokerId=1 brokerEpoch=9 fenced=1',
@@ -107,7 +107,7 @@ test('a broker whose session expires is fenced, loses leadership and leaves the 
   ]);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
   assert.equal(harness.partition('a', 1), '2 e0 isr=[2,3] elr=[] last=[]');
-  harness.beat(1);
+  harness.heartbeat(1);
   assert.equal(harness.controller.image.cluster.isUnfenced(1), true);
   assert.equal(
     harness.partition('a', 0),
@@ -118,14 +118,14 @@ test('a broker whose session expires is fenced, loses leadership and leaves the 
 
 test('a disconnected broker is fenced after 1.5 heartbeat intervals unless it sends another heartbeat', () => {
   const harness = cluster();
-  const lose = (id: number): void => {
+  const disconnect = (id: number): void => {
     const epoch = harness.controller.image.cluster.broker(id)?.epoch ?? -1;
-    harness.controller.brokerLost(id, epoch, harness.nowMs);
+    harness.controller.onBrokerDisconnect(id, epoch, harness.nowMs);
   };
-  lose(1);
-  lose(2);
+  disconnect(1);
+  disconnect(2);
   harness.advance(2000);
-  harness.beat(2);
+  harness.heartbeat(2);
   assert.deepEqual(harness.advance(999), []);
   assert.equal(harness.advance(1).length, 3);
   assert.equal(harness.controller.image.cluster.isUnfenced(1), false);
@@ -141,66 +141,66 @@ test('broker sessions restart after a controller stall', () => {
 
 test('a replica that leaves an ISR below the minimum joins the ELR and is elected when it returns', () => {
   const harness = cluster();
-  for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
+  for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
-  harness.beat(1);
+  harness.heartbeat(1);
   assert.equal(
     harness.partition('a', 0),
     '-1 e3 isr=[] elr=[3] last=[3]',
     'broker 1 may be missing records that broker 3 accepted',
   );
-  harness.beat(3);
+  harness.heartbeat(3);
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[]');
   assert.equal(harness.controller.image.topics.byName('a')?.partition(0)?.leaderRecoveryState, 0);
 });
 
 test('after an unclean shutdown a broker leaves the ELR and is elected only as the last known leader, in the recovering state', () => {
   const harness = cluster();
-  for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
-  const { records } = harness.ask(ApiKey.BROKER_REGISTRATION, registration(3, { incarnation: 2 }));
-  assert.deepEqual(named(records), [
+  for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
+  const { records } = harness.send(ApiKey.BROKER_REGISTRATION, registration(3, { incarnation: 2 }));
+  assert.deepEqual(recordTypes(records), [
     'PartitionChangeRecord',
     'PartitionChangeRecord',
     'RegisterBrokerRecord',
   ]);
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[] last=[3]');
-  harness.beat(3);
+  harness.heartbeat(3);
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[] recovering');
 });
 
 test('a leaderless partition gets a leader within one interval of enabling unclean election', () => {
   const harness = cluster({ 'unclean.leader.election.interval.ms': '4000' });
-  for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
-  harness.beat(1);
+  for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
+  harness.heartbeat(1);
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
   assert.deepEqual(harness.advance(4000), [], 'unclean election is disabled for the topic');
-  harness.beat(1);
+  harness.heartbeat(1);
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
-  harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+  harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [{ resourceType: 2, resourceName: 'a', configs }],
     validateOnly: false,
   });
   assert.deepEqual(harness.advance(3999), []);
-  assert.equal(named(harness.advance(1)).length, 2);
+  assert.equal(recordTypes(harness.advance(1)).length, 2);
   assert.equal(harness.partition('a', 0), '1 e4 isr=[1] elr=[] last=[] recovering');
-  harness.beat(1);
+  harness.heartbeat(1);
   assert.deepEqual(harness.advance(8000), [], 'no leaderless partitions remain');
 });
 
 test('a broker that reports a clean shutdown stays in the ELR', () => {
   const harness = cluster();
   const epoch = harness.controller.image.cluster.broker(3)?.epoch as number;
-  for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
-  harness.ask(ApiKey.BROKER_REGISTRATION, registration(3, { previousBrokerEpoch: epoch }));
+  for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
+  harness.send(ApiKey.BROKER_REGISTRATION, registration(3, { previousBrokerEpoch: epoch }));
   assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
-  harness.beat(3);
+  harness.heartbeat(3);
   assert.equal(harness.partition('a', 0), '3 e4 isr=[3] elr=[] last=[]');
 });
 
 test('controlled shutdown moves leadership first and completes once the other brokers have applied the changes', () => {
   const harness = cluster();
-  const first = harness.beat(1, { wantShutDown: true });
-  assert.deepEqual(named(first.records), [
+  const first = harness.heartbeat(1, { wantShutDown: true });
+  assert.deepEqual(recordTypes(first.records), [
     'BrokerRegistrationChangeRecord',
     'PartitionChangeRecord',
     'PartitionChangeRecord',
@@ -211,25 +211,25 @@ test('controlled shutdown moves leadership first and completes once the other br
   );
   assert.equal(first.response.shouldShutDown, false);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
-  const moved = harness.controller.nextOffset - 1;
-  assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, false);
-  harness.beat(2, { currentMetadataOffset: moved });
-  harness.beat(3, { currentMetadataOffset: moved - 1 });
-  assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, false);
-  harness.beat(3, { currentMetadataOffset: moved });
-  const last = harness.beat(1, { wantShutDown: true });
+  const shutdownOffset = harness.controller.nextOffset - 1;
+  assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, false);
+  harness.heartbeat(2, { currentMetadataOffset: shutdownOffset });
+  harness.heartbeat(3, { currentMetadataOffset: shutdownOffset - 1 });
+  assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, false);
+  harness.heartbeat(3, { currentMetadataOffset: shutdownOffset });
+  const last = harness.heartbeat(1, { wantShutDown: true });
   assert.deepEqual(last.records, ['BrokerRegistrationChangeRecord v0 brokerId=1 brokerEpoch=9 fenced=1']);
   assert.equal(last.response.shouldShutDown, true);
 });
 
 test('the last in-sync replica can shut down without a successor and regains leadership on restart', () => {
   const harness = cluster();
-  for (const id of [2, 3]) harness.beat(id, { wantFence: true });
+  for (const id of [2, 3]) harness.heartbeat(id, { wantFence: true });
   const epoch = harness.controller.image.cluster.broker(1)?.epoch as number;
-  assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, false);
+  assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, false);
   assert.equal(harness.partition('a', 0), '-1 e1 isr=[] elr=[1] last=[1]');
-  assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
-  for (const id of [2, 3]) harness.beat(id);
+  assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
+  for (const id of [2, 3]) harness.heartbeat(id);
   assert.equal(harness.partition('a', 0), '-1 e1 isr=[] elr=[1] last=[1]');
   harness.startBroker(1, { previousBrokerEpoch: epoch });
   assert.equal(harness.partition('a', 0), '1 e2 isr=[1] elr=[] last=[]');
@@ -239,7 +239,7 @@ suite('a broker with more partitions than fit in one batch', () => {
   const COUNT = 600;
 
   /** Broker 1 leads every partition and is the only replica of half of them. */
-  function filled(): ControllerHarness {
+  function largeCluster(): ControllerHarness {
     const harness = new ControllerHarness();
     for (const id of [1, 2]) harness.startBroker(id);
     harness.createTopic(
@@ -253,7 +253,7 @@ suite('a broker with more partitions than fit in one batch', () => {
     return harness;
   }
 
-  function led(harness: ControllerHarness): number {
+  function leaderCount(harness: ControllerHarness): number {
     let count = 0;
     for (const topic of ['alone', 'shared'])
       for (let i = 0; i < COUNT; i++) if (harness.partition(topic, i).startsWith('1 ')) count++;
@@ -261,51 +261,51 @@ suite('a broker with more partitions than fit in one batch', () => {
   }
 
   test('hands over leadership in several batches before shutdown, interleaved with other requests', () => {
-    const harness = filled();
-    const first = harness.beat(1, { wantShutDown: true });
+    const harness = largeCluster();
+    const first = harness.heartbeat(1, { wantShutDown: true });
     assert.ok(first.records.length > 1 && first.records.length < 2 * COUNT, `${first.records.length}`);
-    assert.ok(led(harness) > 0);
+    assert.ok(leaderCount(harness) > 0);
     assert.equal(harness.controller.nextDeadlineMs(), 0, 'the next batch is due');
-    assert.equal(harness.beat(2).response.errorCode, 0);
+    assert.equal(harness.heartbeat(2).response.errorCode, 0);
     harness.advance(0);
-    assert.equal(led(harness), 0);
-    harness.beat(2);
-    assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
+    assert.equal(leaderCount(harness), 0);
+    harness.heartbeat(2);
+    assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
   });
 
   test('completes controlled shutdown after a controller failover', () => {
-    const harness = filled();
-    harness.beat(1, { wantShutDown: true });
+    const harness = largeCluster();
+    harness.heartbeat(1, { wantShutDown: true });
     harness.controller.deactivate();
     harness.controller.activate(harness.nowMs, []);
-    for (let i = 0; i < 3; i++) harness.beat(1, { wantShutDown: true });
-    assert.equal(led(harness), 0);
+    for (let i = 0; i < 3; i++) harness.heartbeat(1, { wantShutDown: true });
+    assert.equal(leaderCount(harness), 0);
   });
 
   test('is fenced completely even if heartbeats resume midway, and regains leadership afterwards', () => {
-    const harness = filled();
+    const harness = largeCluster();
     harness.nowMs += 5000;
-    harness.beat(2);
+    harness.heartbeat(2);
     const deadlineMs = harness.controller.nextDeadlineMs() ?? assert.fail('expected a session deadline');
     harness.nowMs = Math.max(harness.nowMs, deadlineMs);
     harness.tick();
-    assert.ok(led(harness) > 0 && led(harness) < 2 * COUNT);
-    harness.beat(1);
+    assert.ok(leaderCount(harness) > 0 && leaderCount(harness) < 2 * COUNT);
+    harness.heartbeat(1);
     harness.advance(0);
-    assert.equal(led(harness), 0);
+    assert.equal(leaderCount(harness), 0);
     assert.equal(harness.controller.image.cluster.broker(1)?.fenced, true);
-    harness.beat(1);
-    assert.equal(led(harness), COUNT, 'broker 1 leads only its single-replica partitions');
+    harness.heartbeat(1);
+    assert.equal(leaderCount(harness), COUNT, 'broker 1 leads only its single-replica partitions');
   });
 });
 
 suite('the only registered broker', () => {
-  function stopped(): { readonly harness: ControllerHarness; readonly epoch: number } {
+  function stoppedBroker(): { readonly harness: ControllerHarness; readonly epoch: number } {
     const harness = new ControllerHarness();
     const epoch = harness.startBroker(1);
     harness.createTopic('a', [[1]]);
-    assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, false);
-    assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
+    assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, false);
+    assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
     assert.equal(harness.controller.image.cluster.broker(1)?.fenced, true);
     return { harness, epoch };
   }
@@ -316,37 +316,37 @@ suite('the only registered broker', () => {
     const names = ['a', 'b', 'c', 'd'];
     const replicas = Array.from({ length: 300 }, () => [1]);
     for (const name of names) harness.createTopic(name, replicas);
-    harness.beat(1, { wantShutDown: true });
-    const isRenewed = (name: string): boolean => harness.partition(name, 0).startsWith('1 e1 ');
-    const gone =
-      names.find(isRenewed) ?? assert.fail('the first batch should bump the epochs of at least one topic');
-    harness.ask(ApiKey.DELETE_TOPICS, {
-      topics: [{ name: gone, topicId: ZERO_UUID }],
+    harness.heartbeat(1, { wantShutDown: true });
+    const isBumped = (name: string): boolean => harness.partition(name, 0).startsWith('1 e1 ');
+    const deletedTopic =
+      names.find(isBumped) ?? assert.fail('the first batch should bump the epochs of at least one topic');
+    harness.send(ApiKey.DELETE_TOPICS, {
+      topics: [{ name: deletedTopic, topicId: ZERO_UUID }],
       topicNames: [],
       timeoutMs: 1000,
     });
     harness.advance(0);
-    for (const name of names.filter((one) => one !== gone)) {
+    for (const name of names.filter((candidate) => candidate !== deletedTopic)) {
       const epochs = replicas.map((_, i) => harness.partition(name, i).split(' ')[1]);
       assert.deepEqual(new Set(epochs), new Set(['e1']), name);
     }
-    assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
+    assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
   });
 
   test('retains leadership in a new epoch while shut down, so that its restart writes no partition records', () => {
-    const { harness, epoch } = stopped();
+    const { harness, epoch } = stoppedBroker();
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
-    const { records } = harness.ask(
+    const { records } = harness.send(
       ApiKey.BROKER_REGISTRATION,
       registration(1, { previousBrokerEpoch: epoch }),
     );
-    assert.deepEqual(named(records), ['RegisterBrokerRecord']);
-    assert.deepEqual(named(harness.beat(1).records), ['BrokerRegistrationChangeRecord']);
+    assert.deepEqual(recordTypes(records), ['RegisterBrokerRecord']);
+    assert.deepEqual(recordTypes(harness.heartbeat(1).records), ['BrokerRegistrationChangeRecord']);
     assert.equal(harness.partition('a', 0), '1 e1 isr=[1] elr=[] last=[]');
   });
 
   test('loses leadership if another broker registers while it is shut down', () => {
-    const { harness, epoch } = stopped();
+    const { harness, epoch } = stoppedBroker();
     harness.startBroker(2);
     assert.equal(harness.partition('a', 0), '-1 e2 isr=[] elr=[1] last=[1]');
     harness.startBroker(1, { previousBrokerEpoch: epoch });
@@ -354,16 +354,16 @@ suite('the only registered broker', () => {
   });
 
   test('does not lead a partition whose directory is missing after a restart until the replica is assigned to another', () => {
-    const { harness, epoch } = stopped();
+    const { harness, epoch } = stoppedBroker();
     const id = 'dirNxxxxxxxxxxxxxxxxxA';
-    harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
-    harness.beat(1);
+    harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { previousBrokerEpoch: epoch, logDirs: [id] }));
+    harness.heartbeat(1);
     assert.match(harness.partition('a', 0), /^-1 /);
     const { image } = harness.controller;
     const topicId = image.topics.byName('a')?.id ?? '';
     const brokerEpoch = image.cluster.broker(1)?.epoch ?? -1;
     const topics = [{ topicId, partitions: [{ partitionIndex: 0 }] }];
-    harness.ask(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId: 1, brokerEpoch, directories: [{ id, topics }] });
+    harness.send(ApiKey.ASSIGN_REPLICAS_TO_DIRS, { brokerId: 1, brokerEpoch, directories: [{ id, topics }] });
     assert.match(harness.partition('a', 0), /^1 .* isr=.1. /);
   });
 
@@ -375,13 +375,14 @@ suite('the only registered broker', () => {
       'wide',
       Array.from({ length: count }, () => [1]),
     );
-    const first = harness.beat(1, { wantShutDown: true }).records.length;
+    const first = harness.heartbeat(1, { wantShutDown: true }).records.length;
     assert.ok(first > 1 && first < count);
     assert.equal(harness.controller.nextDeadlineMs(), 0, 'the next batch is due');
     harness.controller.deactivate();
     harness.controller.activate(harness.nowMs, []);
-    let beats = 1;
-    while (!harness.beat(1, { wantShutDown: true }).response.shouldShutDown) assert.ok(++beats < 10);
+    let heartbeatCount = 1;
+    while (!harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown)
+      assert.ok(++heartbeatCount < 10);
     for (let i = 0; i < count; i++) assert.match(harness.partition('wide', i), /^1 e[12] /);
   });
 });
@@ -389,44 +390,44 @@ suite('the only registered broker', () => {
 test('replicas in an offline directory are removed from the ISR', () => {
   const harness = cluster();
   const logDirs = ['dirAxxxxxxxxxxxxxxxxxA', 'dirBxxxxxxxxxxxxxxxxxA'];
-  harness.ask(ApiKey.BROKER_REGISTRATION, registration(4, { logDirs }));
-  harness.beat(4);
-  const { records } = harness.beat(1, { offlineLogDirs: registration(1).logDirs });
+  harness.send(ApiKey.BROKER_REGISTRATION, registration(4, { logDirs }));
+  harness.heartbeat(4);
+  const { records } = harness.heartbeat(1, { offlineLogDirs: registration(1).logDirs });
   assert.deepEqual(
-    named(records),
+    recordTypes(records),
     ['PartitionChangeRecord', 'PartitionChangeRecord', 'BrokerRegistrationChangeRecord'],
     'the registration change comes last, so the directory is reported again after a failover between ' +
       'batches',
   );
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
-  const lost = harness.beat(4, { offlineLogDirs: [logDirs[0] as string] });
-  assert.deepEqual(lost.records, [
+  const offline = harness.heartbeat(4, { offlineLogDirs: [logDirs[0] as string] });
+  assert.deepEqual(offline.records, [
     `BrokerRegistrationChangeRecord v2 brokerId=4 brokerEpoch=${harness.controller.image.cluster.broker(4)?.epoch} logDirs=["${logDirs[1]}"]`,
   ]);
 });
 
 test('unregistering removes a broker from every ISR and fails for an unknown broker', () => {
   const harness = cluster();
-  const { records, response } = harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 });
+  const { records, response } = harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 1 });
   assert.equal(response.errorCode, 0);
-  assert.deepEqual(named(records), [
+  assert.deepEqual(recordTypes(records), [
     'PartitionChangeRecord',
     'PartitionChangeRecord',
     'UnregisterBrokerRecord',
   ]);
   assert.equal(harness.controller.image.cluster.broker(1), undefined);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
-  assert.equal(harness.ask(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode, 102);
+  assert.equal(harness.send(ApiKey.UNREGISTER_BROKER, { brokerId: 1 }).response.errorCode, 102);
 });
 
 test('producer id blocks are consecutive and require a current broker epoch', () => {
   const harness = new ControllerHarness();
   assert.equal(
-    harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 0 }).response.errorCode,
+    harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch: 0 }).response.errorCode,
     77,
   );
   const brokerEpoch = harness.startBroker(1);
-  const first = harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch });
+  const first = harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch });
   assert.deepEqual(first.records, [
     `ProducerIdsRecord v0 brokerId=1 brokerEpoch=${brokerEpoch} nextProducerId=1000`,
   ]);
@@ -437,7 +438,7 @@ test('producer id blocks are consecutive and require a current broker epoch', ()
     producerIdLen: 1000,
   });
   assert.equal(
-    harness.ask(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch }).response.producerIdStart,
+    harness.send(ApiKey.ALLOCATE_PRODUCER_IDS, { brokerId: 1, brokerEpoch }).response.producerIdStart,
     1000,
   );
 });
@@ -480,21 +481,21 @@ test('fencing, re-registration and leadership release handle 150,000 partitions 
   assert.ok(fenced.records.length > 150_000);
   // Use an unclean shutdown, since the broker would retain leadership after a clean one.
   const body = registration(1, { previousBrokerEpoch: -1 });
-  const again = controller.handle(
+  const reregistration = controller.handle(
     { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
     nowMs + 60_000,
   );
-  assert.ok(again.records.length > 150_000);
+  assert.ok(reregistration.records.length > 150_000);
   // Simulate a clean shutdown, after which the broker is fenced but remains leader until another broker
   // registers.
   const change = { brokerId: 1, brokerEpoch, fenced: 1, inControlledShutdown: 0, logDirs: [] };
   controller.replay(metadataRecord('BrokerRegistrationChangeRecord', change), ++offset);
   controller.completeBatch({ offset, epoch: 1, timestampMs: 0 });
-  const other = controller.handle(
+  const secondBroker = controller.handle(
     { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body: registration(2) },
     nowMs,
   );
-  assert.ok(other.records.length > 150_000);
+  assert.ok(secondBroker.records.length > 150_000);
 });
 
 test('cleanup after an unclean broker shutdown completes when the controller fails partway through', () => {
@@ -505,7 +506,7 @@ test('cleanup after an unclean broker shutdown completes when the controller fai
     Array.from({ length: 1_200 }, () => [1, 2]),
   );
   const { controller, log } = harness;
-  harness.beat(1, { wantFence: true });
+  harness.heartbeat(1, { wantFence: true });
   const body = registration(1, { incarnation: 2 });
   const { records } = controller.handle(
     { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: 4, body },
@@ -517,7 +518,7 @@ test('cleanup after an unclean broker shutdown completes when the controller fai
     controller.replay(record, log.length - 1);
   }
   controller.completeBatch({ offset: log.length - 1, epoch: 1, timestampMs: 0 });
-  assert.equal(harness.ask(ApiKey.BROKER_REGISTRATION, body).response.errorCode, 0);
+  assert.equal(harness.send(ApiKey.BROKER_REGISTRATION, body).response.errorCode, 0);
   const partitions = Array.from({ length: 1_200 }, (_, i) => harness.partition('a', i));
   assert.deepEqual(
     new Set(partitions.map((text) => text.replace(/^.*isr/, 'isr'))),

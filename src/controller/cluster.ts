@@ -7,12 +7,12 @@ import { METADATA_VERSION_FEATURE, hasDirectoryAssignment } from '../metadata/me
 import type { ApiKey } from '../protocol/api-keys.ts';
 import {
   fenceBroker,
-  fenceInPieces,
-  giveUpKept,
-  keepsLeaders,
-  loseDirectories,
+  fenceBrokerIncrementally,
+  releaseRetainedLeadership,
+  retainsLeadership,
+  handleOfflineDirectories,
   removeBroker,
-  renewLeaders,
+  bumpLeaderEpochs,
   replaceIncarnation,
   shutDownBroker,
   unfenceBroker,
@@ -21,7 +21,7 @@ import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type { ControllerResult } from './controller-request.ts';
 
-type Registration = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
+type RegistrationRequest = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'];
 
 /**
  * Handles BrokerRegistration. A new incarnation starts fenced, with the offset of its record as the broker
@@ -30,7 +30,7 @@ type Registration = ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request']
  */
 export function registerBroker(
   context: ControllerContext,
-  request: Registration,
+  request: RegistrationRequest,
   apiVersion: number,
   nowMs: number,
 ): ControllerResult<ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['response']> {
@@ -40,29 +40,29 @@ export function registerBroker(
   }
   const { image, nextOffset } = context.state;
   const existing = image.cluster.broker(request.brokerId);
-  const isSame = existing?.incarnationId === request.incarnationId;
-  const registered = (epoch: number): BrokerRegistration => ({
+  const isSameIncarnation = existing?.incarnationId === request.incarnationId;
+  const registrationAt = (epoch: number): BrokerRegistration => ({
     id: request.brokerId,
     incarnationId: request.incarnationId,
     epoch,
     endpoints: request.listeners,
     features: request.features,
     rack: request.rack,
-    fenced: isSame ? existing.fenced : true,
-    inControlledShutdown: isSame ? existing.inControlledShutdown : false,
+    fenced: isSameIncarnation ? existing.fenced : true,
+    inControlledShutdown: isSameIncarnation ? existing.inControlledShutdown : false,
     isMigratingZkBroker: false,
     logDirs: request.logDirs,
   });
   // Before v3, a broker cannot report a clean shutdown.
   const wasClean = apiVersion >= 3 && existing?.epoch === request.previousBrokerEpoch;
-  const cleanUp: MetadataRecord[] = [
-    ...(existing === undefined ? giveUpKept(context) : []),
-    ...(isSame ? [] : replaceIncarnation(context, registered(nextOffset), wasClean)),
+  const cleanupRecords: MetadataRecord[] = [
+    ...(existing === undefined ? releaseRetainedLeadership(context) : []),
+    ...(isSameIncarnation ? [] : replaceIncarnation(context, registrationAt(nextOffset), wasClean)),
   ];
-  const broker = registered(isSame ? existing.epoch : nextOffset + cleanUp.length);
+  const broker = registrationAt(isSameIncarnation ? existing.epoch : nextOffset + cleanupRecords.length);
   // Write the registration last. The records may span several batches, and if the controller fails partway
   // through, the broker's retry is still treated as a new incarnation, which completes the cleanup.
-  const records = [...cleanUp, brokerToRecord(broker, image.features.metadataVersion)];
+  const records = [...cleanupRecords, brokerToRecord(broker, image.features.metadataVersion)];
   return {
     records,
     response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, brokerEpoch: broker.epoch },
@@ -70,7 +70,7 @@ export function registerBroker(
 }
 
 /** Handles BrokerHeartbeat. See `nextState` for the state transitions. */
-export function heartbeat(
+export function processBrokerHeartbeat(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
   nowMs: number,
@@ -88,15 +88,15 @@ export function heartbeat(
       },
     };
   }
-  const lost = loseDirectories(context, broker, request.offlineLogDirs);
+  const directoryRecords = handleOfflineDirectories(context, broker, request.offlineLogDirs);
   const current = stateOf(broker);
   // Handle offline directories first and defer any transition to the next heartbeat, because they affect
   // which partitions the broker may lead.
-  const next = lost.length > 0 ? current : nextState(context, broker, request);
+  const next = directoryRecords.length > 0 ? current : nextState(context, broker, request);
   // Resume a controlled shutdown that was started under the previous controller.
-  const isLeading = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
-  const isMoving = next !== current || (isLeading && lost.length === 0);
-  const records = isMoving ? transition(context, broker, next) : lost;
+  const hasLeadershipsToMove = next === 'controlled-shutdown' && context.state.index.leadsAny(broker.id);
+  const needsTransition = next !== current || (hasLeadershipsToMove && directoryRecords.length === 0);
+  const records = needsTransition ? transition(context, broker, next) : directoryRecords;
   context.heartbeats.touch(broker.id, broker.epoch, request.currentMetadataOffset, nowMs);
   return {
     records,
@@ -114,31 +114,33 @@ export function heartbeat(
 export function fenceStaleBrokers(context: ControllerContext, nowMs: number): MetadataRecord[] {
   const { cluster } = context.state.image;
   // Fence one broker per call, because its records affect the elections for the next broker's partitions.
-  const [stale] = context.heartbeats.staleBrokers(context.state.image, nowMs);
-  const broker = stale === undefined ? undefined : cluster.broker(stale);
+  const [staleBrokerId] = context.heartbeats.staleBrokers(context.state.image, nowMs);
+  const broker = staleBrokerId === undefined ? undefined : cluster.broker(staleBrokerId);
   if (broker === undefined) return [];
-  const { records, isWhole } = fenceInPieces(context, broker);
-  if (isWhole) context.heartbeats.timedOutCount++;
+  const { records, isComplete } = fenceBrokerIncrementally(context, broker);
+  if (isComplete) context.heartbeats.timedOutCount++;
   // Once started, fencing always completes. Partitions that went offline get a leader when the broker is
   // unfenced.
-  context.heartbeats.setMoving(broker.id, broker.epoch, isWhole ? 'no' : 'fence');
+  context.heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'no' : 'fence');
   return records;
 }
 
 /** Continues a controlled shutdown whose partition changes did not fit in one batch. */
 export function continueShutdown(context: ControllerContext): MetadataRecord[] {
   const { image } = context.state;
-  const brokerId = context.heartbeats.shuttingDown(image);
+  const brokerId = context.heartbeats.brokerWithPendingShutdown(image);
   const broker = brokerId === null ? undefined : image.cluster.broker(brokerId);
-  return broker === undefined ? [] : beginShutdown(context, broker);
+  return broker === undefined ? [] : advanceShutdown(context, broker);
 }
 
-function beginShutdown(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
+function advanceShutdown(context: ControllerContext, broker: BrokerRegistration): MetadataRecord[] {
   const { heartbeats, state } = context;
-  const keeps = keepsLeaders(context, broker.id);
-  const { records, isWhole } = keeps ? renewLeaders(context, broker) : shutDownBroker(context, broker);
-  if (keeps && isWhole) heartbeats.setRenewedLeaders(broker.id, broker.epoch);
-  heartbeats.setMoving(broker.id, broker.epoch, isWhole ? 'no' : 'shutdown');
+  const isRetaining = retainsLeadership(context, broker.id);
+  const { records, isComplete } = isRetaining
+    ? bumpLeaderEpochs(context, broker)
+    : shutDownBroker(context, broker);
+  if (isRetaining && isComplete) heartbeats.markLeaderEpochsBumped(broker.id, broker.epoch);
+  heartbeats.setPendingTransition(broker.id, broker.epoch, isComplete ? 'no' : 'shutdown');
   heartbeats.setControlledShutdownOffset(broker.id, broker.epoch, state.nextOffset + records.length - 1);
   return records;
 }
@@ -188,16 +190,19 @@ function nextState(
       }
       return request.wantFence ? 'fenced' : 'unfenced';
     default: {
-      if (index.leadsAny(broker.id) && !hasRenewed(context, broker)) return 'controlled-shutdown';
-      const movedAt = context.heartbeats.controlledShutdownOffset(broker.id, broker.epoch);
-      return movedAt <= context.heartbeats.lowestActiveOffset(image) ? 'shutdown-now' : 'controlled-shutdown';
+      if (index.leadsAny(broker.id) && !hasBumpedRetainedEpochs(context, broker))
+        return 'controlled-shutdown';
+      const shutdownOffset = context.heartbeats.controlledShutdownOffset(broker.id, broker.epoch);
+      return shutdownOffset <= context.heartbeats.lowestActiveOffset(image)
+        ? 'shutdown-now'
+        : 'controlled-shutdown';
     }
   }
 }
 
 /** Whether the broker retains leadership and all of its leader epochs have been bumped. */
-function hasRenewed(context: ControllerContext, { id, epoch }: BrokerRegistration): boolean {
-  return keepsLeaders(context, id) && context.heartbeats.hasRenewedLeaders(id, epoch);
+function hasBumpedRetainedEpochs(context: ControllerContext, { id, epoch }: BrokerRegistration): boolean {
+  return retainsLeadership(context, id) && context.heartbeats.hasBumpedLeaderEpochs(id, epoch);
 }
 
 function transition(
@@ -209,20 +214,24 @@ function transition(
     case 'unfenced':
       return unfenceBroker(context, broker);
     case 'controlled-shutdown':
-      return beginShutdown(context, broker);
+      return advanceShutdown(context, broker);
     default:
       return broker.fenced ? [] : fenceBroker(context, broker);
   }
 }
 
-function registrationError(context: ControllerContext, request: Registration, nowMs: number): ErrorCode {
+function registrationError(
+  context: ControllerContext,
+  request: RegistrationRequest,
+  nowMs: number,
+): ErrorCode {
   const { image } = context.state;
   if (request.clusterId !== context.clusterId) return ErrorCode.INCONSISTENT_CLUSTER_ID;
   if (request.brokerId < 0) return ErrorCode.INVALID_REQUEST;
   if (request.isMigratingZkBroker) return ErrorCode.BROKER_ID_NOT_REGISTERED;
   if (
     hasDirectoryAssignment(image.features.metadataVersion) &&
-    !areGoodDirectories(context, request.brokerId, request.logDirs)
+    !areValidDirectories(context, request.brokerId, request.logDirs)
   ) {
     return ErrorCode.INVALID_REGISTRATION;
   }
@@ -246,7 +255,7 @@ function registrationError(context: ControllerContext, request: Registration, no
   return ErrorCode.NONE;
 }
 
-function areGoodDirectories(context: ControllerContext, brokerId: number, ids: readonly Uuid[]): boolean {
+function areValidDirectories(context: ControllerContext, brokerId: number, ids: readonly Uuid[]): boolean {
   if (ids.length === 0 || new Set(ids).size !== ids.length || ids.some(isReservedDirectory)) return false;
   for (const other of context.state.image.cluster.brokers.values()) {
     if (other.id !== brokerId && ids.some((id) => other.logDirs.includes(id))) return false;

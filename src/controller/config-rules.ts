@@ -4,7 +4,7 @@ import {
   ConfigResourceType,
   type ConfigurationsImage,
 } from '../metadata/configurations-image.ts';
-import { configInForce } from '../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../metadata/config-in-force.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { clientMetricsProblem } from '../config/client-metrics-config.ts';
 import { DynamicBrokerConfigs, dynamicConfigProblem } from '../config/dynamic-broker-configs.ts';
@@ -45,50 +45,50 @@ export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
  * override this node's static values.
  */
 export class ConfigRules {
-  readonly #broker: BrokerConfig;
+  readonly #brokerConfig: BrokerConfig;
   readonly #dynamic: DynamicBrokerConfigs;
 
   constructor(broker: BrokerConfig) {
-    this.#broker = broker;
+    this.#brokerConfig = broker;
     this.#dynamic = new DynamicBrokerConfigs(broker);
   }
 
   get defaultPartitionCount(): number {
-    return this.#broker.get('num.partitions');
+    return this.#brokerConfig.get('num.partitions');
   }
 
   get defaultReplicationFactor(): number {
-    return this.#broker.get('default.replication.factor');
+    return this.#brokerConfig.get('default.replication.factor');
   }
 
   get staticMinInsyncReplicas(): number {
-    return this.#broker.get(MIN_INSYNC_REPLICAS);
+    return this.#brokerConfig.get(MIN_INSYNC_REPLICAS);
   }
 
   get brokerSessionTimeoutMs(): number {
-    return this.#broker.get('broker.session.timeout.ms');
+    return this.#brokerConfig.get('broker.session.timeout.ms');
   }
 
   /**
    * Session timeout after a broker's connection is lost. A live broker reconnects with its next heartbeat, so
    * this allows one heartbeat interval plus a 50% margin.
    */
-  get lostBrokerTimeoutMs(): number {
-    return 1.5 * this.#broker.get('broker.heartbeat.interval.ms');
+  get brokerDisconnectTimeoutMs(): number {
+    return 1.5 * this.#brokerConfig.get('broker.heartbeat.interval.ms');
   }
 
   get uncleanElectionIntervalMs(): number {
-    return this.#broker.get('unclean.leader.election.interval.ms');
+    return this.#brokerConfig.get('unclean.leader.election.interval.ms');
   }
 
   /** Null if automatic leader rebalancing is disabled. */
   get leaderImbalanceIntervalMs(): number | null {
-    if (!this.#broker.get('auto.leader.rebalance.enable')) return null;
-    return this.#broker.get('leader.imbalance.check.interval.seconds') * 1000;
+    if (!this.#brokerConfig.get('auto.leader.rebalance.enable')) return null;
+    return this.#brokerConfig.get('leader.imbalance.check.interval.seconds') * 1000;
   }
 
   get deleteTopicEnable(): boolean {
-    return this.#broker.get('delete.topic.enable');
+    return this.#brokerConfig.get('delete.topic.enable');
   }
 
   /**
@@ -98,20 +98,20 @@ export class ConfigRules {
   validate(type: number, name: string, entries: ReadonlyMap<string, string>): ApiError | null {
     switch (type) {
       case ConfigResourceType.TOPIC:
-        return invalidConfig(validateTopicConfigs(this.#broker, entries));
+        return invalidConfig(validateTopicConfigs(this.#brokerConfig, entries));
       case ConfigResourceType.GROUP:
-        return invalidConfig(validateGroupConfigs(this.#broker, entries));
+        return invalidConfig(validateGroupConfigs(this.#brokerConfig, entries));
       case ConfigResourceType.CLIENT_METRICS: {
         const problem = clientMetricsProblem(entries);
         if (problem === null) return null;
         return apiError(
-          problem.isRequest ? ErrorCode.INVALID_REQUEST : ErrorCode.INVALID_CONFIG,
+          problem.isInvalidRequest ? ErrorCode.INVALID_REQUEST : ErrorCode.INVALID_CONFIG,
           problem.message,
         );
       }
       default:
-        for (const [config, text] of entries) {
-          const problem = dynamicConfigProblem(name === '' ? 'all-brokers' : 'one-broker', config, text);
+        for (const [config, rawValue] of entries) {
+          const problem = dynamicConfigProblem(name === '' ? 'all-brokers' : 'one-broker', config, rawValue);
           if (problem !== null) return apiError(ErrorCode.INVALID_REQUEST, problem);
         }
         return null;
@@ -122,15 +122,15 @@ export class ConfigRules {
    * Returns the value and source of every topic config. Internal configs are included only if the topic sets
    * them.
    */
-  describeTopic(configs: ConfigurationsImage, own: ConfigEntries): DescribedConfig[] {
+  describeTopic(configs: ConfigurationsImage, overrides: ConfigEntries): DescribedConfig[] {
     const described: DescribedConfig[] = [];
-    const broker = configInForce(this.#dynamic, configs);
+    const broker = effectiveBrokerConfig(this.#dynamic, configs);
     for (const [name, definition] of Object.entries<TopicConfigDefinition>(topicConfigs)) {
-      if (!isTopicConfig(name) || (definition.internal && !own.has(name))) continue;
+      if (!isTopicConfig(name) || (definition.internal && !overrides.has(name))) continue;
       described.push({
         name,
-        value: own.get(name) ?? topicConfigValue(broker, own, name).text,
-        configSource: this.#sourceOf(configs, own, name),
+        value: overrides.get(name) ?? topicConfigValue(broker, overrides, name).text,
+        configSource: this.#sourceOf(configs, overrides, name),
         readOnly: false,
         isSensitive: definition.type === 'PASSWORD',
       });
@@ -144,25 +144,26 @@ export class ConfigRules {
     topic: string,
     name: K,
   ): TopicConfigValue<K> {
-    const own = configs.of(ConfigResourceType.TOPIC, topic);
-    return topicConfigValue(configInForce(this.#dynamic, configs), own, name).value as TopicConfigValue<K>;
+    const overrides = configs.of(ConfigResourceType.TOPIC, topic);
+    return topicConfigValue(effectiveBrokerConfig(this.#dynamic, configs), overrides, name)
+      .value as TopicConfigValue<K>;
   }
 
   /**
    * Precedence: topic override, dynamic broker config, dynamic cluster default, static broker config,
    * default.
    */
-  #sourceOf(configs: ConfigurationsImage, own: ConfigEntries, name: TopicConfigName): number {
-    if (own.has(name)) return ConfigSource.TOPIC;
+  #sourceOf(configs: ConfigurationsImage, overrides: ConfigEntries, name: TopicConfigName): number {
+    if (overrides.has(name)) return ConfigSource.TOPIC;
     const { serverDefaults }: TopicConfigDefinition = topicConfigs[name];
     for (const [resource, source] of [
-      [String(this.#broker.nodeId), ConfigSource.DYNAMIC_BROKER],
+      [String(this.#brokerConfig.nodeId), ConfigSource.DYNAMIC_BROKER],
       ['', ConfigSource.DYNAMIC_DEFAULT_BROKER],
     ] as const) {
       const dynamic = configs.of(ConfigResourceType.BROKER, resource);
       if (serverDefaults.some((serverDefault) => dynamic.has(serverDefault))) return source;
     }
-    const isSet = serverDefaults.some((serverDefault) => this.#broker.isSet(serverDefault));
+    const isSet = serverDefaults.some((serverDefault) => this.#brokerConfig.isSet(serverDefault));
     return isSet ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT;
   }
 }

@@ -29,7 +29,7 @@ function alter(harness: ControllerHarness, type: number, name: string, ...operat
     configOperation,
     value,
   }));
-  const { records, response } = harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+  const { records, response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [{ resourceType: type, resourceName: name, configs }],
     validateOnly: false,
   });
@@ -84,9 +84,9 @@ test('invalid config alterations are rejected', () => {
   assert.equal(alter(harness, 2, 'a b', ['retention.ms', SET, '5']).code, 17);
   assert.equal(alter(harness, 32, 'g', ['no.such', SET, '1']).code, 40);
   assert.equal(alter(harness, 32, 'g', ['consumer.session.timeout.ms', SET, '50000']).code, 0);
-  const twice = { resourceType: 2, resourceName: 'a', configs: [] };
-  const { response } = harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
-    resources: [twice, twice],
+  const duplicate = { resourceType: 2, resourceName: 'a', configs: [] };
+  const { response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [duplicate, duplicate],
     validateOnly: false,
   });
   assert.deepEqual(
@@ -97,9 +97,9 @@ test('invalid config alterations are rejected', () => {
 
 test('listeners cannot be updated dynamically', () => {
   const harness = withTopic();
-  const refused = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
-  assert.deepEqual([refused.code, refused.records], [42, []]);
-  assert.match(refused.message ?? '', /Cannot update listeners dynamically/);
+  const rejected = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
+  assert.deepEqual([rejected.code, rejected.records], [42, []]);
+  assert.match(rejected.message ?? '', /Cannot update listeners dynamically/);
 });
 
 test('AlterConfigs replaces all configs of the resource', () => {
@@ -107,8 +107,8 @@ test('AlterConfigs replaces all configs of the resource', () => {
   alter(harness, 2, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
   const configs = [{ name: 'segment.ms', value: '7' }];
   const resources = [{ resourceType: 2, resourceName: 'a', configs }];
-  assert.deepEqual(harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: true }).records, []);
-  harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
+  assert.deepEqual(harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: true }).records, []);
+  harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
   assert.deepEqual([...harness.controller.image.configs.of(2, 'a')], [['segment.ms', '7']]);
 });
 
@@ -117,7 +117,7 @@ test('changing min.insync.replicas clears the ELR', () => {
   assert.deepEqual(alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']).records, [
     'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
   ]);
-  harness.beat(2, { wantFence: true });
+  harness.heartbeat(2, { wantFence: true });
   assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[2] last=[]');
   const epoch = partitionEpoch(harness);
   const { records } = alter(harness, 4, '', ['min.insync.replicas', SET, '2']);
@@ -137,7 +137,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
   ];
   for (const { features, bump } of cases) {
     const harness = withTopic();
-    harness.ask(ApiKey.CONTROLLER_REGISTRATION, {
+    harness.send(ApiKey.CONTROLLER_REGISTRATION, {
       controllerId: 9,
       incarnationId: ZERO_UUID,
       zkMigrationReady: false,
@@ -145,7 +145,7 @@ test('replaying a ClearElrRecord changes the partition epoch in the same way as 
       features: features.map((name) => ({ name, minSupportedVersion: 0, maxSupportedVersion: 29 })),
     });
     alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']);
-    harness.beat(2, { wantFence: true });
+    harness.heartbeat(2, { wantFence: true });
     const epoch = partitionEpoch(harness);
     // The second record finds nothing to clear.
     for (const topicName of ['a', '']) harness.append([metadataRecord('ClearElrRecord', { topicName })]);
@@ -177,18 +177,18 @@ test('with ELR enabled, min.insync.replicas cannot be removed from the cluster o
   const resources = [
     { resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
   ];
-  const replaced = harness.ask(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
+  const replaced = harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
   assert.equal(
     replaced.response.responses[0]?.errorCode,
     40,
     'the replacement would remove min.insync.replicas',
   );
   assert.equal(alter(harness, 4, '', [name, SET, '2']).code, 0);
-  const without = [
+  const disableElr = [
     { feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2, allowDowngrade: true },
   ];
-  const downgrade = { featureUpdates: without, timeoutMs: 1, validateOnly: false };
-  assert.equal(harness.ask(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, 0);
+  const downgrade = { featureUpdates: disableElr, timeoutMs: 1, validateOnly: false };
+  assert.equal(harness.send(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, 0);
   assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 0);
   assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 0);
 });
@@ -212,7 +212,7 @@ test("defaults for a new topic prefer the controller node's dynamic config to th
   harness.startBroker(1);
   const retention = () => {
     const topics = [{ name: 'b', numPartitions: 1, replicationFactor: 1 }];
-    const { response } = harness.ask(ApiKey.CREATE_TOPICS, createTopics(topics, true));
+    const { response } = harness.send(ApiKey.CREATE_TOPICS, createTopics(topics, true));
     const config = response.topics[0]?.configs?.find(({ name }) => name === 'retention.ms');
     return [config?.value, config?.configSource];
   };

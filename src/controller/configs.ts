@@ -1,11 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import {
-  alterationRefusals,
+  validateAlterations,
   applyOperations,
   type ConfigAlteration,
   type ConfigOperation,
   ConfigOperationType,
-  replacement,
+  replacementOperations,
 } from '../metadata/config-alterations.ts';
 import { ConfigResourceType } from '../metadata/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
@@ -17,7 +17,7 @@ import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from './controller-request.ts';
-import { topicNameProblem } from '../metadata/topic-names.ts';
+import { validateTopicName } from '../metadata/topic-names.ts';
 
 /**
  * Handles IncrementalAlterConfigs (KIP-339). Each resource is altered atomically and independently of the
@@ -40,10 +40,10 @@ export function alterConfigs(
   request: ControllerApis[typeof ApiKey.ALTER_CONFIGS]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.ALTER_CONFIGS]['response']> {
   const { configs } = context.state.image;
-  const alterations = request.resources.map(({ resourceType, resourceName, configs: wanted }) => ({
+  const alterations = request.resources.map(({ resourceType, resourceName, configs: requested }) => ({
     resourceType,
     resourceName,
-    operations: replacement(configs.of(resourceType, resourceName), wanted),
+    operations: replacementOperations(configs.of(resourceType, resourceName), requested),
   }));
   return alterResources(context, alterations, request.validateOnly);
 }
@@ -72,12 +72,12 @@ function alterResources(
   validateOnly: boolean,
 ): ControllerResult<ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']> {
   const records: MetadataRecord[] = [];
-  const refusals = alterationRefusals(alterations);
+  const errors = validateAlterations(alterations);
   const responses = alterations.map((alteration, i) => {
     const { resourceType, resourceName } = alteration;
-    const changes = refusals[i] ?? nameProblem(alteration) ?? changeRecords(context, alteration);
-    const refusal = 'errorCode' in changes ? changes : existenceProblem(context, alteration);
-    if (refusal !== null) return { ...refusal, resourceType, resourceName };
+    const changes = errors[i] ?? validateResourceName(alteration) ?? changeRecords(context, alteration);
+    const error = 'errorCode' in changes ? changes : validateResourceExists(context, alteration);
+    if (error !== null) return { ...error, resourceType, resourceName };
     for (const record of changes as MetadataRecord[]) records.push(record);
     return { ...apiError(ErrorCode.NONE), resourceType, resourceName };
   });
@@ -95,23 +95,23 @@ function changeRecords(
 ): MetadataRecord[] | ApiError {
   const { resourceType, resourceName, operations } = alteration;
   const { configs, features } = context.state.image;
-  const present = configs.of(resourceType, resourceName);
-  const result = applyOperations(resourceType, present, operations);
+  const current = configs.of(resourceType, resourceName);
+  const result = applyOperations(resourceType, current, operations);
   if ('errorCode' in result) return result;
   const altered = new Set(operations.map(({ name }) => name));
   // Stored broker configs were validated when they were set, so only the altered ones are checked. Other
   // resources are validated as a whole.
   const isBroker = resourceType === ConfigResourceType.BROKER;
-  const checked = isBroker ? new Map([...result].filter(([name]) => altered.has(name))) : result;
+  const toValidate = isBroker ? new Map([...result].filter(([name]) => altered.has(name))) : result;
   const hasElr = features.level(ELR_FEATURE) > 0;
-  const problem =
-    (hasElr ? minInsyncReplicasProblem(alteration, result) : null) ??
-    context.configRules.validate(resourceType, resourceName, checked);
-  if (problem !== null) return problem;
+  const error =
+    (hasElr ? validateMinInsyncReplicas(alteration, result) : null) ??
+    context.configRules.validate(resourceType, resourceName, toValidate);
+  if (error !== null) return error;
   const records: MetadataRecord[] = [];
   for (const name of altered) {
     const value = result.get(name) ?? null;
-    if (value === (present.get(name) ?? null)) continue;
+    if (value === (current.get(name) ?? null)) continue;
     records.push(metadataRecord('ConfigRecord', { resourceType, resourceName, name, value }));
     if (name !== MIN_INSYNC_REPLICAS || !hasElr) continue;
     for (const record of clearElrRecords(context, alteration)) records.push(record);
@@ -151,28 +151,28 @@ function* clearElrRecords(
  * With ELR enabled, all nodes must use the same `min.insync.replicas`. The cluster-level value cannot be
  * removed, and broker-level overrides are not allowed.
  */
-function minInsyncReplicasProblem(
+function validateMinInsyncReplicas(
   { resourceType, resourceName, operations }: ConfigAlteration,
   result: ReadonlyMap<string, string>,
 ): ApiError | null {
   const isAltered = (operation: ConfigOperation) => operation.name === MIN_INSYNC_REPLICAS;
   if (resourceType !== ConfigResourceType.BROKER || !operations.some(isAltered)) return null;
   if (resourceName !== '') {
-    const why = `Broker-level ${MIN_INSYNC_REPLICAS} cannot be altered while ELR is enabled.`;
-    return apiError(ErrorCode.INVALID_CONFIG, why);
+    const message = `Broker-level ${MIN_INSYNC_REPLICAS} cannot be altered while ELR is enabled.`;
+    return apiError(ErrorCode.INVALID_CONFIG, message);
   }
   if (result.has(MIN_INSYNC_REPLICAS)) return null;
-  const why = `Cluster-level ${MIN_INSYNC_REPLICAS} cannot be removed while ELR is enabled.`;
-  return apiError(ErrorCode.INVALID_CONFIG, why);
+  const message = `Cluster-level ${MIN_INSYNC_REPLICAS} cannot be removed while ELR is enabled.`;
+  return apiError(ErrorCode.INVALID_CONFIG, message);
 }
 
-function nameProblem({ resourceType, resourceName }: ConfigAlteration): ApiError | null {
+function validateResourceName({ resourceType, resourceName }: ConfigAlteration): ApiError | null {
   const isEmpty = resourceName === '';
   switch (resourceType) {
     case ConfigResourceType.TOPIC: {
       if (isEmpty) return apiError(ErrorCode.INVALID_REQUEST, 'Default topic resources are not allowed.');
-      const problem = topicNameProblem(resourceName);
-      return problem === null ? null : apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, problem);
+      const error = validateTopicName(resourceName);
+      return error === null ? null : apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, error);
     }
     case ConfigResourceType.BROKER:
       return isEmpty || /^(0|[1-9]\d{0,9})$/.test(resourceName)
@@ -187,7 +187,7 @@ function nameProblem({ resourceType, resourceName }: ConfigAlteration): ApiError
   }
 }
 
-function existenceProblem(
+function validateResourceExists(
   context: ControllerContext,
   { resourceType, resourceName }: ConfigAlteration,
 ): ApiError | null {

@@ -14,7 +14,7 @@ export interface KraftVersionSource {
   /** The latest level, committed or not. */
   readonly level: number;
   /** Returns the error that currently prevents an upgrade to `level`, or null. */
-  refusal(level: number): ApiError | null;
+  validateUpgrade(level: number): ApiError | null;
 }
 
 /**
@@ -51,7 +51,7 @@ export function isDirectoryOnline(
 }
 
 /** Returns a predicate that accepts active brokers whose replica is in an online directory. */
-export function mayLeadOf(
+export function acceptableLeaderPredicate(
   context: ControllerContext,
   partition: PartitionRegistration,
 ): (brokerId: number) => boolean {
@@ -59,7 +59,10 @@ export function mayLeadOf(
 }
 
 /** Returns the topic-level rules for changing a partition. */
-export function topicRules(context: ControllerContext, topic: string): Omit<PartitionRules, 'mayLead'> {
+export function topicRules(
+  context: ControllerContext,
+  topic: string,
+): Omit<PartitionRules, 'isAcceptableLeader'> {
   const { features, configs } = context.state.image;
   return {
     metadataVersion: features.metadataVersion,

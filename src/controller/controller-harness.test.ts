@@ -49,10 +49,10 @@ export class ControllerHarness {
   }
 
   /** Handles a request and commits its records. The version defaults to the latest in Kafka 4.2. */
-  ask<K extends ControllerApiKey>(
+  send<K extends ControllerApiKey>(
     apiKey: K,
     body: ControllerApis[K]['request'],
-    apiVersion: number = NEWEST[apiKey],
+    apiVersion: number = LATEST_VERSIONS[apiKey],
   ): Exchange<ControllerApis[K]['response']> {
     const result = this.controller.handle({ apiKey, apiVersion, body }, this.nowMs);
     return { records: this.#commit(result), response: result.response };
@@ -84,22 +84,22 @@ export class ControllerHarness {
 
   /** Registers and unfences a broker, and returns its epoch. */
   startBroker(brokerId: number, options: { rack?: string; previousBrokerEpoch?: number } = {}): number {
-    const { response } = this.ask(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
+    const { response } = this.send(ApiKey.BROKER_REGISTRATION, registration(brokerId, options));
     assert(
       response.errorCode === 0,
       `registration of broker ${brokerId} failed with error code ${response.errorCode}`,
     );
     const brokerEpoch = response.brokerEpoch as number;
-    this.beat(brokerId, { brokerEpoch });
+    this.heartbeat(brokerId, { brokerEpoch });
     return brokerEpoch;
   }
 
   /** Sends a heartbeat from a broker that is fully caught up. */
-  beat(
+  heartbeat(
     brokerId: number,
     options: Partial<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request']> = {},
   ): Exchange<ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['response']> {
-    return this.ask(ApiKey.BROKER_HEARTBEAT, {
+    return this.send(ApiKey.BROKER_HEARTBEAT, {
       brokerId,
       brokerEpoch: this.controller.image.cluster.broker(brokerId)?.epoch ?? -1,
       currentMetadataOffset: this.controller.nextOffset - 1,
@@ -115,7 +115,10 @@ export class ControllerHarness {
     name: string,
     replicas: readonly number[][],
   ): Exchange<ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']> {
-    return this.ask(ApiKey.CREATE_TOPICS, createTopics([{ name, assignments: assigned(replicas) }]));
+    return this.send(
+      ApiKey.CREATE_TOPICS,
+      createTopics([{ name, assignments: manualAssignments(replicas) }]),
+    );
   }
 
   /** Formats a partition as `<leader> e<leaderEpoch> isr=[...] elr=[...] last=[...]` for assertions. */
@@ -227,7 +230,7 @@ export function createTopics(
 }
 
 /** Builds manual assignments for consecutive partitions starting at 0. */
-export function assigned(replicas: readonly number[][]): CreatableTopic['assignments'] {
+export function manualAssignments(replicas: readonly number[][]): CreatableTopic['assignments'] {
   return replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }));
 }
 
@@ -257,13 +260,13 @@ export function alterIsr(
     return { topicId: topic.id, partitions: [proposal] };
   });
   const body = { brokerId, brokerEpoch: epochOf(brokerId), topics: proposals };
-  for (const topic of harness.ask(ApiKey.ALTER_PARTITION, body).response.topics) {
+  for (const topic of harness.send(ApiKey.ALTER_PARTITION, body).response.topics) {
     const name = errorName(topic.partitions[0]?.errorCode ?? -1);
     assert(name === errorName(expected), `AlterPartition unexpectedly returned ${name}`);
   }
 }
 
-const NEWEST: Readonly<Record<ControllerApiKey, number>> = {
+const LATEST_VERSIONS: Readonly<Record<ControllerApiKey, number>> = {
   [ApiKey.CREATE_TOPICS]: 7,
   [ApiKey.DELETE_TOPICS]: 6,
   [ApiKey.CREATE_ACLS]: 3,
@@ -289,8 +292,8 @@ const NEWEST: Readonly<Record<ControllerApiKey, number>> = {
   [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: 0,
 };
 
-function isDefault(value: unknown, stated: unknown): boolean {
-  if (stated !== undefined) return value === stated;
+function isDefault(value: unknown, declaredDefault: unknown): boolean {
+  if (declaredDefault !== undefined) return value === declaredDefault;
   if (Array.isArray(value)) return value.length === 0;
   return value === null || value === false || value === 0 || value === '' || value === ZERO_UUID;
 }

@@ -15,14 +15,14 @@ export function registerController(
   { state }: ControllerContext,
   request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['response']> {
-  const answer = (errorCode: ErrorCode, errorMessage: string | null) => ({
+  const responseFor = (errorCode: ErrorCode, errorMessage: string | null) => ({
     throttleTimeMs: 0,
     errorCode,
     errorMessage,
   });
   if (!hasControllerRegistration(state.image.features.metadataVersion)) {
-    const why = "The cluster's metadata.version does not support controller registration";
-    return { records: [], response: answer(ErrorCode.UNSUPPORTED_VERSION, why) };
+    const message = "The cluster's metadata.version does not support controller registration";
+    return { records: [], response: responseFor(ErrorCode.UNSUPPORTED_VERSION, message) };
   }
   const { controllerId, incarnationId, listeners, features } = request;
   const record = metadataRecord('RegisterControllerRecord', {
@@ -32,5 +32,5 @@ export function registerController(
     endPoints: listeners.map((listener) => ({ ...listener })),
     features: features.map((feature) => ({ ...feature })),
   });
-  return { records: [record], isAtomic: true, response: answer(ErrorCode.NONE, null) };
+  return { records: [record], isAtomic: true, response: responseFor(ErrorCode.NONE, null) };
 }

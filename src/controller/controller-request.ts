@@ -22,7 +22,7 @@ export interface ControllerResult<R> {
    * Level to upgrade `kraft.version` to before appending the records. The Raft layer writes the control
    * records.
    */
-  readonly raisesKraftVersionTo?: number;
+  readonly kraftVersionUpgrade?: number;
   /** Reason to log for records that were not caused by a request. */
   readonly reason?: string;
   readonly response: R;

@@ -7,10 +7,10 @@ import type { MetadataImage, MetadataProvenance } from '../metadata/metadata-ima
 import { type LoaderState, MetadataLoader, type MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { ReplicaIndex, expectedIndex } from './replica-index.ts';
-import { canCollide, collisionForm } from '../metadata/topic-names.ts';
+import { canCollide, normalizeTopicName } from '../metadata/topic-names.ts';
 
 /** Number of topics to process before yielding to the event loop. */
-const RECORDS_A_SLICE = 128;
+const TOPICS_PER_STEP = 128;
 
 /**
  * The controller's in-memory state: the metadata image, including uncommitted records, and its indexes. It
@@ -49,7 +49,8 @@ export class ControllerState {
   /** Returns another topic whose name collides with `name`, or null. */
   collidingTopic(name: string): string | null {
     if (!canCollide(name)) return null;
-    for (const other of this.#collisions.get(collisionForm(name)) ?? []) if (other !== name) return other;
+    for (const other of this.#collisions.get(normalizeTopicName(name)) ?? [])
+      if (other !== name) return other;
     return null;
   }
 
@@ -80,7 +81,7 @@ export class ControllerState {
     assert(released !== null, 'no in-memory snapshot exists for the released offset');
     this.rollbackTo(released);
     assert(image.provenance.offset >= this.nextOffset, 'snapshot must be ahead of the committed state');
-    yield* this.#loader.goTo(image);
+    yield* this.#loader.replaySnapshot(image);
     return yield* this.completeBatch(image.provenance);
   }
 
@@ -100,35 +101,36 @@ export class ControllerState {
   checkInvariants(): void {
     const actual = this.index.describe();
     const expected = expectedIndex(this.image.topics);
-    for (const fact of expected) assert(actual.has(fact), `replica index is missing an entry: ${fact}`);
-    for (const fact of actual) assert(expected.has(fact), `replica index has an unexpected entry: ${fact}`);
-    let colliding = 0;
+    for (const entry of expected) assert(actual.has(entry), `replica index is missing an entry: ${entry}`);
+    for (const entry of actual)
+      assert(expected.has(entry), `replica index has an unexpected entry: ${entry}`);
+    let expectedCount = 0;
     for (const { name } of this.image.topics.all()) {
       if (!canCollide(name)) continue;
-      colliding++;
+      expectedCount++;
       assert(
-        this.#collisions.get(collisionForm(name))?.has(name),
+        this.#collisions.get(normalizeTopicName(name))?.has(name),
         `topic ${name} is missing from the collision index`,
       );
     }
-    let indexed = 0;
-    for (const names of this.#collisions.view().values()) indexed += names.size;
-    assert(indexed === colliding, 'collision index contains an unknown topic');
+    let indexedCount = 0;
+    for (const names of this.#collisions.view().values()) indexedCount += names.size;
+    assert(indexedCount === expectedCount, 'collision index contains an unknown topic');
   }
 
   *#applyCollisions(delta: MetadataDelta): Steps<void> {
     let count = 0;
     for (const { name } of delta.topics?.deletedTopics.values() ?? []) {
-      const names = this.#collisions.get(collisionForm(name))?.delete(name);
+      const names = this.#collisions.get(normalizeTopicName(name))?.delete(name);
       if (names === undefined) continue;
-      if (names.size === 0) this.#collisions.delete(collisionForm(name));
-      else this.#collisions.set(collisionForm(name), names);
+      if (names.size === 0) this.#collisions.delete(normalizeTopicName(name));
+      else this.#collisions.set(normalizeTopicName(name), names);
     }
     for (const { name, before } of delta.topics?.changedTopics.values() ?? []) {
-      if (++count % RECORDS_A_SLICE === 0) yield;
+      if (++count % TOPICS_PER_STEP === 0) yield;
       if (before !== null || !canCollide(name)) continue;
-      const names = this.#collisions.get(collisionForm(name)) ?? PersistentSet.empty<string>();
-      this.#collisions.set(collisionForm(name), names.add(name));
+      const names = this.#collisions.get(normalizeTopicName(name)) ?? PersistentSet.empty<string>();
+      this.#collisions.set(normalizeTopicName(name), names.add(name));
     }
   }
 }

@@ -30,12 +30,12 @@ function append(controller: Controller, log: MetadataRecord[], records: readonly
   controller.completeBatch({ offset: log.length - 1, epoch: 0, timestampMs: 0 });
 }
 
-function content(image: MetadataImage): unknown {
+function imageContent(image: MetadataImage): unknown {
   return { provenance: image.provenance, records: [...image.toRecords()] };
 }
 
 /** Creates a new controller and replays `log` into it. */
-function replayed(log: readonly MetadataRecord[]): Controller {
+function replayLog(log: readonly MetadataRecord[]): Controller {
   const controller = newController();
   append(controller, [], log);
   return controller;
@@ -51,38 +51,41 @@ test('after random requests and rollbacks, the state equals a fresh replay of th
     append(controller, log, controller.activate(nowMs, bootstrapRecords()).records);
     let committed = log.length - 1;
     controller.release(committed);
-    const held = [committed];
+    const snapshotOffsets = [committed];
     for (let i = 0; i < 150; i++) {
       nowMs += random.below(1500);
       append(controller, log, controller.tick(nowMs).records);
       append(controller, log, controller.handle(requests.next(controller.image), nowMs).records);
-      if (held.at(-1) !== log.length - 1 && controller.image.provenance.offset === log.length - 1) {
-        held.push(log.length - 1);
+      if (
+        snapshotOffsets.at(-1) !== log.length - 1 &&
+        controller.image.provenance.offset === log.length - 1
+      ) {
+        snapshotOffsets.push(log.length - 1);
       }
       if (random.chance(0.1)) {
-        committed = random.pick(held);
-        held.splice(0, held.indexOf(committed));
+        committed = random.pick(snapshotOffsets);
+        snapshotOffsets.splice(0, snapshotOffsets.indexOf(committed));
         controller.release(committed);
       }
       if (random.chance(0.05)) {
         controller.rollbackTo(committed);
         controller.deactivate();
         log.length = committed + 1;
-        held.length = 1;
+        snapshotOffsets.length = 1;
         controller.checkInvariants();
         assert.deepEqual(
-          content(controller.image),
-          content(replayed(log).image),
+          imageContent(controller.image),
+          imageContent(replayLog(log).image),
           `seed ${seed}: rolled back`,
         );
         append(controller, log, controller.activate(nowMs, bootstrapRecords()).records);
-        if (held.at(-1) !== log.length - 1) held.push(log.length - 1);
+        if (snapshotOffsets.at(-1) !== log.length - 1) snapshotOffsets.push(log.length - 1);
       }
     }
     controller.checkInvariants();
-    const fresh = replayed(log);
+    const fresh = replayLog(log);
     fresh.checkInvariants();
-    assert.deepEqual(content(controller.image), content(fresh.image), `seed ${seed}`);
+    assert.deepEqual(imageContent(controller.image), imageContent(fresh.image), `seed ${seed}`);
   }
 });
 
@@ -93,24 +96,24 @@ test('leaders are in the ISR, ISR and ELR members are replicas, and only a sole 
     const requests = new RandomRequests(random);
     for (let i = 0; i < 200; i++) {
       const request = requests.next(harness.controller.image);
-      harness.ask(request.apiKey, request.body, request.apiVersion);
+      harness.send(request.apiKey, request.body, request.apiVersion);
       harness.advance(random.below(1000));
       for (const topic of harness.controller.image.topics.all()) {
         for (const [id, partition] of topic.inOrder()) {
-          const where = `seed ${seed}, step ${i}, ${topic.name}-${id}: ${harness.partition(topic.name, id)}`;
+          const description = `seed ${seed}, step ${i}, ${topic.name}-${id}: ${harness.partition(topic.name, id)}`;
           const { replicas, isr, elr, leader } = partition;
-          assert.ok(leader === -1 || isr.includes(leader), where);
+          assert.ok(leader === -1 || isr.includes(leader), description);
           assert.ok(
             [...isr, ...elr].every((member) => replicas.includes(member)),
-            where,
+            description,
           );
-          assert.ok(!elr.some((member) => isr.includes(member)), where);
-          assert.equal(new Set([...isr, ...elr]).size, isr.length + elr.length, where);
+          assert.ok(!elr.some((member) => isr.includes(member)), description);
+          assert.equal(new Set([...isr, ...elr]).size, isr.length + elr.length, description);
           const { cluster } = harness.controller.image;
           // The only registered broker retains leadership while it is shut down.
           assert.ok(
             leader === -1 || cluster.brokers.size === 1 || cluster.broker(leader)?.fenced === false,
-            where,
+            description,
           );
         }
       }
@@ -131,7 +134,7 @@ test('the next controller aborts a transaction left open by its predecessor', ()
   assert.deepEqual(records, [metadataRecord('AbortTransactionRecord', { reason: 'Controller failover' })]);
   append(controller, log, records);
   assert.equal(controller.image.features.level('share.version'), 1);
-  assert.deepEqual(content(controller.image), content(replayed(log).image));
+  assert.deepEqual(imageContent(controller.image), imageContent(replayLog(log).image));
 });
 
 test('an interrupted bootstrap is aborted and repeated', () => {
@@ -153,7 +156,7 @@ test('the next controller completes the elections that its predecessor did not w
   const harness = new ControllerHarness();
   const epoch = harness.startBroker(1);
   harness.createTopic('a', [[1], [1]]);
-  harness.beat(1, { wantFence: true });
+  harness.heartbeat(1, { wantFence: true });
   const log = [...harness.log];
   // The unfence record was written, but the resulting elections were not.
   log.push(
@@ -165,7 +168,7 @@ test('the next controller completes the elections that its predecessor did not w
       logDirs: [],
     }),
   );
-  const controller = replayed(log);
+  const controller = replayLog(log);
   const { records } = controller.activate(0, bootstrapRecords());
   assert.deepEqual(
     records.map((record) => harness.describe(record)),
@@ -195,12 +198,12 @@ test('loading a newer snapshot discards uncommitted state and updates the indexe
         append(follower, log.slice(), [metadataRecord('NoOpRecord', {}), topicRecord('never-committed')]);
       }
     }
-    const image = MetadataDelta.fromNothing(leader.image).apply({
+    const image = MetadataDelta.fromEmpty(leader.image).apply({
       ...leader.image.provenance,
       offset: log.length + 10,
     });
     const { delta, image: published } = finishSteps(follower.loadSnapshot(image));
-    assert.deepEqual(content(published), content(image), `seed ${seed}`);
+    assert.deepEqual(imageContent(published), imageContent(image), `seed ${seed}`);
     assert.ok(delta.recordCount <= [...image.toRecords()].length + 10);
     follower.checkInvariants();
     follower.release(log.length + 10);

@@ -6,14 +6,14 @@ import type { MetadataImage, MetadataProvenance } from '../metadata/metadata-ima
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { abortRecord, firstRecords } from './activation.ts';
+import { abortRecord, initialClusterRecords } from './activation.ts';
 import { assignReplicasToDirs } from './assign-replicas.ts';
 import { alterPartition } from './alter-partition.ts';
 import { BrokerHeartbeats } from './broker-heartbeats.ts';
 import { electMissingLeaders } from './broker-changes.ts';
 import {
   fenceStaleBrokers,
-  heartbeat,
+  processBrokerHeartbeat,
   continueShutdown,
   registerBroker,
   unregisterBroker,
@@ -36,7 +36,7 @@ import {
   expireDelegationToken,
   renewDelegationToken,
 } from './security/delegation-tokens.ts';
-import { ExpiredTokens } from './security/expired-tokens.ts';
+import { ExpiredTokenSweeper } from './security/expired-tokens.ts';
 import { alterScramCredentials } from './security/scram-credentials.ts';
 import { createPartitions, createTopics, deleteTopics } from './topics.ts';
 import { alterReassignments, listReassignments } from './reassign-partitions.ts';
@@ -53,7 +53,7 @@ export interface ControllerOptions {
 
 const FIXED_KRAFT_VERSION: KraftVersionSource = {
   level: 0,
-  refusal: () =>
+  validateUpgrade: () =>
     apiError(
       ErrorCode.INVALID_UPDATE_VERSION,
       'Cannot upgrade kraft.version: the controller is not attached to a quorum.',
@@ -80,7 +80,7 @@ export class Controller {
   readonly #colocatedBrokerId: number | null;
   #active = false;
   readonly #elections: PeriodicElections;
-  readonly #expiredTokens: ExpiredTokens;
+  readonly #tokenSweeper: ExpiredTokenSweeper;
 
   constructor(options: ControllerOptions) {
     this.#colocatedBrokerId = options.colocatedBrokerId;
@@ -90,13 +90,13 @@ export class Controller {
       configRules: options.configRules,
       heartbeats: new BrokerHeartbeats(
         options.configRules.brokerSessionTimeoutMs,
-        options.configRules.lostBrokerTimeoutMs,
+        options.configRules.brokerDisconnectTimeoutMs,
       ),
       random: options.random,
       kraftVersion: options.kraftVersion ?? FIXED_KRAFT_VERSION,
     };
     this.#elections = new PeriodicElections(this.#context);
-    this.#expiredTokens = new ExpiredTokens(this.#context);
+    this.#tokenSweeper = new ExpiredTokenSweeper(this.#context);
   }
 
   get isActive(): boolean {
@@ -134,7 +134,7 @@ export class Controller {
    * Incremental version of `completeBatch` for large backlogs on a standby controller. No other method may be
    * called until it finishes.
    */
-  *completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication> {
+  *completeBatchInSteps(provenance: MetadataProvenance): Steps<MetadataPublication> {
     assert(!this.#active, 'the active controller must complete batches synchronously');
     return yield* this.#state.completeBatch(provenance);
   }
@@ -169,26 +169,29 @@ export class Controller {
     assert(!this.#active, 'the controller is already active');
     this.#active = true;
     this.#elections.restart(nowMs);
-    this.#expiredTokens.restart(nowMs);
+    this.#tokenSweeper.restart(nowMs);
     const { image, transactionStartOffset } = this.#state;
-    this.#context.heartbeats.restart(image, nowMs, this.#colocatedBrokerId);
-    const aborted = transactionStartOffset === null ? [] : [abortRecord()];
+    this.#context.heartbeats.reset(image, nowMs, this.#colocatedBrokerId);
+    const abortRecords = transactionStartOffset === null ? [] : [abortRecord()];
     if (image.features.levels.size === 0) {
-      const first = firstRecords(bootstrap, this.#context.configRules.staticMinInsyncReplicas);
-      return { records: [...aborted, ...first], isAtomic: true, response: null };
+      const initialRecords = initialClusterRecords(
+        bootstrap,
+        this.#context.configRules.staticMinInsyncReplicas,
+      );
+      return { records: [...abortRecords, ...initialRecords], isAtomic: true, response: null };
     }
-    const records = [...aborted, ...electMissingLeaders(this.#context)];
+    const records = [...abortRecords, ...electMissingLeaders(this.#context)];
     return { records, reason: 'controller activation', response: null };
   }
 
   /** Called when a broker's connection closes. Its session expires early unless another heartbeat arrives. */
-  brokerLost(brokerId: number, brokerEpoch: number, nowMs: number): void {
-    this.#context.heartbeats.lost(brokerId, brokerEpoch, nowMs);
+  onBrokerDisconnect(brokerId: number, brokerEpoch: number, nowMs: number): void {
+    this.#context.heartbeats.onDisconnect(brokerId, brokerEpoch, nowMs);
   }
 
   /** See `BrokerHeartbeats.onHeartbeatReceived`. May be called while another request is being handled. */
-  heartbeatArrived(brokerId: number, brokerEpoch: number, nowMs: number): void {
-    this.#context.heartbeats.arrived(brokerId, brokerEpoch, nowMs);
+  onHeartbeatReceived(brokerId: number, brokerEpoch: number, nowMs: number): void {
+    this.#context.heartbeats.onHeartbeatReceived(brokerId, brokerEpoch, nowMs);
   }
 
   deactivate(): void {
@@ -221,10 +224,11 @@ export class Controller {
   tick(nowMs: number): ControllerResult<null> {
     assert(this.#active, 'only the active controller can run periodic tasks');
     const { heartbeats, configRules } = this.#context;
-    const elected = this.#elections.run(nowMs);
-    if (elected !== null) return { records: elected, reason: 'periodic leader election', response: null };
-    const removed = this.#expiredTokens.run(nowMs);
-    if (removed !== null) return { records: removed, response: null };
+    const electionRecords = this.#elections.run(nowMs);
+    if (electionRecords !== null)
+      return { records: electionRecords, reason: 'periodic leader election', response: null };
+    const tokenRecords = this.#tokenSweeper.run(nowMs);
+    if (tokenRecords !== null) return { records: tokenRecords, response: null };
     const deadlineMs = heartbeats.nextDeadlineMs(this.#state.image);
     if (deadlineMs === null || deadlineMs > nowMs) return { records: [], response: null };
     // A timer this late means that the controller itself stalled and may have unread heartbeats, so do not
@@ -233,10 +237,11 @@ export class Controller {
       heartbeats.extendAll(nowMs);
       return { records: [], response: null };
     }
-    const moves = continueShutdown(this.#context);
-    if (moves.length > 0) return { records: moves, reason: 'controlled shutdown', response: null };
-    const fencing = fenceStaleBrokers(this.#context, nowMs);
-    return { records: fencing, reason: 'broker session expired', response: null };
+    const shutdownRecords = continueShutdown(this.#context);
+    if (shutdownRecords.length > 0)
+      return { records: shutdownRecords, reason: 'controlled shutdown', response: null };
+    const fencingRecords = fenceStaleBrokers(this.#context, nowMs);
+    return { records: fencingRecords, reason: 'broker session expired', response: null };
   }
 
   /** Monotonic time at which `tick` is next due, or null if nothing is scheduled. */
@@ -246,7 +251,7 @@ export class Controller {
     const nextMs = Math.min(
       heartbeatMs,
       this.#elections.nextDeadlineMs(),
-      this.#expiredTokens.nextDeadlineMs(),
+      this.#tokenSweeper.nextDeadlineMs(),
     );
     return nextMs === Infinity ? null : nextMs;
   }
@@ -296,7 +301,7 @@ export class Controller {
       case ApiKey.BROKER_REGISTRATION:
         return registerBroker(context, request.body, request.apiVersion, nowMs);
       case ApiKey.BROKER_HEARTBEAT:
-        return heartbeat(context, request.body, nowMs);
+        return processBrokerHeartbeat(context, request.body, nowMs);
       case ApiKey.UNREGISTER_BROKER:
         return unregisterBroker(context, request.body);
       case ApiKey.ALLOCATE_PRODUCER_IDS:

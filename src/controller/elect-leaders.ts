@@ -5,7 +5,12 @@ import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { NO_LEADER } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import type { ApiKey } from '../protocol/api-keys.ts';
-import { allPartitions, type ControllerContext, mayLeadOf, topicRules } from './controller-context.ts';
+import {
+  allPartitions,
+  type ControllerContext,
+  acceptableLeaderPredicate,
+  topicRules,
+} from './controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from './controller-request.ts';
 import { changePartition, type Election } from './partition-change.ts';
 
@@ -14,9 +19,9 @@ type TopicResult = ControllerApis[typeof ApiKey.ELECT_LEADERS]['response']['repl
 type PartitionResult = TopicResult['partitionResult'][number];
 
 /** Election types, indexed by their protocol code (KIP-460). */
-const ELECTIONS: readonly Election[] = ['preferred', 'unclean'];
+const ELECTION_TYPES: readonly Election[] = ['preferred', 'unclean'];
 /** Number of partitions to process before yielding to the event loop. */
-const PARTITIONS_A_SLICE = 64;
+const PARTITIONS_PER_STEP = 64;
 
 /**
  * Handles ElectLeaders (KIP-183, KIP-460) for preferred and unclean elections. If the request covers all
@@ -26,12 +31,12 @@ export function* electLeaders(
   context: ControllerContext,
   request: Request,
 ): Steps<ControllerResult<ControllerApis[typeof ApiKey.ELECT_LEADERS]['response']>> {
-  const election = ELECTIONS[request.electionType];
+  const election = ELECTION_TYPES[request.electionType];
   if (election === undefined) {
     const errorCode = ErrorCode.INVALID_REQUEST;
     return { records: [], response: { throttleTimeMs: 0, errorCode, replicaElectionResults: [] } };
   }
-  const elections = new Elections(context, election);
+  const elections = new ElectionBatch(context, election);
   const results: TopicResult[] = [];
   let count = 0;
   for (const { topic, partitions } of request.topicPartitions ?? allPartitions(context)) {
@@ -40,7 +45,7 @@ export function* electLeaders(
       const outcome = elections.elect(topic, partitionId);
       const isNeeded = outcome.errorCode !== ErrorCode.ELECTION_NOT_NEEDED;
       if (isNeeded || request.topicPartitions !== null) partitionResult.push({ partitionId, ...outcome });
-      if (++count % PARTITIONS_A_SLICE === 0) yield;
+      if (++count % PARTITIONS_PER_STEP === 0) yield;
     }
     results.push({ topic, partitionResult });
   }
@@ -49,13 +54,13 @@ export function* electLeaders(
 }
 
 /** Runs the elections for one request and collects their records. */
-class Elections {
+class ElectionBatch {
   readonly records: MetadataRecord[] = [];
   readonly #context: ControllerContext;
   readonly #election: Election;
   /** Outcomes by partition, so that a partition listed twice is changed only once. */
   readonly #outcomes = new Map<string, ApiError>();
-  #rules: { readonly topic: string; readonly value: ReturnType<typeof topicRules> } | null = null;
+  #cachedRules: { readonly topic: string; readonly value: ReturnType<typeof topicRules> } | null = null;
 
   constructor(context: ControllerContext, election: Election) {
     this.#context = context;
@@ -70,17 +75,17 @@ class Elections {
       outcome =
         topic === undefined
           ? apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `No such topic as ${name}`)
-          : this.#electOne(topic, partitionId);
+          : this.#electLeader(topic, partitionId);
       this.#outcomes.set(key, outcome);
     }
     return outcome;
   }
 
-  #electOne(topic: TopicImage, partitionId: number): ApiError {
+  #electLeader(topic: TopicImage, partitionId: number): ApiError {
     const partition = topic.partition(partitionId);
     if (partition === undefined) {
-      const why = `No such partition as ${topic.name}-${partitionId}`;
-      return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, why);
+      const message = `No such partition as ${topic.name}-${partitionId}`;
+      return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
     }
     const isPreferred = this.#election === 'preferred';
     const isNeeded = isPreferred
@@ -95,7 +100,7 @@ class Elections {
       {
         ...this.#rulesOf(topic.name),
         election: this.#election,
-        mayLead: mayLeadOf(this.#context, partition),
+        isAcceptableLeader: acceptableLeaderPredicate(this.#context, partition),
       },
     );
     if (record === null) {
@@ -109,7 +114,8 @@ class Elections {
 
   /** Caches the rules of the most recent topic, since partitions are grouped by topic. */
   #rulesOf(topic: string): ReturnType<typeof topicRules> {
-    if (this.#rules?.topic !== topic) this.#rules = { topic, value: topicRules(this.#context, topic) };
-    return this.#rules.value;
+    if (this.#cachedRules?.topic !== topic)
+      this.#cachedRules = { topic, value: topicRules(this.#context, topic) };
+    return this.#cachedRules.value;
   }
 }

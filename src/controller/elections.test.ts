@@ -25,11 +25,11 @@ function cluster(configs: Record<string, string> = {}): ControllerHarness {
 function elect(
   harness: ControllerHarness,
   electionType: number,
-  wanted: Readonly<Record<string, number[]>> | null = null,
+  requested: Readonly<Record<string, number[]>> | null = null,
 ): Record<string, number> {
   const topicPartitions =
-    wanted && Object.entries(wanted).map(([topic, partitions]) => ({ topic, partitions }));
-  const { response } = harness.ask(ApiKey.ELECT_LEADERS, { electionType, topicPartitions, timeoutMs: 1000 });
+    requested && Object.entries(requested).map(([topic, partitions]) => ({ topic, partitions }));
+  const { response } = harness.send(ApiKey.ELECT_LEADERS, { electionType, topicPartitions, timeoutMs: 1000 });
   assert.equal(response.errorCode, NONE);
   return Object.fromEntries(
     response.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
@@ -39,17 +39,17 @@ function elect(
 }
 
 /** Fences and unfences broker 1, then adds it back to the ISR of `partitions`. */
-function loseAndRegain(harness: ControllerHarness, partitions: readonly (readonly [string, number])[]): void {
-  harness.beat(1, { wantFence: true });
-  harness.beat(1);
+function bounceBroker(harness: ControllerHarness, partitions: readonly (readonly [string, number])[]): void {
+  harness.heartbeat(1, { wantFence: true });
+  harness.heartbeat(1);
   if (partitions.length > 0) alterIsr(harness, partitions, [1, 2, 3]);
 }
 
 suite('ElectLeaders', () => {
   test('makes the preferred replica the leader once it is in sync', () => {
     const harness = cluster();
-    harness.beat(1, { wantFence: true });
-    harness.beat(1);
+    harness.heartbeat(1, { wantFence: true });
+    harness.heartbeat(1);
     assert.equal(harness.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
     assert.deepEqual(elect(harness, PREFERRED, { a: [0] }), {
       'a-0': ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE,
@@ -67,7 +67,7 @@ suite('ElectLeaders', () => {
   test('omits partitions that need no election when all partitions are requested', () => {
     const harness = cluster();
     assert.deepEqual(elect(harness, PREFERRED), {});
-    loseAndRegain(harness, [['a', 0]]);
+    bounceBroker(harness, [['a', 0]]);
     assert.deepEqual(elect(harness, PREFERRED), { 'a-0': NONE });
     assert.deepEqual(elect(harness, UNCLEAN), {});
   });
@@ -75,11 +75,11 @@ suite('ElectLeaders', () => {
   test('elects an unclean leader for a leaderless partition regardless of the topic config', () => {
     const harness = cluster();
     assert.deepEqual(elect(harness, UNCLEAN, { a: [0] }), { 'a-0': ELECTION_NOT_NEEDED });
-    for (const id of [1, 2, 3]) harness.beat(id, { wantFence: true });
+    for (const id of [1, 2, 3]) harness.heartbeat(id, { wantFence: true });
     assert.deepEqual(elect(harness, UNCLEAN, { a: [0] }), {
       'a-0': ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE,
     });
-    harness.beat(1);
+    harness.heartbeat(1);
     assert.equal(harness.partition('a', 0), '-1 e3 isr=[] elr=[3] last=[3]');
     assert.deepEqual(elect(harness, PREFERRED, { a: [0] }), {
       'a-0': ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE,
@@ -90,16 +90,16 @@ suite('ElectLeaders', () => {
 
   test('changes a partition only once if it is listed twice, and rejects an unknown election type', () => {
     const harness = cluster();
-    loseAndRegain(harness, [['a', 0]]);
+    bounceBroker(harness, [['a', 0]]);
     const topicPartitions = [{ topic: 'a', partitions: [0, 0] }];
-    const { records, response } = harness.ask(ApiKey.ELECT_LEADERS, {
+    const { records, response } = harness.send(ApiKey.ELECT_LEADERS, {
       electionType: 0,
       topicPartitions,
       timeoutMs: 1,
     });
     assert.deepEqual(records, ['PartitionChangeRecord v2 partitionId=0 topicId=a leader=1']);
     assert.equal(response.replicaElectionResults[0]?.partitionResult.length, 2);
-    const unknown = harness.ask(ApiKey.ELECT_LEADERS, { electionType: 2, topicPartitions, timeoutMs: 1 });
+    const unknown = harness.send(ApiKey.ELECT_LEADERS, { electionType: 2, topicPartitions, timeoutMs: 1 });
     assert.equal(unknown.response.errorCode, ErrorCode.INVALID_REQUEST);
   });
 });
@@ -111,32 +111,34 @@ suite('automatic leader rebalancing', () => {
   };
 
   /** Advances the clock while all brokers send heartbeats, and returns the generated records. */
-  function pass(harness: ControllerHarness, ms: number): string[] {
+  function advanceWithHeartbeats(harness: ControllerHarness, ms: number): string[] {
     const records: string[] = [];
-    for (let left = ms; left > 0; left -= 2000) {
-      for (const id of [1, 2, 3]) records.push(...harness.beat(id).records);
-      records.push(...harness.advance(Math.min(left, 2000)));
+    for (let remainingMs = ms; remainingMs > 0; remainingMs -= 2000) {
+      for (const id of [1, 2, 3]) records.push(...harness.heartbeat(id).records);
+      records.push(...harness.advance(Math.min(remainingMs, 2000)));
     }
     return records;
   }
 
   test('elects a preferred replica at the first check after it rejoins the ISR', () => {
     const harness = cluster(CONFIGS);
-    pass(harness, 30_000);
-    loseAndRegain(harness, [['a', 0]]);
-    assert.deepEqual(pass(harness, 9999), []);
-    assert.deepEqual(pass(harness, 1), ['PartitionChangeRecord v2 partitionId=0 topicId=a leader=1']);
-    assert.deepEqual(pass(harness, 40_000), []);
+    advanceWithHeartbeats(harness, 30_000);
+    bounceBroker(harness, [['a', 0]]);
+    assert.deepEqual(advanceWithHeartbeats(harness, 9999), []);
+    assert.deepEqual(advanceWithHeartbeats(harness, 1), [
+      'PartitionChangeRecord v2 partitionId=0 topicId=a leader=1',
+    ]);
+    assert.deepEqual(advanceWithHeartbeats(harness, 40_000), []);
   });
 
   test('does nothing if auto.leader.rebalance.enable is off or the preferred replica is not in sync', () => {
-    const off = cluster({ ...CONFIGS, 'auto.leader.rebalance.enable': 'false' });
-    loseAndRegain(off, [['a', 0]]);
-    assert.deepEqual(pass(off, 40_000), []);
-    const behind = cluster(CONFIGS);
-    loseAndRegain(behind, []);
-    assert.deepEqual(pass(behind, 40_000), []);
-    assert.equal(behind.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
+    const disabled = cluster({ ...CONFIGS, 'auto.leader.rebalance.enable': 'false' });
+    bounceBroker(disabled, [['a', 0]]);
+    assert.deepEqual(advanceWithHeartbeats(disabled, 40_000), []);
+    const outOfSync = cluster(CONFIGS);
+    bounceBroker(outOfSync, []);
+    assert.deepEqual(advanceWithHeartbeats(outOfSync, 40_000), []);
+    assert.equal(outOfSync.partition('a', 0), '2 e1 isr=[2,3] elr=[] last=[]');
   });
 
   test('runs in batches that interleave with other requests, and skips topics deleted in between', () => {
@@ -145,37 +147,38 @@ suite('automatic leader rebalancing', () => {
     const replicas = Array.from({ length: count }, () => [1, 2, 3]);
     for (const name of ['b', 'c', 'd']) harness.createTopic(name, replicas);
     const all = ['b', 'c', 'd'].flatMap((name) => replicas.map((_, i) => [name, i] as const));
-    loseAndRegain(harness, all);
-    pass(harness, 18_000);
-    for (const id of [1, 2, 3]) harness.beat(id);
+    bounceBroker(harness, all);
+    advanceWithHeartbeats(harness, 18_000);
+    for (const id of [1, 2, 3]) harness.heartbeat(id);
     harness.nowMs += 2000;
-    const first = harness.tick().length;
-    assert.ok(first > 0 && first < count, `${first}`);
+    const firstBatchSize = harness.tick().length;
+    assert.ok(firstBatchSize > 0 && firstBatchSize < count, `${firstBatchSize}`);
     assert.ok((harness.controller.nextDeadlineMs() ?? Infinity) <= harness.nowMs, 'the next batch is due');
-    const led = (name: string) =>
+    const leaderCount = (name: string) =>
       replicas.filter((_, i) => harness.partition(name, i).startsWith('1 ')).length;
     const untouched =
-      ['b', 'c', 'd'].find((name) => led(name) === 0) ??
+      ['b', 'c', 'd'].find((name) => leaderCount(name) === 0) ??
       assert.fail('the first batch should leave at least one topic untouched');
     const topics = [{ name: untouched, topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }];
-    harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
+    harness.send(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
     harness.advance(0);
-    for (const name of ['b', 'c', 'd'].filter((one) => one !== untouched)) assert.equal(led(name), count);
+    for (const name of ['b', 'c', 'd'].filter((topic) => topic !== untouched))
+      assert.equal(leaderCount(name), count);
   });
 });
 
 test('with unclean election enabled, another replica takes over from the last in-sync replica and stays leader when it restarts', () => {
   const harness = cluster();
   const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'true' }];
-  harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+  harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
     resources: [{ resourceType: 4, resourceName: '', configs }],
     validateOnly: false,
   });
   alterIsr(harness, [['a', 0]], [1]);
-  harness.beat(1, { wantFence: true });
+  harness.heartbeat(1, { wantFence: true });
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
-  harness.ask(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation: 2 }));
-  harness.beat(1);
+  harness.send(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation: 2 }));
+  harness.heartbeat(1);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
 });
 
@@ -184,20 +187,20 @@ test('a replica whose directory is missing after a clean shutdown is not elected
   for (const logDirs of [replaced, undefined]) {
     const harness = cluster({ 'min.insync.replicas': '2' });
     const previousBrokerEpoch = harness.controller.image.cluster.broker(1)?.epoch ?? -1;
-    for (const id of [3, 2]) harness.beat(id, { wantFence: true });
-    for (let beat = 0; beat < 2; beat++) harness.beat(1, { wantShutDown: true });
+    for (const id of [3, 2]) harness.heartbeat(id, { wantFence: true });
+    for (let i = 0; i < 2; i++) harness.heartbeat(1, { wantShutDown: true });
     assert.equal(harness.partition('a', 0), '-1 e1 isr=[] elr=[1,2] last=[1]');
-    harness.ask(
+    harness.send(
       ApiKey.BROKER_REGISTRATION,
       registration(1, { previousBrokerEpoch, ...(logDirs && { logDirs }) }),
     );
-    harness.beat(1);
+    harness.heartbeat(1);
     const isLeader = logDirs === undefined;
     assert.equal(
       harness.partition('a', 0),
       isLeader ? '1 e2 isr=[1] elr=[2] last=[]' : '-1 e1 isr=[] elr=[2] last=[1]',
     );
-    harness.beat(2);
+    harness.heartbeat(2);
     assert.match(harness.partition('a', 0), isLeader ? /^1 e2 isr=.1. / : /^2 e2 isr=.2. /);
   }
 });
@@ -209,12 +212,12 @@ test('unclean.leader.election.enable is parsed ignoring case and surrounding whi
   ] as const) {
     const harness = cluster();
     const configs = [{ name: 'unclean.leader.election.enable', configOperation: 0, value: 'True ' }];
-    harness.ask(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
       resources: [{ resourceType, resourceName, configs }],
       validateOnly: false,
     });
     alterIsr(harness, [['a', 0]], [1]);
-    harness.beat(1, { wantFence: true });
+    harness.heartbeat(1, { wantFence: true });
     assert.equal(harness.partition('a', 0), '2 e1 isr=[2] elr=[] last=[] recovering');
   }
 });

@@ -41,10 +41,10 @@ export function updateFeatures(
   for (const { feature, maxVersionLevel } of updates) proposed.set(feature, maxVersionLevel);
   const seen = new Set<string>();
   for (const update of updates) {
-    const refusal = seen.has(update.feature)
+    const error = seen.has(update.feature)
       ? apiError(ErrorCode.INVALID_REQUEST, `Feature ${update.feature} is listed more than once.`)
-      : updateProblem(context, update, apiVersion, proposed);
-    if (refusal !== null) return refused(refusal);
+      : validateUpdate(context, update, apiVersion, proposed);
+    if (error !== null) return errorResult(error);
     seen.add(update.feature);
   }
   const response = {
@@ -59,16 +59,16 @@ export function updateFeatures(
   if (request.validateOnly) return { records: [], response };
   const kraftVersion = updates.find(({ feature }) => feature === KRAFT_VERSION_FEATURE)?.maxVersionLevel;
   return {
-    records: changes(context, updates),
+    records: featureRecords(context, updates),
     isAtomic: true,
     response,
     ...(kraftVersion === undefined || kraftVersion === context.kraftVersion.level
       ? {}
-      : { raisesKraftVersionTo: kraftVersion }),
+      : { kraftVersionUpgrade: kraftVersion }),
   };
 }
 
-function refused({
+function errorResult({
   errorCode,
   errorMessage,
 }: ApiError): ControllerResult<ControllerApis[typeof ApiKey.UPDATE_FEATURES]['response']> {
@@ -79,12 +79,12 @@ function refused({
   };
 }
 
-function changes(context: ControllerContext, updates: readonly FeatureUpdate[]): MetadataRecord[] {
+function featureRecords(context: ControllerContext, updates: readonly FeatureUpdate[]): MetadataRecord[] {
   const { image } = context.state;
   const records: MetadataRecord[] = [];
   for (const { feature: name, maxVersionLevel: featureLevel } of updates) {
     if (name === KRAFT_VERSION_FEATURE || featureLevel === image.features.level(name)) continue;
-    if (name === ELR_FEATURE && featureLevel > 0) records.push(...minInsyncReplicasForAll(context));
+    if (name === ELR_FEATURE && featureLevel > 0) records.push(...minInsyncReplicasRecords(context));
     records.push(metadataRecord('FeatureLevelRecord', { name, featureLevel }));
   }
   return records;
@@ -94,9 +94,9 @@ function changes(context: ControllerContext, updates: readonly FeatureUpdate[]):
  * ELR requires all nodes to agree on `min.insync.replicas`. Sets the cluster-level value if it is missing and
  * removes broker-level overrides.
  */
-function minInsyncReplicasForAll(context: ControllerContext): MetadataRecord[] {
+function minInsyncReplicasRecords(context: ControllerContext): MetadataRecord[] {
   const { configs, cluster } = context.state.image;
-  const set = (resourceName: string, value: string | null): MetadataRecord =>
+  const configRecord = (resourceName: string, value: string | null): MetadataRecord =>
     metadataRecord('ConfigRecord', {
       resourceType: ConfigResourceType.BROKER,
       resourceName,
@@ -105,16 +105,16 @@ function minInsyncReplicasForAll(context: ControllerContext): MetadataRecord[] {
     });
   const records: MetadataRecord[] = [];
   if (!configs.of(ConfigResourceType.BROKER, '').has(MIN_INSYNC_REPLICAS)) {
-    records.push(set('', String(context.configRules.staticMinInsyncReplicas)));
+    records.push(configRecord('', String(context.configRules.staticMinInsyncReplicas)));
   }
   for (const id of [...cluster.brokers.keys()].sort((a, b) => a - b)) {
-    const own = configs.of(ConfigResourceType.BROKER, String(id));
-    if (own.has(MIN_INSYNC_REPLICAS)) records.push(set(String(id), null));
+    const overrides = configs.of(ConfigResourceType.BROKER, String(id));
+    if (overrides.has(MIN_INSYNC_REPLICAS)) records.push(configRecord(String(id), null));
   }
   return records;
 }
 
-function updateProblem(
+function validateUpdate(
   context: ControllerContext,
   update: FeatureUpdate,
   apiVersion: number,
@@ -122,17 +122,17 @@ function updateProblem(
 ): ApiError | null {
   const { feature, maxVersionLevel: level } = update;
   const { image } = context.state;
-  const invalid = (why: string) =>
+  const invalid = (message: string) =>
     apiError(
       ErrorCode.INVALID_UPDATE_VERSION,
-      `Invalid update version ${level} for feature ${feature}. ${why}`,
+      `Invalid update version ${level} for feature ${feature}. ${message}`,
     );
   const upgradeType = apiVersion > 0 ? update.upgradeType : update.allowDowngrade ? SAFE_DOWNGRADE : UPGRADE;
   if (upgradeType < UPGRADE || upgradeType > UNSAFE_DOWNGRADE) {
     return invalid('The controller does not support the given upgrade type.');
   }
   if (level < 0) return invalid('A feature version cannot be less than 0.');
-  const unsupported = whyNotSupported(image, feature, level);
+  const unsupported = reasonNotSupported(image, feature, level);
   if (unsupported !== null) return invalid(unsupported);
   const current = currentLevel(context, feature);
   if (level < current && upgradeType === UPGRADE) {
@@ -141,15 +141,15 @@ function updateProblem(
     );
   }
   if (level > current && upgradeType !== UPGRADE) return invalid("Can't downgrade to a newer version.");
-  if (feature === METADATA_VERSION_FEATURE) return metadataVersionProblem(current, level, upgradeType);
+  if (feature === METADATA_VERSION_FEATURE) return validateMetadataVersionUpdate(current, level, upgradeType);
   if (feature === KRAFT_VERSION_FEATURE) {
     if (level < current) return invalid("Can't downgrade the version of this feature.");
-    return level === current ? null : context.kraftVersion.refusal(level);
+    return level === current ? null : context.kraftVersion.validateUpgrade(level);
   }
-  const needed = supportedFeature(feature)?.neededMetadataVersion ?? 0;
-  if (level === 0 || (proposed.get(METADATA_VERSION_FEATURE) ?? 0) >= needed) return null;
+  const requiredVersion = supportedFeature(feature)?.requiredMetadataVersion ?? 0;
+  if (level === 0 || (proposed.get(METADATA_VERSION_FEATURE) ?? 0) >= requiredVersion) return null;
   return invalid(
-    `${feature} could not be set to ${level} because it depends on metadata.version level ${needed}`,
+    `${feature} could not be set to ${level} because it depends on metadata.version level ${requiredVersion}`,
   );
 }
 
@@ -159,43 +159,43 @@ function currentLevel({ state, kraftVersion }: ControllerContext, feature: strin
 }
 
 /** Returns a message naming a node that does not support `level`, or null if all nodes support it. */
-function whyNotSupported(image: MetadataImage, feature: string, level: number): string | null {
-  const known = supportedFeature(feature);
-  const local = outOfRange('The controller', level, known?.minLevel ?? 0, known?.maxLevel ?? 0);
-  if (local !== null) return local;
-  const problem = (
-    what: string,
+function reasonNotSupported(image: MetadataImage, feature: string, level: number): string | null {
+  const supported = supportedFeature(feature);
+  const localError = checkRange('The controller', level, supported?.minLevel ?? 0, supported?.maxLevel ?? 0);
+  if (localError !== null) return localError;
+  const checkNode = (
+    nodeName: string,
     features: readonly { name: string; minSupportedVersion: number; maxSupportedVersion: number }[],
   ): string | null => {
     const range = features.find(({ name }) => name === feature);
-    return outOfRange(what, level, range?.minSupportedVersion ?? 0, range?.maxSupportedVersion ?? 0);
+    return checkRange(nodeName, level, range?.minSupportedVersion ?? 0, range?.maxSupportedVersion ?? 0);
   };
   for (const broker of image.cluster.brokers.values()) {
-    const why = problem(`Broker ${broker.id}`, broker.features);
-    if (why !== null) return why;
+    const message = checkNode(`Broker ${broker.id}`, broker.features);
+    if (message !== null) return message;
   }
   if (!hasControllerRegistration(image.features.metadataVersion)) return null;
   for (const [id, controller] of image.cluster.controllers) {
-    const why = problem(`Controller ${id}`, controller.features);
-    if (why !== null) return why;
+    const message = checkNode(`Controller ${id}`, controller.features);
+    if (message !== null) return message;
   }
   return null;
 }
 
-function outOfRange(what: string, level: number, min: number, max: number): string | null {
+function checkRange(nodeName: string, level: number, min: number, max: number): string | null {
   if (level >= min && level <= max) return null;
-  if (max === 0) return `${what} does not support this feature.`;
-  return `${what} only supports versions ${min === max ? min : `${min}-${max}`}`;
+  if (max === 0) return `${nodeName} does not support this feature.`;
+  return `${nodeName} only supports versions ${min === max ? min : `${min}-${max}`}`;
 }
 
-function metadataVersionProblem(current: number, level: number, upgradeType: number): ApiError | null {
+function validateMetadataVersionUpdate(current: number, level: number, upgradeType: number): ApiError | null {
   if (level >= current || !changesMetadata(current, level)) return null;
-  const why =
+  const message =
     upgradeType === UNSAFE_DOWNGRADE
       ? 'Unsafe metadata downgrade is not supported in this version.'
       : 'Refusing to perform the requested downgrade because it might delete metadata information.';
   return apiError(
     ErrorCode.INVALID_UPDATE_VERSION,
-    `Unsupported metadata.version downgrade from ${current} to ${level}. ${why}`,
+    `Unsupported metadata.version downgrade from ${current} to ${level}. ${message}`,
   );
 }

@@ -6,7 +6,7 @@ import { changePartition, type Election, type PartitionTarget } from './partitio
 
 const TOPIC = 'AAAAAAAAAAAAAAAAAAAAZw';
 
-const WHOLE: PartitionRegistration = {
+const FULLY_REPLICATED: PartitionRegistration = {
   replicas: [1, 2, 3],
   directories: ['dir1xxxxxxxxxxxxxxxxxA', 'dir2xxxxxxxxxxxxxxxxxA', 'dir3xxxxxxxxxxxxxxxxxA'],
   isr: [1, 2, 3],
@@ -30,16 +30,16 @@ interface Change {
 }
 
 /** Returns the fields that the change record sets, ignoring directories. */
-function changed(change: Change): Record<string, unknown> | null {
+function changedFields(change: Change): Record<string, unknown> | null {
   const { partition = {}, target = {}, election = 'online', active = [1, 2, 3], minIsr = 2 } = change;
   const rules = {
     metadataVersion: LATEST_METADATA_VERSION,
     elrEnabled: change.elrEnabled ?? true,
     minIsr,
     election,
-    mayLead: (id: number) => active.includes(id),
+    isAcceptableLeader: (id: number) => active.includes(id),
   };
-  const record = changePartition(TOPIC, 0, { ...WHOLE, ...partition }, target, rules);
+  const record = changePartition(TOPIC, 0, { ...FULLY_REPLICATED, ...partition }, target, rules);
   if (record === null) return null;
   const { leader, isr, eligibleLeaderReplicas: elr, lastKnownElr: last, replicas } = record.value;
   const { removingReplicas: removing, addingReplicas: adding } = record.value;
@@ -49,13 +49,13 @@ function changed(change: Change): Record<string, unknown> | null {
 
 test('a preferred election only elects the first replica, and only if it is in sync and active', () => {
   const partition = { leader: 2 };
-  assert.deepEqual(changed({ partition, election: 'preferred' }), { leader: 1 });
-  assert.equal(changed({ partition, election: 'online' }), null);
-  assert.equal(changed({ partition, election: 'preferred', active: [2, 3] }), null);
-  assert.equal(changed({ partition: { leader: 2, isr: [2, 3] }, election: 'preferred' }), null);
-  const lost = { leader: -1, isr: [], lastKnownElr: [2], elr: [] };
-  assert.equal(changed({ partition: lost, election: 'preferred', active: [1, 3] }), null);
-  assert.deepEqual(changed({ partition: lost, election: 'unclean', active: [1, 3] }), {
+  assert.deepEqual(changedFields({ partition, election: 'preferred' }), { leader: 1 });
+  assert.equal(changedFields({ partition, election: 'online' }), null);
+  assert.equal(changedFields({ partition, election: 'preferred', active: [2, 3] }), null);
+  assert.equal(changedFields({ partition: { leader: 2, isr: [2, 3] }, election: 'preferred' }), null);
+  const offline = { leader: -1, isr: [], lastKnownElr: [2], elr: [] };
+  assert.equal(changedFields({ partition: offline, election: 'preferred', active: [1, 3] }), null);
+  assert.deepEqual(changedFields({ partition: offline, election: 'unclean', active: [1, 3] }), {
     leader: 1,
     isr: [1],
     last: [],
@@ -63,15 +63,19 @@ test('a preferred election only elects the first replica, and only if it is in s
 });
 
 test('the last known leader is recorded when a partition goes offline, regardless of the remaining ISR', () => {
-  assert.deepEqual(changed({ target: { isr: [2, 3] }, active: [] }), { leader: -1, isr: [2, 3], last: [1] });
-  assert.deepEqual(changed({ target: { isr: [] }, active: [] }), {
+  assert.deepEqual(changedFields({ target: { isr: [2, 3] }, active: [] }), {
+    leader: -1,
+    isr: [2, 3],
+    last: [1],
+  });
+  assert.deepEqual(changedFields({ target: { isr: [] }, active: [] }), {
     leader: -1,
     isr: [],
     elr: [1, 2, 3],
     last: [1],
   });
   const leaderless = { leader: -1, isr: [3], lastKnownElr: [1] };
-  assert.deepEqual(changed({ partition: leaderless, target: { isr: [] }, active: [] }), {
+  assert.deepEqual(changedFields({ partition: leaderless, target: { isr: [] }, active: [] }), {
     isr: [],
     elr: [3],
   });
@@ -79,17 +83,17 @@ test('the last known leader is recorded when a partition goes offline, regardles
 
 test('without ELR, the ISR keeps its last member and no last known leader is recorded', () => {
   const partition = { isr: [1], lastKnownElr: [] };
-  assert.deepEqual(changed({ partition, target: { isr: [] }, active: [2, 3], elrEnabled: false }), {
+  assert.deepEqual(changedFields({ partition, target: { isr: [] }, active: [2, 3], elrEnabled: false }), {
     leader: -1,
   });
 });
 
 test('replicas that leave an ISR below the minimum join the ELR, sorted by id', () => {
   const partition = { replicas: [3, 1, 2], isr: [2], elr: [3], leader: 2 };
-  assert.deepEqual(changed({ partition, target: { isr: [] }, active: [] })?.['elr'], [2, 3]);
+  assert.deepEqual(changedFields({ partition, target: { isr: [] }, active: [] })?.['elr'], [2, 3]);
   const target = { isr: [1], uncleanShutdown: [3] };
-  assert.deepEqual(changed({ partition: { isr: [1, 2, 3] }, target }), { isr: [1], elr: [2] });
-  assert.deepEqual(changed({ partition: { isr: [1], elr: [2, 3] }, target: { isr: [1, 2] } }), {
+  assert.deepEqual(changedFields({ partition: { isr: [1, 2, 3] }, target }), { isr: [1], elr: [2] });
+  assert.deepEqual(changedFields({ partition: { isr: [1], elr: [2, 3] }, target: { isr: [1, 2] } }), {
     isr: [1, 2],
     elr: [],
   });
@@ -105,8 +109,8 @@ test('a reassignment completes when all target replicas are in sync, and moves l
     leader: 1,
   };
   const active = [1, 2, 3, 4];
-  assert.deepEqual(changed({ partition, target: { isr: [1, 2, 3] }, active }), { isr: [1, 2, 3] });
-  assert.deepEqual(changed({ partition, target: { isr: [1, 2, 3, 4] }, active }), {
+  assert.deepEqual(changedFields({ partition, target: { isr: [1, 2, 3] }, active }), { isr: [1, 2, 3] });
+  assert.deepEqual(changedFields({ partition, target: { isr: [1, 2, 3, 4] }, active }), {
     leader: 3,
     isr: [3, 4],
     replicas: [3, 4],
@@ -116,10 +120,10 @@ test('a reassignment completes when all target replicas are in sync, and moves l
   const shrunk = {
     ...partition,
     replicas: [1, 2],
-    directories: WHOLE.directories.slice(1),
+    directories: FULLY_REPLICATED.directories.slice(1),
     addingReplicas: [],
   };
-  assert.deepEqual(changed({ partition: { ...shrunk, removingReplicas: [2] } }), {
+  assert.deepEqual(changedFields({ partition: { ...shrunk, removingReplicas: [2] } }), {
     leader: 1,
     isr: [1],
     replicas: [1],
@@ -128,9 +132,12 @@ test('a reassignment completes when all target replicas are in sync, and moves l
 });
 
 test('the effective minimum ISR is capped at the replication factor', () => {
-  assert.deepEqual(changed({ target: { isr: [1, 2] }, minIsr: 5 }), { isr: [1, 2], elr: [3] });
-  assert.deepEqual(changed({ partition: { isr: [1, 2], elr: [3] }, target: { isr: [1, 2, 3] }, minIsr: 5 }), {
-    isr: [1, 2, 3],
-    elr: [],
-  });
+  assert.deepEqual(changedFields({ target: { isr: [1, 2] }, minIsr: 5 }), { isr: [1, 2], elr: [3] });
+  assert.deepEqual(
+    changedFields({ partition: { isr: [1, 2], elr: [3] }, target: { isr: [1, 2, 3] }, minIsr: 5 }),
+    {
+      isr: [1, 2, 3],
+      elr: [],
+    },
+  );
 });

@@ -45,7 +45,7 @@ export interface PartitionRules {
   readonly minIsr: number;
   readonly election: Election;
   /** Whether the broker is unfenced, is not shutting down, and has the replica in an online directory. */
-  readonly mayLead: (brokerId: number) => boolean;
+  readonly isAcceptableLeader: (brokerId: number) => boolean;
 }
 
 type ChangeRecord = MetadataRecordOf<'PartitionChangeRecord'>;
@@ -73,10 +73,10 @@ export function changePartition(
   rules: PartitionRules,
 ): ChangeRecord | null {
   const change: ChangeValue = { ...NO_PARTITION_CHANGE, topicId, partitionId };
-  const wanted = target.assignment ?? partition;
-  const completed = completeReassignment(wanted, target.isr ?? partition.isr);
+  const assignment = target.assignment ?? partition;
+  const completed = completeReassignment(assignment, target.isr ?? partition.isr);
   const { replicas, addingReplicas, removingReplicas } =
-    completed === null ? wanted : { ...completed, addingReplicas: [], removingReplicas: [] };
+    completed === null ? assignment : { ...completed, addingReplicas: [], removingReplicas: [] };
   let isr = completed?.isr ?? target.isr ?? partition.isr;
   const minIsr = Math.min(rules.minIsr, replicas.length);
   let elr = rules.elrEnabled
@@ -100,8 +100,8 @@ export function changePartition(
     change.removingReplicas = [...removingReplicas];
   if (!sameList(addingReplicas, partition.addingReplicas)) change.addingReplicas = [...addingReplicas];
   // Bump the leader epoch so that the removed replicas notice the change.
-  const isRemoval = partition.replicas.some((replica) => !replicas.includes(replica));
-  if (change.leader === NO_LEADER_CHANGE && isRemoval) change.leader = partition.leader;
+  const removesReplicas = partition.replicas.some((replica) => !replicas.includes(replica));
+  if (change.leader === NO_LEADER_CHANGE && removesReplicas) change.leader = partition.leader;
   if (!sameList(elr, partition.elr)) change.eligibleLeaderReplicas = [...elr];
   if (!sameList(isr, partition.isr) && (isr.length > 0 || rules.elrEnabled)) change.isr = [...isr];
   if (
@@ -123,12 +123,12 @@ export function changePartition(
     (replica) => target.directories?.get(replica) ?? directoryOf(partition, replica),
   );
   if (!sameList(directories, partition.directories)) change.directories = directories;
-  if (isNoChange(change)) return null;
+  if (isNoOp(change)) return null;
   return metadataRecord('PartitionChangeRecord', change, partitionRecordVersion(rules.metadataVersion));
 }
 
 /** Returns a record that bumps the leader epoch without changing the leader. */
-export function renewLeader(
+export function bumpLeaderEpoch(
   topicId: Uuid,
   partitionId: number,
   { leader }: PartitionRegistration,
@@ -161,27 +161,30 @@ function electLeader(
   elr: readonly number[],
   rules: PartitionRules,
 ): { leader: number; unclean: boolean } {
-  const isGood = (replica: number) =>
-    (isr.length > 0 ? isr.includes(replica) : elr.includes(replica)) && rules.mayLead(replica);
+  const isValidLeader = (replica: number) =>
+    (isr.length > 0 ? isr.includes(replica) : elr.includes(replica)) && rules.isAcceptableLeader(replica);
   const [preferred] = partition.replicas;
-  if (rules.election === 'preferred' && preferred !== undefined && isGood(preferred)) {
+  if (rules.election === 'preferred' && preferred !== undefined && isValidLeader(preferred)) {
     return { leader: preferred, unclean: false };
   }
-  if (isGood(partition.leader)) return { leader: partition.leader, unclean: false };
-  const clean = partition.replicas.find(isGood);
-  if (clean !== undefined) return { leader: clean, unclean: false };
+  if (isValidLeader(partition.leader)) return { leader: partition.leader, unclean: false };
+  const cleanLeader = partition.replicas.find(isValidLeader);
+  if (cleanLeader !== undefined) return { leader: cleanLeader, unclean: false };
   const [lastKnown] = partition.lastKnownElr;
   if (
     rules.elrEnabled &&
     isr.length === 0 &&
     elr.length === 0 &&
     partition.lastKnownElr.length === 1 &&
-    rules.mayLead(lastKnown as number)
+    rules.isAcceptableLeader(lastKnown as number)
   ) {
     return { leader: lastKnown as number, unclean: true };
   }
-  const any = rules.election === 'unclean' ? partition.replicas.find(rules.mayLead) : undefined;
-  return any === undefined ? { leader: NO_LEADER, unclean: false } : { leader: any, unclean: true };
+  const uncleanLeader =
+    rules.election === 'unclean' ? partition.replicas.find(rules.isAcceptableLeader) : undefined;
+  return uncleanLeader === undefined
+    ? { leader: NO_LEADER, unclean: false }
+    : { leader: uncleanLeader, unclean: true };
 }
 
 /** Records the last known leader when a partition goes offline, and clears it when a leader is elected. */
@@ -198,7 +201,7 @@ function updateLastKnownLeader(
   }
 }
 
-function isNoChange(change: ChangeValue): boolean {
+function isNoOp(change: ChangeValue): boolean {
   return (
     change.isr === null &&
     change.leader === NO_LEADER_CHANGE &&

@@ -6,7 +6,7 @@ import { RECOVERED, partitionToRecord } from '../metadata/partition-registration
 import { type ControllerContext, isActive } from './controller-context.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { type ApiError, apiError } from './controller-request.ts';
-import { PARTITIONS_A_SLICE, placeReplicas } from './placement.ts';
+import { PARTITIONS_PER_STEP, placeReplicas } from './placement.ts';
 
 /**
  * Returns the log directory for a new replica. A broker with several directories picks one and reports it
@@ -21,7 +21,7 @@ export function defaultDirectory(context: ControllerContext, brokerId: number): 
  * Returns the record for a new partition. The active replicas form the ISR and the first becomes the leader,
  * so at least one replica must be active.
  */
-export function newPartition(
+export function newPartitionRecord(
   context: ControllerContext,
   topicId: Uuid,
   partitionId: number,
@@ -51,7 +51,7 @@ export function newPartition(
 }
 
 /** Returns the records for new partitions with consecutive ids starting at `firstId`. */
-export function* newPartitions(
+export function* newPartitionRecords(
   context: ControllerContext,
   topicId: Uuid,
   firstId: number,
@@ -59,8 +59,8 @@ export function* newPartitions(
 ): Steps<MetadataRecord[]> {
   const records: MetadataRecord[] = [];
   for (const replicas of placements) {
-    records.push(newPartition(context, topicId, firstId + records.length, replicas));
-    if (records.length % PARTITIONS_A_SLICE === 0) yield;
+    records.push(newPartitionRecord(context, topicId, firstId + records.length, replicas));
+    if (records.length % PARTITIONS_PER_STEP === 0) yield;
   }
   return records;
 }
@@ -77,37 +77,37 @@ export function* placePartitions(
   const brokers = [...context.state.image.cluster.brokers.values()].filter(
     ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
   );
-  const placed = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
-  if (!('errorCode' in placed)) return placed;
+  const placements = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
+  if (!('errorCode' in placements)) return placements;
   return apiError(
-    placed.errorCode,
-    `Unable to replicate the partition ${replicationFactor} time(s): ${placed.errorMessage}`,
+    placements.errorCode,
+    `Unable to replicate the partition ${replicationFactor} time(s): ${placements.errorMessage}`,
   );
 }
 
 /** Like `validateReplicas`, but also requires an active replica, since the partition is new. */
-export function assignmentProblem(
+export function validateManualAssignment(
   context: ControllerContext,
   partitionId: number,
   replicas: readonly number[],
   replicationFactor: number | null,
 ): ApiError | null {
-  const problem = replicasProblem(context, replicas, replicationFactor);
-  if (problem !== null || replicas.some((replica) => isActive(context, replica))) return problem;
-  const why = `All brokers specified in the manual partition assignment for partition ${partitionId} are fenced or in controlled shutdown.`;
-  return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+  const error = validateReplicas(context, replicas, replicationFactor);
+  if (error !== null || replicas.some((replica) => isActive(context, replica))) return error;
+  const message = `All brokers specified in the manual partition assignment for partition ${partitionId} are fenced or in controlled shutdown.`;
+  return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
 }
 
 /**
  * Validates a manual assignment, whether or not its brokers are active. A null `replicationFactor` allows any
  * size.
  */
-export function replicasProblem(
+export function validateReplicas(
   context: ControllerContext,
   replicas: readonly number[],
   replicationFactor: number | null,
 ): ApiError | null {
-  const invalid = (why: string) => apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+  const invalid = (message: string) => apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
   if (replicas.length === 0)
     return invalid('The manual partition assignment includes an empty replica list.');
   for (const [i, replica] of replicas.entries()) {

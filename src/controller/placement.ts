@@ -4,7 +4,7 @@ import type { Steps } from '../base/steps.ts';
 import { type ApiError, apiError } from './controller-request.ts';
 
 /** Number of partitions to place or create before yielding to the event loop. */
-export const PARTITIONS_A_SLICE = 32;
+export const PARTITIONS_PER_STEP = 32;
 
 /** A broker that replicas can be placed on. */
 export interface UsableBroker {
@@ -32,27 +32,27 @@ export function* placeReplicas(
   random: Random,
 ): Steps<number[][] | ApiError> {
   const unfencedCount = brokers.filter((broker) => !broker.fenced).length;
-  if (unfencedCount === 0) return unreachableFactor('All brokers are currently fenced.');
+  if (unfencedCount === 0) return invalidReplicationFactor('All brokers are currently fenced.');
   if (replicationFactor > brokers.length) {
-    return unreachableFactor(
+    return invalidReplicationFactor(
       `The target replication factor of ${replicationFactor} cannot be reached because only ${brokers.length} broker(s) are registered.`,
     );
   }
-  const stripes = new Stripes(brokers, random);
+  const placer = new StripedPlacer(brokers, random);
   const placements: number[][] = [];
   for (let i = 0; i < partitionCount; i++) {
-    if (i > 0 && i % unfencedCount === 0) stripes.shuffle();
-    placements.push(stripes.next(replicationFactor));
-    if (placements.length % PARTITIONS_A_SLICE === 0) yield;
+    if (i > 0 && i % unfencedCount === 0) placer.shuffle();
+    placements.push(placer.next(replicationFactor));
+    if (placements.length % PARTITIONS_PER_STEP === 0) yield;
   }
   return placements;
 }
 
-function unreachableFactor(why: string): ApiError {
-  return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, why);
+function invalidReplicationFactor(message: string): ApiError {
+  return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);
 }
 
-class Stripes {
+class StripedPlacer {
   readonly #racks: Rack[];
   readonly #random: Random;
   /** Index of the rack at which the next partition starts. */
@@ -83,9 +83,9 @@ class Stripes {
     const leaderRack = racks.findIndex((rack) => rack.hasUnfenced);
     const replicas: number[] = [];
     const remaining = new Map<Rack, number[]>();
-    for (let at = leaderRack; replicas.length < count; at++) {
-      const rack = racks[at % racks.length] as Rack;
-      const brokers = remaining.get(rack) ?? rack.nextTurn();
+    for (let rackIndex = leaderRack; replicas.length < count; rackIndex++) {
+      const rack = racks[rackIndex % racks.length] as Rack;
+      const brokers = remaining.get(rack) ?? rack.nextRotation();
       remaining.set(rack, brokers);
       const broker = brokers.shift();
       if (broker !== undefined) replicas.push(broker);
@@ -98,12 +98,12 @@ class Stripes {
 class Rack {
   readonly #unfenced: number[];
   readonly #fenced: number[];
-  #turn: number;
+  #rotation: number;
 
   constructor(brokers: readonly UsableBroker[], random: Random) {
     this.#unfenced = brokers.filter(({ fenced }) => !fenced).map(({ id }) => id);
     this.#fenced = brokers.filter(({ fenced }) => fenced).map(({ id }) => id);
-    this.#turn = random.below(brokers.length);
+    this.#rotation = random.below(brokers.length);
   }
 
   get hasUnfenced(): boolean {
@@ -116,9 +116,9 @@ class Rack {
   }
 
   /** Returns the rack's brokers in the order in which the next partition should use them. */
-  nextTurn(): number[] {
-    const turn = this.#turn++;
-    return [...rotated(this.#unfenced, turn), ...rotated(this.#fenced, turn)];
+  nextRotation(): number[] {
+    const rotation = this.#rotation++;
+    return [...rotated(this.#unfenced, rotation), ...rotated(this.#fenced, rotation)];
   }
 }
 
@@ -127,8 +127,8 @@ function byRackAndId(a: UsableBroker, b: UsableBroker): number {
   return rackA === rackB ? a.id - b.id : rackA < rackB ? -1 : 1;
 }
 
-function rotated(list: readonly number[], by: number): number[] {
-  const start = list.length === 0 ? 0 : by % list.length;
+function rotated(list: readonly number[], distance: number): number[] {
+  const start = list.length === 0 ? 0 : distance % list.length;
   return [...list.slice(start), ...list.slice(0, start)];
 }
 

@@ -15,16 +15,16 @@ export function allocateProducerIds(
   request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['response']> {
   const { image } = context.state;
-  const refused = (errorCode: ErrorCode) => ({
+  const errorResult = (errorCode: ErrorCode) => ({
     records: [],
     response: { throttleTimeMs: 0, errorCode, producerIdStart: 0, producerIdLen: 0 },
   });
   if (image.cluster.broker(request.brokerId)?.epoch !== request.brokerEpoch) {
-    return refused(ErrorCode.STALE_BROKER_EPOCH);
+    return errorResult(ErrorCode.STALE_BROKER_EPOCH);
   }
   const producerIdStart = image.producerIds?.nextProducerId ?? 0;
   const nextProducerId = producerIdStart + PRODUCER_ID_BLOCK_SIZE;
-  if (!Number.isSafeInteger(nextProducerId)) return refused(ErrorCode.UNKNOWN_SERVER_ERROR);
+  if (!Number.isSafeInteger(nextProducerId)) return errorResult(ErrorCode.UNKNOWN_SERVER_ERROR);
   return {
     records: [
       metadataRecord('ProducerIdsRecord', {

@@ -10,7 +10,7 @@ import type { ControllerRequest } from './controller-request.ts';
 export type AnyControllerRequest = { [K in ControllerApiKey]: ControllerRequest<K> }[ControllerApiKey];
 
 const BROKERS = [1, 2, 3, 4];
-const NAMES = ['a', 'b', 'c.d', 'c_d', 'e', 'bad name'];
+const TOPIC_NAMES = ['a', 'b', 'c.d', 'c_d', 'e', 'bad name'];
 
 /** Generates a random mix of valid and invalid requests for a small cluster, based on its current image. */
 export class RandomRequests {
@@ -66,17 +66,17 @@ export class RandomRequests {
     const random = this.#random;
     const configs = random.chance(0.5) ? [] : [{ name: 'retention.ms', value: random.pick(['1', '2', 'x']) }];
     const topic = {
-      name: random.pick(NAMES),
+      name: random.pick(TOPIC_NAMES),
       numPartitions: random.between(-1, 3),
       replicationFactor: random.between(1, 3),
       configs,
     };
-    const topics = random.chance(0.2) ? [topic, { name: random.pick(NAMES) }] : [topic];
+    const topics = random.chance(0.2) ? [topic, { name: random.pick(TOPIC_NAMES) }] : [topic];
     return { apiKey: ApiKey.CREATE_TOPICS, apiVersion: 7, body: createTopics(topics, random.chance(0.1)) };
   }
 
   #deleteTopics(image: MetadataImage): AnyControllerRequest {
-    const name = this.#random.pick(NAMES);
+    const name = this.#random.pick(TOPIC_NAMES);
     const topic = image.topics.byName(name);
     const byId = topic !== undefined && this.#random.chance(0.5);
     const topics = [byId ? { name: null, topicId: topic.id } : { name, topicId: ZERO_UUID as Uuid }];
@@ -84,7 +84,11 @@ export class RandomRequests {
   }
 
   #createPartitions(): AnyControllerRequest {
-    const topic = { name: this.#random.pick(NAMES), count: this.#random.between(1, 6), assignments: null };
+    const topic = {
+      name: this.#random.pick(TOPIC_NAMES),
+      count: this.#random.between(1, 6),
+      assignments: null,
+    };
     return {
       apiKey: ApiKey.CREATE_PARTITIONS,
       apiVersion: 3,
@@ -102,7 +106,7 @@ export class RandomRequests {
       },
     ];
     const resource = random.chance(0.8)
-      ? { resourceType: 2, resourceName: random.pick(NAMES) }
+      ? { resourceType: 2, resourceName: random.pick(TOPIC_NAMES) }
       : { resourceType: 4, resourceName: '' };
     return {
       apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
@@ -113,7 +117,7 @@ export class RandomRequests {
 
   #electLeaders(): AnyControllerRequest {
     const random = this.#random;
-    const topicPartitions = [{ topic: random.pick(NAMES), partitions: [0, 1, 0] }];
+    const topicPartitions = [{ topic: random.pick(TOPIC_NAMES), partitions: [0, 1, 0] }];
     const body = {
       electionType: random.below(3),
       topicPartitions: random.chance(0.5) ? null : topicPartitions,
@@ -124,18 +128,18 @@ export class RandomRequests {
 
   #alterPartition(image: MetadataImage): AnyControllerRequest {
     const random = this.#random;
-    const led: { topic: TopicImage; partitionId: number; leader: number }[] = [];
+    const candidates: { topic: TopicImage; partitionId: number; leader: number }[] = [];
     for (const topic of image.topics.all()) {
       for (const [partitionId, { leader }] of topic.inOrder())
-        if (leader >= 0) led.push({ topic, partitionId, leader });
+        if (leader >= 0) candidates.push({ topic, partitionId, leader });
     }
-    const pick = led[random.below(Math.max(1, led.length))];
-    if (pick === undefined)
+    const chosen = candidates[random.below(Math.max(1, candidates.length))];
+    if (chosen === undefined)
       return { apiKey: ApiKey.UNREGISTER_BROKER, apiVersion: 0, body: { brokerId: 99 } };
-    const partition = pick.topic.partition(pick.partitionId);
-    const isr = partition?.replicas.filter((id) => id === pick.leader || random.chance(0.7)) ?? [];
+    const partition = chosen.topic.partition(chosen.partitionId);
+    const isr = partition?.replicas.filter((id) => id === chosen.leader || random.chance(0.7)) ?? [];
     const proposal = {
-      partitionIndex: pick.partitionId,
+      partitionIndex: chosen.partitionId,
       leaderEpoch: partition?.leaderEpoch ?? 0,
       newIsr: [],
       newIsrWithEpochs: isr.map((id) => ({
@@ -146,9 +150,9 @@ export class RandomRequests {
       partitionEpoch: partition?.partitionEpoch ?? 0,
     };
     const body = {
-      brokerId: pick.leader,
-      brokerEpoch: image.cluster.broker(pick.leader)?.epoch ?? 0,
-      topics: [{ topicId: pick.topic.id, partitions: [proposal] }],
+      brokerId: chosen.leader,
+      brokerEpoch: image.cluster.broker(chosen.leader)?.epoch ?? 0,
+      topics: [{ topicId: chosen.topic.id, partitions: [proposal] }],
     };
     return { apiKey: ApiKey.ALTER_PARTITION, apiVersion: 3, body };
   }

@@ -6,10 +6,15 @@ import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import type { PartitionRegistration } from '../metadata/partition-registration.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import type { ApiKey } from '../protocol/api-keys.ts';
-import { allPartitions, type ControllerContext, mayLeadOf, topicRules } from './controller-context.ts';
+import {
+  allPartitions,
+  type ControllerContext,
+  acceptableLeaderPredicate,
+  topicRules,
+} from './controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from './controller-request.ts';
 import { changePartition, type PartitionTarget } from './partition-change.ts';
-import { defaultDirectory, replicasProblem } from './partition-records.ts';
+import { defaultDirectory, validateReplicas } from './partition-records.ts';
 import { isReassigning, revertReassignment, startReassignment } from './reassignment.ts';
 
 type AlterRequest = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['request'];
@@ -18,9 +23,9 @@ type ListRequest = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['r
 type ListResponse = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['response'];
 
 /** Number of partitions to reassign before yielding to the event loop. */
-const PARTITIONS_A_SLICE = 64;
+const PARTITIONS_PER_STEP = 64;
 /** Number of partitions to list before yielding to the event loop. */
-const LISTED_A_SLICE = 4096;
+const LISTED_PARTITIONS_PER_STEP = 4096;
 
 /**
  * Handles AlterPartitionReassignments (KIP-455), which starts or cancels reassignments. A partition has both
@@ -34,17 +39,24 @@ export function* alterReassignments(
   const responses: AlterResponse['responses'][number][] = [];
   const seen = new Set<string>();
   for (const { name, partitions } of request.topics) {
-    const answers: AlterResponse['responses'][number]['partitions'][number][] = [];
+    const partitionResponses: AlterResponse['responses'][number]['partitions'][number][] = [];
     for (const { partitionIndex, replicas } of partitions) {
       const key = `${name}-${partitionIndex}`;
       const outcome = seen.has(key)
         ? apiError(ErrorCode.INVALID_REQUEST, `Partition ${name}:${partitionIndex} is listed more than once.`)
-        : alterOne(context, name, partitionIndex, replicas, request.allowReplicationFactorChange, records);
+        : alterReassignment(
+            context,
+            name,
+            partitionIndex,
+            replicas,
+            request.allowReplicationFactorChange,
+            records,
+          );
       seen.add(key);
-      answers.push({ partitionIndex, ...outcome });
-      if (seen.size % PARTITIONS_A_SLICE === 0) yield;
+      partitionResponses.push({ partitionIndex, ...outcome });
+      if (seen.size % PARTITIONS_PER_STEP === 0) yield;
     }
-    responses.push({ name, partitions: answers });
+    responses.push({ name, partitions: partitionResponses });
   }
   const response = {
     throttleTimeMs: 0,
@@ -56,12 +68,12 @@ export function* alterReassignments(
   return { records, isAtomic: true, response };
 }
 
-function alterOne(
+function alterReassignment(
   context: ControllerContext,
   name: string,
   partitionId: number,
   replicas: readonly number[] | null,
-  mayChangeFactor: boolean,
+  allowReplicationFactorChange: boolean,
   records: MetadataRecord[],
 ): ApiError {
   const topic = context.state.image.topics.byName(name);
@@ -69,38 +81,40 @@ function alterOne(
     return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Unable to find a topic named ${name}.`);
   const partition = topic.partition(partitionId);
   if (partition === undefined) {
-    const why = `Unable to find partition ${name}:${partitionId}.`;
-    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, why);
+    const message = `Unable to find partition ${name}:${partitionId}.`;
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
   }
   const target =
     replicas === null
-      ? cancelled(context, topic, partitionId, partition)
-      : moved(context, partition, replicas, mayChangeFactor);
+      ? cancellationTarget(context, topic, partitionId, partition)
+      : reassignmentTarget(context, partition, replicas, allowReplicationFactorChange);
   if ('errorCode' in target) return target;
   const rules = topicRules(context, name);
   const record = changePartition(topic.id, partitionId, partition, target, {
     ...rules,
     // Starting a reassignment never triggers an unclean election.
     election: replicas === null ? rules.election : 'online',
-    mayLead: mayLeadOf(context, partition),
+    isAcceptableLeader: acceptableLeaderPredicate(context, partition),
   });
   if (record !== null) records.push(record);
   return apiError(ErrorCode.NONE);
 }
 
-function moved(
+function reassignmentTarget(
   context: ControllerContext,
   partition: PartitionRegistration,
   replicas: readonly number[],
-  mayChangeFactor: boolean,
+  allowReplicationFactorChange: boolean,
 ): PartitionTarget | ApiError {
-  const problem = replicasProblem(context, replicas, null);
-  if (problem !== null) return problem;
+  const error = validateReplicas(context, replicas, null);
+  if (error !== null) return error;
   const { removingReplicas } = partition;
-  const factor = partition.replicas.filter((replica) => !removingReplicas.includes(replica)).length;
-  if (!mayChangeFactor && factor !== replicas.length) {
-    const why = `The replication factor is changed from ${factor} to ${replicas.length}`;
-    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, why);
+  const replicationFactor = partition.replicas.filter(
+    (replica) => !removingReplicas.includes(replica),
+  ).length;
+  if (!allowReplicationFactorChange && replicationFactor !== replicas.length) {
+    const message = `The replication factor is changed from ${replicationFactor} to ${replicas.length}`;
+    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);
   }
   const assignment = startReassignment(partition, replicas);
   const added = replicas.filter((replica) => !partition.replicas.includes(replica));
@@ -110,7 +124,7 @@ function moved(
   return { assignment, directories };
 }
 
-function cancelled(
+function cancellationTarget(
   context: ControllerContext,
   { name }: TopicImage,
   partitionId: number,
@@ -121,8 +135,8 @@ function cancelled(
   const { addingReplicas, isr } = partition;
   // Rejected for compatibility with Apache Kafka, although no data would be lost.
   if (election !== 'unclean' && isr.every((replica) => addingReplicas.includes(replica))) {
-    const why = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;
-    return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+    const message = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;
+    return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
   }
   return revertReassignment(partition, minIsr);
 }
@@ -130,20 +144,20 @@ function cancelled(
 /** Handles ListPartitionReassignments, which returns the reassignments in progress. */
 export function* listReassignments(
   context: ControllerContext,
-  { topics: wanted }: ListRequest,
+  { topics: requestedTopics }: ListRequest,
 ): Steps<ControllerResult<ListResponse>> {
   const { topics } = context.state.image;
-  const found: NonNullable<ListResponse['topics']>[number][] = [];
+  const ongoing: NonNullable<ListResponse['topics']>[number][] = [];
   let count = 0;
-  const asked =
-    wanted?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ??
+  const candidates =
+    requestedTopics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ??
     allPartitions(context);
-  for (const { topic: name, partitions: partitionIndexes } of asked) {
+  for (const { topic: name, partitions: partitionIndexes } of candidates) {
     const topic = topics.byName(name);
     if (topic === undefined) continue;
-    const partitions: (typeof found)[number]['partitions'][number][] = [];
+    const partitions: (typeof ongoing)[number]['partitions'][number][] = [];
     for (const partitionIndex of partitionIndexes) {
-      if (++count % LISTED_A_SLICE === 0) yield;
+      if (++count % LISTED_PARTITIONS_PER_STEP === 0) yield;
       const partition = topic.partition(partitionIndex);
       if (partition === undefined || !isReassigning(partition)) continue;
       const { replicas, addingReplicas, removingReplicas } = partition;
@@ -154,8 +168,8 @@ export function* listReassignments(
         removingReplicas: [...removingReplicas],
       });
     }
-    if (partitions.length > 0) found.push({ name, partitions });
+    if (partitions.length > 0) ongoing.push({ name, partitions });
   }
-  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics: found };
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics: ongoing };
   return { records: [], response };
 }

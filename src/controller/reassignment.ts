@@ -23,10 +23,14 @@ export function isReassigning({ addingReplicas, removingReplicas }: Assignment):
  * cancellation restores the original assignment.
  */
 export function startReassignment(partition: Assignment, replicas: readonly number[]): Assignment {
-  const former = without(partition.replicas, partition.addingReplicas);
+  const original = without(partition.replicas, partition.addingReplicas);
   const removingReplicas = without(partition.replicas, replicas).sort((a, b) => a - b);
-  const all = [...replicas, ...removingReplicas];
-  return { replicas: all, addingReplicas: without(all, former).sort((a, b) => a - b), removingReplicas };
+  const merged = [...replicas, ...removingReplicas];
+  return {
+    replicas: merged,
+    addingReplicas: without(merged, original).sort((a, b) => a - b),
+    removingReplicas,
+  };
 }
 
 /**
@@ -39,11 +43,11 @@ export function revertReassignment(
   minIsr: number,
 ): { readonly assignment: Assignment; readonly isr: readonly number[] } {
   const { replicas, addingReplicas, isr } = partition;
-  const former = without(replicas, addingReplicas);
-  const left = without(isr, addingReplicas);
-  if (left.length < isr.length && left.length < Math.min(minIsr, former.length))
-    return { assignment: startReassignment(partition, former), isr };
-  return { assignment: { replicas: former, addingReplicas: [], removingReplicas: [] }, isr: left };
+  const original = without(replicas, addingReplicas);
+  const remaining = without(isr, addingReplicas);
+  if (remaining.length < isr.length && remaining.length < Math.min(minIsr, original.length))
+    return { assignment: startReassignment(partition, original), isr };
+  return { assignment: { replicas: original, addingReplicas: [], removingReplicas: [] }, isr: remaining };
 }
 
 /**
@@ -57,15 +61,15 @@ export function completeReassignment(
 ): CompletedReassignment | null {
   if (!isReassigning(assignment)) return null;
   const { replicas, addingReplicas, removingReplicas } = assignment;
-  const left = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
+  const remaining = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
   // Replicas from an abandoned target are in both lists. They count as removals only if they are in sync.
   const added = without(addingReplicas, removingReplicas);
   const removed = without(removingReplicas, without(addingReplicas, isr));
-  const required = added.length > 0 && added.length >= removed.length ? added : left.replicas;
-  const isComplete = required.length > 0 && required.every((replica) => left.isr.includes(replica));
-  return isComplete ? left : null;
+  const required = added.length > 0 && added.length >= removed.length ? added : remaining.replicas;
+  const isComplete = required.length > 0 && required.every((replica) => remaining.isr.includes(replica));
+  return isComplete ? remaining : null;
 }
 
 function without(list: readonly number[], others: readonly number[]): number[] {
-  return list.filter((each) => !others.includes(each));
+  return list.filter((id) => !others.includes(id));
 }

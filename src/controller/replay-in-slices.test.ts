@@ -8,9 +8,9 @@ import { harnessRules } from './controller-harness.test.ts';
 import { Controller } from './controller.ts';
 
 const TOPICS = 400;
-const PARTITIONS_A_TOPIC = 12;
+const PARTITIONS_PER_TOPIC = 12;
 
-function blank(): Controller {
+function newController(): Controller {
   return new Controller({
     clusterId: 'odradek-harness-cluster',
     configRules: harnessRules({}),
@@ -24,7 +24,7 @@ function* records(): IterableIterator<MetadataRecord> {
   for (let topic = 0; topic < TOPICS; topic++) {
     const topicId = `topic${topic}`.padEnd(21, 'x') + 'A';
     yield metadataRecord('TopicRecord', { name: `topic.${topic}`, topicId });
-    for (let partitionId = 0; partitionId < PARTITIONS_A_TOPIC; partitionId++) {
+    for (let partitionId = 0; partitionId < PARTITIONS_PER_TOPIC; partitionId++) {
       const replicas = [topic % 5, (topic % 5) + 1, partitionId + 7];
       yield metadataRecord(
         'PartitionRecord',
@@ -54,38 +54,39 @@ function contentOf(image: MetadataImage): unknown {
 }
 
 test('an incremental load publishes the same image as a synchronous one, atomically, and can be abandoned', () => {
-  const whole = blank();
-  const sliced = blank();
-  let end = 0;
+  const synchronous = newController();
+  const incremental = newController();
+  let endOffset = 0;
   for (const record of records()) {
-    whole.replay(record, end);
-    sliced.replay(record, end);
-    end++;
+    synchronous.replay(record, endOffset);
+    incremental.replay(record, endOffset);
+    endOffset++;
   }
-  const provenance = { offset: end - 1, epoch: 1, timestampMs: 5 };
-  const expected = whole.completeBatch(provenance);
-  const slices = sliced.completeBatches(provenance);
+  const provenance = { offset: endOffset - 1, epoch: 1, timestampMs: 5 };
+  const expected = synchronous.completeBatch(provenance);
+  const steps = incremental.completeBatchInSteps(provenance);
   let count = 0;
-  let hidden = 0;
-  let slice = slices.next();
-  for (; slice.done !== true; slice = slices.next()) {
+  let stepsBeforePublish = 0;
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) {
     count++;
-    if (sliced.image.topics.size === 0) hidden++;
-    else assert.equal(sliced.image.topics.size, TOPICS, 'a partial image must not be visible');
+    if (incremental.image.topics.size === 0) stepsBeforePublish++;
+    else assert.equal(incremental.image.topics.size, TOPICS, 'a partial image must not be visible');
   }
-  assert.ok(count > (TOPICS * PARTITIONS_A_TOPIC) / 100, `only ${count} steps`);
-  assert.ok(hidden > 0);
-  assert.deepEqual(contentOf(slice.value.image), contentOf(expected.image));
-  sliced.checkInvariants();
-  const changed = slice.value.delta.topics?.changedTopics;
+  assert.ok(count > (TOPICS * PARTITIONS_PER_TOPIC) / 100, `only ${count} steps`);
+  assert.ok(stepsBeforePublish > 0);
+  assert.deepEqual(contentOf(step.value.image), contentOf(expected.image));
+  incremental.checkInvariants();
+  const changed = step.value.delta.topics?.changedTopics;
   assert.equal(changed?.size, TOPICS);
-  for (const topic of changed?.values() ?? []) assert.equal(topic.changedPartitions.size, PARTITIONS_A_TOPIC);
+  for (const topic of changed?.values() ?? [])
+    assert.equal(topic.changedPartitions.size, PARTITIONS_PER_TOPIC);
 
-  const abandoned = blank();
+  const abandoned = newController();
   let offset = 0;
   for (const record of records()) abandoned.replay(record, offset++);
-  const half = abandoned.completeBatches(provenance);
-  for (let i = 0; i < count / 2; i++) half.next();
+  const abandonedSteps = abandoned.completeBatchInSteps(provenance);
+  for (let i = 0; i < count / 2; i++) abandonedSteps.next();
   abandoned.rollbackTo(-1);
   assert.equal(abandoned.nextOffset, 0);
   abandoned.checkInvariants();

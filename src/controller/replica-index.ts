@@ -5,7 +5,7 @@ import type { Uuid } from '../base/uuid.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import { NO_LEADER, type PartitionRegistration } from '../metadata/partition-registration.ts';
 import type { TopicsImage } from '../metadata/topics-image.ts';
-import { type MemberSet, MemberSetEdit, membersOf } from './member-set.ts';
+import { type MemberSet, MemberSetBuilder, membersOf } from './member-set.ts';
 
 export interface TopicIdPartition {
   readonly topicId: Uuid;
@@ -13,7 +13,7 @@ export interface TopicIdPartition {
 }
 
 /** Number of partitions to index before yielding to the event loop. */
-const PARTITIONS_A_SLICE = 64;
+const PARTITIONS_PER_STEP = 64;
 
 /** Pseudo broker id for partitions whose leader is not the preferred replica. */
 const IMBALANCED = -2;
@@ -35,42 +35,42 @@ export class ReplicaIndex {
   /** Partitions by ELR member. */
   readonly #elr: TimelineMap<number, PartitionsByTopic>;
   /** Number of partitions led by each broker. Zero counts are omitted. */
-  readonly #ledCount: TimelineMap<number, number>;
+  readonly #leaderCounts: TimelineMap<number, number>;
 
   constructor(timeline: Timeline) {
     this.#isr = timeline.createMap();
     this.#elr = timeline.createMap();
-    this.#ledCount = timeline.createMap();
+    this.#leaderCounts = timeline.createMap();
   }
 
   withIsrMember(brokerId: number): TopicIdPartition[] {
-    return [...this.eachWithIsrMember(brokerId)];
+    return [...this.iterateWithIsrMember(brokerId)];
   }
 
   /** Lazy version of `withIsrMember`. It iterates over a snapshot, so later changes do not affect it. */
-  eachWithIsrMember(brokerId: number): IterableIterator<TopicIdPartition> {
-    return flattened(this.#isr.get(brokerId));
+  iterateWithIsrMember(brokerId: number): IterableIterator<TopicIdPartition> {
+    return iteratePartitions(this.#isr.get(brokerId));
   }
 
   withElrMember(brokerId: number): TopicIdPartition[] {
-    return [...flattened(this.#elr.get(brokerId))];
+    return [...iteratePartitions(this.#elr.get(brokerId))];
   }
 
   withoutLeader(): TopicIdPartition[] {
-    return [...flattened(this.#isr.get(NO_LEADER))];
+    return [...iteratePartitions(this.#isr.get(NO_LEADER))];
   }
 
-  get isAnyWithoutLeader(): boolean {
-    return flattened(this.#isr.get(NO_LEADER)).next().done !== true;
+  get hasLeaderlessPartitions(): boolean {
+    return iteratePartitions(this.#isr.get(NO_LEADER)).next().done !== true;
   }
 
   /** Iterates over a snapshot of the partitions whose leader is not the preferred replica. */
-  eachImbalanced(): IterableIterator<TopicIdPartition> {
-    return flattened(this.#isr.get(IMBALANCED));
+  iterateImbalanced(): IterableIterator<TopicIdPartition> {
+    return iteratePartitions(this.#isr.get(IMBALANCED));
   }
 
   leadsAny(brokerId: number): boolean {
-    return this.#ledCount.has(brokerId);
+    return this.#leaderCounts.has(brokerId);
   }
 
   /** Updates the index from a delta. The index is inconsistent until all steps have finished. */
@@ -80,15 +80,15 @@ export class ReplicaIndex {
     let count = 0;
     for (const topic of delta.topics.deletedTopics.values()) {
       for (const [partitionId, partition] of topic.partitions) {
-        this.#change(edit, { topicId: topic.id, partitionId }, partition, null);
-        if (++count % PARTITIONS_A_SLICE === 0) yield;
+        this.#updatePartition(edit, { topicId: topic.id, partitionId }, partition, null);
+        if (++count % PARTITIONS_PER_STEP === 0) yield;
       }
     }
     for (const topic of delta.topics.changedTopics.values()) {
       for (const [partitionId, partition] of topic.changedPartitions) {
         const before = topic.before?.partition(partitionId) ?? null;
-        this.#change(edit, { topicId: topic.id, partitionId }, before, partition);
-        if (++count % PARTITIONS_A_SLICE === 0) yield;
+        this.#updatePartition(edit, { topicId: topic.id, partitionId }, before, partition);
+        if (++count % PARTITIONS_PER_STEP === 0) yield;
       }
     }
     edit.isr.finish();
@@ -97,56 +97,57 @@ export class ReplicaIndex {
 
   /** Returns all index entries as strings, for comparison with `expectedIndex`. */
   describe(): ReadonlySet<string> {
-    const facts = new Set<string>();
+    const entries = new Set<string>();
     for (const [kind, map] of [
       ['isr', this.#isr],
       ['elr', this.#elr],
     ] as const) {
       for (const [brokerId, partitions] of map.view()) {
-        for (const { topicId, partitionId } of flattened(partitions)) {
-          facts.add(`${kind} ${brokerId} ${topicId} ${partitionId}`);
+        for (const { topicId, partitionId } of iteratePartitions(partitions)) {
+          entries.add(`${kind} ${brokerId} ${topicId} ${partitionId}`);
         }
       }
     }
-    for (const [brokerId, count] of this.#ledCount.view()) facts.add(`leads ${brokerId} ${count}`);
-    return facts;
+    for (const [brokerId, count] of this.#leaderCounts.view()) entries.add(`leads ${brokerId} ${count}`);
+    return entries;
   }
 
-  #change(
+  #updatePartition(
     edit: { readonly isr: MembershipEdit; readonly elr: MembershipEdit },
-    at: TopicIdPartition,
+    topicPartition: TopicIdPartition,
     before: PartitionRegistration | null,
     after: PartitionRegistration | null,
   ): void {
-    edit.isr.move(at, isrKeys(before), isrKeys(after));
-    edit.elr.move(at, before?.elr ?? NO_KEYS, after?.elr ?? NO_KEYS);
+    edit.isr.move(topicPartition, isrKeys(before), isrKeys(after));
+    edit.elr.move(topicPartition, before?.elr ?? NO_KEYS, after?.elr ?? NO_KEYS);
     const oldLeader = before?.leader ?? NO_LEADER;
     const newLeader = after?.leader ?? NO_LEADER;
     if (oldLeader === newLeader) return;
-    if (oldLeader !== NO_LEADER) this.#addLed(oldLeader, -1);
-    if (newLeader !== NO_LEADER) this.#addLed(newLeader, 1);
+    if (oldLeader !== NO_LEADER) this.#adjustLeaderCount(oldLeader, -1);
+    if (newLeader !== NO_LEADER) this.#adjustLeaderCount(newLeader, 1);
   }
 
-  #addLed(brokerId: number, change: number): void {
-    const count = (this.#ledCount.get(brokerId) ?? 0) + change;
-    if (count === 0) this.#ledCount.delete(brokerId);
-    else this.#ledCount.set(brokerId, count);
+  #adjustLeaderCount(brokerId: number, change: number): void {
+    const count = (this.#leaderCounts.get(brokerId) ?? 0) + change;
+    if (count === 0) this.#leaderCounts.delete(brokerId);
+    else this.#leaderCounts.set(brokerId, count);
   }
 }
 
 /** Returns the expected result of `ReplicaIndex.describe` for `topics`. */
 export function expectedIndex(topics: TopicsImage): ReadonlySet<string> {
-  const facts = new Set<string>();
-  const led = new Map<number, number>();
+  const entries = new Set<string>();
+  const leaderCounts = new Map<number, number>();
   for (const topic of topics.all()) {
     for (const [partitionId, partition] of topic.partitions) {
-      for (const key of isrKeys(partition)) facts.add(`isr ${key} ${topic.id} ${partitionId}`);
-      for (const key of partition.elr) facts.add(`elr ${key} ${topic.id} ${partitionId}`);
-      if (partition.leader !== NO_LEADER) led.set(partition.leader, (led.get(partition.leader) ?? 0) + 1);
+      for (const key of isrKeys(partition)) entries.add(`isr ${key} ${topic.id} ${partitionId}`);
+      for (const key of partition.elr) entries.add(`elr ${key} ${topic.id} ${partitionId}`);
+      if (partition.leader !== NO_LEADER)
+        leaderCounts.set(partition.leader, (leaderCounts.get(partition.leader) ?? 0) + 1);
     }
   }
-  for (const [brokerId, count] of led) facts.add(`leads ${brokerId} ${count}`);
-  return facts;
+  for (const [brokerId, count] of leaderCounts) entries.add(`leads ${brokerId} ${count}`);
+  return entries;
 }
 
 /** Returns the keys under which a partition is listed in the ISR index. */
@@ -162,7 +163,7 @@ function isrKeys(partition: PartitionRegistration | null): readonly number[] {
  */
 class MembershipEdit {
   readonly #map: TimelineMap<number, PartitionsByTopic>;
-  readonly #open = new Map<number, TopicsEdit>();
+  readonly #pending = new Map<number, TopicsEdit>();
 
   constructor(map: TimelineMap<number, PartitionsByTopic>) {
     this.#map = map;
@@ -186,7 +187,7 @@ class MembershipEdit {
   }
 
   finish(): void {
-    for (const [key, edit] of this.#open) {
+    for (const [key, edit] of this.#pending) {
       const topics = edit.finish();
       if (topics.size === 0) this.#map.delete(key);
       else this.#map.set(key, topics);
@@ -194,10 +195,10 @@ class MembershipEdit {
   }
 
   #topics(key: number): TopicsEdit {
-    let topics = this.#open.get(key);
+    let topics = this.#pending.get(key);
     if (topics === undefined) {
       topics = new TopicsEdit(this.#map.get(key) ?? NO_PARTITIONS);
-      this.#open.set(key, topics);
+      this.#pending.set(key, topics);
     }
     return topics;
   }
@@ -210,29 +211,29 @@ class MembershipEdit {
 class TopicsEdit {
   readonly #topics: MutableMap<Uuid, MemberSet>;
   #topicId: Uuid | null = null;
-  #members: MemberSetEdit | null = null;
+  #members: MemberSetBuilder | null = null;
 
   constructor(topics: PartitionsByTopic) {
     this.#topics = topics.toMutable();
   }
 
-  members(topicId: Uuid): MemberSetEdit {
+  members(topicId: Uuid): MemberSetBuilder {
     if (this.#members === null || this.#topicId !== topicId) {
-      this.#put();
+      this.#flush();
       this.#topicId = topicId;
-      this.#members = new MemberSetEdit(this.#topics.get(topicId) ?? null);
+      this.#members = new MemberSetBuilder(this.#topics.get(topicId) ?? null);
     }
     return this.#members;
   }
 
   finish(): PartitionsByTopic {
-    this.#put();
+    this.#flush();
     return this.#topics.freeze();
   }
 
-  #put(): void {
+  #flush(): void {
     if (this.#members === null || this.#topicId === null) return;
-    const members = this.#members.finish();
+    const members = this.#members.build();
     if (members === null) this.#topics.delete(this.#topicId);
     else this.#topics.set(this.#topicId, members);
   }
@@ -240,7 +241,7 @@ class TopicsEdit {
 
 const NO_KEYS: readonly number[] = [];
 
-function* flattened(topics: PartitionsByTopic = NO_PARTITIONS): IterableIterator<TopicIdPartition> {
+function* iteratePartitions(topics: PartitionsByTopic = NO_PARTITIONS): IterableIterator<TopicIdPartition> {
   for (const [topicId, partitions] of topics) {
     for (const partitionId of membersOf(partitions)) yield { topicId, partitionId };
   }

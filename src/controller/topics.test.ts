@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { ControllerHarness, assigned, createTopics } from './controller-harness.test.ts';
+import { ControllerHarness, manualAssignments, createTopics } from './controller-harness.test.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 
 function cluster(brokers = 3, configs: Record<string, string> = {}): ControllerHarness {
@@ -15,23 +15,23 @@ function cluster(brokers = 3, configs: Record<string, string> = {}): ControllerH
 type Topics = Parameters<typeof createTopics>[0];
 
 /** Sends CreateTopics and returns the name, error code and message of each topic, in order. */
-function outcomes(harness: ControllerHarness, topics: Topics): [string, number, string | null][] {
-  const { response, records } = harness.ask(ApiKey.CREATE_TOPICS, createTopics(topics));
-  const out = response.topics.map(
+function createAll(harness: ControllerHarness, topics: Topics): [string, number, string | null][] {
+  const { response, records } = harness.send(ApiKey.CREATE_TOPICS, createTopics(topics));
+  const results = response.topics.map(
     ({ name, errorCode, errorMessage }) =>
       [name, errorCode, errorMessage ?? null] as [string, number, string | null],
   );
-  if (out.every(([, code]) => code !== 0)) assert.deepEqual(records, []);
-  return out;
+  if (results.every(([, code]) => code !== 0)) assert.deepEqual(records, []);
+  return results;
 }
 
-const refusal = (harness: ControllerHarness, topic: Topics[number]) =>
-  outcomes(harness, [topic])[0]?.slice(1);
+const createOne = (harness: ControllerHarness, topic: Topics[number]) =>
+  createAll(harness, [topic])[0]?.slice(1);
 
 test('CreateTopics writes the topic, config and partition records and returns the effective values', () => {
   const harness = cluster(1);
   const configs = [{ name: 'retention.ms', value: '5000' }];
-  const { records, response } = harness.ask(
+  const { records, response } = harness.send(
     ApiKey.CREATE_TOPICS,
     createTopics([{ name: 'a', numPartitions: 2, replicationFactor: 1, configs }]),
   );
@@ -61,7 +61,7 @@ test('CreateTopics writes the topic, config and partition records and returns th
 
 test('a partition count or replication factor of -1 selects the broker default', () => {
   const harness = cluster(3, { 'num.partitions': '4', 'default.replication.factor': '2' });
-  const [topic] = harness.ask(ApiKey.CREATE_TOPICS, createTopics([{ name: 'a' }])).response.topics;
+  const [topic] = harness.send(ApiKey.CREATE_TOPICS, createTopics([{ name: 'a' }])).response.topics;
   assert.equal(topic?.numPartitions, 4);
   assert.equal(topic?.replicationFactor, 2);
   assert.equal(harness.controller.image.topics.byName('a')?.partitionCount, 4);
@@ -69,7 +69,7 @@ test('a partition count or replication factor of -1 selects the broker default',
 
 test('validateOnly returns the usual results without creating anything', () => {
   const harness = cluster();
-  const { records, response } = harness.ask(
+  const { records, response } = harness.send(
     ApiKey.CREATE_TOPICS,
     createTopics([{ name: 'a' }, { name: '.' }], true),
   );
@@ -83,7 +83,7 @@ test('validateOnly returns the usual results without creating anything', () => {
 
 test('topic names are validated for syntax, length, existence, collisions and duplicates', () => {
   const harness = cluster();
-  outcomes(harness, [{ name: 'a.b' }, { name: 'taken' }]);
+  createAll(harness, [{ name: 'a.b' }, { name: 'taken' }]);
   const names = [
     '',
     '.',
@@ -102,7 +102,7 @@ test('topic names are validated for syntax, length, existence, collisions and du
     'fine',
   ];
   assert.deepEqual(
-    outcomes(
+    createAll(
       harness,
       names.map((name) => ({ name })),
     ).map(([name, code]) => [name.slice(0, 20), code]),
@@ -123,27 +123,27 @@ test('topic names are validated for syntax, length, existence, collisions and du
       ['fine', 0],
     ],
   );
-  const remove = { topics: [{ name: 'a.b', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1 };
-  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, remove).response.responses[0]?.errorCode, 0);
-  assert.deepEqual(refusal(harness, { name: 'a_b' }), [0, null], 'the colliding topic has been deleted');
+  const deleteRequest = { topics: [{ name: 'a.b', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 1 };
+  assert.equal(harness.send(ApiKey.DELETE_TOPICS, deleteRequest).response.responses[0]?.errorCode, 0);
+  assert.deepEqual(createOne(harness, { name: 'a_b' }), [0, null], 'the colliding topic has been deleted');
 });
 
 test('invalid partition counts and replication factors are rejected', () => {
   const harness = cluster(2);
-  assert.deepEqual(refusal(harness, { name: 'a', numPartitions: 0 }), [
+  assert.deepEqual(createOne(harness, { name: 'a', numPartitions: 0 }), [
     37,
     'Number of partitions was set to an invalid non-positive value.',
   ]);
-  assert.equal(refusal(harness, { name: 'a', numPartitions: -2 })?.[0], 37);
-  assert.equal(refusal(harness, { name: 'a', replicationFactor: 0 })?.[0], 38);
-  assert.deepEqual(refusal(harness, { name: 'a', replicationFactor: 3 }), [
+  assert.equal(createOne(harness, { name: 'a', numPartitions: -2 })?.[0], 37);
+  assert.equal(createOne(harness, { name: 'a', replicationFactor: 0 })?.[0], 38);
+  assert.deepEqual(createOne(harness, { name: 'a', replicationFactor: 3 }), [
     38,
     'Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 2 broker(s) are registered.',
   ]);
-  assert.equal(refusal(harness, { name: 'a', numPartitions: 10_001 })?.[0], 44);
-  harness.beat(1, { wantFence: true });
-  harness.beat(2, { wantFence: true });
-  assert.deepEqual(refusal(harness, { name: 'a' }), [
+  assert.equal(createOne(harness, { name: 'a', numPartitions: 10_001 })?.[0], 44);
+  harness.heartbeat(1, { wantFence: true });
+  harness.heartbeat(2, { wantFence: true });
+  assert.deepEqual(createOne(harness, { name: 'a' }), [
     38,
     'Unable to replicate the partition 1 time(s): All brokers are currently fenced.',
   ]);
@@ -151,7 +151,7 @@ test('invalid partition counts and replication factors are rejected', () => {
 
 test('a fenced replica of a new partition is not in its ISR', () => {
   const harness = cluster(3);
-  harness.beat(1, { wantFence: true });
+  harness.heartbeat(1, { wantFence: true });
   harness.createTopic('a', [[1, 2, 3]]);
   assert.equal(harness.partition('a', 0), '2 e0 isr=[2,3] elr=[] last=[]');
 });
@@ -159,29 +159,29 @@ test('a fenced replica of a new partition is not in its ISR', () => {
 test('a broker that is shutting down gets no new replicas until it is fenced', () => {
   const harness = cluster(3);
   harness.createTopic('led', [[1, 2, 3]]);
-  harness.beat(1, { wantShutDown: true });
-  const wanted = { numPartitions: 6, replicationFactor: 2 };
-  assert.deepEqual(refusal(harness, { name: 'a', ...wanted }), [0, null]);
+  harness.heartbeat(1, { wantShutDown: true });
+  const sizing = { numPartitions: 6, replicationFactor: 2 };
+  assert.deepEqual(createOne(harness, { name: 'a', ...sizing }), [0, null]);
   for (const [, { replicas }] of harness.controller.image.topics.byName('a')?.inOrder() ?? [])
     assert.ok(!replicas.includes(1));
   assert.match(
-    String(refusal(harness, { name: 'b', ...wanted, replicationFactor: 3 })?.[1]),
+    String(createOne(harness, { name: 'b', ...sizing, replicationFactor: 3 })?.[1]),
     /only 2 broker/,
   );
-  harness.beat(1, { wantFence: true });
-  for (const id of [2, 3]) harness.beat(id);
-  assert.equal(harness.beat(1, { wantShutDown: true }).response.shouldShutDown, true);
-  assert.deepEqual(refusal(harness, { name: 'b', ...wanted, replicationFactor: 3 }), [0, null]);
+  harness.heartbeat(1, { wantFence: true });
+  for (const id of [2, 3]) harness.heartbeat(id);
+  assert.equal(harness.heartbeat(1, { wantShutDown: true }).response.shouldShutDown, true);
+  assert.deepEqual(createOne(harness, { name: 'b', ...sizing, replicationFactor: 3 }), [0, null]);
 });
 
 test('valid manual assignments are used unchanged and invalid ones are rejected', () => {
   const harness = cluster(3);
-  const assign = (name: string, assignments: ReturnType<typeof assigned>, more: object = {}) =>
-    refusal(harness, { name, assignments, ...more });
+  const assign = (name: string, assignments: ReturnType<typeof manualAssignments>, overrides: object = {}) =>
+    createOne(harness, { name, assignments, ...overrides });
   assert.deepEqual(
     assign(
       'a',
-      assigned([
+      manualAssignments([
         [2, 1],
         [3, 2],
       ]),
@@ -195,16 +195,16 @@ test('valid manual assignments are used unchanged and invalid ones are rejected'
       [3, 2],
     ],
   );
-  assert.equal(assign('b', assigned([[1]]), { replicationFactor: 1 })?.[0], 42);
-  assert.equal(assign('b', assigned([[1]]), { numPartitions: 1 })?.[0], 42);
-  assert.equal(assign('b', assigned([[]]))?.[0], 39);
-  assert.match(String(assign('b', assigned([[1, 1]]))?.[1]), /more than once/);
-  assert.match(String(assign('b', assigned([[1, 9]]))?.[1]), /no such broker/);
-  assert.match(String(assign('b', assigned([[1, 2], [1]]))?.[1]), /not consistent/);
+  assert.equal(assign('b', manualAssignments([[1]]), { replicationFactor: 1 })?.[0], 42);
+  assert.equal(assign('b', manualAssignments([[1]]), { numPartitions: 1 })?.[0], 42);
+  assert.equal(assign('b', manualAssignments([[]]))?.[0], 39);
+  assert.match(String(assign('b', manualAssignments([[1, 1]]))?.[1]), /more than once/);
+  assert.match(String(assign('b', manualAssignments([[1, 9]]))?.[1]), /no such broker/);
+  assert.match(String(assign('b', manualAssignments([[1, 2], [1]]))?.[1]), /not consistent/);
   assert.equal(assign('b', [{ partitionIndex: 1, brokerIds: [1] }])?.[0], 39);
-  assert.equal(assign('b', [...assigned([[1]]), ...assigned([[2]])])?.[0], 39);
-  harness.beat(1, { wantFence: true });
-  assert.match(String(assign('b', assigned([[1]]))?.[1]), /fenced/);
+  assert.equal(assign('b', [...manualAssignments([[1]]), ...manualAssignments([[2]])])?.[0], 39);
+  harness.heartbeat(1, { wantFence: true });
+  assert.match(String(assign('b', manualAssignments([[1]]))?.[1]), /fenced/);
 });
 
 test('an invalid config fails only its own topic', () => {
@@ -216,7 +216,7 @@ test('an invalid config fails only its own topic', () => {
     { name: 'd', configs: [{ name: 'cleanup.policy', value: 'compact' }] },
   ];
   assert.deepEqual(
-    outcomes(harness, topics).map(([, code]) => code),
+    createAll(harness, topics).map(([, code]) => code),
     [40, 40, 40, 0],
   );
   assert.equal(harness.controller.image.configs.of(2, 'd').get('cleanup.policy'), 'compact');
@@ -225,7 +225,7 @@ test('an invalid config fails only its own topic', () => {
 test('DeleteTopics deletes topics by name or id, along with their configs', () => {
   const harness = cluster(1);
   const configs = [{ name: 'retention.ms', value: '1' }];
-  outcomes(
+  createAll(
     harness,
     ['a', 'b', 'c'].map((name) => ({ name, configs })),
   );
@@ -238,7 +238,7 @@ test('DeleteTopics deletes topics by name or id, along with their configs', () =
     { name: null, topicId: ZERO_UUID },
     { name: 'c', topicId: id('c') },
   ];
-  const { records, response } = harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
+  const { records, response } = harness.send(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
   assert.deepEqual(records, ['RemoveTopicRecord v0 topicId=a', 'RemoveTopicRecord v0 topicId=b']);
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
@@ -252,14 +252,14 @@ test('DeleteTopics deletes topics by name or id, along with their configs', () =
     ],
   );
   assert.equal(harness.controller.image.configs.of(2, 'a').size, 0);
-  const old = harness.ask(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['c'], timeoutMs: 1 }, 5);
-  assert.equal(old.response.responses[0]?.errorCode, 0);
+  const v5Result = harness.send(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['c'], timeoutMs: 1 }, 5);
+  assert.equal(v5Result.response.responses[0]?.errorCode, 0);
   assert.equal(harness.controller.image.topics.size, 0);
 });
 
 test('DeleteTopics returns one error for a topic listed more than once and does not delete it', () => {
   const harness = cluster(1);
-  outcomes(
+  createAll(
     harness,
     ['a', 'b', 'c', 'd'].map((name) => ({ name })),
   );
@@ -278,7 +278,7 @@ test('DeleteTopics returns one error for a topic listed more than once and does 
     byName('c'),
     byName('d'),
   ];
-  const { records, response } = harness.ask(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
+  const { records, response } = harness.send(ApiKey.DELETE_TOPICS, { topics, topicNames: [], timeoutMs: 1 });
   assert.deepEqual(records, ['RemoveTopicRecord v0 topicId=d']);
   assert.deepEqual(
     response.responses.map(({ name, errorCode }) => [name, errorCode]),
@@ -289,16 +289,20 @@ test('DeleteTopics returns one error for a topic listed more than once and does 
       ['d', 0],
     ],
   );
-  const old = harness.ask(ApiKey.DELETE_TOPICS, { topics: [], topicNames: ['a', 'b', 'a'], timeoutMs: 1 }, 5);
-  assert.deepEqual(old.records, ['RemoveTopicRecord v0 topicId=b']);
+  const v5Result = harness.send(
+    ApiKey.DELETE_TOPICS,
+    { topics: [], topicNames: ['a', 'b', 'a'], timeoutMs: 1 },
+    5,
+  );
+  assert.deepEqual(v5Result.records, ['RemoveTopicRecord v0 topicId=b']);
 });
 
 test('DeleteTopics is rejected if topic deletion is disabled', () => {
   const harness = cluster(1, { 'delete.topic.enable': 'false' });
-  outcomes(harness, [{ name: 'a' }]);
+  createAll(harness, [{ name: 'a' }]);
   const request = { topics: [{ name: 'a', topicId: ZERO_UUID }], topicNames: ['a'], timeoutMs: 1 };
-  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, request).response.responses[0]?.errorCode, 73);
-  assert.equal(harness.ask(ApiKey.DELETE_TOPICS, request, 2).response.responses[0]?.errorCode, 42);
+  assert.equal(harness.send(ApiKey.DELETE_TOPICS, request).response.responses[0]?.errorCode, 73);
+  assert.equal(harness.send(ApiKey.DELETE_TOPICS, request, 2).response.responses[0]?.errorCode, 42);
 });
 
 type NewPartitions = ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number];
@@ -307,7 +311,7 @@ test('CreatePartitions appends partitions with the replication factor of partiti
   const harness = cluster(3);
   harness.createTopic('a', [[1, 2]]);
   const add = (...topics: Partial<NewPartitions>[]) =>
-    harness.ask(ApiKey.CREATE_PARTITIONS, {
+    harness.send(ApiKey.CREATE_PARTITIONS, {
       topics: topics.map((topic) => ({ name: 'a', count: 2, assignments: null, ...topic })),
       timeoutMs: 1,
       validateOnly: false,
@@ -336,7 +340,7 @@ test('CreatePartitions rejects coordinator topics, whose key placement depends o
     harness.createTopic(name, [[1], [1]]);
     for (const validateOnly of [true, false]) {
       const topics = [{ name, count: 3, assignments: null }];
-      const { records, response } = harness.ask(ApiKey.CREATE_PARTITIONS, {
+      const { records, response } = harness.send(ApiKey.CREATE_PARTITIONS, {
         topics,
         timeoutMs: 1,
         validateOnly,
@@ -369,7 +373,7 @@ test('AlterPartition accepts only a valid ISR proposed by the leader with the cu
       brokerEpoch: epochOf(brokerId),
       topics: [{ topicId, partitions: [proposal] }],
     };
-    const { records, response } = harness.ask(ApiKey.ALTER_PARTITION, request);
+    const { records, response } = harness.send(ApiKey.ALTER_PARTITION, request);
     return { records, partition: response.topics[0]?.partitions[0] };
   };
   const code = (...args: Parameters<typeof alter>) => alter(...args).partition?.errorCode;
@@ -395,7 +399,7 @@ test('AlterPartition accepts only a valid ISR proposed by the leader with the cu
   });
   assert.equal(code([1, 2, 3]), 95, 'the partition epoch is stale');
   assert.deepEqual(alter([1, 2], { partitionEpoch: 1 }).records, [], 'nothing changes');
-  harness.beat(3, { wantFence: true });
+  harness.heartbeat(3, { wantFence: true });
   assert.equal(code([1, 2, 3], { partitionEpoch: 1 }), 107);
 });
 
@@ -417,7 +421,7 @@ test('AlterPartition from a leader whose directory is offline elects another lea
   };
   const topicId = controller.image.topics.byName('a')?.id as string;
   const topics = [{ topicId, partitions: [proposal] }];
-  const { response } = harness.ask(ApiKey.ALTER_PARTITION, { brokerId: 1, brokerEpoch, topics });
+  const { response } = harness.send(ApiKey.ALTER_PARTITION, { brokerId: 1, brokerEpoch, topics });
   assert.equal(response.topics[0]?.partitions[0]?.errorCode, 108);
   assert.equal(harness.partition('a', 0), '2 e1 isr=[1,2] elr=[] last=[]');
 });

@@ -5,7 +5,7 @@ import { PersistentMap } from '../base/timeline-map.ts';
 import { isReservedDirectory } from '../metadata/directory-id.ts';
 import { INTERNAL_TOPICS } from '../metadata/internal-topics.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
-import { deletionKey, invalidDeletion, type TopicDeletion } from '../metadata/topic-deletions.ts';
+import { deletionKey, validateTopicDeletion, type TopicDeletion } from '../metadata/topic-deletions.ts';
 import { MAX_NEW_PARTITIONS } from '../metadata/topic-limits.ts';
 import type { TopicImage } from '../metadata/topics-image.ts';
 import type { ApiKey } from '../protocol/api-keys.ts';
@@ -13,8 +13,8 @@ import { newTopicConfigs } from './configs.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from './controller-request.ts';
-import { assignmentProblem, newPartitions, placePartitions } from './partition-records.ts';
-import { canCollide, collisionForm, topicNameProblem } from '../metadata/topic-names.ts';
+import { validateManualAssignment, newPartitionRecords, placePartitions } from './partition-records.ts';
+import { canCollide, normalizeTopicName, validateTopicName } from '../metadata/topic-names.ts';
 
 type CreatableTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['request']['topics'][number];
 type TopicResult = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
@@ -38,22 +38,22 @@ export function* createTopics(
 ): Steps<ControllerResult<ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']>> {
   const records: MetadataRecord[] = [];
   const results: TopicResult[] = [];
-  const problems = nameProblems(context, request.topics);
-  const tooMany = partitionTotal(context, request.topics) > MAX_NEW_PARTITIONS;
-  const answered = new Set<string>();
+  const errors = validateTopicNames(context, request.topics);
+  const exceedsLimit = totalPartitionCount(context, request.topics) > MAX_NEW_PARTITIONS;
+  const reported = new Set<string>();
   for (const topic of request.topics) {
-    const made =
-      problems.get(topic.name) ??
-      (tooMany
+    const outcome =
+      errors.get(topic.name) ??
+      (exceedsLimit
         ? apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.')
         : yield* createTopic(context, topic));
-    if ('errorCode' in made) {
-      if (answered.has(topic.name)) continue; // Report a duplicate only once.
-      answered.add(topic.name);
-      results.push({ name: topic.name, ...made });
+    if ('errorCode' in outcome) {
+      if (reported.has(topic.name)) continue; // Report a duplicate only once.
+      reported.add(topic.name);
+      results.push({ name: topic.name, ...outcome });
     } else {
-      for (const record of made.records) records.push(record);
-      results.push(made.result);
+      for (const record of outcome.records) records.push(record);
+      results.push(outcome.result);
       yield;
     }
   }
@@ -73,21 +73,25 @@ export function deleteTopics(
   request: ControllerApis[typeof ApiKey.DELETE_TOPICS]['request'],
   apiVersion: number,
 ): ControllerResult<ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']> {
-  const wanted: readonly TopicDeletion[] =
+  const requested: readonly TopicDeletion[] =
     apiVersion >= 6 ? request.topics : request.topicNames.map((name) => ({ name, topicId: NO_ID }));
-  const deletions = new Deletions(context, wanted);
+  const deletions = new TopicDeletions(context, requested);
   const records: MetadataRecord[] = [];
   const responses: ControllerApis[typeof ApiKey.DELETE_TOPICS]['response']['responses'][number][] = [];
   for (const deletion of deletions.distinct()) {
     const topic = deletions.topicOf(deletion);
-    const problem = deletionProblem(context, deletion, apiVersion, deletions);
-    if (problem !== null || topic === undefined) {
-      responses.push({ ...deletion, ...(problem ?? apiError(ErrorCode.UNKNOWN_SERVER_ERROR)) });
-    } else if (deletions.isNamedByBoth(topic)) {
+    const error = validateDeletion(context, deletion, apiVersion, deletions);
+    if (error !== null || topic === undefined) {
+      responses.push({ ...deletion, ...(error ?? apiError(ErrorCode.UNKNOWN_SERVER_ERROR)) });
+    } else if (deletions.isReferencedByNameAndId(topic)) {
       // The error is reported once, on the entry that uses the name.
       if (deletion.name === null) continue;
-      const why = 'The provided topic name maps to an ID that was already supplied.';
-      responses.push({ name: topic.name, topicId: topic.id, ...apiError(ErrorCode.INVALID_REQUEST, why) });
+      const message = 'The provided topic name maps to an ID that was already supplied.';
+      responses.push({
+        name: topic.name,
+        topicId: topic.id,
+        ...apiError(ErrorCode.INVALID_REQUEST, message),
+      });
     } else {
       records.push(metadataRecord('RemoveTopicRecord', { topicId: topic.id }));
       responses.push({ name: topic.name, topicId: topic.id, ...apiError(ErrorCode.NONE) });
@@ -105,18 +109,18 @@ export function* createPartitions(
   const results: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['response']['results'][number][] = [];
   const counts = new Map<string, number>();
   for (const { name } of request.topics) counts.set(name, (counts.get(name) ?? 0) + 1);
-  const answered = new Set<string>();
+  const reported = new Set<string>();
   for (const topic of request.topics) {
-    if (answered.has(topic.name)) continue;
-    answered.add(topic.name);
-    const made =
+    if (reported.has(topic.name)) continue;
+    reported.add(topic.name);
+    const outcome =
       counts.get(topic.name) === 1
         ? yield* addPartitions(context, topic, MAX_NEW_PARTITIONS - records.length)
         : apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.');
-    if ('errorCode' in made) {
-      results.push({ name: topic.name, ...made });
+    if ('errorCode' in outcome) {
+      results.push({ name: topic.name, ...outcome });
     } else {
-      for (const record of made) records.push(record);
+      for (const record of outcome) records.push(record);
       results.push({ name: topic.name, ...apiError(ErrorCode.NONE) });
     }
   }
@@ -130,35 +134,38 @@ export function* createPartitions(
 const NO_ID: Uuid = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 /** Returns an error for each name that is duplicated, reserved, malformed, already in use or colliding. */
-function nameProblems(context: ControllerContext, topics: readonly CreatableTopic[]): Map<string, ApiError> {
-  const problems = new Map<string, ApiError>();
-  const forms = new Map<string, string>();
+function validateTopicNames(
+  context: ControllerContext,
+  topics: readonly CreatableTopic[],
+): Map<string, ApiError> {
+  const errors = new Map<string, ApiError>();
+  const namesByNormalizedName = new Map<string, string>();
   const seen = new Set<string>();
   for (const { name } of topics) {
-    if (seen.has(name)) problems.set(name, apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'));
+    if (seen.has(name)) errors.set(name, apiError(ErrorCode.INVALID_REQUEST, 'Duplicate topic name.'));
     seen.add(name);
-    if (problems.has(name)) continue;
-    const malformed = topicNameProblem(name);
-    const form = canCollide(name) ? collisionForm(name) : name;
-    const colliding = context.state.collidingTopic(name) ?? forms.get(form);
+    if (errors.has(name)) continue;
+    const nameError = validateTopicName(name);
+    const normalized = canCollide(name) ? normalizeTopicName(name) : name;
+    const colliding = context.state.collidingTopic(name) ?? namesByNormalizedName.get(normalized);
     if (name === CLUSTER_METADATA_TOPIC) {
-      const why = `Creation of internal topic ${name} is prohibited.`;
-      problems.set(name, apiError(ErrorCode.INVALID_REQUEST, why));
-    } else if (malformed !== null) {
-      problems.set(name, apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, malformed));
+      const message = `Creation of internal topic ${name} is prohibited.`;
+      errors.set(name, apiError(ErrorCode.INVALID_REQUEST, message));
+    } else if (nameError !== null) {
+      errors.set(name, apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, nameError));
     } else if (context.state.image.topics.byName(name) !== undefined) {
-      problems.set(name, apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`));
+      errors.set(name, apiError(ErrorCode.TOPIC_ALREADY_EXISTS, `Topic '${name}' already exists.`));
     } else if (colliding !== undefined) {
-      const why = `Topic '${name}' collides with existing topic: ${colliding}`;
-      problems.set(name, apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, why));
+      const message = `Topic '${name}' collides with existing topic: ${colliding}`;
+      errors.set(name, apiError(ErrorCode.INVALID_TOPIC_EXCEPTION, message));
     } else {
-      forms.set(form, name);
+      namesByNormalizedName.set(normalized, name);
     }
   }
-  return problems;
+  return errors;
 }
 
-function partitionTotal(context: ControllerContext, topics: readonly CreatableTopic[]): number {
+function totalPartitionCount(context: ControllerContext, topics: readonly CreatableTopic[]): number {
   let total = 0;
   for (const { assignments, numPartitions } of topics) {
     total +=
@@ -173,7 +180,9 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
   const configRecords = newTopicConfigs(context, topic.name, topic.configs);
   if ('errorCode' in configRecords) return configRecords;
   const placements =
-    topic.assignments.length > 0 ? manualPlacements(context, topic) : yield* newPlacements(context, topic);
+    topic.assignments.length > 0
+      ? manualPlacements(context, topic)
+      : yield* automaticPlacements(context, topic);
   if ('errorCode' in placements) return placements;
   const topicId = newTopicId(context);
   let entries = PersistentMap.empty<string, string>();
@@ -182,7 +191,7 @@ function* createTopic(context: ControllerContext, topic: CreatableTopic): Steps<
     records: [
       metadataRecord('TopicRecord', { name: topic.name, topicId }),
       ...configRecords,
-      ...(yield* newPartitions(context, topicId, 0, placements)),
+      ...(yield* newPartitionRecords(context, topicId, 0, placements)),
     ],
     result: {
       name: topic.name,
@@ -201,22 +210,22 @@ function manualPlacements(
   topic: CreatableTopic,
 ): (readonly number[])[] | ApiError {
   if (topic.replicationFactor !== -1) {
-    const why = 'A manual partition assignment was specified, but replication factor was not set to -1.';
-    return apiError(ErrorCode.INVALID_REQUEST, why);
+    const message = 'A manual partition assignment was specified, but replication factor was not set to -1.';
+    return apiError(ErrorCode.INVALID_REQUEST, message);
   }
   if (topic.numPartitions !== -1) {
-    const why = 'A manual partition assignment was specified, but numPartitions was not set to -1.';
-    return apiError(ErrorCode.INVALID_REQUEST, why);
+    const message = 'A manual partition assignment was specified, but numPartitions was not set to -1.';
+    return apiError(ErrorCode.INVALID_REQUEST, message);
   }
   const placements = new Map<number, readonly number[]>();
   let replicationFactor: number | null = null;
   for (const { partitionIndex, brokerIds } of topic.assignments) {
     if (placements.has(partitionIndex)) {
-      const why = `Found multiple manual partition assignments for partition ${partitionIndex}`;
-      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+      const message = `Found multiple manual partition assignments for partition ${partitionIndex}`;
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
     }
-    const problem = assignmentProblem(context, partitionIndex, brokerIds, replicationFactor);
-    if (problem !== null) return problem;
+    const error = validateManualAssignment(context, partitionIndex, brokerIds, replicationFactor);
+    if (error !== null) return error;
     replicationFactor = brokerIds.length;
     placements.set(partitionIndex, brokerIds);
   }
@@ -224,8 +233,8 @@ function manualPlacements(
   for (let partitionId = 0; partitionId < placements.size; partitionId++) {
     const replicas = placements.get(partitionId);
     if (replicas === undefined) {
-      const why = 'partitions should be a consecutive 0-based integer sequence';
-      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+      const message = 'partitions should be a consecutive 0-based integer sequence';
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
     }
     ordered.push(replicas);
   }
@@ -233,14 +242,17 @@ function manualPlacements(
 }
 
 /** Places replicas automatically. A partition count or replication factor of -1 selects the default. */
-function* newPlacements(context: ControllerContext, topic: CreatableTopic): Steps<number[][] | ApiError> {
+function* automaticPlacements(
+  context: ControllerContext,
+  topic: CreatableTopic,
+): Steps<number[][] | ApiError> {
   if (topic.replicationFactor < -1 || topic.replicationFactor === 0) {
-    const why = 'Replication factor must be larger than 0, or -1 to use the default value.';
-    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, why);
+    const message = 'Replication factor must be larger than 0, or -1 to use the default value.';
+    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);
   }
   if (topic.numPartitions < -1 || topic.numPartitions === 0) {
-    const why = 'Number of partitions was set to an invalid non-positive value.';
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+    const message = 'Number of partitions was set to an invalid non-positive value.';
+    return apiError(ErrorCode.INVALID_PARTITIONS, message);
   }
   const { defaultPartitionCount, defaultReplicationFactor } = context.configRules;
   return yield* placePartitions(
@@ -260,57 +272,57 @@ function newTopicId(context: ControllerContext): Uuid {
 
 function* addPartitions(
   context: ControllerContext,
-  wanted: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number],
-  mostPartitions: number,
+  requested: ControllerApis[typeof ApiKey.CREATE_PARTITIONS]['request']['topics'][number],
+  maxNewPartitions: number,
 ): Steps<MetadataRecord[] | ApiError> {
-  const topic = context.state.image.topics.byName(wanted.name);
+  const topic = context.state.image.topics.byName(requested.name);
   if (topic === undefined) return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  const present = topic.partitionCount;
-  if (wanted.count === present) {
-    return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${present} partition(s).`);
+  const currentCount = topic.partitionCount;
+  if (requested.count === currentCount) {
+    return apiError(ErrorCode.INVALID_PARTITIONS, `Topic already has ${currentCount} partition(s).`);
   }
-  if (wanted.count < present) {
-    const why = `The topic ${wanted.name} currently has ${present} partition(s); ${wanted.count} would not be an increase.`;
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+  if (requested.count < currentCount) {
+    const message = `The topic ${requested.name} currently has ${currentCount} partition(s); ${requested.count} would not be an increase.`;
+    return apiError(ErrorCode.INVALID_PARTITIONS, message);
   }
-  if (INTERNAL_TOPICS.has(wanted.name)) {
-    const why =
-      `Cannot change the partition count of ${wanted.name}: coordinators use it to locate groups and ` +
+  if (INTERNAL_TOPICS.has(requested.name)) {
+    const message =
+      `Cannot change the partition count of ${requested.name}: coordinators use it to locate groups and ` +
       'transactions, so existing state would become unreachable.';
-    return apiError(ErrorCode.INVALID_PARTITIONS, why);
+    return apiError(ErrorCode.INVALID_PARTITIONS, message);
   }
-  const additional = wanted.count - present;
-  if (additional > mostPartitions) {
+  const additional = requested.count - currentCount;
+  if (additional > maxNewPartitions) {
     return apiError(ErrorCode.POLICY_VIOLATION, 'Excessively large number of partitions per request.');
   }
   const replicationFactor = topic.partition(0)?.replicas.length ?? 1;
   let placements: (readonly number[])[] | ApiError;
-  if (wanted.assignments === null) {
+  if (requested.assignments === null) {
     placements = yield* placePartitions(context, additional, replicationFactor);
   } else {
-    if (wanted.assignments.length !== additional) {
-      const why = `Attempted to add ${additional} additional partition(s), but only ${wanted.assignments.length} assignment(s) were specified.`;
-      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, why);
+    if (requested.assignments.length !== additional) {
+      const message = `Attempted to add ${additional} additional partition(s), but only ${requested.assignments.length} assignment(s) were specified.`;
+      return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
     }
-    placements = wanted.assignments.map(({ brokerIds }) => brokerIds);
+    placements = requested.assignments.map(({ brokerIds }) => brokerIds);
     for (const [i, replicas] of placements.entries()) {
-      const problem = assignmentProblem(context, present + i, replicas, replicationFactor);
-      if (problem !== null) return problem;
+      const error = validateManualAssignment(context, currentCount + i, replicas, replicationFactor);
+      if (error !== null) return error;
     }
   }
   if ('errorCode' in placements) return placements;
-  return yield* newPartitions(context, topic.id, present, placements);
+  return yield* newPartitionRecords(context, topic.id, currentCount, placements);
 }
 
 /** Counts how often each topic appears in a DeleteTopics request. */
-class Deletions {
+class TopicDeletions {
   readonly #context: ControllerContext;
   /** Keyed by `deletionKey`, so references by name, by id and by both are counted separately. */
   readonly #entries = new Map<string, { readonly deletion: TopicDeletion; count: number }>();
 
-  constructor(context: ControllerContext, wanted: readonly TopicDeletion[]) {
+  constructor(context: ControllerContext, requested: readonly TopicDeletion[]) {
     this.#context = context;
-    for (const deletion of wanted) {
+    for (const deletion of requested) {
       const entry = this.#entries.get(deletionKey(deletion));
       if (entry === undefined) this.#entries.set(deletionKey(deletion), { deletion, count: 1 });
       else entry.count++;
@@ -332,24 +344,24 @@ class Deletions {
   }
 
   /** Whether the request references the topic once by name and also by id. */
-  isNamedByBoth({ name, id }: TopicImage): boolean {
+  isReferencedByNameAndId({ name, id }: TopicImage): boolean {
     const byName = this.#entries.get(deletionKey({ name, topicId: NO_ID }));
     return byName?.count === 1 && this.#entries.has(deletionKey({ name: null, topicId: id }));
   }
 }
 
-function deletionProblem(
+function validateDeletion(
   context: ControllerContext,
   deletion: TopicDeletion,
   apiVersion: number,
-  deletions: Deletions,
+  deletions: TopicDeletions,
 ): ApiError | null {
   if (!context.configRules.deleteTopicEnable) {
     const code = apiVersion < 3 ? ErrorCode.INVALID_REQUEST : ErrorCode.TOPIC_DELETION_DISABLED;
     return apiError(code, 'Topic deletion is disabled.');
   }
-  const invalid = invalidDeletion(deletion, deletions.countOf(deletion));
-  if (invalid !== null) return apiError(ErrorCode.INVALID_REQUEST, invalid);
+  const invalidReason = validateTopicDeletion(deletion, deletions.countOf(deletion));
+  if (invalidReason !== null) return apiError(ErrorCode.INVALID_REQUEST, invalidReason);
   if (deletions.topicOf(deletion) !== undefined) return null;
   return deletion.name === null
     ? apiError(ErrorCode.UNKNOWN_TOPIC_ID, 'This server does not host this topic ID.')

@@ -1,24 +1,29 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger, nullLogger } from '../base/logger.ts';
-import { type LoggerLike, loggerOver } from './any-logger.ts';
+import { type LoggerLike, adaptLogger } from './any-logger.ts';
 
 /** Creates a logger that records the arguments of every call. */
-function recorder(): { readonly calls: unknown[][]; readonly logger: LoggerLike } {
+function recordingLogger(): { readonly calls: unknown[][]; readonly logger: LoggerLike } {
   const calls: unknown[][] = [];
-  const note =
+  const recordCall =
     (level: string) =>
-    (...given: unknown[]) =>
-      void calls.push([level, ...given]);
-  const logger = { debug: note('debug'), info: note('info'), warn: note('warn'), error: note('error') };
+    (...args: unknown[]) =>
+      void calls.push([level, ...args]);
+  const logger = {
+    debug: recordCall('debug'),
+    info: recordCall('info'),
+    warn: recordCall('warn'),
+    error: recordCall('error'),
+  };
   return { calls, logger };
 }
 
 test('a console-style logger receives the message, then its own and inherited fields', () => {
-  const { calls, logger } = recorder();
-  const over = loggerOver(logger);
-  over.info('plain');
-  over.child({ a: 1 }).child({ b: 2 }).warn('fields', { a: 3 });
+  const { calls, logger } = recordingLogger();
+  const adapted = adaptLogger(logger);
+  adapted.info('plain');
+  adapted.child({ a: 1 }).child({ b: 2 }).warn('fields', { a: 3 });
   assert.deepEqual(calls, [
     ['info', 'plain'],
     ['warn', 'fields', { a: 3, b: 2 }],
@@ -26,18 +31,18 @@ test('a console-style logger receives the message, then its own and inherited fi
 });
 
 test('a pino-style logger receives the fields before the message', () => {
-  const { calls, logger } = recorder();
+  const { calls, logger } = recordingLogger();
   const pino = {
     ...logger,
     fatal: () => undefined,
     child: () => assert.fail('the adapter must not call child()'),
   };
-  loggerOver(pino).child({ a: 1 }).error('broken', { b: 2 });
+  adaptLogger(pino).child({ a: 1 }).error('broken', { b: 2 });
   assert.deepEqual(calls, [['error', { a: 1, b: 2 }, 'broken']]);
 });
 
 test('returns a native Logger unchanged and defaults to the null logger', () => {
-  const own = createLogger({ sink: () => undefined, wallMs: () => 0, format: 'human' });
-  assert.equal(loggerOver(own), own);
-  assert.equal(loggerOver(undefined), nullLogger);
+  const logger = createLogger({ sink: () => undefined, wallMs: () => 0, format: 'human' });
+  assert.equal(adaptLogger(logger), logger);
+  assert.equal(adaptLogger(undefined), nullLogger);
 });

@@ -7,30 +7,30 @@ import { formatAddress } from '../config/listeners.ts';
 import { checkMembership } from '../config/quorum-rules.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
-import { hasSoleVoter, isFormatted, isOwnHost } from '../io/node/host-info.ts';
-import { LoopHold } from '../io/node/loop-hold.ts';
+import { hasSoleVoter, isFormatted, isLocalHost } from '../io/node/host-info.ts';
+import { ProcessKeepAlive } from '../io/node/loop-hold.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { hostName, workingDirectory } from '../io/node/process.ts';
-import { whenProcessEnds } from '../io/node/process-end.ts';
+import { registerExitHooks } from '../io/node/process-end.ts';
 import { providerSources } from '../io/node/provider-sources.ts';
 import { Broker as Node } from '../node/broker.ts';
-import { loggerOver } from './any-logger.ts';
+import { adaptLogger } from './any-logger.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { addFault, type FaultOptions, type PendingFault } from './faults.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
-import { OwnClient } from './own-client.ts';
+import { EmbeddedClient } from './own-client.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
-import { warnOfUnknownOptions } from './unknown-options.ts';
+import { toNewTopics, toSettingStrings, START_OPTIONS, type StartOptions } from './start-options.ts';
+import { warnUnknownOptions } from './unknown-options.ts';
 
-interface Parts {
+interface BrokerResources {
   readonly node: Node;
   readonly ports: Ports;
   readonly config: BrokerConfig;
-  readonly hold: LoopHold;
+  readonly hold: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
-  readonly lost: Promise<BrokerError>;
+  readonly storageFailure: Promise<BrokerError>;
 }
 
 /** A broker that runs inside the current process. Multiple brokers can run side by side. */
@@ -44,28 +44,28 @@ export class Broker {
    * normal `close()` and never rejects.
    */
   readonly failed: Promise<BrokerError>;
-  readonly #parts: Parts;
-  readonly #client: OwnClient;
-  readonly #forgetEnd: () => void;
+  readonly #resources: BrokerResources;
+  readonly #client: EmbeddedClient;
+  readonly #removeExitHooks: () => void;
   #closing: Promise<void> | null = null;
 
   /** Use `Broker.start` instead. */
-  private constructor(parts: Parts) {
-    const { node, ports, config, dataDirectory } = parts;
-    this.#parts = parts;
+  private constructor(resources: BrokerResources) {
+    const { node, ports, config, dataDirectory } = resources;
+    this.#resources = resources;
     this.dataDirectory = dataDirectory;
     this.bootstrapServers = node.addresses.map(formatAddress).join(',');
     this.port = node.addresses[0]?.port ?? 0;
-    this.#client = new OwnClient(ports, {
-      addresses: [reachable(node.addresses[0]?.host ?? '', this.port)],
-      createsTopics: config.get('auto.create.topics.enable'),
+    this.#client = new EmbeddedClient(ports, {
+      addresses: [connectAddress(node.addresses[0]?.host ?? '', this.port)],
+      autoCreateTopics: config.get('auto.create.topics.enable'),
     });
-    this.failed = parts.lost.then(async (error) => {
+    this.failed = resources.storageFailure.then(async (error) => {
       // Further errors are expected when closing on failed storage; report only the original one.
       await this.close().catch(() => undefined);
       return error;
     });
-    this.#forgetEnd = whenProcessEnds({
+    this.#removeExitHooks = registerExitHooks({
       idle: () => void this.close().catch(() => undefined),
       exit: () => this.#removeData(),
     });
@@ -76,12 +76,12 @@ export class Broker {
    * @throws BrokerError if a setting is invalid, the data directory is locked or the port is in use
    */
   static async start(options: StartOptions = {}): Promise<Broker> {
-    warnOfUnknownOptions('Broker.start', options, START_OPTIONS);
-    const hold = new LoopHold();
-    return await hold.during(async () => {
-      const topics = newTopics(options.topics ?? []);
+    warnUnknownOptions('Broker.start', options, START_OPTIONS);
+    const hold = new ProcessKeepAlive();
+    return await hold.holdWhile(async () => {
+      const topics = toNewTopics(options.topics ?? []);
       const broker = new Broker(await startNode(options, hold));
-      if (options.keepAlive ?? broker.#parts.config.listeners.broker.some(({ port }) => port !== 0))
+      if (options.keepAlive ?? broker.#resources.config.listeners.broker.some(({ port }) => port !== 0))
         broker.ref();
       try {
         if (topics.length > 0) await broker.#client.createTopics(topics);
@@ -110,9 +110,9 @@ export class Broker {
   produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
   async produce(
     topic: string,
-    given: Producible | readonly Producible[],
+    input: Producible | readonly Producible[],
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#parts.hold.during(() => this.#client.produceGiven(topic, given));
+    return await this.#resources.hold.holdWhile(() => this.#client.produceInput(topic, input));
   }
 
   /**
@@ -121,7 +121,7 @@ export class Broker {
    * @throws BrokerError whose `code` is the Kafka error name
    */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
-    return await this.#parts.hold.during(() => this.#client.records(topic, options));
+    return await this.#resources.hold.holdWhile(() => this.#client.records(topic, options));
   }
 
   /**
@@ -130,12 +130,12 @@ export class Broker {
    * @throws BrokerError `FAULT_INVALID` if the API name or the options are invalid
    */
   failNext(api: string, options: FaultOptions): PendingFault {
-    return addFault(this.#parts.node, api, options);
+    return addFault(this.#resources.node, api, options);
   }
 
   /** Cancels all pending faults. */
   clearFaults(): void {
-    this.#parts.node.faults.clear();
+    this.#resources.node.faults.clear();
   }
 
   /**
@@ -147,7 +147,7 @@ export class Broker {
         'TIME_INVALID',
         `invalid aheadMs ${String(aheadMs)}: expected a non-negative number of milliseconds`,
       );
-    await this.#parts.hold.during(() => this.#parts.node.upkeep.retain(aheadMs));
+    await this.#resources.hold.holdWhile(() => this.#resources.node.maintenance.applyRetention(aheadMs));
   }
 
   /**
@@ -156,12 +156,12 @@ export class Broker {
    * @throws BrokerError `NOT_COMPACTED` if the topic's `cleanup.policy` does not include `compact`
    */
   async compact(topic?: string): Promise<void> {
-    await this.#parts.hold.during(async () => await this.#parts.node.upkeep.compact(topic));
+    await this.#resources.hold.holdWhile(async () => await this.#resources.node.maintenance.compact(topic));
   }
 
   /** Keeps the process alive until the broker is closed, like `net.Server.ref()`. Returns the broker. */
   ref(): this {
-    if (this.#closing === null) this.#parts.hold.keep(true);
+    if (this.#closing === null) this.#resources.hold.setHeld(true);
     return this;
   }
 
@@ -170,7 +170,7 @@ export class Broker {
    * the broker.
    */
   unref(): this {
-    this.#parts.hold.keep(false);
+    this.#resources.hold.setHeld(false);
     return this;
   }
 
@@ -178,7 +178,7 @@ export class Broker {
    * Completes in-flight requests, flushes the logs and shuts down. Repeated calls wait for the same shutdown.
    */
   async close(): Promise<void> {
-    this.#closing ??= this.#parts.hold.during(() => this.#close());
+    this.#closing ??= this.#resources.hold.holdWhile(() => this.#close());
     await this.#closing;
   }
 
@@ -190,36 +190,36 @@ export class Broker {
   async #close(): Promise<void> {
     this.unref();
     this.#client.close();
-    await this.#parts.node.close();
-    await closePorts(this.#parts.ports);
+    await this.#resources.node.close();
+    await closePorts(this.#resources.ports);
     this.#removeData();
-    this.#forgetEnd();
+    this.#removeExitHooks();
   }
 
   #removeData(): void {
-    if (this.#parts.isTemporary) removeTree(this.#parts.ports, this.dataDirectory);
+    if (this.#resources.isTemporary) removeTree(this.#resources.ports, this.dataDirectory);
   }
 }
 
-async function startNode(options: StartOptions, hold: LoopHold): Promise<Parts> {
+async function startNode(options: StartOptions, hold: ProcessKeepAlive): Promise<BrokerResources> {
   const random = new Random(...entropy(3));
   const isTemporary = options.dataDirectory === undefined;
   const dataDirectory = options.dataDirectory ?? temporaryDirectory(random);
-  const config = await configOf(options, dataDirectory);
-  const logger = loggerOver(options.logger);
-  for (const warning of await checkMembership(config, { isFormatted, hasSoleVoter, isOwnHost }))
+  const config = await buildConfig(options, dataDirectory);
+  const logger = adaptLogger(options.logger);
+  for (const warning of await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost }))
     logger.warn(warning, { event: 'config.warning' });
   const prefer = config.get('odradek.io') === 'portable' ? 'portable' : 'addon';
   const ports = createPorts({ prefer, background: true });
-  const lost = Promise.withResolvers<BrokerError>();
+  const storageFailure = Promise.withResolvers<BrokerError>();
   try {
     const node = await Node.start({
       config,
       ports: { ...ports, random },
       logger,
-      onStorageLost: lost.resolve,
+      onStorageLost: storageFailure.resolve,
     });
-    return { node, ports, config, hold, dataDirectory, isTemporary, lost: lost.promise };
+    return { node, ports, config, hold, dataDirectory, isTemporary, storageFailure: storageFailure.promise };
   } catch (error) {
     await closePorts(ports);
     if (isTemporary) removeTree(ports, dataDirectory);
@@ -227,10 +227,10 @@ async function startNode(options: StartOptions, hold: LoopHold): Promise<Parts> 
   }
 }
 
-async function configOf(options: StartOptions, dataDirectory: string): Promise<BrokerConfig> {
+async function buildConfig(options: StartOptions, dataDirectory: string): Promise<BrokerConfig> {
   const settings = {
     listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
-    ...settingTexts(options.settings ?? {}),
+    ...toSettingStrings(options.settings ?? {}),
     'log.dir': dataDirectory,
   };
   return await configureForHost(
@@ -240,11 +240,11 @@ async function configOf(options: StartOptions, dataDirectory: string): Promise<B
         { hostName: name, workingDirectory: workingDirectory() },
         providerSources(),
       ),
-    { own: hostName(), canonical: canonicalHostName },
+    { local: hostName(), canonical: canonicalHostName },
   );
 }
 
 /** Returns an address to connect to, replacing a wildcard host with the loopback address. */
-function reachable(host: string, port: number): string {
+function connectAddress(host: string, port: number): string {
   return formatAddress({ host: ['', '0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host, port });
 }

@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { formatAddress } from '../config/listeners.ts';
 import { KillablePorts } from '../io/killable-ports.ts';
-import type { LoopHold } from '../io/node/loop-hold.ts';
+import type { ProcessKeepAlive } from '../io/node/loop-hold.ts';
 import { createPorts } from '../io/node/ports.ts';
 import { Broker as Node } from '../node/broker.ts';
 import { closePorts } from './node-ports.ts';
@@ -11,21 +11,21 @@ import { closePorts } from './node-ports.ts';
 export interface ClusterNodeOptions {
   readonly config: BrokerConfig;
   readonly logger: Logger;
-  readonly hold: LoopHold;
+  readonly hold: ProcessKeepAlive;
 }
 
 /** State of one run of the node, from `start` until it is stopped or killed. */
-interface Life {
+interface Incarnation {
   readonly ports: KillablePorts;
   readonly node: Promise<Node>;
   /** The resolved `node`, once it is serving clients. */
   started: Node | null;
   /** Aborts a startup that is waiting for other nodes. */
-  readonly giveUp: AbortController;
+  readonly startupAbort: AbortController;
   /** Rejected when the node is killed. */
   readonly killed: PromiseWithResolvers<never>;
   /** Set when a stop or kill begins; settles when it has finished. */
-  end: Promise<void> | null;
+  termination: Promise<void> | null;
 }
 
 /** One node of an embedded cluster. It can be stopped, killed and restarted independently of the others. */
@@ -37,7 +37,7 @@ export class ClusterNode {
   readonly port: number;
   readonly dataDirectory: string;
   readonly #options: ClusterNodeOptions;
-  #life: Life | null = null;
+  #incarnation: Incarnation | null = null;
 
   /** Use `Broker.startCluster` instead. */
   constructor(options: ClusterNodeOptions) {
@@ -52,7 +52,7 @@ export class ClusterNode {
 
   /** True after `start()` until `stop()` or `kill()` is called. */
   get isRunning(): boolean {
-    return this.#life !== null && this.#life.end === null;
+    return this.#incarnation !== null && this.#incarnation.termination === null;
   }
 
   /**
@@ -61,13 +61,14 @@ export class ClusterNode {
    * @throws BrokerError if startup fails, with code `KILLED` if the node is killed during startup
    */
   async start(): Promise<void> {
-    await this.#options.hold.during(async () => {
-      while (this.#life !== null && this.#life.end !== null) await this.#life.end.catch(() => undefined);
-      const life = (this.#life ??= this.#begin());
+    await this.#options.hold.holdWhile(async () => {
+      while (this.#incarnation !== null && this.#incarnation.termination !== null)
+        await this.#incarnation.termination.catch(() => undefined);
+      const incarnation = (this.#incarnation ??= this.#launch());
       try {
-        life.started = await life.node;
+        incarnation.started = await incarnation.node;
       } catch (error) {
-        await (life.end ?? this.#finish(life, this.#close(life)));
+        await (incarnation.termination ?? this.#trackTermination(incarnation, this.#close(incarnation)));
         throw error;
       }
     });
@@ -79,44 +80,46 @@ export class ClusterNode {
    * @throws BrokerError `KILLED` if the node is killed during shutdown
    */
   async stop(): Promise<void> {
-    const life = this.#life;
-    if (life === null) return;
-    life.giveUp.abort();
-    await this.#options.hold.during(() => life.end ?? this.#finish(life, this.#close(life)));
+    const incarnation = this.#incarnation;
+    if (incarnation === null) return;
+    incarnation.startupAbort.abort();
+    await this.#options.hold.holdWhile(
+      () => incarnation.termination ?? this.#trackTermination(incarnation, this.#close(incarnation)),
+    );
   }
 
   /** Simulates `kill -9`: connections are dropped, nothing is flushed, and the next startup runs recovery. */
   async kill(): Promise<void> {
-    const life = this.#life;
-    if (life === null) return;
-    await this.#options.hold.during(() => this.#finish(life, this.#die(life)));
+    const incarnation = this.#incarnation;
+    if (incarnation === null) return;
+    await this.#options.hold.holdWhile(() => this.#trackTermination(incarnation, this.#crash(incarnation)));
   }
 
   /** Prepares the node for a shutdown of the whole cluster. Called by `Cluster.close`. */
   async leave(): Promise<void> {
-    if (this.isRunning) await this.#life?.started?.leave();
+    if (this.isRunning) await this.#incarnation?.started?.prepareShutdown();
   }
 
-  #finish(life: Life, work: Promise<void>): Promise<void> {
-    const end = work.finally(() => {
-      if (life.end === end) this.#life = null;
+  #trackTermination(incarnation: Incarnation, work: Promise<void>): Promise<void> {
+    const termination = work.finally(() => {
+      if (incarnation.termination === termination) this.#incarnation = null;
     });
-    life.end = end;
-    return end;
+    incarnation.termination = termination;
+    return termination;
   }
 
-  #begin(): Life {
+  #launch(): Incarnation {
     const { config, logger } = this.#options;
     const prefer = config.get('odradek.io') === 'portable' ? 'portable' : 'addon';
-    const own = createPorts({ prefer, background: true });
-    const ports = new KillablePorts(own);
-    const giveUp = new AbortController();
+    const realPorts = createPorts({ prefer, background: true });
+    const ports = new KillablePorts(realPorts);
+    const startupAbort = new AbortController();
     const killed = Promise.withResolvers<never>();
     killed.promise.catch(() => undefined);
     const starting = Node.start({
       config,
       ports: {
-        ...own,
+        ...realPorts,
         clock: ports.clock,
         disk: ports.disk,
         network: ports.network,
@@ -126,23 +129,23 @@ export class ClusterNode {
         resources: ports.resources,
       },
       logger,
-      signal: giveUp.signal,
+      signal: startupAbort.signal,
       onStorageLost: (error) => {
         logger.error('Stopping because of a storage failure', { event: 'node.storage_failed', error });
         void this.stop().catch(() => undefined);
       },
     });
     const node = Promise.race([starting, killed.promise]);
-    return { ports, node, started: null, giveUp, killed, end: null };
+    return { ports, node, started: null, startupAbort, killed, termination: null };
   }
 
-  async #close(life: Life): Promise<void> {
-    const node = await life.node.catch(() => null);
-    if (node !== null) await Promise.race([node.close(), life.killed.promise]);
-    await closePorts(life.ports);
+  async #close(incarnation: Incarnation): Promise<void> {
+    const node = await incarnation.node.catch(() => null);
+    if (node !== null) await Promise.race([node.close(), incarnation.killed.promise]);
+    await closePorts(incarnation.ports);
   }
 
-  #die({ ports, killed }: Life): Promise<void> {
+  #crash({ ports, killed }: Incarnation): Promise<void> {
     killed.reject(new BrokerError('KILLED', `node ${this.nodeId} was killed`));
     return new Promise((done) => ports.kill(done));
   }

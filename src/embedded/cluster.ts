@@ -16,19 +16,19 @@ import type { DiskLock } from '../io/disk.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
 import { freePorts } from '../io/node/free-ports.ts';
-import { LoopHold } from '../io/node/loop-hold.ts';
+import { ProcessKeepAlive } from '../io/node/loop-hold.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
 import { hostName, workingDirectory } from '../io/node/process.ts';
-import { whenProcessEnds } from '../io/node/process-end.ts';
+import { registerExitHooks } from '../io/node/process-end.ts';
 import { providerSources } from '../io/node/provider-sources.ts';
 import { prepareLocalCluster } from '../node/local-cluster.ts';
-import { loggerOver } from './any-logger.ts';
+import { adaptLogger } from './any-logger.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
-import { OwnClient } from './own-client.ts';
+import { EmbeddedClient } from './own-client.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
-import { newTopics, settingTexts, START_OPTIONS, type StartOptions } from './start-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { toNewTopics, toSettingStrings, START_OPTIONS, type StartOptions } from './start-options.ts';
+import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** Options for `Broker.startCluster`. The inherited options apply to the whole cluster. */
 export interface ClusterOptions extends StartOptions {
@@ -43,13 +43,13 @@ export interface ClusterOptions extends StartOptions {
   readonly racks?: readonly string[];
 }
 
-interface Parts {
+interface ClusterResources {
   readonly configs: readonly BrokerConfig[];
   readonly nodes: readonly ClusterNode[];
   /** Used by the built-in client. Each node has separate ports. */
   readonly ports: Ports;
   readonly lock: DiskLock;
-  readonly hold: LoopHold;
+  readonly hold: ProcessKeepAlive;
   readonly dataDirectory: string;
   readonly isTemporary: boolean;
 }
@@ -64,22 +64,22 @@ export class Cluster {
   readonly dataDirectory: string;
   /** The nodes in order of ID, starting with node 1. */
   readonly nodes: readonly ClusterNode[];
-  readonly #parts: Parts;
-  readonly #client: OwnClient;
-  readonly #forgetEnd: () => void;
+  readonly #resources: ClusterResources;
+  readonly #client: EmbeddedClient;
+  readonly #removeExitHooks: () => void;
   #closing: Promise<void> | null = null;
 
-  private constructor(parts: Parts) {
-    const { configs, nodes, ports, dataDirectory } = parts;
-    this.#parts = parts;
+  private constructor(resources: ClusterResources) {
+    const { configs, nodes, ports, dataDirectory } = resources;
+    this.#resources = resources;
     this.nodes = nodes;
     this.dataDirectory = dataDirectory;
     this.bootstrapServers = nodes.map((node) => node.bootstrapServers).join(',');
-    this.#client = new OwnClient(ports, {
+    this.#client = new EmbeddedClient(ports, {
       addresses: configs.flatMap(({ listeners }) => listeners.advertised.slice(0, 1).map(formatAddress)),
-      createsTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
+      autoCreateTopics: configs[0]?.get('auto.create.topics.enable') ?? false,
     });
-    this.#forgetEnd = whenProcessEnds({
+    this.#removeExitHooks = registerExitHooks({
       idle: () => void this.close().catch(() => undefined),
       exit: () => this.#removeData(),
     });
@@ -87,11 +87,11 @@ export class Cluster {
 
   /** Use `Broker.startCluster` instead. */
   static async start(options: ClusterOptions): Promise<Cluster> {
-    warnOfUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
-    const hold = new LoopHold();
-    return await hold.during(async () => {
-      const topics = newTopics(options.topics ?? []);
-      const cluster = new Cluster(await prepare(options, hold));
+    warnUnknownOptions('Broker.startCluster', options, CLUSTER_OPTIONS);
+    const hold = new ProcessKeepAlive();
+    return await hold.holdWhile(async () => {
+      const topics = toNewTopics(options.topics ?? []);
+      const cluster = new Cluster(await prepareCluster(options, hold));
       if (options.keepAlive ?? (options.port ?? 0) !== 0) cluster.ref();
       try {
         await Promise.all(cluster.nodes.map((node) => node.start()));
@@ -109,19 +109,19 @@ export class Cluster {
   produce(topic: string, records: readonly Producible[]): Promise<ProducedRecord[]>;
   async produce(
     topic: string,
-    given: Producible | readonly Producible[],
+    input: Producible | readonly Producible[],
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    return await this.#parts.hold.during(() => this.#client.produceGiven(topic, given));
+    return await this.#resources.hold.holdWhile(() => this.#client.produceInput(topic, input));
   }
 
   /** Like `Broker.records`. The partition leaders must be running. @throws BrokerError */
   async records(topic: string, options: RecordsOptions = {}): Promise<TopicRecord[]> {
-    return await this.#parts.hold.during(() => this.#client.records(topic, options));
+    return await this.#resources.hold.holdWhile(() => this.#client.records(topic, options));
   }
 
   /** Keeps the process alive until the cluster is closed. Returns the cluster. */
   ref(): this {
-    if (this.#closing === null) this.#parts.hold.keep(true);
+    if (this.#closing === null) this.#resources.hold.setHeld(true);
     return this;
   }
 
@@ -130,13 +130,13 @@ export class Cluster {
    * Returns the cluster.
    */
   unref(): this {
-    this.#parts.hold.keep(false);
+    this.#resources.hold.setHeld(false);
     return this;
   }
 
   /** Shuts down all running nodes. Repeated calls wait for the same shutdown. */
   async close(): Promise<void> {
-    this.#closing ??= this.#parts.hold.during(() => this.#close());
+    this.#closing ??= this.#resources.hold.holdWhile(() => this.#close());
     await this.#closing;
   }
 
@@ -146,7 +146,7 @@ export class Cluster {
   }
 
   async #close(): Promise<void> {
-    const { ports, lock } = this.#parts;
+    const { ports, lock } = this.#resources;
     this.unref();
     this.#client.close();
     await Promise.all(this.nodes.map((node) => node.leave()));
@@ -154,15 +154,15 @@ export class Cluster {
     lock.release();
     await closePorts(ports);
     this.#removeData();
-    this.#forgetEnd();
+    this.#removeExitHooks();
   }
 
   #removeData(): void {
-    if (this.#parts.isTemporary) removeTree(this.#parts.ports, this.dataDirectory);
+    if (this.#resources.isTemporary) removeTree(this.#resources.ports, this.dataDirectory);
   }
 }
 
-async function prepare(options: ClusterOptions, hold: LoopHold): Promise<Parts> {
+async function prepareCluster(options: ClusterOptions, hold: ProcessKeepAlive): Promise<ClusterResources> {
   const { nodes: nodeCount = DEFAULT_NODES } = options;
   if (!Number.isInteger(nodeCount) || nodeCount < 1 || nodeCount > MAX_LOCAL_NODES)
     throw new BrokerError(
@@ -172,9 +172,9 @@ async function prepare(options: ClusterOptions, hold: LoopHold): Promise<Parts> 
   const random = new Random(...entropy(3));
   const isTemporary = options.dataDirectory === undefined;
   const directory = options.dataDirectory ?? temporaryDirectory(random);
-  const settings = settingsOf(options, directory, nodeCount);
-  const shared = await configOf(settings);
-  const own = localNodeSettings({
+  const settings = buildSettings(options, directory, nodeCount);
+  const shared = await buildConfig(settings);
+  const nodeSettings = localNodeSettings({
     settings,
     config: shared,
     nodeCount,
@@ -182,14 +182,14 @@ async function prepare(options: ClusterOptions, hold: LoopHold): Promise<Parts> 
     racks: options.racks ?? [],
     origin: 'startCluster',
   });
-  const configs = await Promise.all(own.map(configOf));
+  const configs = await Promise.all(nodeSettings.map(buildConfig));
   const prefer = shared.get('odradek.io') === 'portable' ? 'portable' : 'addon';
   const ports = createPorts({ prefer, background: true });
   const dataDirectory = shared.logDirs[0] ?? directory;
   try {
-    const place = { ports, directory: dataDirectory, nodes: configs, clusterId: shared.clusterId };
-    const lock = await prepareLocalCluster(place);
-    const logger = loggerOver(options.logger);
+    const layout = { ports, directory: dataDirectory, nodes: configs, clusterId: shared.clusterId };
+    const lock = await prepareLocalCluster(layout);
+    const logger = adaptLogger(options.logger);
     const nodes = configs.map(
       (config) => new ClusterNode({ config, hold, logger: logger.child({ nodeId: config.nodeId }) }),
     );
@@ -201,21 +201,21 @@ async function prepare(options: ClusterOptions, hold: LoopHold): Promise<Parts> 
   }
 }
 
-function settingsOf(options: ClusterOptions, directory: string, nodeCount: number): Settings {
-  const written = settingsFrom(
+function buildSettings(options: ClusterOptions, directory: string, nodeCount: number): Settings {
+  const explicit = settingsFrom(
     {
       listeners: `PLAINTEXT://127.0.0.1:${options.port ?? 0}`,
-      ...settingTexts(options.settings ?? {}),
+      ...toSettingStrings(options.settings ?? {}),
       'log.dir': directory,
     },
     'given',
   );
-  const given = resolveVariables(written, providerSources());
-  return developmentClusterSettings(overlay(developmentSettings(given), given), nodeCount);
+  const resolved = resolveVariables(explicit, providerSources());
+  return developmentClusterSettings(overlay(developmentSettings(resolved), resolved), nodeCount);
 }
 
-async function configOf(settings: Settings): Promise<BrokerConfig> {
-  const make = (name: string) =>
+async function buildConfig(settings: Settings): Promise<BrokerConfig> {
+  const createConfig = (name: string) =>
     new BrokerConfig(settings, { hostName: name, workingDirectory: workingDirectory() });
-  return await configureForHost(make, { own: hostName(), canonical: canonicalHostName });
+  return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
 }

@@ -6,8 +6,8 @@ import type { Broker as Node } from '../node/broker.ts';
 import { API_KEYS } from '../protocol/api-keys.ts';
 import { mentionsTopic } from '../server/faults/error-answer.ts';
 import type { Fault } from '../server/faults/faults.ts';
-import { OWN_CLIENT_ID } from './own-client.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { EMBEDDED_CLIENT_ID } from './own-client.ts';
+import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** A Kafka error name, such as `NOT_LEADER_OR_FOLLOWER`. */
 export type ErrorName = Exclude<keyof typeof ErrorCode, 'NONE'>;
@@ -50,30 +50,30 @@ const FAULT_OPTIONS: OptionNames<FaultOptions> = {
 
 /** Injects a fault into the next requests of an API. @throws BrokerError `FAULT_INVALID` */
 export function addFault(node: Node, apiName: string, options: FaultOptions): PendingFault {
-  warnOfUnknownOptions('failNext', options, FAULT_OPTIONS);
+  warnUnknownOptions('failNext', options, FAULT_OPTIONS);
   const { faults } = node;
-  const served = API_KEYS.filter(({ key }) => faults.isServed(key));
+  const served = API_KEYS.filter(({ key }) => faults.isSupported(key));
   const api = served.find(({ name }) => name === apiName);
   if (api === undefined)
-    throw unknown(
+    throw unknownNameError(
       'API',
       apiName,
       served.map(({ name }) => name),
     );
   const { error, disconnect = null, delayMs = 0, times = 1, topic, clientId } = options;
   if (error !== undefined && !Object.hasOwn(ErrorCode, error))
-    throw unknown('error', error, Object.keys(ErrorCode));
+    throw unknownNameError('error', error, Object.keys(ErrorCode));
   if (error === undefined && disconnect === null && delayMs === 0)
-    throw invalid('a fault requires at least one of error, disconnect and delayMs');
+    throw invalidFaultError('a fault requires at least one of error, disconnect and delayMs');
   if (error !== undefined && disconnect !== null)
-    throw invalid(
+    throw invalidFaultError(
       'error and disconnect are mutually exclusive because a disconnected client receives no response',
     );
   if (disconnect !== null && disconnect !== 'before' && disconnect !== 'after')
-    throw invalid(`invalid disconnect ${String(disconnect)}: expected "before" or "after"`);
+    throw invalidFaultError(`invalid disconnect ${String(disconnect)}: expected "before" or "after"`);
   if (!(Number.isFinite(delayMs) && delayMs >= 0))
-    throw invalid(`invalid delayMs ${String(delayMs)}: expected a non-negative number`);
-  if (!(times >= 1)) throw invalid(`invalid times ${String(times)}: expected 1 or more`);
+    throw invalidFaultError(`invalid delayMs ${String(delayMs)}: expected a non-negative number`);
+  if (!(times >= 1)) throw invalidFaultError(`invalid times ${String(times)}: expected 1 or more`);
   const isTopic = (nameOrId: unknown): boolean =>
     nameOrId === topic || nameOrId === node.topicId(topic ?? '');
   const fault: Fault = {
@@ -81,25 +81,25 @@ export function addFault(node: Node, apiName: string, options: FaultOptions): Pe
     disconnect,
     delayMs,
     times,
-    isFor: (context, request) =>
-      context.clientId !== OWN_CLIENT_ID &&
+    matches: (context, request) =>
+      context.clientId !== EMBEDDED_CLIENT_ID &&
       (clientId === undefined || context.clientId === clientId) &&
       (topic === undefined || mentionsTopic(api.request, context.apiVersion, request, isTopic)),
   };
   const pending = faults.add(api.key, fault);
   return {
     get struck() {
-      return pending.struck;
+      return pending.triggerCount;
     },
     clear: () => faults.clear(pending),
   };
 }
 
-function unknown(what: string, name: string, known: readonly string[]): BrokerError {
+function unknownNameError(kind: string, name: string, known: readonly string[]): BrokerError {
   const nearest = nearestName(String(name), known);
-  return invalid(`unknown ${what} ${name}${nearest === null ? '' : `; did you mean ${nearest}?`}`);
+  return invalidFaultError(`unknown ${kind} ${name}${nearest === null ? '' : `; did you mean ${nearest}?`}`);
 }
 
-function invalid(problem: string): BrokerError {
-  return new BrokerError('FAULT_INVALID', problem);
+function invalidFaultError(message: string): BrokerError {
+  return new BrokerError('FAULT_INVALID', message);
 }

@@ -12,18 +12,18 @@ import { IsolationLevel, OffsetSpec } from '../client/list-offsets.ts';
 import { Producer, type ProducerRecord } from '../client/producer.ts';
 import {
   type ProducedRecord,
-  producerRecord,
+  toProducerRecord,
   type Producible,
   type RecordsOptions,
   type TopicRecord,
 } from './records.ts';
-import { inTopic } from './start-options.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { topicConfigError } from './start-options.ts';
+import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
 
 /** Requests with this client ID are exempt from injected faults. */
-export const OWN_CLIENT_ID = 'odradek-embedded';
+export const EMBEDDED_CLIENT_ID = 'odradek-embedded';
 
 /** Operation timeout, shorter than the default timeouts of common test runners. */
 const TIMEOUT_MS = 4_000;
@@ -32,7 +32,7 @@ const CLUSTER_TIMEOUT_MS = 15_000;
 const RETRY_BACKOFF_MS = 20;
 
 /** Offsets to read from a partition. `endOffset` is exclusive. */
-interface Span {
+interface OffsetRange {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
@@ -40,16 +40,16 @@ interface Span {
 }
 
 /** The admin client, producer and consumer are created on first use. */
-export class OwnClient {
+export class EmbeddedClient {
   readonly #ports: ClientPorts;
   readonly #options: ClientOptions;
-  readonly #createsTopics: boolean;
+  readonly #autoCreateTopics: boolean;
   readonly #timeoutMs: number;
   #admin: Admin | null = null;
   #producer: Producer | null = null;
   #consumer: Consumer | null = null;
   /** Serializes reads, because they share one consumer. */
-  #reading: Promise<unknown> = Promise.resolve();
+  #lastRead: Promise<unknown> = Promise.resolve();
   #closed = false;
 
   /**
@@ -58,15 +58,15 @@ export class OwnClient {
    */
   constructor(
     ports: ClientPorts,
-    options: { readonly addresses: readonly string[]; readonly createsTopics: boolean },
+    options: { readonly addresses: readonly string[]; readonly autoCreateTopics: boolean },
   ) {
     this.#ports = ports;
-    this.#createsTopics = options.createsTopics;
+    this.#autoCreateTopics = options.autoCreateTopics;
     this.#timeoutMs = options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS;
     this.#options = {
       bootstrap: options.addresses,
-      clientId: OWN_CLIENT_ID,
-      ignoresAdvertised: options.addresses.length === 1,
+      clientId: EMBEDDED_CLIENT_ID,
+      ignoreAdvertisedListeners: options.addresses.length === 1,
       requestTimeoutMs: this.#timeoutMs,
       retryBackoffMs: RETRY_BACKOFF_MS,
     };
@@ -77,37 +77,37 @@ export class OwnClient {
    * rejected
    */
   async createTopics(topics: readonly NewTopic[]): Promise<void> {
-    const outcomes = await asBrokerErrors(() => this.#needAdmin().createTopics(topics));
-    for (const { name, error } of outcomes)
+    const results = await asBrokerErrors(() => this.#getAdmin().createTopics(topics));
+    for (const { name, error } of results)
       if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
-        throw inTopic(name, [error.message]);
+        throw topicConfigError(name, [error.message]);
   }
 
   /** Implements the public `produce` overloads. Returns an array only if the input is an array. */
-  async produceGiven(
+  async produceInput(
     topic: string,
-    given: Producible | readonly Producible[],
+    input: Producible | readonly Producible[],
   ): Promise<ProducedRecord | ProducedRecord[]> {
-    const isSeveral = isList(given);
-    const records = (isSeveral ? given : [given]).map((each) => producerRecord(topic, each));
+    const isArray = isRecordArray(input);
+    const records = (isArray ? input : [input]).map((item) => toProducerRecord(topic, item));
     const produced = await this.produce(topic, records);
-    return isSeveral ? produced : (produced[0] as ProducedRecord);
+    return isArray ? produced : (produced[0] as ProducedRecord);
   }
 
   /** Produces the records and waits for all acknowledgments. @throws BrokerError for the first failure */
   async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
-    if (!this.#createsTopics) await this.#partitionsOf(topic);
+    if (!this.#autoCreateTopics) await this.#listPartitions(topic);
     return await asBrokerErrors(() => {
-      const producer = this.#needProducer();
-      return Promise.all(records.map((record) => deliver(producer, record)));
+      const producer = this.#getProducer();
+      return Promise.all(records.map((record) => send(producer, record)));
     });
   }
 
   /** Reads a topic's records, sorted by partition and offset. @throws BrokerError */
   records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
-    warnOfUnknownOptions('records', options, RECORDS_OPTIONS);
-    const read = this.#reading.then(() => asBrokerErrors(() => this.#read(topic, options)));
-    this.#reading = read.catch(() => undefined);
+    warnUnknownOptions('records', options, RECORDS_OPTIONS);
+    const read = this.#lastRead.then(() => asBrokerErrors(() => this.#read(topic, options)));
+    this.#lastRead = read.catch(() => undefined);
     return read;
   }
 
@@ -120,55 +120,57 @@ export class OwnClient {
   }
 
   async #read(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
-    const spans = await this.#spansOf(topic, options);
-    const consumer = this.#needConsumer();
-    const found: TopicRecord[] = [];
-    consumer.assign(spans);
+    const ranges = await this.#offsetRanges(topic, options);
+    const consumer = this.#getConsumer();
+    const records: TopicRecord[] = [];
+    consumer.assign(ranges);
     try {
-      while (spans.some(({ partition, endOffset }) => consumer.position(topic, partition) < endOffset))
-        for (const fetched of await consumer.fetch(this.#timeoutMs)) found.push(...recordsOf(fetched, spans));
+      while (ranges.some(({ partition, endOffset }) => consumer.position(topic, partition) < endOffset))
+        for (const fetched of await consumer.fetch(this.#timeoutMs))
+          records.push(...toTopicRecords(fetched, ranges));
     } finally {
       consumer.assign([]);
     }
-    return found.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+    return records.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
   }
 
   /** Returns the offset range to read from each partition, omitting empty ranges. */
-  async #spansOf(topic: string, { partition, from = 0 }: RecordsOptions): Promise<Span[]> {
-    const all = await this.#partitionsOf(topic);
+  async #offsetRanges(topic: string, { partition, from = 0 }: RecordsOptions): Promise<OffsetRange[]> {
+    const all = await this.#listPartitions(topic);
     if (partition !== undefined && !all.includes(partition))
-      throw unknown(
+      throw unknownTopicOrPartitionError(
         `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${all.length - 1}`,
       );
     const partitions = partition === undefined ? all : [partition];
-    const queries = partitions.flatMap((each) => [
-      { topic, partition: each, timestampMs: OffsetSpec.EARLIEST },
-      { topic, partition: each, timestampMs: OffsetSpec.LATEST },
+    const queries = partitions.flatMap((item) => [
+      { topic, partition: item, timestampMs: OffsetSpec.EARLIEST },
+      { topic, partition: item, timestampMs: OffsetSpec.LATEST },
     ]);
-    const offsets = await this.#needAdmin().listOffsets(queries, IsolationLevel.READ_COMMITTED);
+    const offsets = await this.#getAdmin().listOffsets(queries, IsolationLevel.READ_COMMITTED);
     return partitions
-      .map((each, i) => {
+      .map((item, i) => {
         const offset = Math.max(from, offsets[2 * i]?.offset ?? 0);
-        return { topic, partition: each, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
+        return { topic, partition: item, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
       })
       .filter(({ offset, endOffset }) => offset < endOffset);
   }
 
-  async #partitionsOf(topic: string): Promise<number[]> {
-    const [found] = await asBrokerErrors(() => this.#needAdmin().describeTopics([topic]));
-    const errorCode = found?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throw unknown(`topic ${topic} does not exist`);
-    if (found === undefined || errorCode !== ErrorCode.NONE)
+  async #listPartitions(topic: string): Promise<number[]> {
+    const [info] = await asBrokerErrors(() => this.#getAdmin().describeTopics([topic]));
+    const errorCode = info?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      throw unknownTopicOrPartitionError(`topic ${topic} does not exist`);
+    if (info === undefined || errorCode !== ErrorCode.NONE)
       throw new BrokerError(errorName(errorCode), `topic ${topic}: ${errorName(errorCode)}`);
-    return found.partitions.map((_, partition) => partition);
+    return info.partitions.map((_, partition) => partition);
   }
 
-  #needAdmin(): Admin {
+  #getAdmin(): Admin {
     this.#checkOpen();
     return (this.#admin ??= new Admin(this.#ports, { ...this.#options, timeoutMs: this.#timeoutMs }));
   }
 
-  #needProducer(): Producer {
+  #getProducer(): Producer {
     this.#checkOpen();
     return (this.#producer ??= new Producer(this.#ports, {
       ...this.#options,
@@ -179,7 +181,7 @@ export class OwnClient {
     }));
   }
 
-  #needConsumer(): Consumer {
+  #getConsumer(): Consumer {
     this.#checkOpen();
     return (this.#consumer ??= new Consumer(this.#ports, {
       ...this.#options,
@@ -195,11 +197,11 @@ export class OwnClient {
   }
 }
 
-function isList(given: Producible | readonly Producible[]): given is readonly Producible[] {
-  return Array.isArray(given);
+function isRecordArray(input: Producible | readonly Producible[]): input is readonly Producible[] {
+  return Array.isArray(input);
 }
 
-function deliver(producer: Producer, record: ProducerRecord): Promise<ProducedRecord> {
+function send(producer: Producer, record: ProducerRecord): Promise<ProducedRecord> {
   return new Promise((resolve, reject) => {
     producer.produce(record, (error, offset, _timestampMs, partition) => {
       if (error === null) resolve({ partition, offset });
@@ -209,8 +211,11 @@ function deliver(producer: Producer, record: ProducerRecord): Promise<ProducedRe
 }
 
 /** Drops records that were produced after the end offsets were fetched. */
-function recordsOf({ topic, partition, records }: FetchedRecords, spans: readonly Span[]): TopicRecord[] {
-  const endOffset = spans.find((span) => span.partition === partition)?.endOffset ?? 0;
+function toTopicRecords(
+  { topic, partition, records }: FetchedRecords,
+  ranges: readonly OffsetRange[],
+): TopicRecord[] {
+  const endOffset = ranges.find((range) => range.partition === partition)?.endOffset ?? 0;
   return records
     .filter(({ offset }) => offset < endOffset)
     .map(({ offset, timestampMs, key, value, headers }) => ({
@@ -224,17 +229,17 @@ function recordsOf({ topic, partition, records }: FetchedRecords, spans: readonl
     }));
 }
 
-function unknown(problem: string): BrokerError {
-  return new BrokerError(errorName(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), problem);
+function unknownTopicOrPartitionError(message: string): BrokerError {
+  return new BrokerError(errorName(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), message);
 }
 
 /**
  * Converts a `ClientError` to a `BrokerError` whose code is the Kafka error name or the client's failure
  * reason.
  */
-async function asBrokerErrors<T>(work: () => Promise<T>): Promise<T> {
+async function asBrokerErrors<T>(operation: () => Promise<T>): Promise<T> {
   try {
-    return await work();
+    return await operation();
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     const code = error.reason === 'BROKER_ANSWER' ? errorName(error.errorCode) : error.reason;

@@ -53,47 +53,49 @@ export interface RecordsOptions {
 }
 
 /** Validates the input and converts it to a `ProducerRecord`. @throws BrokerError `RECORD_INVALID` */
-export function producerRecord(topic: string, given: Producible): ProducerRecord {
-  if (typeof given === 'string' || given instanceof Uint8Array)
-    return { topic, value: bytesOf('value', given) };
-  if (typeof given !== 'object' || given === null) throw invalid('record', given);
-  const { key = null, value, headers = [], timestamp, partition } = given;
-  const pairs = isList(headers)
+export function toProducerRecord(topic: string, input: Producible): ProducerRecord {
+  if (typeof input === 'string' || input instanceof Uint8Array)
+    return { topic, value: toBuffer('value', input) };
+  if (typeof input !== 'object' || input === null) throw invalidRecordError('record', input);
+  const { key = null, value, headers = [], timestamp, partition } = input;
+  const pairs = isHeaderArray(headers)
     ? headers
-    : Object.entries(headers).map(([name, each]) => ({ key: name, value: each }));
+    : Object.entries(headers).map(([name, headerValue]) => ({ key: name, value: headerValue }));
   const timestampMs = timestamp === undefined ? undefined : Number(timestamp);
-  if (timestampMs !== undefined && !Number.isSafeInteger(timestampMs)) throw invalid('timestamp', timestamp);
-  if (partition !== undefined && !Number.isInteger(partition)) throw invalid('partition', partition);
+  if (timestampMs !== undefined && !Number.isSafeInteger(timestampMs))
+    throw invalidRecordError('timestamp', timestamp);
+  if (partition !== undefined && !Number.isInteger(partition))
+    throw invalidRecordError('partition', partition);
   return {
     topic,
-    key: bytesOf('key', key),
-    value: bytesOf('value', value),
+    key: toBuffer('key', key),
+    value: toBuffer('value', value),
     headers: pairs.map((header) => ({
       key: header.key,
-      value: bytesOf(`header ${header.key}`, header.value),
+      value: toBuffer(`header ${header.key}`, header.value),
     })),
     ...(timestampMs === undefined ? {} : { timestampMs }),
     ...(partition === undefined ? {} : { partition }),
   };
 }
 
-function isList(
+function isHeaderArray(
   headers: NonNullable<RecordToProduce['headers']>,
 ): headers is readonly { readonly key: string; readonly value: Bytes | null }[] {
   return Array.isArray(headers);
 }
 
-function bytesOf(what: string, given: Bytes | null): Buffer | null {
-  if (given === null) return null;
-  if (typeof given === 'string') return Buffer.from(given);
-  if (given instanceof Uint8Array) return Buffer.from(given.buffer, given.byteOffset, given.byteLength);
-  throw invalid(what, given);
+function toBuffer(field: string, input: Bytes | null): Buffer | null {
+  if (input === null) return null;
+  if (typeof input === 'string') return Buffer.from(input);
+  if (input instanceof Uint8Array) return Buffer.from(input.buffer, input.byteOffset, input.byteLength);
+  throw invalidRecordError(field, input);
 }
 
 /** JavaScript callers can pass values of any type. */
-function invalid(what: string, given: unknown): BrokerError {
-  const shown = typeof given === 'number' ? String(given) : `of type ${typeof given}`;
+function invalidRecordError(field: string, input: unknown): BrokerError {
+  const description = typeof input === 'number' ? String(input) : `of type ${typeof input}`;
   const hint =
-    typeof given === 'object' ? '; serialize objects first, for example with JSON.stringify()' : '';
-  return new BrokerError('RECORD_INVALID', `invalid ${what} ${shown}${hint}`);
+    typeof input === 'object' ? '; serialize objects first, for example with JSON.stringify()' : '';
+  return new BrokerError('RECORD_INVALID', `invalid ${field} ${description}${hint}`);
 }

@@ -1,12 +1,12 @@
 /** Options of `Broker.start` and their conversion to Kafka configs. */
 import type { BrokerError } from '../base/broker-error.ts';
 import { nearestName } from '../config/nearest.ts';
-import { unknownSettings } from '../config/read-settings.ts';
+import { unknownSettingMessages } from '../config/read-settings.ts';
 import { configError, settingsFrom } from '../config/settings.ts';
 import { topicConfigs } from '../config/tables/topic.ts';
 import type { NewTopic } from '../client/admin.ts';
 import type { LoggerLike } from './any-logger.ts';
-import { type OptionNames, warnOfUnknownOptions } from './unknown-options.ts';
+import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** A config value. Numbers and booleans are converted to strings. */
 export type SettingValue = string | number | boolean;
@@ -59,38 +59,38 @@ const TOPIC_OPTIONS: OptionNames<TopicOptions> = { partitions: true, configs: tr
  * Converts settings to strings. @throws BrokerError `CONFIG_INVALID` for an unknown name or an unsupported
  * value type
  */
-export function settingTexts(settings: SettingValues): Record<string, string> {
-  const { texts, problems } = textsOf(settings);
-  const unknown = unknownSettings(settingsFrom(texts, 'given'));
+export function toSettingStrings(settings: SettingValues): Record<string, string> {
+  const { strings, problems } = stringifyValues(settings);
+  const unknown = unknownSettingMessages(settingsFrom(strings, 'given'));
   if (problems.length + unknown.length > 0) throw configError([...problems, ...unknown]);
-  return texts;
+  return strings;
 }
 
 /**
  * Validates the `topics` option and converts it to CreateTopics entries. @throws BrokerError `CONFIG_INVALID`
  */
-export function newTopics(topics: NonNullable<StartOptions['topics']>): NewTopic[] {
-  const named: readonly (readonly [string, TopicOptions])[] = isList(topics)
+export function toNewTopics(topics: NonNullable<StartOptions['topics']>): NewTopic[] {
+  const entries: readonly (readonly [string, TopicOptions])[] = isNameList(topics)
     ? topics.map((name) => [name, {}])
     : Object.entries(topics);
-  return named.map(([name, options]) => {
-    warnOfUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
+  return entries.map(([name, options]) => {
+    warnUnknownOptions(`Topic ${name}`, options, TOPIC_OPTIONS);
     const { partitions, configs = {} } = options;
-    const { texts, problems } = textsOf(configs);
-    const unknown = Object.keys(texts).filter((config) => !Object.hasOwn(topicConfigs, config));
-    const lines = [...problems, ...unknown.map(unknownTopicConfig)];
+    const { strings, problems } = stringifyValues(configs);
+    const unknown = Object.keys(strings).filter((config) => !Object.hasOwn(topicConfigs, config));
+    const errors = [...problems, ...unknown.map(unknownTopicConfig)];
     if (partitions !== undefined && !(Number.isInteger(partitions) && partitions > 0))
-      lines.push(`Invalid value ${String(partitions)} for partitions: expected a positive integer`);
-    if (lines.length > 0) throw inTopic(name, lines);
-    return { name, configs: texts, ...(partitions === undefined ? {} : { numPartitions: partitions }) };
+      errors.push(`Invalid value ${String(partitions)} for partitions: expected a positive integer`);
+    if (errors.length > 0) throw topicConfigError(name, errors);
+    return { name, configs: strings, ...(partitions === undefined ? {} : { numPartitions: partitions }) };
   });
 }
 
-export function inTopic(name: string, problems: readonly string[]): BrokerError {
+export function topicConfigError(name: string, problems: readonly string[]): BrokerError {
   return configError(problems.map((problem) => `Topic ${name}: ${problem}`));
 }
 
-function isList(topics: NonNullable<StartOptions['topics']>): topics is readonly string[] {
+function isNameList(topics: NonNullable<StartOptions['topics']>): topics is readonly string[] {
   return Array.isArray(topics);
 }
 
@@ -100,20 +100,20 @@ function unknownTopicConfig(name: string): string {
 }
 
 /** Skips undefined values and checks the types of the rest, since JavaScript callers can pass anything. */
-function textsOf(values: Readonly<Record<string, unknown>>): {
-  readonly texts: Record<string, string>;
+function stringifyValues(values: Readonly<Record<string, unknown>>): {
+  readonly strings: Record<string, string>;
   readonly problems: readonly string[];
 } {
-  const texts: Record<string, string> = {};
+  const strings: Record<string, string> = {};
   const problems: string[] = [];
   for (const [name, value] of Object.entries(values)) {
     if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value))
-      texts[name] = String(value);
+      strings[name] = String(value);
     else if (value !== undefined)
       problems.push(
         `${name} is ${value === null ? 'null' : `of type ${typeof value}`}; expected a string, number ` +
           'or boolean',
       );
   }
-  return { texts, problems };
+  return { strings, problems };
 }

@@ -6,13 +6,14 @@ import { emitWarning } from '../io/node/process.ts';
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;
 
 /** Emits a process warning for each unknown option. @param caller name of the API, such as `Broker.start` */
-export function warnOfUnknownOptions(where: string, options: object, known: object): void {
+export function warnUnknownOptions(caller: string, options: object, known: object): void {
   const names = Object.keys(known);
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || names.includes(name)) continue;
     const nearest =
-      names.find((one) => one.toLowerCase().startsWith(name.toLowerCase())) ?? nearestName(name, names);
-    const advice = nearest === null ? `valid options are ${names.join(', ')}` : `did you mean ${nearest}?`;
-    emitWarning(`${where} ignores the unknown option ${name}; ${advice}`, 'ODRADEK_UNKNOWN_OPTION');
+      names.find((candidate) => candidate.toLowerCase().startsWith(name.toLowerCase())) ??
+      nearestName(name, names);
+    const hint = nearest === null ? `valid options are ${names.join(', ')}` : `did you mean ${nearest}?`;
+    emitWarning(`${caller} ignores the unknown option ${name}; ${hint}`, 'ODRADEK_UNKNOWN_OPTION');
   }
 }

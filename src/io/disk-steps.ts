@@ -21,10 +21,10 @@ export function* awaitDisk(start: (done: DiskCallback) => void): Steps<DiskError
  * is retried, so it must be idempotent. Falls back to blocking reads after `MAX_COLD_READS` attempts, which
  * guarantees progress under memory pressure. Exceptions from `work` propagate.
  */
-export function* whenWarm<T>(disk: Disk, work: () => T): Steps<T> {
+export function* retryOnColdRead<T>(disk: Disk, work: () => T): Steps<T> {
   for (let tries = 0; tries < MAX_COLD_READS; tries++) {
     try {
-      return disk.withoutWaiting(work);
+      return disk.nonBlocking(work);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
       yield (resume) => error.warm(resume);

@@ -65,7 +65,7 @@ export interface FileRange {
    * Number of bytes after the range that are zero unless the file is truncated. Set by the lease holder so
    * that the network can send zero padding directly from the file.
    */
-  zerosBehind: number;
+  trailingZeroBytes: number;
   /** Whether the bytes may no longer be sent, because the range was truncated or the lease expired. */
   readonly revoked: boolean;
   /** Adds a reference. */
@@ -88,7 +88,7 @@ export interface FileRange {
    * cache miss.
    * @throws DiskError, ColdRead
    */
-  readWithoutWaiting?(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
+  readNonBlocking?(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void;
   /**
    * Fills `target` from `offset` within the range, off the event loop. Only available on disks that cannot
    * detect a page cache miss. The disk owns `target` until `done` is called, which is always asynchronous and
@@ -176,7 +176,7 @@ export interface DirectoryEntry {
  * of the parent directory for the empty name. Returns null if the subdirectory was missing, unreadable or
  * omitted because the listing grew too large.
  */
-export type ListedDirectories = (name: string) => DirectoryEntry[] | null;
+export type SubdirectoryListing = (name: string) => DirectoryEntry[] | null;
 
 /** An exclusive file lock, held until `release()` or process exit. */
 export interface DiskLock {
@@ -209,14 +209,14 @@ export interface Disk {
    * some point in time after the call, so use it only while the directories are not being modified. Never
    * fails; directories that cannot be listed are omitted.
    */
-  listInside(path: string, done: (found: ListedDirectories) => void): void;
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void;
   /** Creates a directory and its parents. Succeeds if it already exists. */
   makeDirectory(path: string): void;
   /**
    * Creates a directory on a worker thread, because on a busy disk the kernel can take a long time to choose
    * its location. The parent must exist. Succeeds if the directory already exists.
    */
-  makeDirectoryLater(path: string, done: DiskCallback): void;
+  makeDirectoryAsync(path: string, done: DiskCallback): void;
   /** Renames a file or directory. Affected open `DiskFile`s keep working, and their `path` is updated. */
   rename(from: string, to: string): void;
   /** Unlinks a file. */
@@ -243,7 +243,7 @@ export interface Disk {
    * implementation can detect page cache misses. The caller should retry once the data is loaded. Calls must
    * not be nested.
    */
-  withoutWaiting<T>(work: () => T): T;
+  nonBlocking<T>(work: () => T): T;
   /** Bytes available to the current user on the file system that contains `path`. */
   freeBytes(path: string): number;
   /** Capacity of the file system that contains `path`. */

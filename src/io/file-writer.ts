@@ -20,7 +20,7 @@ export interface WriteTarget {
   /** Makes all previous writes durable. */
   sync(done: (code: string | null) => void): void;
   /** Truncates the file after a failed append. Returns the error code, or null on success. */
-  cut(sizeBytes: number): string | null;
+  rollbackTo(sizeBytes: number): string | null;
 }
 
 interface Append {
@@ -45,15 +45,15 @@ export class FileWriter {
   #writing = false;
   #pumping = false;
   /** The write error that could not be rolled back, if any. Once set, the end of the file is unknown. */
-  #broken: DiskError | null = null;
-  #appendsAsked = 0;
-  #appendsEnded = 0;
+  #fatalError: DiskError | null = null;
+  #appendsSubmitted = 0;
+  #appendsFinished = 0;
   /** Flushes waiting for the append with the given sequence number to finish. */
-  #flushesBehindAppends: { appendNumber: number; done: DiskCallback }[] = [];
-  #flushesWaiting: DiskCallback[] = [];
+  #flushesAwaitingAppends: { appendNumber: number; done: DiskCallback }[] = [];
+  #flushesAwaitingSync: DiskCallback[] = [];
   #syncing = false;
-  #syncCode: string | null = null;
-  #whenIdle: (() => void)[] = [];
+  #syncErrorCode: string | null = null;
+  #idleCallbacks: (() => void)[] = [];
 
   constructor(target: WriteTarget, sizeBytes: number) {
     this.#target = target;
@@ -72,11 +72,11 @@ export class FileWriter {
 
   /** Whether an append or flush is in flight. */
   get busy(): boolean {
-    return this.appending || this.#syncing || this.#flushesBehindAppends.length > 0;
+    return this.appending || this.#syncing || this.#flushesAwaitingAppends.length > 0;
   }
 
   /** Records a size change made outside the writer, such as a truncation. No append may be in flight. */
-  resized(sizeBytes: number): void {
+  resetSize(sizeBytes: number): void {
     assert(!this.appending, 'cannot resize a file with appends in flight');
     this.#sizeBytes = sizeBytes;
   }
@@ -85,7 +85,7 @@ export class FileWriter {
   append(parts: readonly Buffer[], done: DiskCallback): void {
     let remainingBytes = 0;
     for (const part of parts) remainingBytes += part.length;
-    this.#appendsAsked++;
+    this.#appendsSubmitted++;
     this.#appends.push({ parts, remainingBytes, done });
     this.#pump();
   }
@@ -95,13 +95,13 @@ export class FileWriter {
    * pages.
    */
   flush(done: DiskCallback): void {
-    if (this.appending) this.#flushesBehindAppends.push({ appendNumber: this.#appendsAsked, done });
+    if (this.appending) this.#flushesAwaitingAppends.push({ appendNumber: this.#appendsSubmitted, done });
     else this.#sync(done);
   }
 
   /** Calls `callback` once nothing is in flight, immediately if the writer is already idle. */
   whenIdle(callback: () => void): void {
-    if (this.busy) this.#whenIdle.push(callback);
+    if (this.busy) this.#idleCallbacks.push(callback);
     else callback();
   }
 
@@ -117,7 +117,7 @@ export class FileWriter {
   }
 
   #writeHead(append: Append): void {
-    if (this.#broken !== null) {
+    if (this.#fatalError !== null) {
       this.#fail('ECUT');
       return;
     }
@@ -138,14 +138,14 @@ export class FileWriter {
     this.#pumping = true;
     try {
       if (code !== null || writtenBytes === 0) this.#fail(code ?? 'EIO');
-      else this.#written(append, writtenBytes);
+      else this.#advanceHead(append, writtenBytes);
     } finally {
       this.#pumping = inline;
     }
     this.#pump();
   };
 
-  #written(append: Append, writtenBytes: number): void {
+  #advanceHead(append: Append, writtenBytes: number): void {
     assert(writtenBytes <= append.remainingBytes, 'wrote more bytes than requested');
     this.#headBytes += writtenBytes;
     append.remainingBytes -= writtenBytes;
@@ -157,11 +157,11 @@ export class FileWriter {
     this.#sizeBytes += this.#headBytes;
     this.#headBytes = 0;
     this.#appends.shift();
-    this.#appendsEnded++;
+    this.#appendsFinished++;
     try {
       append.done(null);
     } finally {
-      this.#appendEnded();
+      this.#onAppendFinished();
     }
   }
 
@@ -171,53 +171,54 @@ export class FileWriter {
     this.#appends = [];
     this.#headBytes = 0;
     const path = this.#target.path;
-    let own = new DiskError(code, path, 'append to');
-    if (this.#broken === null && this.#target.cut(this.#sizeBytes) !== null) this.#broken = own;
-    if (this.#broken !== null) {
-      const detail = `${this.#broken.code}, and the partial write could not be rolled back`;
-      own = new DiskError('ECUT', path, 'append to', { cause: this.#broken, detail });
+    let headError = new DiskError(code, path, 'append to');
+    if (this.#fatalError === null && this.#target.rollbackTo(this.#sizeBytes) !== null)
+      this.#fatalError = headError;
+    if (this.#fatalError !== null) {
+      const detail = `${this.#fatalError.code}, and the partial write could not be rolled back`;
+      headError = new DiskError('ECUT', path, 'append to', { cause: this.#fatalError, detail });
     }
-    this.#appendsEnded += failed.length;
+    this.#appendsFinished += failed.length;
     for (const [index, append] of failed.entries())
-      append.done(index === 0 ? own : new DiskError('ECANCELED', path, 'append to'));
-    this.#appendEnded();
+      append.done(index === 0 ? headError : new DiskError('ECANCELED', path, 'append to'));
+    this.#onAppendFinished();
   }
 
-  #appendEnded(): void {
-    let first = this.#flushesBehindAppends[0];
-    while (first !== undefined && first.appendNumber <= this.#appendsEnded) {
-      this.#flushesBehindAppends.shift();
+  #onAppendFinished(): void {
+    let first = this.#flushesAwaitingAppends[0];
+    while (first !== undefined && first.appendNumber <= this.#appendsFinished) {
+      this.#flushesAwaitingAppends.shift();
       this.#sync(first.done);
-      first = this.#flushesBehindAppends[0];
+      first = this.#flushesAwaitingAppends[0];
     }
-    this.#tellIdle();
+    this.#notifyIfIdle();
   }
 
   #sync(done: DiskCallback): void {
-    this.#flushesWaiting.push(done);
+    this.#flushesAwaitingSync.push(done);
     if (!this.#syncing) this.#startSync();
   }
 
   #startSync(): void {
-    const flushes = this.#flushesWaiting;
-    this.#flushesWaiting = [];
+    const flushes = this.#flushesAwaitingSync;
+    this.#flushesAwaitingSync = [];
     this.#syncing = true;
-    const ended = (code: string | null): void => {
+    const onSynced = (code: string | null): void => {
       assert(this.#syncing, 'sync completed more than once');
       this.#syncing = false;
-      this.#syncCode = code;
+      this.#syncErrorCode = code;
       const error = code === null ? null : new DiskError(code, this.#target.path, 'flush');
       for (const done of flushes) done(error);
-      if (this.#flushesWaiting.length > 0 && !this.#syncing) this.#startSync();
-      this.#tellIdle();
+      if (this.#flushesAwaitingSync.length > 0 && !this.#syncing) this.#startSync();
+      this.#notifyIfIdle();
     };
-    if (this.#syncCode !== null) ended(this.#syncCode);
-    else this.#target.sync(ended);
+    if (this.#syncErrorCode !== null) onSynced(this.#syncErrorCode);
+    else this.#target.sync(onSynced);
   }
 
-  #tellIdle(): void {
+  #notifyIfIdle(): void {
     while (!this.busy) {
-      const callback = this.#whenIdle.shift();
+      const callback = this.#idleCallbacks.shift();
       if (callback === undefined) return;
       callback();
     }

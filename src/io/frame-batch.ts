@@ -13,7 +13,7 @@ export class FrameBatch implements FrameTable {
   readonly #starts: number[] = [];
   readonly #ends: number[] = [];
   /** Whether each frame has a dedicated buffer, and whether the caller has retained it. */
-  readonly #alone: boolean[] = [];
+  readonly #dedicated: boolean[] = [];
   readonly #retained: boolean[] = [];
   #count = 0;
 
@@ -46,26 +46,26 @@ export class FrameBatch implements FrameTable {
     assert(!this.#retained[i], 'frame already retained');
     this.#retained[i] = true;
     const view = (this.#buffers[i] as Buffer).subarray(this.#starts[i], this.#ends[i]);
-    const kept = this.#alone[i] ? view : Buffer.from(view);
+    const retained = this.#dedicated[i] ? view : Buffer.from(view);
     // The frame was copied, so its bytes in the shared buffer are no longer valid.
-    if (!this.#alone[i]) this.#poisonRange?.(view);
-    this.#buffers[i] = kept;
+    if (!this.#dedicated[i]) this.#poisonRange?.(view);
+    this.#buffers[i] = retained;
     this.#starts[i] = 0;
-    this.#ends[i] = kept.length;
-    return kept;
+    this.#ends[i] = retained.length;
+    return retained;
   }
 
   /**
    * Adds a frame. If `dedicated` is set, the buffer holds only this frame and `retain` returns it without
    * copying.
    */
-  add(connection: ConnectionId, buffer: Buffer, start: number, end: number, alone: boolean): void {
+  add(connection: ConnectionId, buffer: Buffer, start: number, end: number, dedicated: boolean): void {
     const i = this.#count++;
     this.#connections[i] = connection;
     this.#buffers[i] = buffer;
     this.#starts[i] = start;
     this.#ends[i] = end;
-    this.#alone[i] = alone;
+    this.#dedicated[i] = dedicated;
     this.#retained[i] = false;
   }
 

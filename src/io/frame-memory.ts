@@ -3,74 +3,75 @@ import type { Clock, TimerHandle } from './clock.ts';
 /** Allocates buffers for reassembling frames that span several chunks. */
 export interface FrameAllocator {
   /** Returns a buffer of at least `minBytes`. */
-  take(leastBytes: number): Buffer;
+  acquire(minBytes: number): Buffer;
   /** Releases the entire allocation underlying `part`. No view of it may be used afterward. */
-  give(part: Buffer): void;
+  release(part: Buffer): void;
 }
 
 /** Allocates a new buffer for every frame. */
-export const NEW_MEMORY: FrameAllocator = {
-  take: (leastBytes) => Buffer.allocUnsafeSlow(leastBytes),
-  give: () => undefined,
+export const UNPOOLED_ALLOCATOR: FrameAllocator = {
+  acquire: (minBytes) => Buffer.allocUnsafeSlow(minBytes),
+  release: () => undefined,
 };
 
-const LEAST_BYTES = 4 * 1024;
-const MOST_BYTES = 4 * 1024 * 1024;
+const MIN_BUFFER_BYTES = 4 * 1024;
+const MAX_BUFFER_BYTES = 4 * 1024 * 1024;
 /** Added to each allocation size so that buffers from this pool can be recognized by their length. */
-const MARK_BYTES = 32;
+const MARKER_BYTES = 32;
 /** Maximum bytes kept for reuse; enough for the in-flight requests of a few producers. */
-const MAX_KEPT_BYTES = 32 * 1024 * 1024;
+const MAX_POOLED_BYTES = 32 * 1024 * 1024;
 /** The pool is emptied after being idle for this long. */
-const REST_MS = 1000;
+const IDLE_TIMEOUT_MS = 1000;
 
 /** Pools frame buffers in power-of-two sizes to reduce GC pressure. */
-export class FrameMemory implements FrameAllocator {
+export class FramePool implements FrameAllocator {
   readonly #clock: Clock;
   /** Free buffers by length. */
-  readonly #kept = new Map<number, Buffer[]>();
-  #keptBytes = 0;
-  #usedMs = 0;
+  readonly #free = new Map<number, Buffer[]>();
+  #pooledBytes = 0;
+  #lastUsedMs = 0;
   #timer: TimerHandle | null = null;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  take(leastBytes: number): Buffer {
-    if (leastBytes < LEAST_BYTES || leastBytes > MOST_BYTES) return Buffer.allocUnsafeSlow(leastBytes);
-    const lengthBytes = 2 ** Math.ceil(Math.log2(leastBytes));
-    const kept = this.#kept.get(lengthBytes)?.pop();
-    if (kept === undefined) return Buffer.allocUnsafeSlow(lengthBytes + MARK_BYTES).subarray(0, lengthBytes);
-    this.#keptBytes -= lengthBytes;
-    return kept;
+  acquire(minBytes: number): Buffer {
+    if (minBytes < MIN_BUFFER_BYTES || minBytes > MAX_BUFFER_BYTES) return Buffer.allocUnsafeSlow(minBytes);
+    const lengthBytes = 2 ** Math.ceil(Math.log2(minBytes));
+    const pooled = this.#free.get(lengthBytes)?.pop();
+    if (pooled === undefined)
+      return Buffer.allocUnsafeSlow(lengthBytes + MARKER_BYTES).subarray(0, lengthBytes);
+    this.#pooledBytes -= lengthBytes;
+    return pooled;
   }
 
-  give(part: Buffer): void {
-    const lengthBytes = part.buffer.byteLength - MARK_BYTES;
-    const isOurs = lengthBytes >= LEAST_BYTES && Number.isInteger(Math.log2(lengthBytes));
-    if (!isOurs || this.#keptBytes + lengthBytes > MAX_KEPT_BYTES) return;
-    const alike = this.#kept.get(lengthBytes);
+  release(part: Buffer): void {
+    const lengthBytes = part.buffer.byteLength - MARKER_BYTES;
+    const isPoolBuffer = lengthBytes >= MIN_BUFFER_BYTES && Number.isInteger(Math.log2(lengthBytes));
+    if (!isPoolBuffer || this.#pooledBytes + lengthBytes > MAX_POOLED_BYTES) return;
+    const freeList = this.#free.get(lengthBytes);
     const memory = Buffer.from(part.buffer, 0, lengthBytes);
-    if (alike === undefined) this.#kept.set(lengthBytes, [memory]);
-    else alike.push(memory);
-    this.#keptBytes += lengthBytes;
-    this.#usedMs = this.#clock.monotonicMs();
-    if (this.#timer === null) this.#restAt(this.#usedMs + REST_MS);
+    if (freeList === undefined) this.#free.set(lengthBytes, [memory]);
+    else freeList.push(memory);
+    this.#pooledBytes += lengthBytes;
+    this.#lastUsedMs = this.#clock.monotonicMs();
+    if (this.#timer === null) this.#scheduleIdleCheck(this.#lastUsedMs + IDLE_TIMEOUT_MS);
   }
 
   /** Drops all pooled buffers. */
   close(): void {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;
-    this.#kept.clear();
-    this.#keptBytes = 0;
+    this.#free.clear();
+    this.#pooledBytes = 0;
   }
 
-  #restAt(deadlineMs: number): void {
+  #scheduleIdleCheck(deadlineMs: number): void {
     this.#timer = this.#clock.schedule(deadlineMs, () => {
       this.#timer = null;
-      const restMs = this.#usedMs + REST_MS;
-      if (this.#clock.monotonicMs() < restMs) this.#restAt(restMs);
+      const idleDeadlineMs = this.#lastUsedMs + IDLE_TIMEOUT_MS;
+      if (this.#clock.monotonicMs() < idleDeadlineMs) this.#scheduleIdleCheck(idleDeadlineMs);
       else this.close();
     });
   }

@@ -15,20 +15,23 @@ test('reassembles frames in order for any chunking and credits, with memory prop
     { weight: 5, arbitrary: fc.uint8Array({ maxLength: 30 }) },
     { weight: 1, arbitrary: fc.integer({ min: 0, max: 200_000 }).map((n) => new Uint8Array(n).fill(n)) },
   );
-  const cuts = fc.array(fc.record({ lengthBytes: fc.integer({ min: 1, max: 90_000 }), credits: fc.nat(3) }), {
-    minLength: 1,
-    maxLength: 40,
-  });
+  const chunkings = fc.array(
+    fc.record({ lengthBytes: fc.integer({ min: 1, max: 90_000 }), credits: fc.nat(3) }),
+    {
+      minLength: 1,
+      maxLength: 40,
+    },
+  );
   fc.assert(
-    fc.property(fc.array(frame, { maxLength: 12 }), cuts, (arrays, pieces) => {
+    fc.property(fc.array(frame, { maxLength: 12 }), chunkings, (arrays, chunks) => {
       const frames = arrays.map((array) => Buffer.from(array));
       const stream = Buffer.concat(frames.map(framed));
       const receiver = new FrameReceiver(7, 200_000);
       const batch = new FrameBatch();
       batch.poisonAfterUse();
       const received: Buffer[] = [];
-      const take = (): void => {
-        receiver.take(batch);
+      const drain = (): void => {
+        receiver.drainTo(batch);
         for (let i = 0; i < batch.count; i++) {
           assert.equal(batch.connection(i), 7);
           received.push(Buffer.from(batch.buffer(i).subarray(batch.start(i), batch.end(i))));
@@ -36,21 +39,21 @@ test('reassembles frames in order for any chunking and credits, with memory prop
         batch.clear();
       };
       let consumedBytes = 0;
-      for (let at = 0, i = 0; at < stream.length; i++) {
-        const { lengthBytes, credits } = pieces[i % pieces.length] as (typeof pieces)[0];
-        receiver.push(Buffer.from(stream.subarray(at, at + lengthBytes)));
-        at = Math.min(stream.length, at + lengthBytes);
+      for (let position = 0, i = 0; position < stream.length; i++) {
+        const { lengthBytes, credits } = chunks[i % chunks.length] as (typeof chunks)[0];
+        receiver.push(Buffer.from(stream.subarray(position, position + lengthBytes)));
+        position = Math.min(stream.length, position + lengthBytes);
         receiver.credits = credits;
-        take();
+        drain();
         consumedBytes = received.reduce((sum, bytes) => sum + bytes.length + 4, 0);
-        const waitingBytes = at - consumedBytes;
+        const waitingBytes = position - consumedBytes;
         assert.ok(
           receiver.heldBytes <= 2 * waitingBytes + 64 * 1024,
           `holding ${receiver.heldBytes} bytes for ${waitingBytes} pending bytes`,
         );
       }
       receiver.credits = 100;
-      take();
+      drain();
       assert.deepEqual(received, frames);
       assert.equal(receiver.heldBytes, 0);
       assert.equal(receiver.incomplete, false);
@@ -62,10 +65,10 @@ test('a frame can be retained only once and is inaccessible after the batch is c
   const batch = new FrameBatch();
   const shared = Buffer.from('abcdef');
   batch.add(1, shared, 0, 3, false);
-  const kept = batch.retain(0);
+  const retained = batch.retain(0);
   assert.throws(() => batch.retain(0), /already retained/);
   batch.clear();
   shared.fill(0);
-  assert.equal(kept.toString(), 'abc');
+  assert.equal(retained.toString(), 'abc');
   assert.throws(() => batch.buffer(0), /outside onFrames/);
 });

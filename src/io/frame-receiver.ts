@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { FrameBatch } from './frame-batch.ts';
-import { type FrameAllocator, NEW_MEMORY } from './frame-memory.ts';
+import { type FrameAllocator, UNPOOLED_ALLOCATOR } from './frame-memory.ts';
 import { type ConnectionId, SMALL_FRAME_BYTES } from './network.ts';
 
 const PREFIX_BYTES = 4;
@@ -16,23 +16,23 @@ export class FrameReceiver {
   /** Size limit, checked when a frame's size prefix is read. */
   maxFrameBytes: number;
   readonly #connection: ConnectionId;
-  readonly #memory: FrameAllocator;
+  readonly #allocator: FrameAllocator;
   /** Received bytes that have not been parsed yet. */
   #chunks: Buffer[] = [];
-  #at = 0;
+  #position = 0;
   /** Length and value so far of a size prefix that spans chunks. */
   #prefixBytes = 0;
   #prefix = 0;
   /** The frame being reassembled; null between frames. */
   #frame: Buffer | null = null;
   #frameBytes = 0;
-  #arrivedBytes = 0;
+  #receivedBytes = 0;
   #credits = 0;
-  #badSize: number | null = null;
+  #invalidSize: number | null = null;
 
-  constructor(connection: ConnectionId, maxFrameBytes: number, memory = NEW_MEMORY) {
+  constructor(connection: ConnectionId, maxFrameBytes: number, allocator = UNPOOLED_ALLOCATOR) {
     this.#connection = connection;
-    this.#memory = memory;
+    this.#allocator = allocator;
     this.maxFrameBytes = maxFrameBytes;
   }
 
@@ -60,25 +60,25 @@ export class FrameReceiver {
   get needsMemory(): boolean {
     const frame = this.#frame;
     if (frame === null || frame.length >= this.#frameBytes) return false;
-    return this.#arrivedBytes + SMALL_FRAME_BYTES > frame.length;
+    return this.#receivedBytes + SMALL_FRAME_BYTES > frame.length;
   }
 
   /** Grows the reassembly buffer to hold another typical chunk. */
   grow(): void {
     if (this.#frame === null) return;
-    this.#reserve(this.#frame, Math.min(this.#frameBytes, this.#arrivedBytes + SMALL_FRAME_BYTES));
+    this.#reserve(this.#frame, Math.min(this.#frameBytes, this.#receivedBytes + SMALL_FRAME_BYTES));
   }
 
   /** Memory held by the reassembly buffer and unparsed chunks. */
   get heldBytes(): number {
     let heldBytes = this.#frame?.length ?? 0;
     for (const chunk of this.#chunks) heldBytes += chunk.length;
-    return heldBytes - this.#at;
+    return heldBytes - this.#position;
   }
 
   /** The invalid size prefix that ended the stream, if any. */
-  get badSize(): number | null {
-    return this.#badSize;
+  get invalidSize(): number | null {
+    return this.#invalidSize;
   }
 
   /**
@@ -87,11 +87,11 @@ export class FrameReceiver {
    */
   append(bytes: Buffer, lengthBytes: number): boolean {
     const frame = this.#frame;
-    const endBytes = this.#arrivedBytes + lengthBytes;
+    const endBytes = this.#receivedBytes + lengthBytes;
     if (frame === null || endBytes >= this.#frameBytes || endBytes > frame.length) return false;
     if (this.#credits === 0 || this.#chunks.length > 0) return false;
-    bytes.copy(frame, this.#arrivedBytes, 0, lengthBytes);
-    this.#arrivedBytes = endBytes;
+    bytes.copy(frame, this.#receivedBytes, 0, lengthBytes);
+    this.#receivedBytes = endBytes;
     return true;
   }
 
@@ -100,42 +100,42 @@ export class FrameReceiver {
     const last = this.#chunks.length - 1;
     const chunk = this.#chunks[last];
     if (chunk === undefined) return;
-    this.#chunks[last] = Buffer.from(last === 0 ? chunk.subarray(this.#at) : chunk);
-    if (last === 0) this.#at = 0;
+    this.#chunks[last] = Buffer.from(last === 0 ? chunk.subarray(this.#position) : chunk);
+    if (last === 0) this.#position = 0;
   }
 
   /** Queues received bytes and takes ownership of the chunk. */
   push(chunk: Buffer): void {
-    if (chunk.length > 0 && this.#badSize === null) this.#chunks.push(chunk);
+    if (chunk.length > 0 && this.#invalidSize === null) this.#chunks.push(chunk);
   }
 
   /**
    * Moves complete frames into the batch, using one credit each. The frames stay valid until the next `push`.
    */
-  take(batch: FrameBatch): void {
-    while (this.#credits > 0 && this.#badSize === null) {
+  drainTo(batch: FrameBatch): void {
+    while (this.#credits > 0 && this.#invalidSize === null) {
       const chunk = this.#chunks[0];
       if (chunk === undefined) return;
-      if (this.#frame !== null) this.#collect(this.#frame, chunk, batch);
-      else if (this.#prefixBytes > 0 || chunk.length - this.#at < PREFIX_BYTES)
-        this.#collectPrefix(chunk, batch);
-      else this.#takeFrom(chunk, batch);
+      if (this.#frame !== null) this.#reassemble(this.#frame, chunk, batch);
+      else if (this.#prefixBytes > 0 || chunk.length - this.#position < PREFIX_BYTES)
+        this.#readPrefixByte(chunk, batch);
+      else this.#parseFrame(chunk, batch);
     }
   }
 
   /** Discards all buffered data. Called when the connection closes. */
   clear(): void {
     this.#chunks = [];
-    this.#at = 0;
+    this.#position = 0;
     this.#frame = null;
     this.#prefixBytes = 0;
   }
 
   /** Parses a size prefix that is entirely within the chunk, and its frame if that is too. */
-  #takeFrom(chunk: Buffer, batch: FrameBatch): void {
-    const sizeBytes = chunk.readInt32BE(this.#at);
+  #parseFrame(chunk: Buffer, batch: FrameBatch): void {
+    const sizeBytes = chunk.readInt32BE(this.#position);
     if (!this.#checkSize(sizeBytes)) return;
-    const start = this.#at + PREFIX_BYTES;
+    const start = this.#position + PREFIX_BYTES;
     const end = start + sizeBytes;
     if (end <= chunk.length) {
       this.#credits--;
@@ -147,9 +147,9 @@ export class FrameReceiver {
     }
   }
 
-  #collectPrefix(chunk: Buffer, batch: FrameBatch): void {
-    const byte = chunk[this.#at] as number;
-    this.#advance(chunk, this.#at + 1);
+  #readPrefixByte(chunk: Buffer, batch: FrameBatch): void {
+    const byte = chunk[this.#position] as number;
+    this.#advance(chunk, this.#position + 1);
     this.#prefix = (this.#prefix << 8) | byte;
     if (++this.#prefixBytes < PREFIX_BYTES) return;
     const sizeBytes = this.#prefix;
@@ -162,20 +162,20 @@ export class FrameReceiver {
 
   #begin(sizeBytes: number, expectedBytes: number): Buffer {
     this.#frameBytes = sizeBytes;
-    this.#arrivedBytes = 0;
+    this.#receivedBytes = 0;
     const capacityBytes = Math.min(sizeBytes, Math.max(SMALL_FRAME_BYTES, expectedBytes));
-    this.#frame = this.#memory.take(capacityBytes);
+    this.#frame = this.#allocator.acquire(capacityBytes);
     return this.#frame;
   }
 
   /** Copies bytes into the frame being reassembled and delivers it once complete. */
-  #collect(frame: Buffer, chunk: Buffer, batch: FrameBatch): void {
-    const count = Math.min(this.#frameBytes - this.#arrivedBytes, chunk.length - this.#at);
-    const buffer = this.#reserve(frame, this.#arrivedBytes + count);
-    chunk.copy(buffer, this.#arrivedBytes, this.#at, this.#at + count);
-    this.#arrivedBytes += count;
-    this.#advance(chunk, this.#at + count);
-    if (this.#arrivedBytes === this.#frameBytes) this.#finish(buffer, batch);
+  #reassemble(frame: Buffer, chunk: Buffer, batch: FrameBatch): void {
+    const count = Math.min(this.#frameBytes - this.#receivedBytes, chunk.length - this.#position);
+    const buffer = this.#reserve(frame, this.#receivedBytes + count);
+    chunk.copy(buffer, this.#receivedBytes, this.#position, this.#position + count);
+    this.#receivedBytes += count;
+    this.#advance(chunk, this.#position + count);
+    if (this.#receivedBytes === this.#frameBytes) this.#finish(buffer, batch);
   }
 
   #finish(frame: Buffer, batch: FrameBatch): void {
@@ -186,25 +186,27 @@ export class FrameReceiver {
 
   #reserve(frame: Buffer, neededBytes: number): Buffer {
     if (neededBytes <= frame.length) return frame;
-    const grown = this.#memory.take(Math.min(this.#frameBytes, Math.max(neededBytes, frame.length * 2)));
-    frame.copy(grown, 0, 0, this.#arrivedBytes);
-    this.#memory.give(frame);
+    const grown = this.#allocator.acquire(
+      Math.min(this.#frameBytes, Math.max(neededBytes, frame.length * 2)),
+    );
+    frame.copy(grown, 0, 0, this.#receivedBytes);
+    this.#allocator.release(frame);
     this.#frame = grown;
     return grown;
   }
 
   #checkSize(sizeBytes: number): boolean {
     if (sizeBytes >= 0 && sizeBytes <= this.maxFrameBytes) return true;
-    this.#badSize = sizeBytes;
+    this.#invalidSize = sizeBytes;
     this.#chunks = [];
-    this.#at = 0;
+    this.#position = 0;
     return false;
   }
 
   #advance(chunk: Buffer, to: number): void {
-    this.#at = to;
+    this.#position = to;
     if (to < chunk.length) return;
     this.#chunks.shift();
-    this.#at = 0;
+    this.#position = 0;
   }
 }

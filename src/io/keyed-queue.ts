@@ -2,11 +2,11 @@
 export class KeyedQueue {
   /** Queued tasks for each key that has a running task. */
   readonly #waiting = new Map<string, (() => void)[]>();
-  #whenIdle: (() => void)[] = [];
+  #idleCallbacks: (() => void)[] = [];
 
   /** Starts the task once all earlier tasks for the key have finished. The task must call `done` once. */
-  run(key: string, task: (ended: () => void) => void): void {
-    const start = (): void => task(() => this.#ended(key));
+  run(key: string, task: (done: () => void) => void): void {
+    const start = (): void => task(() => this.#onTaskDone(key));
     const waiting = this.#waiting.get(key);
     if (waiting !== undefined) {
       waiting.push(start);
@@ -19,23 +19,23 @@ export class KeyedQueue {
   /** Calls `callback` once no task is running, immediately if the queue is already idle. */
   whenIdle(callback: () => void): void {
     if (this.#waiting.size === 0) callback();
-    else this.#whenIdle.push(callback);
+    else this.#idleCallbacks.push(callback);
   }
 
   /** Drops all tasks. Running tasks must not call `done` afterward. */
   reset(): void {
     this.#waiting.clear();
-    this.#whenIdle = [];
+    this.#idleCallbacks = [];
   }
 
-  #ended(key: string): void {
+  #onTaskDone(key: string): void {
     const next = this.#waiting.get(key)?.shift();
     if (next !== undefined) {
       next();
       return;
     }
     this.#waiting.delete(key);
-    if (this.#waiting.size === 0) for (const callback of this.#whenIdle.splice(0)) callback();
+    if (this.#waiting.size === 0) for (const callback of this.#idleCallbacks.splice(0)) callback();
   }
 }
 

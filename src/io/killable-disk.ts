@@ -6,12 +6,12 @@ import {
   type DiskFile,
   type DiskLock,
   type FileRange,
-  type ListedDirectories,
+  type SubdirectoryListing,
   type OpenMode,
 } from './disk.ts';
 
 /** Tracks whether a node has been killed. */
-export class Pulse {
+export class Liveness {
   isAlive = true;
 
   /** Wraps a callback so that it does nothing after the node is killed. */
@@ -25,12 +25,12 @@ export class Pulse {
 /** The disk of `KillablePorts`. Killing the node suppresses further writes and callbacks. */
 export class KillableDisk implements Disk {
   readonly #disk: Disk;
-  readonly #pulse: Pulse;
+  readonly #liveness: Liveness;
   readonly #locks = new Set<DiskLock>();
 
-  constructor(disk: Disk, pulse: Pulse) {
+  constructor(disk: Disk, liveness: Liveness) {
     this.#disk = disk;
-    this.#pulse = pulse;
+    this.#liveness = liveness;
   }
 
   /** Releases the locks held by the killed node. */
@@ -44,7 +44,7 @@ export class KillableDisk implements Disk {
   }
 
   open(path: string, mode: OpenMode, listed?: DirectoryEntry): DiskFile {
-    return new KillableFile(this.#disk.open(path, mode, listed), this.#pulse);
+    return new KillableFile(this.#disk.open(path, mode, listed), this.#liveness);
   }
 
   prioritize(directory: string): void {
@@ -59,16 +59,16 @@ export class KillableDisk implements Disk {
     return this.#disk.list(path);
   }
 
-  listInside(path: string, done: (found: ListedDirectories) => void): void {
-    this.#disk.listInside(path, this.#pulse.guard(done));
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
+    this.#disk.listSubdirectories(path, this.#liveness.guard(done));
   }
 
   makeDirectory(path: string): void {
     this.#disk.makeDirectory(path);
   }
 
-  makeDirectoryLater(path: string, done: DiskCallback): void {
-    this.#disk.makeDirectoryLater(path, this.#pulse.guard(done));
+  makeDirectoryAsync(path: string, done: DiskCallback): void {
+    this.#disk.makeDirectoryAsync(path, this.#liveness.guard(done));
   }
 
   rename(from: string, to: string): void {
@@ -88,11 +88,11 @@ export class KillableDisk implements Disk {
   }
 
   flushDirectory(path: string, done: DiskCallback): void {
-    this.#disk.flushDirectory(path, this.#pulse.guard(done));
+    this.#disk.flushDirectory(path, this.#liveness.guard(done));
   }
 
   replaceFile(path: string, content: Buffer, done: DiskCallback): void {
-    if (this.#pulse.isAlive) this.#disk.replaceFile(path, content, this.#pulse.guard(done));
+    if (this.#liveness.isAlive) this.#disk.replaceFile(path, content, this.#liveness.guard(done));
   }
 
   lock(path: string): DiskLock {
@@ -105,8 +105,8 @@ export class KillableDisk implements Disk {
     };
   }
 
-  withoutWaiting<T>(work: () => T): T {
-    return this.#disk.withoutWaiting(work);
+  nonBlocking<T>(work: () => T): T {
+    return this.#disk.nonBlocking(work);
   }
 
   freeBytes(path: string): number {
@@ -124,11 +124,11 @@ export class KillableDisk implements Disk {
 
 class KillableFile implements DiskFile {
   readonly #file: DiskFile;
-  readonly #pulse: Pulse;
+  readonly #liveness: Liveness;
 
-  constructor(file: DiskFile, pulse: Pulse) {
+  constructor(file: DiskFile, liveness: Liveness) {
     this.#file = file;
-    this.#pulse = pulse;
+    this.#liveness = liveness;
   }
 
   get path(): string {
@@ -140,7 +140,7 @@ class KillableFile implements DiskFile {
   }
 
   append(parts: readonly Buffer[], done: DiskCallback): void {
-    if (this.#pulse.isAlive) this.#file.append(parts, this.#pulse.guard(done));
+    if (this.#liveness.isAlive) this.#file.append(parts, this.#liveness.guard(done));
   }
 
   write(position: number, data: Buffer): void {
@@ -152,7 +152,7 @@ class KillableFile implements DiskFile {
       return this.#file.read(position, target, targetStart, lengthBytes);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
-      throw new ColdRead(this.path, (done) => error.warm(this.#pulse.guard(done)));
+      throw new ColdRead(this.path, (done) => error.warm(this.#liveness.guard(done)));
     }
   }
 
@@ -165,7 +165,7 @@ class KillableFile implements DiskFile {
   }
 
   flush(done: DiskCallback): void {
-    if (this.#pulse.isAlive) this.#file.flush(this.#pulse.guard(done));
+    if (this.#liveness.isAlive) this.#file.flush(this.#liveness.guard(done));
   }
 
   lease(position: number, lengthBytes: number): FileRange {

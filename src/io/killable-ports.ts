@@ -3,7 +3,7 @@ import type { Clock, TimerHandle } from './clock.ts';
 import type { Compute } from './compute.ts';
 import type { Disk } from './disk.ts';
 import type { HttpListener, HttpServer } from './http.ts';
-import { KillableDisk, Pulse } from './killable-disk.ts';
+import { KillableDisk, Liveness } from './killable-disk.ts';
 import type { Network, NetworkHandler } from './network.ts';
 import type { Resources } from './resources.ts';
 import type { Secrets } from './secrets.ts';
@@ -34,13 +34,13 @@ export class KillablePorts implements NodePorts {
   readonly #ports: NodePorts;
   readonly #timers = new Set<TimerHandle>();
   readonly #httpListeners = new Set<HttpListener>();
-  readonly #pulse = new Pulse();
+  readonly #liveness = new Liveness();
 
   /** @param ports closed by `kill`; if the node is not killed, their owner must close them */
   constructor(ports: NodePorts) {
     this.#ports = ports;
     this.clock = this.#guardedClock();
-    this.disk = new KillableDisk(ports.disk, this.#pulse);
+    this.disk = new KillableDisk(ports.disk, this.#liveness);
     this.network = this.#guardedNetwork();
     this.compute = this.#guardedCompute();
     this.http = this.#guardedHttp();
@@ -51,12 +51,12 @@ export class KillablePorts implements NodePorts {
   /** Kills the node and calls `done` once a replacement can be started. */
   kill(done: () => void): void {
     const { clock, network, disk } = this.#ports;
-    this.#pulse.isAlive = false;
+    this.#liveness.isAlive = false;
     for (const timer of this.#timers) clock.cancel(timer);
     this.#timers.clear();
-    let left = this.#httpListeners.size + 2;
+    let remaining = this.#httpListeners.size + 2;
     const closed = (): void => {
-      if (--left > 0) return;
+      if (--remaining > 0) return;
       this.disk.releaseLocks();
       done();
     };
@@ -73,7 +73,7 @@ export class KillablePorts implements NodePorts {
       schedule: (deadlineMs, callback) => {
         const timer = clock.schedule(deadlineMs, () => {
           this.#timers.delete(timer);
-          if (this.#pulse.isAlive) callback();
+          if (this.#liveness.isAlive) callback();
         });
         this.#timers.add(timer);
         return timer;
@@ -82,39 +82,42 @@ export class KillablePorts implements NodePorts {
         this.#timers.delete(timer);
         clock.cancel(timer);
       },
-      defer: (callback) => clock.defer(this.#pulse.guard(callback)),
+      defer: (callback) => clock.defer(this.#liveness.guard(callback)),
     };
   }
 
   #guardedNetwork(): Network {
     const { network } = this.#ports;
     // Promise continuations from startup can still run after the kill.
-    const living = (): Network => {
-      if (!this.#pulse.isAlive) throw new BrokerError('KILLED', 'the node was killed');
+    const networkIfAlive = (): Network => {
+      if (!this.#liveness.isAlive) throw new BrokerError('KILLED', 'the node was killed');
       return network;
     };
     return {
-      listen: (options) => living().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
+      listen: (options) =>
+        networkIfAlive().listen({ ...options, handler: this.#guardedHandler(options.handler) }),
       connect: (options) => network.connect({ ...options, handler: this.#guardedHandler(options.handler) }),
       send: (connection, parts) => network.send(connection, parts),
       setCredits: (connection, credits) => network.setCredits(connection, credits),
       setLimits: (connection, limits) => network.setLimits?.(connection, limits),
       recycle: (frame) => network.recycle(frame),
       unsentBytes: (connection) => network.unsentBytes(connection),
-      addressOf: (host, done) => network.addressOf(host, this.#pulse.guard(done)),
+      resolveHost: (host, done) => network.resolveHost(host, this.#liveness.guard(done)),
       idleMs: (connection) => network.idleMs(connection),
-      close: (connection, how) => network.close(connection, how),
+      close: (connection, mode) => network.close(connection, mode),
       shutdown: (done) => network.shutdown(done),
     };
   }
 
   #guardedHandler(handler: NetworkHandler): NetworkHandler {
     return {
-      onOpen: this.#pulse.guard((connection, peer) => handler.onOpen(connection, peer)),
-      onFrames: this.#pulse.guard((frames) => handler.onFrames(frames)),
-      onClose: this.#pulse.guard((connection, reason, detail) => handler.onClose(connection, reason, detail)),
-      onDrain: this.#pulse.guard((connection) => handler.onDrain(connection)),
-      onAcceptFailed: this.#pulse.guard((detail) => handler.onAcceptFailed?.(detail)),
+      onOpen: this.#liveness.guard((connection, peer) => handler.onOpen(connection, peer)),
+      onFrames: this.#liveness.guard((frames) => handler.onFrames(frames)),
+      onClose: this.#liveness.guard((connection, reason, detail) =>
+        handler.onClose(connection, reason, detail),
+      ),
+      onDrain: this.#liveness.guard((connection) => handler.onDrain(connection)),
+      onAcceptFailed: this.#liveness.guard((detail) => handler.onAcceptFailed?.(detail)),
     };
   }
 
@@ -125,8 +128,9 @@ export class KillablePorts implements NodePorts {
       walkRecords: (buffer, start, end, expectedCount, firstOffsetDelta) =>
         compute.walkRecords(buffer, start, end, expectedCount, firstOffsetDelta),
       decompress: (codec, buffer, start, end, maxOutputBytes, done) =>
-        compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#pulse.guard(done)),
-      compress: (codec, input, level, done) => compute.compress(codec, input, level, this.#pulse.guard(done)),
+        compute.decompress(codec, buffer, start, end, maxOutputBytes, this.#liveness.guard(done)),
+      compress: (codec, input, level, done) =>
+        compute.compress(codec, input, level, this.#liveness.guard(done)),
     };
   }
 
@@ -136,7 +140,7 @@ export class KillablePorts implements NodePorts {
       hash: (hash, data) => secrets.hash(hash, data),
       hmac: (hash, key, data) => secrets.hmac(hash, key, data),
       saltPassword: (hash, password, salting, done) =>
-        secrets.saltPassword(hash, password, salting, this.#pulse.guard(done)),
+        secrets.saltPassword(hash, password, salting, this.#liveness.guard(done)),
       areEqual: (a, b) => secrets.areEqual(a, b),
       random: (lengthBytes) => secrets.random(lengthBytes),
     };
@@ -145,7 +149,7 @@ export class KillablePorts implements NodePorts {
   #guardedResources(): Resources {
     const { resources } = this.#ports;
     return {
-      read: (request, done) => resources.read(request, this.#pulse.guard(done)),
+      read: (request, done) => resources.read(request, this.#liveness.guard(done)),
       fileProblem: (url) => resources.fileProblem(url),
     };
   }
@@ -155,12 +159,12 @@ export class KillablePorts implements NodePorts {
     return {
       listen: (options, done) =>
         http.listen(options, (error, listener) => {
-          if (listener === null) return this.#pulse.guard(done)(error, null);
-          if (!this.#pulse.isAlive) return listener.close(() => undefined);
+          if (listener === null) return this.#liveness.guard(done)(error, null);
+          if (!this.#liveness.isAlive) return listener.close(() => undefined);
           this.#httpListeners.add(listener);
           const close = (closed: () => void): void => {
             this.#httpListeners.delete(listener);
-            listener.close(this.#pulse.guard(closed));
+            listener.close(this.#liveness.guard(closed));
           };
           return done(null, { host: listener.host, port: listener.port, close });
         }),

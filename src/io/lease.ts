@@ -26,7 +26,7 @@ export class Lease implements FileRange {
   readonly position: number;
   readonly lengthBytes: number;
   readonly file: LeasedFile;
-  zerosBehind = 0;
+  trailingZeroBytes = 0;
   /** Links in the `LeaseTable` list, which is ordered by age. Only the table may modify them. */
   older: Lease | null = null;
   newer: Lease | null = null;
@@ -77,13 +77,18 @@ export class Lease implements FileRange {
       offset >= 0 && lengthBytes >= 0 && offset + lengthBytes <= this.lengthBytes,
       'read past the end of a lease',
     );
-    let done = 0;
-    while (done < lengthBytes) {
+    let copiedBytes = 0;
+    while (copiedBytes < lengthBytes) {
       if (this.#revoked) throw new DiskError('EREVOKED', this.path, 'read lease on');
-      const position = this.position + offset + done;
-      const read = this.file.readLeased(position, target, targetStart + done, lengthBytes - done);
+      const position = this.position + offset + copiedBytes;
+      const read = this.file.readLeased(
+        position,
+        target,
+        targetStart + copiedBytes,
+        lengthBytes - copiedBytes,
+      );
       if (read === 0) throw new DiskError('ESHORT', this.path, 'read lease on');
-      done += read;
+      copiedBytes += read;
     }
   }
 

@@ -128,7 +128,7 @@ export interface ReceiveBudget {
    * Whether these connections are served first when several are ready (best effort). Set for controller
    * listeners.
    */
-  readonly first?: boolean;
+  readonly highPriority?: boolean;
   /**
    * Maximum number of frames (at least 1) to deliver before their responses are sent; unlimited by default.
    * Implementations that deliver frames for one connection at a time may ignore it.
@@ -194,7 +194,7 @@ export interface Network {
    * Marks a connection as latency-sensitive, so that large responses on it are sent as promptly as small
    * ones. Omitted by implementations that treat all responses alike.
    */
-  favour?(connection: ConnectionId): void;
+  prioritize?(connection: ConnectionId): void;
   /**
    * Returns a buffer obtained from `FrameTable.retain` for reuse. Neither the buffer nor any view of it may
    * be used afterward. Optional: buffers that are not recycled are garbage collected.
@@ -206,7 +206,7 @@ export interface Network {
    * Asynchronously resolves a host to the address that `onOpen` reports for its connections, or null if the
    * host is unknown.
    */
-  addressOf(host: string, done: (address: string | null) => void): void;
+  resolveHost(host: string, done: (address: string | null) => void): void;
   /**
    * Milliseconds since data was last received from or accepted by the peer; 0 if the connection is closed.
    */
@@ -215,7 +215,7 @@ export interface Network {
    * Closes the connection after sending queued data (`drain`) or immediately (`now`, which also aborts a
    * drain). `onClose('local')` follows asynchronously.
    */
-  close(connection: ConnectionId, how: 'drain' | 'now'): void;
+  close(connection: ConnectionId, mode: 'drain' | 'now'): void;
   /** Immediately closes all listeners and connections, then the network itself. */
   shutdown(done: () => void): void;
 }

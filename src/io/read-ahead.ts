@@ -24,7 +24,7 @@ export function isAsyncRange(range: FileRange): range is AsyncRange {
  * connection occupies at most one thread and waits for at most one read from each other connection.
  */
 export class ReadAhead {
-  readonly #loaded: () => void;
+  readonly #onLoaded: () => void;
   #window: Buffer = Buffer.alloc(0);
   #start = 0;
   #end = 0;
@@ -32,8 +32,8 @@ export class ReadAhead {
   #error: DiskError | null = null;
 
   /** @param onLoaded called when a `load` completes or fails */
-  constructor(loaded: () => void) {
-    this.#loaded = loaded;
+  constructor(onLoaded: () => void) {
+    this.#onLoaded = onLoaded;
   }
 
   /** Whether all loaded bytes have been taken and no read is in flight. */
@@ -84,7 +84,7 @@ export class ReadAhead {
     const next = reads.next();
     if (next.done === true) {
       this.#state = 'idle';
-      this.#loaded();
+      this.#onLoaded();
       return;
     }
     const { range, offset, lengthBytes } = next.value;
@@ -93,7 +93,7 @@ export class ReadAhead {
       this.#end += lengthBytes;
       this.#error = error;
       if (error === null) this.#readNext(reads);
-      else this.#loaded();
+      else this.#onLoaded();
     });
   }
 }

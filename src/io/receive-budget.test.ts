@@ -26,21 +26,21 @@ class Reader implements BudgetUser {
       this.heldBytes = 0;
       this.frames++;
     }
-    this.#gate.hold(this, this.heldBytes);
+    this.#gate.setHeldBytes(this, this.heldBytes);
     this.reading = this.wantsBytes && this.#gate.mayRead(this);
   }
 
   mute(muted: boolean): void {
     this.wantsBytes = !muted;
-    if (muted) this.#gate.leave(this);
+    if (muted) this.#gate.withdraw(this);
     this.reading = this.wantsBytes && this.#gate.mayRead(this);
   }
 
-  stalled(): void {
+  onStalled(): void {
     this.isStalled = true;
     this.wantsBytes = false;
-    this.#gate.hold(this, 0);
-    this.#gate.leave(this);
+    this.#gate.setHeldBytes(this, 0);
+    this.#gate.withdraw(this);
   }
 
   resumeReading(): void {
@@ -49,26 +49,32 @@ class Reader implements BudgetUser {
 }
 
 test('memory stays bounded and some connection can always proceed, for any order of reads and mutes', () => {
-  const step = fc.record({ who: fc.nat(5), kind: fc.constantFrom('read', 'read', 'read', 'mute', 'unmute') });
+  const step = fc.record({
+    index: fc.nat(5),
+    kind: fc.constantFrom('read', 'read', 'read', 'mute', 'unmute'),
+  });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       const budget = { maxBytes: 150, usedBytes: 0 };
       const gate = new BudgetGate(budget, new ManualClock());
       const readers = Array.from({ length: 6 }, () => new Reader(gate));
-      for (const { who, kind } of steps) {
-        const reader = readers[who] as Reader;
+      for (const { index, kind } of steps) {
+        const reader = readers[index] as Reader;
         if (kind !== 'read') reader.mute(kind === 'mute');
         else if (reader.reading) reader.read();
         assert.equal(
           budget.usedBytes,
-          readers.reduce((sum, one) => sum + one.heldBytes, 0),
+          readers.reduce((sum, other) => sum + other.heldBytes, 0),
         );
         assert.ok(budget.usedBytes <= budget.maxBytes + readers.length * FRAME_BYTES);
-        const wanting = readers.filter((one) => one.wantsBytes);
-        assert.ok(wanting.length === 0 || wanting.some((one) => one.reading), 'all connections are blocked');
+        const active = readers.filter((other) => other.wantsBytes);
+        assert.ok(
+          active.length === 0 || active.some((other) => other.reading),
+          'all connections are blocked',
+        );
       }
       for (const reader of readers) reader.mute(false);
-      for (let round = 0; round < 200; round++) for (const one of readers) if (one.reading) one.read();
+      for (let round = 0; round < 200; round++) for (const other of readers) if (other.reading) other.read();
       for (const reader of readers) assert.ok(reader.frames > 0, 'every connection completes a frame');
     }),
   );
@@ -77,15 +83,15 @@ test('memory stays bounded and some connection can always proceed, for any order
 test('a stalled connection that holds memory is closed only while others are waiting for it', () => {
   const clock = new ManualClock();
   const gate = new BudgetGate({ maxBytes: 15, usedBytes: 0, stallMs: 1000 }, clock);
-  const [stalled, favoured, waiting] = [new Reader(gate), new Reader(gate), new Reader(gate)];
+  const [stalled, exempt, waiting] = [new Reader(gate), new Reader(gate), new Reader(gate)];
   stalled.read();
   stalled.progressMs = clock.monotonicMs();
   clock.advance(5000);
   assert.equal(stalled.isStalled, false, 'no connection is waiting');
   stalled.progressMs = clock.monotonicMs();
-  favoured.read();
+  exempt.read();
   waiting.read();
-  assert.deepEqual([favoured.reading, waiting.reading], [true, false]);
+  assert.deepEqual([exempt.reading, waiting.reading], [true, false]);
   clock.advance(900);
   assert.equal(stalled.isStalled, false, 'the stall timeout has not elapsed');
   clock.advance(400);

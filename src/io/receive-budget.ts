@@ -15,7 +15,7 @@ export interface BudgetUser {
   /**
    * Called when the partial frame has stalled while others are waiting for memory. The connection must close.
    */
-  stalled(): void;
+  onStalled(): void;
 }
 
 /**
@@ -28,7 +28,7 @@ export class BudgetGate {
   readonly #clock: Clock;
   readonly #heldBytes = new Map<BudgetUser, number>();
   readonly #waiting = new Set<BudgetUser>();
-  #favoured: BudgetUser | null = null;
+  #exempt: BudgetUser | null = null;
   #timer: TimerHandle | null = null;
 
   constructor(budget: ReceiveBudget, clock: Clock) {
@@ -37,25 +37,25 @@ export class BudgetGate {
   }
 
   /** Records how many bytes a connection currently holds. */
-  hold(user: BudgetUser, heldBytes: number): void {
-    const before = this.#heldBytes.get(user) ?? 0;
-    if (before === heldBytes) return;
-    this.#budget.usedBytes += heldBytes - before;
+  setHeldBytes(user: BudgetUser, heldBytes: number): void {
+    const previousBytes = this.#heldBytes.get(user) ?? 0;
+    if (previousBytes === heldBytes) return;
+    this.#budget.usedBytes += heldBytes - previousBytes;
     if (heldBytes > 0) this.#heldBytes.set(user, heldBytes);
     else this.#heldBytes.delete(user);
-    if (heldBytes === 0 && this.#favoured === user) this.#favoured = null;
-    if (heldBytes < before) this.#wake();
+    if (heldBytes === 0 && this.#exempt === user) this.#exempt = null;
+    if (heldBytes < previousBytes) this.#wake();
   }
 
   /** Whether a connection that needs more memory may keep reading. If not, it is queued and resumed later. */
   mayRead(user: BudgetUser): boolean {
-    if (this.#budget.usedBytes <= this.#budget.maxBytes || this.#favoured === user) return true;
-    if (this.#favoured === null || !this.#favoured.wantsBytes) {
-      this.#favoured = user;
+    if (this.#budget.usedBytes <= this.#budget.maxBytes || this.#exempt === user) return true;
+    if (this.#exempt === null || !this.#exempt.wantsBytes) {
+      this.#exempt = user;
       return true;
     }
     this.#waiting.add(user);
-    this.#watch();
+    this.#scheduleStallCheck();
     return false;
   }
 
@@ -63,9 +63,9 @@ export class BudgetGate {
    * Stops waiting for memory and gives up any exemption. Called when a connection runs out of credits or
    * closes.
    */
-  leave(user: BudgetUser): void {
+  withdraw(user: BudgetUser): void {
     this.#waiting.delete(user);
-    if (this.#favoured === user) this.#favoured = null;
+    if (this.#exempt === user) this.#exempt = null;
     this.#wake();
   }
 
@@ -78,27 +78,27 @@ export class BudgetGate {
 
   #wake(): void {
     for (const user of this.#waiting) {
-      const room = this.#budget.usedBytes <= this.#budget.maxBytes;
-      if (!room && this.#favoured !== null && this.#favoured.wantsBytes) return;
+      const hasCapacity = this.#budget.usedBytes <= this.#budget.maxBytes;
+      if (!hasCapacity && this.#exempt !== null && this.#exempt.wantsBytes) return;
       this.#waiting.delete(user);
-      if (!room) this.#favoured = user;
+      if (!hasCapacity) this.#exempt = user;
       user.resumeReading();
     }
   }
 
   /** Periodically checks for stalled connections while others are waiting. */
-  #watch(): void {
+  #scheduleStallCheck(): void {
     if (this.#timer !== null || this.#waiting.size === 0) return;
     const { stallMs = DEFAULT_STALL_MS } = this.#budget;
     this.#timer = this.#clock.schedule(this.#clock.monotonicMs() + stallMs / 4, () => {
       this.#timer = null;
-      const oldestMs = this.#clock.monotonicMs() - stallMs;
+      const cutoffMs = this.#clock.monotonicMs() - stallMs;
       for (const user of this.#heldBytes.keys()) {
         const { progressMs } = user;
-        if (this.#waiting.has(user) || progressMs === null || progressMs > oldestMs) continue;
-        if (this.#waiting.size > 0) user.stalled();
+        if (this.#waiting.has(user) || progressMs === null || progressMs > cutoffMs) continue;
+        if (this.#waiting.size > 0) user.onStalled();
       }
-      this.#watch();
+      this.#scheduleStallCheck();
     });
   }
 }

@@ -13,15 +13,15 @@ export interface ReceiveSource {
   /** Calls `ReceiveSide.deliver` in a later event loop iteration. */
   deliverSoon(): void;
   /** Closes the connection immediately. */
-  cut(reason: CloseReason, detail: string): void;
+  abort(reason: CloseReason, detail: string): void;
 }
 
 /** State shared by the connections of one network. */
-export interface ReceiveShared {
+export interface SharedReceiveState {
   readonly batch: FrameBatch;
   readonly clock: Clock;
   /** Defaults to allocating a new buffer for each frame. */
-  readonly memory?: FrameAllocator;
+  readonly allocator?: FrameAllocator;
 }
 
 /**
@@ -32,11 +32,11 @@ export interface ReceiveShared {
 export class ReceiveSide implements BudgetUser {
   readonly #handler: NetworkHandler;
   readonly #source: ReceiveSource;
-  readonly #shared: ReceiveShared;
+  readonly #shared: SharedReceiveState;
   #gate: BudgetGate;
   readonly #receiver: FrameReceiver;
   #delivering = false;
-  #deliveryAsked = false;
+  #isDeliveryScheduled = false;
   #peerEnded = false;
   #closed = false;
   #reading = false;
@@ -47,13 +47,13 @@ export class ReceiveSide implements BudgetUser {
     connection: ConnectionId,
     limits: ConnectionLimits,
     handler: NetworkHandler,
-    inner: { source: ReceiveSource; shared: ReceiveShared; gate: BudgetGate },
+    context: { source: ReceiveSource; shared: SharedReceiveState; gate: BudgetGate },
   ) {
     this.#handler = handler;
-    this.#source = inner.source;
-    this.#shared = inner.shared;
-    this.#gate = inner.gate;
-    this.#receiver = new FrameReceiver(connection, limits.maxFrameBytes, inner.shared.memory);
+    this.#source = context.source;
+    this.#shared = context.shared;
+    this.#gate = context.gate;
+    this.#receiver = new FrameReceiver(connection, limits.maxFrameBytes, context.shared.allocator);
   }
 
   get wantsBytes(): boolean {
@@ -64,7 +64,7 @@ export class ReceiveSide implements BudgetUser {
    * Takes ownership of a received chunk and delivers any complete frames. Must be called from the event loop,
    * not from within another network call.
    */
-  arrived(chunk: Buffer): void {
+  onData(chunk: Buffer): void {
     if (this.#closed) return;
     this.#progressMs = this.#shared.clock.monotonicMs();
     this.#receiver.push(chunk);
@@ -75,18 +75,18 @@ export class ReceiveSide implements BudgetUser {
    * Like `onData`, but the caller reuses `buffer` after this returns. Optimized for short lengths, since a
    * TLS record is only as large as the peer's write.
    */
-  lent(memory: Buffer, lengthBytes: number): void {
-    if (!this.#closed && !this.#delivering && this.#receiver.append(memory, lengthBytes)) {
+  onBorrowedData(buffer: Buffer, lengthBytes: number): void {
+    if (!this.#closed && !this.#delivering && this.#receiver.append(buffer, lengthBytes)) {
       this.#progressMs = this.#shared.clock.monotonicMs();
       if (this.#receiver.needsMemory) this.#update();
       return;
     }
-    this.arrived(memory.subarray(0, lengthBytes));
+    this.onData(buffer.subarray(0, lengthBytes));
     if (this.#receiver.hasBacklog) this.#receiver.releaseChunk();
   }
 
   /** Called at end of stream. The connection closes once all received frames have been delivered. */
-  ended(): void {
+  onEnd(): void {
     this.#peerEnded = true;
     this.#update();
   }
@@ -95,8 +95,8 @@ export class ReceiveSide implements BudgetUser {
   setCredits(credits: number): void {
     this.#receiver.credits = credits;
     if (this.#delivering || this.#closed) return;
-    if (credits > 0 && this.#receiver.hasBacklog && !this.#deliveryAsked) {
-      this.#deliveryAsked = true;
+    if (credits > 0 && this.#receiver.hasBacklog && !this.#isDeliveryScheduled) {
+      this.#isDeliveryScheduled = true;
       this.#source.deliverSoon();
     }
     this.#update();
@@ -107,8 +107,8 @@ export class ReceiveSide implements BudgetUser {
     if (this.#closed) return;
     this.#receiver.maxFrameBytes = limits.maxFrameBytes;
     if (gate !== this.#gate) {
-      this.#gate.hold(this, 0);
-      this.#gate.leave(this);
+      this.#gate.setHeldBytes(this, 0);
+      this.#gate.withdraw(this);
       this.#gate = gate;
     }
     if (!this.#delivering) this.#update();
@@ -116,13 +116,13 @@ export class ReceiveSide implements BudgetUser {
 
   /** Delivers complete frames while credits remain. Must be called from the event loop. */
   deliver(): void {
-    this.#deliveryAsked = false;
+    this.#isDeliveryScheduled = false;
     if (this.#closed) return;
     assert(!this.#delivering, 'onFrames must not be reentered');
     const { batch } = this.#shared;
     this.#delivering = true;
     while (!this.#closed && this.#receiver.credits > 0 && this.#receiver.hasBacklog) {
-      this.#receiver.take(batch);
+      this.#receiver.drainTo(batch);
       if (batch.count > 0) this.#handler.onFrames(batch);
       batch.clear();
     }
@@ -135,8 +135,8 @@ export class ReceiveSide implements BudgetUser {
     if (this.#closed) return;
     this.#closed = true;
     this.#receiver.clear();
-    this.#gate.hold(this, 0);
-    this.#gate.leave(this);
+    this.#gate.setHeldBytes(this, 0);
+    this.#gate.withdraw(this);
   }
 
   resumeReading(): void {
@@ -147,8 +147,8 @@ export class ReceiveSide implements BudgetUser {
     return this.#reading && this.#receiver.incomplete ? this.#progressMs : null;
   }
 
-  stalled(): void {
-    this.#source.cut(
+  onStalled(): void {
+    this.#source.abort(
       'frame-timeout',
       'a partial frame stalled while other connections were waiting for its memory',
     );
@@ -157,28 +157,28 @@ export class ReceiveSide implements BudgetUser {
   #update(): void {
     if (this.#closed) return;
     const receiver = this.#receiver;
-    this.#gate.hold(this, receiver.heldBytes);
-    if (receiver.badSize !== null) {
-      this.#source.cut(
+    this.#gate.setHeldBytes(this, receiver.heldBytes);
+    if (receiver.invalidSize !== null) {
+      this.#source.abort(
         'frame-size',
-        `frame size ${receiver.badSize} is outside the allowed range of 0 to ` +
+        `frame size ${receiver.invalidSize} is outside the allowed range of 0 to ` +
           `${receiver.maxFrameBytes} bytes`,
       );
       return;
     }
     if (this.#peerEnded && !receiver.hasBacklog) {
-      this.#source.cut(
+      this.#source.abort(
         'peer',
         receiver.incomplete ? 'closed by the peer in the middle of a frame' : 'closed by the peer',
       );
       return;
     }
-    if (receiver.credits === 0) this.#gate.leave(this);
-    const wanted = receiver.credits > 0 && !receiver.hasBacklog;
-    const reading = wanted && (!receiver.needsMemory || this.#gate.mayRead(this));
+    if (receiver.credits === 0) this.#gate.withdraw(this);
+    const canConsume = receiver.credits > 0 && !receiver.hasBacklog;
+    const reading = canConsume && (!receiver.needsMemory || this.#gate.mayRead(this));
     if (reading && receiver.needsMemory) {
       receiver.grow();
-      this.#gate.hold(this, receiver.heldBytes);
+      this.#gate.setHeldBytes(this, receiver.heldBytes);
     }
     if (reading && !this.#reading) this.#progressMs = this.#shared.clock.monotonicMs();
     this.#reading = reading;

@@ -14,9 +14,9 @@ export interface ResourceRequest {
   /** Only used for `https:`. Null trusts Node's default CAs. */
   readonly tls: TlsClient | null;
   readonly connectTimeoutMs: number;
-  readonly answerTimeoutMs: number;
+  readonly readTimeoutMs: number;
   /** Initial backoff before retrying a transient failure; doubles with each attempt. */
-  readonly retryMs: number;
+  readonly retryBackoffMs: number;
   /** No retry starts later than this after the first attempt. */
   readonly maxRetryMs: number;
 }

@@ -7,16 +7,16 @@ import { isAsyncRange, ReadAhead, type RangeSlice } from './read-ahead.ts';
  * taken or the queue is closed.
  */
 export class SendQueue {
-  readonly #revoked: (range: FileRange) => void;
-  readonly #loaded: (() => void) | null;
+  readonly #onRevoked: (range: FileRange) => void;
+  readonly #onLoaded: (() => void) | null;
   /** Whether a worker thread is loading the next bytes from disk, or has just finished. */
-  #load: 'none' | 'loading' | 'loaded' = 'none';
+  #loadState: 'none' | 'loading' | 'loaded' = 'none';
   /** Created on demand for ranges that must be read asynchronously. */
   #readAhead: ReadAhead | null = null;
   #parts: SendPart[] = [];
   #head = 0;
   /** Bytes already taken from the first part. */
-  #taken = 0;
+  #takenBytes = 0;
   #unsentBytes = 0;
   #closed = false;
 
@@ -24,9 +24,9 @@ export class SendQueue {
    * @param onRevoked called when a queued range is revoked
    * @param onLoaded called when `take` can continue after a background read; if null, `take` blocks instead
    */
-  constructor(revoked: (range: FileRange) => void, loaded: (() => void) | null = null) {
-    this.#loaded = loaded;
-    this.#revoked = revoked;
+  constructor(onRevoked: (range: FileRange) => void, onLoaded: (() => void) | null = null) {
+    this.#onLoaded = onLoaded;
+    this.#onRevoked = onRevoked;
   }
 
   get unsentBytes(): number {
@@ -47,7 +47,7 @@ export class SendQueue {
       if (partBytes === 0) continue;
       this.#unsentBytes += partBytes;
       this.#parts.push(part);
-      if (!isBytes(part)) part.onRevoked(() => this.#revoked(part));
+      if (!isBytes(part)) part.onRevoked(() => this.#onRevoked(part));
     }
   }
 
@@ -58,27 +58,27 @@ export class SendQueue {
    */
   take(maxBytes: number, scratch: (lengthBytes: number) => Buffer): Buffer | null {
     const part = this.#parts[this.#head];
-    if (part === undefined || this.#load === 'loading') return null;
+    if (part === undefined || this.#loadState === 'loading') return null;
     const partBytes = isBytes(part) ? part.length : part.lengthBytes;
-    let count = Math.min(maxBytes, partBytes - this.#taken);
+    let count = Math.min(maxBytes, partBytes - this.#takenBytes);
     let bytes: Buffer;
     if (isBytes(part)) {
-      bytes = part.subarray(this.#taken, this.#taken + count);
-    } else if (this.#loaded !== null && isAsyncRange(part)) {
-      const readAhead = (this.#readAhead ??= new ReadAhead(this.#loaded));
+      bytes = part.subarray(this.#takenBytes, this.#takenBytes + count);
+    } else if (this.#onLoaded !== null && isAsyncRange(part)) {
+      const readAhead = (this.#readAhead ??= new ReadAhead(this.#onLoaded));
       if (readAhead.isEmpty) readAhead.load(this.#asyncSlices());
-      const loaded = readAhead.take(count);
-      if (loaded === null) return null;
-      count = loaded.length;
+      const prefetched = readAhead.take(count);
+      if (prefetched === null) return null;
+      count = prefetched.length;
       bytes = scratch(count).subarray(0, count);
-      loaded.copy(bytes);
+      prefetched.copy(bytes);
     } else {
       bytes = scratch(count).subarray(0, count);
       if (!this.#read(part, bytes)) return null;
     }
-    this.#taken += count;
+    this.#takenBytes += count;
     this.#unsentBytes -= count;
-    if (this.#taken === partBytes) this.#dropHead(part);
+    if (this.#takenBytes === partBytes) this.#dropHead(part);
     return bytes;
   }
 
@@ -87,7 +87,7 @@ export class SendQueue {
     for (let i = this.#head; i < this.#parts.length; i++) {
       const range = this.#parts[i] as SendPart;
       if (isBytes(range) || !isAsyncRange(range)) continue;
-      const offset = i === this.#head ? this.#taken : 0;
+      const offset = i === this.#head ? this.#takenBytes : 0;
       yield { range, offset, lengthBytes: range.lengthBytes - offset };
     }
   }
@@ -95,13 +95,13 @@ export class SendQueue {
   /** Returns false on a page cache miss; `#onLoaded` is called later. */
   #read(range: FileRange, target: Buffer): boolean {
     // Block on a second consecutive miss, so that memory pressure cannot stall the connection forever.
-    if (this.#loaded === null || this.#load === 'loaded' || range.readWithoutWaiting === undefined) {
-      this.#load = 'none';
-      range.read(target, 0, this.#taken, target.length);
+    if (this.#onLoaded === null || this.#loadState === 'loaded' || range.readNonBlocking === undefined) {
+      this.#loadState = 'none';
+      range.read(target, 0, this.#takenBytes, target.length);
       return true;
     }
     try {
-      range.readWithoutWaiting(target, 0, this.#taken, target.length);
+      range.readNonBlocking(target, 0, this.#takenBytes, target.length);
       return true;
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
@@ -113,11 +113,11 @@ export class SendQueue {
   #startLoading(miss: ColdRead): boolean {
     let isInline = true;
     let isDone = false;
-    this.#load = 'loading';
+    this.#loadState = 'loading';
     miss.warm(() => {
       isDone = true;
-      this.#load = 'loaded';
-      if (!isInline && !this.#closed) this.#loaded?.();
+      this.#loadState = 'loaded';
+      if (!isInline && !this.#closed) this.#onLoaded?.();
     });
     isInline = false;
     return isDone;
@@ -131,13 +131,13 @@ export class SendQueue {
     const parts = this.#parts.slice(this.#head);
     this.#parts = [];
     this.#head = 0;
-    this.#taken = 0;
+    this.#takenBytes = 0;
     this.#unsentBytes = 0;
     releaseParts(parts);
   }
 
   #dropHead(part: SendPart): void {
-    this.#taken = 0;
+    this.#takenBytes = 0;
     this.#head++;
     if (this.#head === this.#parts.length) {
       this.#readAhead = null;

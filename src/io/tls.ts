@@ -42,7 +42,7 @@ export interface TlsServerSettings extends TlsSettings {
   /** `ssl.client.auth`: whether clients must present a certificate. */
   readonly clientAuth: 'none' | 'requested' | 'required';
   /** Whether a replacement certificate may change the subject or drop subject alternative names. */
-  readonly mayChange: { readonly subject: boolean; readonly names: boolean };
+  readonly allowedChanges: { readonly subject: boolean; readonly names: boolean };
 }
 
 export interface TlsClientSettings extends TlsSettings {
@@ -58,10 +58,10 @@ export type TlsReport = (level: 'info' | 'warn', message: string, details: Event
  * @param isInterNode whether nodes use these stores on both ends, so that the old and new ones must trust
  * each other
  */
-export type TlsValidator<Settings> = (next: Settings, isBetweenNodes: boolean) => string | null;
+export type TlsValidator<Settings> = (next: Settings, isInterNode: boolean) => string | null;
 
 /** Supplies the settings of a TLS server or client. */
-export interface TlsSide<Settings extends TlsSettings> {
+export interface TlsEndpoint<Settings extends TlsSettings> {
   /** Returns the current settings, as the same object until they change. */
   settings(): Settings;
   readonly report: TlsReport;
@@ -72,11 +72,11 @@ export interface TlsSide<Settings extends TlsSettings> {
 }
 
 /** TLS configuration of a listener. */
-export interface TlsServer extends TlsSide<TlsServerSettings> {
+export interface TlsServer extends TlsEndpoint<TlsServerSettings> {
   readonly side: 'server';
 }
 
 /** TLS configuration of outgoing connections. */
-export interface TlsClient extends TlsSide<TlsClientSettings> {
+export interface TlsClient extends TlsEndpoint<TlsClientSettings> {
   readonly side: 'client';
 }

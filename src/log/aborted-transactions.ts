@@ -1,28 +1,31 @@
 import { assert } from '../base/assert.ts';
 import { ColdRead, DiskError, type FileRange } from '../io/disk.ts';
 import type { LogCore } from './log-core.ts';
-import { isOffsetEntryRight } from './offset-lookup.ts';
+import { verifyOffsetIndexEntry } from './offset-lookup.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentList } from './segment-list.ts';
 import type { AbortedTransaction } from './transaction-index.ts';
 
-interface Reading {
+interface FetchedRange {
   readonly fetchOffset: number;
   readonly range: FileRange;
   readonly upperBoundOffset: number;
-  readonly withoutWaiting: boolean;
+  readonly nonBlocking: boolean;
 }
 
 /** Implements `PartitionLog.abortedTransactions`. */
-export function findAborted(core: LogCore, reading: Reading): AbortedTransaction[] | ColdRead | null {
-  const { fetchOffset, range, upperBoundOffset, withoutWaiting } = reading;
-  const look = () => abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset);
+export function findAbortedTransactions(
+  core: LogCore,
+  fetched: FetchedRange,
+): AbortedTransaction[] | ColdRead | null {
+  const { fetchOffset, range, upperBoundOffset, nonBlocking } = fetched;
+  const lookUp = () => abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset);
   try {
-    return withoutWaiting ? core.resources.environment.disk.withoutWaiting(look) : look();
+    return nonBlocking ? core.resources.environment.disk.nonBlocking(lookUp) : lookUp();
   } catch (error) {
     if (error instanceof ColdRead) return error;
     if (!(error instanceof DiskError)) throw error;
-    core.readFailed(fetchOffset, error);
+    core.onReadFailed(fetchOffset, error);
     return null;
   }
 }
@@ -42,7 +45,7 @@ function abortedTransactionsIn(
   const { segments } = core;
   const found: AbortedTransaction[] = [];
   let first = Math.max(segments.floor(fetchOffset), 0);
-  if (!hasAborted(segments, first)) return found;
+  if (!hasAbortedTransactions(segments, first)) return found;
   while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
@@ -52,7 +55,7 @@ function abortedTransactionsIn(
   return found;
 }
 
-function hasAborted(segments: SegmentList, first: number): boolean {
+function hasAbortedTransactions(segments: SegmentList, first: number): boolean {
   for (let i = first; i < segments.count; i++) {
     if ((segments.at(i) as Segment).txnIndex.count > 0) return true;
   }
@@ -69,8 +72,8 @@ function endOffsetOf(core: LogCore, i: number, range: FileRange): number {
   const endPosition = range.position + range.lengthBytes;
   const entry = segment.offsetIndex.firstFromPosition(endPosition);
   if (entry >= 0) {
-    if (isOffsetEntryRight(segment, core.scanner, entry)) return segment.offsetIndex.offsetAt(entry);
-    core.indexSuspect(segment);
+    if (verifyOffsetIndexEntry(segment, core.scanner, entry)) return segment.offsetIndex.offsetAt(entry);
+    core.scheduleIndexRebuild(segment);
   }
   return core.segments.at(i + 1)?.baseOffset ?? Number.POSITIVE_INFINITY;
 }

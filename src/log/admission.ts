@@ -11,14 +11,14 @@ import {
   MIN_LEGACY_LENGTH,
 } from '../records/batch.ts';
 import { highHalf, lowHalf } from '../records/int64.ts';
-import { isLegacyCrcValid, legacyEntryAt } from '../records/legacy.ts';
-import type { LaneEntry } from './lane-entry.ts';
+import { isLegacyCrcValid, readLegacyEntry } from '../records/legacy.ts';
+import type { PendingAppend } from './lane-entry.ts';
 
 /** Size of a magic 0 message with no key or value. */
 const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
 
 /** The reason why replicated batches were rejected. */
-export interface ReplicationProblem {
+export interface ValidationFailure {
   readonly code: ErrorCode;
   readonly message: string;
 }
@@ -29,26 +29,26 @@ export interface ReplicationProblem {
  * them.
  * @returns null if the batches can be appended at `logEndOffset`
  */
-export function checkReplicated(
-  entry: LaneEntry,
+export function validateReplicatedBatches(
+  entry: PendingAppend,
   view: BatchView,
   logEndOffset: number,
   compute: Compute,
-): ReplicationProblem | null {
+): ValidationFailure | null {
   const { buffer } = entry;
-  let at = entry.start;
-  let expected = logEndOffset;
+  let position = entry.start;
+  let nextOffset = logEndOffset;
   for (
-    let sizeBytes = wholeBatchAt(buffer, at, entry.end);
+    let sizeBytes = completeBatchSize(buffer, position, entry.end);
     sizeBytes > 0;
-    sizeBytes = wholeBatchAt(buffer, at, entry.end)
+    sizeBytes = completeBatchSize(buffer, position, entry.end)
   ) {
-    view.at(buffer, at);
-    const problem = checkFormat(view, compute);
-    if (problem !== null) return problem;
-    const legacy = view.magic === CURRENT_MAGIC ? null : legacyEntryAt(buffer, at);
+    view.at(buffer, position);
+    const failure = checkFormat(view, compute);
+    if (failure !== null) return failure;
+    const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, position);
     if (legacy === null && isFromLaterEpoch(view, entry.request.leaderEpoch)) {
-      if (at > entry.start) break;
+      if (position > entry.start) break;
       return {
         code: ErrorCode.INVALID_RECORD,
         message: `The batch at offset ${view.baseOffset} has leader epoch ${view.partitionLeaderEpoch}, but was fetched in epoch ${entry.request.leaderEpoch}`,
@@ -57,26 +57,26 @@ export function checkReplicated(
     // A legacy entry only records its last offset.
     const baseOffset = legacy?.lastOffset ?? view.baseOffset;
     const lastOffset = legacy?.lastOffset ?? view.lastOffset;
-    if (baseOffset < expected || lastOffset < baseOffset) {
+    if (baseOffset < nextOffset || lastOffset < baseOffset) {
       return {
         code: ErrorCode.OFFSET_OUT_OF_RANGE,
         message:
           `Replicated batch has offsets ${baseOffset}..${lastOffset}, but the next expected offset is ` +
-          `${expected}`,
+          `${nextOffset}`,
       };
     }
-    if (at === entry.start) entry.baseOffset = baseOffset;
+    if (position === entry.start) entry.baseOffset = baseOffset;
     entry.maxTimestampMs = Math.max(entry.maxTimestampMs, legacy?.maxTimestampMs ?? view.maxTimestamp);
-    expected = lastOffset + 1;
-    at += sizeBytes;
+    nextOffset = lastOffset + 1;
+    position += sizeBytes;
   }
-  entry.end = at;
-  entry.endOffset = expected;
+  entry.end = position;
+  entry.endOffset = nextOffset;
   return null;
 }
 
 /** Checks magic, size and CRC. Replicas copy old message formats unchanged. */
-function checkFormat(view: BatchView, compute: Compute): ReplicationProblem | null {
+function checkFormat(view: BatchView, compute: Compute): ValidationFailure | null {
   const { buffer, start, magic, sizeBytes } = view;
   const isLegacy = magic === 0 || magic === 1;
   if ((!isLegacy && magic !== CURRENT_MAGIC) || sizeBytes < (isLegacy ? MIN_ENTRY_BYTES : BATCH_HEADER_BYTES))
@@ -100,7 +100,7 @@ function isFromLaterEpoch(view: BatchView, fetchEpoch: number): boolean {
 }
 
 /** Returns the size of the batch at `start`, or 0 if it is incomplete. */
-function wholeBatchAt(buffer: Buffer, start: number, end: number): number {
+function completeBatchSize(buffer: Buffer, start: number, end: number): number {
   if (end - start < MIN_ENTRY_BYTES) return 0;
   const sizeBytes = buffer.readInt32BE(start + BatchField.batchLength) + BATCH_OVERHEAD_BYTES;
   return sizeBytes > 0 && sizeBytes <= end - start ? sizeBytes : 0;

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.ts';
 
-export interface GatedLane {
+export interface GatedPipeline {
   /** Called when the pipeline may write its reserved appends. */
-  release(): void;
+  onUncorked(): void;
 }
 
 /**
@@ -11,7 +11,7 @@ export interface GatedLane {
  */
 export class AppendGate {
   #depth = 0;
-  #lanes: GatedLane[] = [];
+  #pipelines: GatedPipeline[] = [];
 
   get isCorked(): boolean {
     return this.#depth > 0;
@@ -26,13 +26,13 @@ export class AppendGate {
   uncork(): void {
     assert(this.#depth > 0, 'uncork requires a matching cork');
     if (--this.#depth > 0) return;
-    const lanes = this.#lanes;
-    this.#lanes = [];
-    for (const lane of lanes) lane.release();
+    const pipelines = this.#pipelines;
+    this.#pipelines = [];
+    for (const pipeline of pipelines) pipeline.onUncorked();
   }
 
   /** Registers a pipeline to be notified once, on uncork. The caller must not enqueue it twice. */
-  hold(lane: GatedLane): void {
-    this.#lanes.push(lane);
+  enqueue(pipeline: GatedPipeline): void {
+    this.#pipelines.push(pipeline);
   }
 }

@@ -3,24 +3,24 @@ import { suite, test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import type { AppendOutcome } from './append-request.ts';
+import type { AppendResult } from './append-request.ts';
 import { LogHarness, readAll, TOPIC_ID, valuesOf } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SLOW = { latency: { ...SSD_LATENCY, inlineAppends: 0 } };
 
-function send(harness: LogHarness, log: PartitionLog, batch: Buffer): { outcome: AppendOutcome | null } {
-  const told: { outcome: AppendOutcome | null } = { outcome: null };
+function send(harness: LogHarness, log: PartitionLog, batch: Buffer): { outcome: AppendResult | null } {
+  const sent: { outcome: AppendResult | null } = { outcome: null };
   log.append(harness.request(batch), (outcome) => {
-    assert.equal(told.outcome, null, 'the callback must run only once');
-    told.outcome = outcome;
+    assert.equal(sent.outcome, null, 'the callback must run only once');
+    sent.outcome = outcome;
   });
-  return told;
+  return sent;
 }
 
-function isTold(told: { outcome: AppendOutcome | null }): boolean {
-  return told.outcome !== null;
+function isComplete(sent: { outcome: AppendResult | null }): boolean {
+  return sent.outcome !== null;
 }
 
 /** Returns a counter of the writes to the active segment's file. */
@@ -42,8 +42,8 @@ suite('append pipeline', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
     const batch = harness.batch(2);
-    const told = send(harness, log, batch);
-    assert.ok(!isTold(told));
+    const sent = send(harness, log, batch);
+    assert.ok(!isComplete(sent));
     assert.equal(log.logEndOffset, 0);
     assert.equal(log.read(0, { maxBytes: 100, upperBoundOffset: 10, minOneBatch: true }).range, null);
     assert.equal(
@@ -51,7 +51,7 @@ suite('append pipeline', () => {
       'OFFSET_OUT_OF_RANGE',
     );
     harness.whenIdle(log);
-    assert.equal(told.outcome?.endOffset, 2);
+    assert.equal(sent.outcome?.endOffset, 2);
     assert.equal(readAll(log).length, 2);
   });
 
@@ -75,16 +75,16 @@ suite('append pipeline', () => {
     const writes = countWrites(harness, log);
     harness.manager?.cork();
     harness.manager?.cork();
-    const told = Array.from({ length: 10 }, () => send(harness, log, harness.batch(1)));
+    const sent = Array.from({ length: 10 }, () => send(harness, log, harness.batch(1)));
     harness.manager?.uncork();
     assert.equal(writes(), 0);
     harness.manager?.uncork();
     assert.equal(writes(), 1);
-    for (let i = 0; i < 10; i++) told.push(send(harness, log, harness.batch(1)));
+    for (let i = 0; i < 10; i++) sent.push(send(harness, log, harness.batch(1)));
     harness.whenIdle(log);
     assert.equal(writes(), 2);
     assert.deepEqual(
-      told.map((one) => one.outcome?.baseOffset),
+      sent.map((append) => append.outcome?.baseOffset),
       Array.from({ length: 20 }, (_, i) => i + 1),
     );
   });
@@ -92,15 +92,15 @@ suite('append pipeline', () => {
   test('appends wait until partition.metadata is durable, and fail if there is no space for it', () => {
     const harness = new LogHarness({ disk: SLOW }).open();
     const log = harness.log();
-    const told = send(harness, log, harness.batch(1));
-    const named = (): boolean => harness.disk.exists(`${log.path}/partition.metadata`);
-    assert.ok(harness.clock.runUntilTrue(named));
+    const sent = send(harness, log, harness.batch(1));
+    const hasMetadataFile = (): boolean => harness.disk.exists(`${log.path}/partition.metadata`);
+    assert.ok(harness.clock.runUntilTrue(hasMetadataFile));
     assert.equal(log.segments[0]?.file.sizeBytes, 0);
-    assert.ok(harness.clock.runUntilTrue(() => isTold(told)));
-    const lift = harness.disk.faults.add({ operation: 'rename', code: 'ENOSPC' });
+    assert.ok(harness.clock.runUntilTrue(() => isComplete(sent)));
+    const clearFault = harness.disk.faults.add({ operation: 'rename', code: 'ENOSPC' });
     const other = harness.log('t', 1);
     assert.equal(harness.append(other, harness.batch(1)).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    lift();
+    clearFault();
     harness.produce(other, harness.batch(1));
     assert.ok(harness.disk.exists(`${other.path}/partition.metadata`));
   });
@@ -126,13 +126,13 @@ suite('append pipeline', () => {
   test('an append callback can start another append', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
-    let left = 2000;
-    const again = (outcome: AppendOutcome): void => {
+    let remaining = 2000;
+    const again = (outcome: AppendResult): void => {
       assert.equal(outcome.errorCode, ErrorCode.NONE);
-      if (--left > 0) log.append(harness.request(harness.batch(1)), again);
+      if (--remaining > 0) log.append(harness.request(harness.batch(1)), again);
     };
     log.append(harness.request(harness.batch(1)), again);
-    assert.equal(left, 0);
+    assert.equal(remaining, 0);
     assert.equal(log.logEndOffset, 2000);
   });
 
@@ -140,14 +140,14 @@ suite('append pipeline', () => {
     const harness = new LogHarness().open();
     const log = harness.log('slow');
     const other = harness.log('other');
-    const packed = harness.compressedBatch(3);
-    harness.compute.hold = true;
-    const first = send(harness, log, packed);
+    const compressed = harness.compressedBatch(3);
+    harness.compute.paused = true;
+    const first = send(harness, log, compressed);
     const second = send(harness, log, harness.batch(2));
-    const elsewhere = send(harness, other, harness.batch(1));
+    const otherAppend = send(harness, other, harness.batch(1));
     assert.deepEqual([first.outcome, second.outcome], [null, null]);
-    assert.equal(elsewhere.outcome?.errorCode, ErrorCode.NONE);
-    harness.compute.release();
+    assert.equal(otherAppend.outcome?.errorCode, ErrorCode.NONE);
+    harness.compute.runPending();
     assert.deepEqual([first.outcome?.baseOffset, second.outcome?.baseOffset], [0, 3]);
   });
 
@@ -157,11 +157,11 @@ suite('append pipeline', () => {
     const log = harness.log();
     harness.produce(log, harness.batch(2));
     const pathPrefix = log.segments[0]?.file.path ?? '';
-    const lift = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
-    const told = Array.from({ length: 5 }, () => send(harness, log, harness.batch(2)));
+    const clearFault = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
+    const sent = Array.from({ length: 5 }, () => send(harness, log, harness.batch(2)));
     harness.whenIdle(log);
-    lift();
-    for (const one of told) assert.equal(errorName(one.outcome?.errorCode ?? 0), 'KAFKA_STORAGE_ERROR');
+    clearFault();
+    for (const append of sent) assert.equal(errorName(append.outcome?.errorCode ?? 0), 'KAFKA_STORAGE_ERROR');
     assert.equal(log.logEndOffset, 2);
     log.checkInvariants();
     const batch = harness.batch(3);
@@ -275,8 +275,8 @@ suite('follower appends', () => {
     assert.deepEqual(readAll(replica), readAll(harness.log('leader')));
     for (let offset = 0; offset < 10; offset++)
       assert.equal(replica.epochOfOffset(offset), Math.floor(offset / 2));
-    const nothing = harness.produce(replica, bytes.subarray(0, 30), FETCHED);
-    assert.equal(nothing.endOffset, 10);
+    const partialOnly = harness.produce(replica, bytes.subarray(0, 30), FETCHED);
+    assert.equal(partialOnly.endOffset, 10);
   });
 
   test('a follower rejects batches that are below its log end offset or corrupt', () => {
@@ -286,9 +286,9 @@ suite('follower appends', () => {
     harness.produce(replica, bytes, FETCHED);
     assert.equal(errorName(harness.append(replica, bytes, FETCHED).errorCode), 'OFFSET_OUT_OF_RANGE');
     const fresh = harness.log('fresh');
-    const wrong = Buffer.from(bytes);
-    wrong[bytes.length - 1] = (wrong[bytes.length - 1] as number) ^ 1;
-    assert.equal(errorName(harness.append(fresh, wrong, FETCHED).errorCode), 'CORRUPT_MESSAGE');
+    const corrupt = Buffer.from(bytes);
+    corrupt[bytes.length - 1] = (corrupt[bytes.length - 1] as number) ^ 1;
+    assert.equal(errorName(harness.append(fresh, corrupt, FETCHED).errorCode), 'CORRUPT_MESSAGE');
     assert.equal(fresh.logEndOffset, 0);
   });
 
@@ -320,8 +320,8 @@ suite('follower appends', () => {
         }),
       /a bug/,
     );
-    const told = send(harness, log, harness.batch(2));
-    assert.equal(told.outcome?.baseOffset, 1);
+    const sent = send(harness, log, harness.batch(2));
+    assert.equal(sent.outcome?.baseOffset, 1);
     assert.equal(log.offline, false);
   });
 
@@ -335,12 +335,12 @@ suite('follower appends', () => {
     segment.add = () => {
       throw new Error('a bug');
     };
-    const told: { outcome: AppendOutcome | null } = { outcome: null };
+    const sent: { outcome: AppendResult | null } = { outcome: null };
     assert.throws(
-      () => log.append(harness.request(harness.batch(1)), (outcome) => (told.outcome = outcome)),
+      () => log.append(harness.request(harness.batch(1)), (outcome) => (sent.outcome = outcome)),
       /a bug/,
     );
-    assert.equal(told.outcome?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    assert.equal(sent.outcome?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     assert.equal(log.offline, true);
     assert.equal(log.logEndOffset, 1);
     const later = send(harness, log, harness.batch(1));

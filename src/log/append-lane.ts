@@ -2,13 +2,13 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { DiskError } from '../io/disk.ts';
 import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../records/batch.ts';
-import { markerOf } from '../records/transaction-marker.ts';
+import { readTransactionMarker } from '../records/transaction-marker.ts';
 import { type ProduceRules, ProduceValidator, type ValidationResources } from '../records/validate.ts';
-import { checkReplicated, stampAppendTime } from './admission.ts';
-import type { AppendGate, GatedLane } from './append-gate.ts';
+import { validateReplicatedBatches, stampAppendTime } from './admission.ts';
+import type { AppendGate, GatedPipeline } from './append-gate.ts';
 import type { AppendCallback, AppendRequest } from './append-request.ts';
-import { LaneEntry } from './lane-entry.ts';
-import type { ProducerState } from './producer-state.ts';
+import { PendingAppend } from './lane-entry.ts';
+import type { ProducerStateManager } from './producer-state.ts';
 import type { Segment } from './segment.ts';
 
 /**
@@ -39,7 +39,7 @@ const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
 const MAX_QUEUED_APPENDS = 65_536;
 
 /** The operations that the pipeline needs from its log. */
-export interface LaneHost {
+export interface AppendHost {
   readonly offline: boolean;
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -47,47 +47,47 @@ export interface LaneHost {
   /** The log's latest leader epoch, or -1 if it has none. */
   readonly latestEpoch: number;
   /** Returns the segment to write `entry` to, rolling a new one if necessary. @throws DiskError */
-  segmentFor(entry: LaneEntry): Segment;
+  segmentFor(entry: PendingAppend): Segment;
   /** Whether `entry` still fits into `segment` after another `pendingBytes` have been written. */
-  hasRoom(segment: Segment, pendingBytes: number, entry: LaneEntry): boolean;
+  hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
   /**
    * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
    * @param reserved false for replicated batches, which have no producer state reservation
    */
   publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void;
   /** Called after a group of appends has been published. */
-  published(): void;
+  onPublished(): void;
   /** Called when the in-memory state of the log may be inconsistent. */
-  broken(error: Error): void;
+  takeOffline(error: Error): void;
   /** Called after a failed write. The write has been rolled back unless the error code is `ECUT`. */
-  writeFailed(error: DiskError): void;
+  onWriteFailed(error: DiskError): void;
 }
 
-export class AppendLane implements GatedLane {
+export class AppendPipeline implements GatedPipeline {
   /** The log end offset after all reserved appends are published, which is the next offset to assign. */
   reservedEndOffset: number;
-  readonly #host: LaneHost;
+  readonly #host: AppendHost;
   readonly #validation: ValidationResources;
-  readonly #producers: ProducerState<LaneEntry>;
+  readonly #producers: ProducerStateManager<PendingAppend>;
   readonly #gate: AppendGate;
   /** Created lazily for the first client batch. */
   #validator: ProduceValidator | null = null;
   readonly #view = new BatchView();
-  #waiting: LaneEntry[] = [];
-  #admitting: LaneEntry | null = null;
-  #reserved: LaneEntry[] = [];
+  #waiting: PendingAppend[] = [];
+  #admitting: PendingAppend | null = null;
+  #reserved: PendingAppend[] = [];
   /** Total size of the rebuilt batches in `#reserved`. */
   #rebuiltBytes = 0;
-  #inFlight: LaneEntry[] = [];
+  #inFlight: PendingAppend[] = [];
   #running = false;
-  #held = false;
-  #holds = 0;
-  #whenIdle: (() => void)[] = [];
+  #isEnqueuedAtGate = false;
+  #pauseCount = 0;
+  #idleCallbacks: (() => void)[] = [];
 
   constructor(
-    host: LaneHost,
+    host: AppendHost,
     validation: ValidationResources,
-    producers: ProducerState<LaneEntry>,
+    producers: ProducerStateManager<PendingAppend>,
     gate: AppendGate,
   ) {
     this.#host = host;
@@ -108,10 +108,10 @@ export class AppendLane implements GatedLane {
 
   /** See `PartitionLog.append`. */
   append(request: AppendRequest, done: AppendCallback): void {
-    const entry = new LaneEntry(request, done);
-    if (this.#host.offline) return this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    const entry = new PendingAppend(request, done);
+    if (this.#host.offline) return this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
     if (this.#waiting.length + this.#reserved.length >= MAX_QUEUED_APPENDS) {
-      return this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'Too many appends are waiting for the disk');
+      return this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'Too many appends are waiting for the disk');
     }
     this.#waiting.push(entry);
     return this.#run();
@@ -120,7 +120,7 @@ export class AppendLane implements GatedLane {
   /** Calls `done`, possibly synchronously, once the pipeline is idle. */
   whenIdle(done: () => void): void {
     if (this.isIdle && !this.#running) return done();
-    this.#whenIdle.push(done);
+    this.#idleCallbacks.push(done);
     return undefined;
   }
 
@@ -128,41 +128,41 @@ export class AppendLane implements GatedLane {
    * Fails all waiting and reserved appends because the log is offline. In-flight appends fail when their
    * write completes.
    */
-  shut(): void {
+  shutDown(): void {
     const entries = [...this.#reserved.splice(0), ...this.#waiting.splice(0)];
     this.#rebuiltBytes = 0;
     const last = this.#inFlight.at(-1);
     if (last === undefined) this.#undoReservations();
     else this.reservedEndOffset = last.endOffset;
-    for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
   }
 
   /** Stops admitting and writing until the matching `resume`. Calls may nest. */
-  hold(): void {
-    this.#holds++;
+  pause(): void {
+    this.#pauseCount++;
   }
 
-  letGo(): void {
-    assert(this.#holds > 0, 'resume requires a matching pause');
-    if (--this.#holds === 0) this.#run();
+  resume(): void {
+    assert(this.#pauseCount > 0, 'resume requires a matching pause');
+    if (--this.#pauseCount === 0) this.#run();
   }
 
   /** Rejects the waiting appends if the pipeline is paused. Used when the pause may last indefinitely. */
-  refuseHeld(message: string): void {
-    if (this.#holds === 0) return;
+  rejectIfPaused(message: string): void {
+    if (this.#pauseCount === 0) return;
     for (const entry of this.#waiting.splice(0)) {
       if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
         const view = this.#view.at(entry.buffer, entry.start);
         if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
-          this.#producers.appendFailed(view);
+          this.#producers.onAppendFailed(view);
         view.release();
       }
-      this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
+      this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
     }
   }
 
-  release(): void {
-    this.#held = false;
+  onUncorked(): void {
+    this.#isEnqueuedAtGate = false;
     this.#run();
   }
 
@@ -174,10 +174,10 @@ export class AppendLane implements GatedLane {
     if (this.#running) return;
     this.#running = true;
     try {
-      while (this.#holds === 0) {
-        if (this.#admitting === null && this.#waiting.length > 0 && !this.#isFull()) {
-          this.#admit(this.#waiting.shift() as LaneEntry);
-        } else if (this.#inFlight.length === 0 && this.#reserved.length > 0 && !this.#isHeld()) {
+      while (this.#pauseCount === 0) {
+        if (this.#admitting === null && this.#waiting.length > 0 && !this.#isOverMemoryLimit()) {
+          this.#admit(this.#waiting.shift() as PendingAppend);
+        } else if (this.#inFlight.length === 0 && this.#reserved.length > 0 && !this.#deferIfCorked()) {
           this.#write();
         } else {
           break;
@@ -187,31 +187,32 @@ export class AppendLane implements GatedLane {
       // The pipeline is consistent whenever it invokes a callback, so it can continue if one throws.
       this.#running = false;
     }
-    if (this.#whenIdle.length > 0 && this.isIdle) for (const done of this.#whenIdle.splice(0)) done();
+    if (this.#idleCallbacks.length > 0 && this.isIdle)
+      for (const done of this.#idleCallbacks.splice(0)) done();
   }
 
-  #isFull(): boolean {
+  #isOverMemoryLimit(): boolean {
     return this.#rebuiltBytes > MAX_REBUILT_BYTES;
   }
 
-  #isHeld(): boolean {
+  #deferIfCorked(): boolean {
     if (!this.#gate.isCorked) return false;
-    if (!this.#held) {
-      this.#held = true;
-      this.#gate.hold(this);
+    if (!this.#isEnqueuedAtGate) {
+      this.#isEnqueuedAtGate = true;
+      this.#gate.enqueue(this);
     }
     return true;
   }
 
   // Admit stage.
 
-  #admit(entry: LaneEntry): void {
+  #admit(entry: PendingAppend): void {
     this.#admitting = entry;
     const { request } = entry;
     if (request.origin !== 'replica' && request.leaderEpoch < this.#host.latestEpoch) {
       // Leader epochs must not decrease: recovery would discard such a batch as stale.
       this.#admitting = null;
-      return this.#refuse(
+      return this.#reject(
         entry,
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
         `Leader epoch ${request.leaderEpoch} is stale`,
@@ -228,21 +229,21 @@ export class AppendLane implements GatedLane {
   }
 
   readonly #onValidated = (): void => {
-    const entry = this.#admitting as LaneEntry;
+    const entry = this.#admitting as PendingAppend;
     const validator = this.#validator as ProduceValidator;
     const { errorCode, errorMessage, recordErrors, buffer, start, end } = validator;
-    entry.holds(this.#validation.budget, validator.release());
+    entry.holdBudget(this.#validation.budget, validator.release());
     entry.buffer = buffer;
     entry.start = start;
     entry.end = end;
     if (this.#host.offline) {
-      this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+      this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
     } else if (errorCode !== ErrorCode.NONE) {
       entry.fail(errorCode, errorMessage, this.#host.logStartOffset, recordErrors);
     } else {
       const view = this.#view.at(buffer, start);
       if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = entry.request.nowMs;
-      if (this.#judge(entry, view, true)) this.#reserveOne(entry, view);
+      if (this.#checkProducerState(entry, view, true)) this.#reserveClientBatch(entry, view);
     }
     this.#admitting = null;
     this.#run();
@@ -252,28 +253,28 @@ export class AppendLane implements GatedLane {
    * Returns true if the producer state accepts the batch. Otherwise completes the entry, or attaches it to
    * the original append if it is a retry.
    */
-  #judge(entry: LaneEntry, view: BatchView, checkSequence: boolean): boolean {
+  #checkProducerState(entry: PendingAppend, view: BatchView, checkSequence: boolean): boolean {
     if (!view.hasProducerId) return true;
-    const marker = markerOf(view);
+    const marker = readTransactionMarker(view);
     const { transactionVersion = 0, guard } = entry.request;
-    const verdict =
+    const result =
       marker === null
         ? this.#producers.check(view, checkSequence, guard)
         : this.#producers.checkMarker(view, marker, transactionVersion);
-    if (verdict.kind === 'accepted') return true;
-    if (verdict.kind === 'refused') {
-      this.#refuse(entry, verdict.errorCode, verdict.message);
-    } else if (verdict.kind === 'pending') {
-      entry.follows(verdict.ticket);
+    if (result.kind === 'accepted') return true;
+    if (result.kind === 'refused') {
+      this.#reject(entry, result.errorCode, result.message);
+    } else if (result.kind === 'pending') {
+      entry.attachTo(result.ticket);
     } else {
-      const { lastOffset, offsetDelta, timestampMs } = verdict.batch;
-      const first = { baseOffset: lastOffset - offsetDelta, endOffset: lastOffset + 1, timestampMs };
-      entry.repeat(first, this.#host.logStartOffset);
+      const { lastOffset, offsetDelta, timestampMs } = result.batch;
+      const original = { baseOffset: lastOffset - offsetDelta, endOffset: lastOffset + 1, timestampMs };
+      entry.succeedAsDuplicate(original, this.#host.logStartOffset);
     }
     return false;
   }
 
-  #reserveOne(entry: LaneEntry, view: BatchView): void {
+  #reserveClientBatch(entry: PendingAppend, view: BatchView): void {
     entry.baseOffset = this.reservedEndOffset;
     entry.maxTimestampMs = view.maxTimestamp;
     this.#rebuiltBytes += entry.heldBytes;
@@ -282,41 +283,41 @@ export class AppendLane implements GatedLane {
   }
 
   /** Assigns the next offsets to the batch in `view`. */
-  #reserveBatch(entry: LaneEntry, view: BatchView): void {
+  #reserveBatch(entry: PendingAppend, view: BatchView): void {
     assignOffsetAndEpoch(view.buffer, view.start, this.reservedEndOffset, entry.request.leaderEpoch);
     this.reservedEndOffset = view.endOffset;
-    if (view.hasProducerId) this.#producers.reserve(view, markerOf(view), entry);
+    if (view.hasProducerId) this.#producers.reserve(view, readTransactionMarker(view), entry);
   }
 
-  #reserve(entry: LaneEntry): void {
+  #reserve(entry: PendingAppend): void {
     entry.endOffset = this.reservedEndOffset;
     assert(entry.endOffset > entry.baseOffset, 'an append must take at least one offset');
     this.#reserved.push(entry);
   }
 
   /** Admits batches built by this broker. They are not validated, since a malformed one is a bug. */
-  #admitTrusted(entry: LaneEntry): void {
+  #admitTrusted(entry: PendingAppend): void {
     const { buffer, start, end, request } = entry;
     const view = this.#view;
     if (request.origin === 'coordinator') {
-      for (let at = start; at < end; at += view.sizeBytes) {
-        view.at(buffer, at);
-        if (!this.#judge(entry, view, false)) return;
+      for (let position = start; position < end; position += view.sizeBytes) {
+        view.at(buffer, position);
+        if (!this.#checkProducerState(entry, view, false)) return;
         if (this.#host.rules.logAppendTime) stampAppendTime(this.#validation.compute, view, request.nowMs);
       }
       if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = request.nowMs;
     }
     entry.baseOffset = this.reservedEndOffset;
-    let at = start;
-    while (at < end) {
-      view.at(buffer, at);
+    let position = start;
+    while (position < end) {
+      view.at(buffer, position);
       assert(
-        view.magic === 2 && at + view.sizeBytes <= end,
+        view.magic === 2 && position + view.sizeBytes <= end,
         'internal batches must be complete and use magic 2',
       );
       entry.maxTimestampMs = Math.max(entry.maxTimestampMs, view.maxTimestamp);
       this.#reserveBatch(entry, view);
-      at += view.sizeBytes;
+      position += view.sizeBytes;
     }
     this.#reserve(entry);
   }
@@ -324,9 +325,14 @@ export class AppendLane implements GatedLane {
   /**
    * Admits batches from the leader, which already have offsets and epochs and must follow the local log end.
    */
-  #admitReplicated(entry: LaneEntry): void {
-    const problem = checkReplicated(entry, this.#view, this.reservedEndOffset, this.#validation.compute);
-    if (problem !== null) return this.#refuse(entry, problem.code, problem.message);
+  #admitReplicated(entry: PendingAppend): void {
+    const failure = validateReplicatedBatches(
+      entry,
+      this.#view,
+      this.reservedEndOffset,
+      this.#validation.compute,
+    );
+    if (failure !== null) return this.#reject(entry, failure.code, failure.message);
     if (entry.sizeBytes === 0) {
       entry.baseOffset = this.reservedEndOffset;
       entry.endOffset = this.reservedEndOffset;
@@ -340,7 +346,7 @@ export class AppendLane implements GatedLane {
   // Write stage.
 
   #write(): void {
-    const first = this.#reserved[0] as LaneEntry;
+    const first = this.#reserved[0] as PendingAppend;
     let segment: Segment;
     try {
       segment = this.#host.segmentFor(first);
@@ -351,9 +357,9 @@ export class AppendLane implements GatedLane {
     // A roll starts a flush. If that fails synchronously, the log is offline and all reserved appends have
     // already failed.
     if (this.#reserved[0] !== first) return undefined;
-    const group = this.#takeGroup(segment);
+    const group = this.#nextWriteGroup(segment);
     this.#inFlight = group;
-    const parts = group.length === 1 ? [first.part] : group.map((entry) => entry.part);
+    const parts = group.length === 1 ? [first.bytesToWrite] : group.map((entry) => entry.bytesToWrite);
     assert(
       segment.file.sizeBytes === segment.sizeBytes,
       'the segment file must contain only published batches',
@@ -361,17 +367,17 @@ export class AppendLane implements GatedLane {
     return segment.file.append(parts, (error) => {
       if (error !== null) this.#failWrite(error);
       else if (this.#host.offline) this.#failInFlight();
-      else this.#publishOrBreak(segment);
+      else this.#publishOrTakeOffline(segment);
       this.#run();
     });
   }
 
   /** Dequeues the appends for one write to `segment`. Returns at least one. */
-  #takeGroup(segment: Segment): LaneEntry[] {
-    let sizeBytes = (this.#reserved[0] as LaneEntry).sizeBytes;
+  #nextWriteGroup(segment: Segment): PendingAppend[] {
+    let sizeBytes = (this.#reserved[0] as PendingAppend).sizeBytes;
     let count = 1;
     while (count < this.#reserved.length && count < MAX_WRITE_APPENDS) {
-      const next = this.#reserved[count] as LaneEntry;
+      const next = this.#reserved[count] as PendingAppend;
       if (sizeBytes + next.sizeBytes > MAX_WRITE_BYTES || !this.#host.hasRoom(segment, sizeBytes, next))
         break;
       sizeBytes += next.sizeBytes;
@@ -388,13 +394,13 @@ export class AppendLane implements GatedLane {
    * An exception during publish leaves the log in an unknown state, so the log goes offline and the in-flight
    * appends fail.
    */
-  #publishOrBreak(segment: Segment): void {
+  #publishOrTakeOffline(segment: Segment): void {
     const group = this.#inFlight;
     try {
       this.#publish(segment);
     } catch (error) {
       if (this.#inFlight !== group) throw error;
-      this.#host.broken(error as Error);
+      this.#host.takeOffline(error as Error);
       this.#failInFlight();
       throw error;
     }
@@ -405,14 +411,14 @@ export class AppendLane implements GatedLane {
     const view = this.#view;
     for (const entry of group) {
       const reserved = entry.request.origin !== 'replica';
-      for (let at = entry.start; at < entry.end; at += view.sizeBytes) {
-        this.#host.publishBatch(segment, view.at(entry.buffer, at), reserved);
+      for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
+        this.#host.publishBatch(segment, view.at(entry.buffer, position), reserved);
       }
       assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
       view.release();
     }
     this.#inFlight = [];
-    this.#host.published();
+    this.#host.onPublished();
     for (const entry of group) entry.succeed(this.#host.logStartOffset);
   }
 
@@ -425,9 +431,9 @@ export class AppendLane implements GatedLane {
     this.#reserved = [];
     this.#rebuiltBytes = 0;
     this.#undoReservations();
-    this.#host.writeFailed(error);
+    this.#host.onWriteFailed(error);
     const message = error.code === 'ENOSPC' ? 'The disk is full' : `Disk write failed: ${error.code}`;
-    for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
   }
 
   /** Called when the log went offline while a write was in flight. */
@@ -435,7 +441,7 @@ export class AppendLane implements GatedLane {
     const entries = this.#inFlight;
     this.#inFlight = [];
     this.#undoReservations();
-    for (const entry of entries) this.#refuse(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
   }
 
   #undoReservations(): void {
@@ -443,7 +449,7 @@ export class AppendLane implements GatedLane {
     this.#producers.dropPending();
   }
 
-  #refuse(entry: LaneEntry, errorCode: ErrorCode, message: string): void {
+  #reject(entry: PendingAppend, errorCode: ErrorCode, message: string): void {
     entry.fail(errorCode, message, this.#host.logStartOffset);
   }
 
@@ -465,7 +471,10 @@ export class AppendLane implements GatedLane {
     }
     assert(this.reservedEndOffset === offset, 'the reserved end offset must match the last reservation');
     if (this.#inFlight.length === 0 && this.#reserved.length === 0) {
-      assert(this.#producers.isSettled, 'producer state must have no reservations without pending batches');
+      assert(
+        this.#producers.hasNoPendingBatches,
+        'producer state must have no reservations without pending batches',
+      );
     }
   }
 }

@@ -38,7 +38,7 @@ export interface AppendRequest {
   readonly guard?: VerificationGuard | undefined;
 }
 
-export interface AppendOutcome {
+export interface AppendResult {
   /** `NONE` if the records are in the log. They are in the page cache, but not necessarily flushed. */
   readonly errorCode: ErrorCode;
   /** Details for the response and the broker log, or null if the error code is sufficient. */
@@ -63,4 +63,4 @@ export interface AppendOutcome {
 }
 
 /** Called exactly once per append, either synchronously or in a later event loop iteration. */
-export type AppendCallback = (outcome: AppendOutcome) => void;
+export type AppendCallback = (result: AppendResult) => void;

@@ -7,22 +7,22 @@ import type { DiskCallback, DiskError } from '../io/disk.ts';
  */
 export class BackgroundWork {
   #running = 0;
-  #waiting: (() => void)[] = [];
+  #idleCallbacks: (() => void)[] = [];
 
-  get isQuiet(): boolean {
+  get isIdle(): boolean {
     return this.#running === 0;
   }
 
   /** Whether a `whenIdle` callback is waiting. */
-  get isAwaited(): boolean {
-    return this.#waiting.length > 0;
+  get hasWaiters(): boolean {
+    return this.#idleCallbacks.length > 0;
   }
 
   /** Starts a write whose failure is not fatal. Errors are passed to `onError`. */
-  run(start: (done: DiskCallback) => void, failed: (error: DiskError) => void): void {
+  run(start: (done: DiskCallback) => void, onError: (error: DiskError) => void): void {
     this.begin();
     start((error) => {
-      if (error !== null) failed(error);
+      if (error !== null) onError(error);
       this.end();
     });
   }
@@ -35,15 +35,15 @@ export class BackgroundWork {
     assert(this.#running > 0, 'end requires a matching begin');
     this.#running--;
     while (this.#running === 0) {
-      const callback = this.#waiting.shift();
+      const callback = this.#idleCallbacks.shift();
       if (callback === undefined) return;
       callback();
     }
   }
 
   /** Calls `callback`, possibly synchronously, once no work is in flight. */
-  whenQuiet(callback: () => void): void {
-    if (this.isQuiet) callback();
-    else this.#waiting.push(callback);
+  whenIdle(callback: () => void): void {
+    if (this.isIdle) callback();
+    else this.#idleCallbacks.push(callback);
   }
 }

@@ -10,7 +10,7 @@ import {
   MIN_LEGACY_LENGTH,
 } from '../records/batch.ts';
 import { highHalf, lowHalf, readInt64 } from '../records/int64.ts';
-import { isLegacyCrcValid, legacyEntryAt } from '../records/legacy.ts';
+import { isLegacyCrcValid, readLegacyEntry } from '../records/legacy.ts';
 
 /** The smallest possible log entry: a magic 0 message with no key or value. */
 const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
@@ -35,17 +35,17 @@ export class BatchScanner {
   /** -1 for magic 0 and 1. */
   leaderEpoch = -1;
   /** Why `next` returned false: it reached the end, or the next batch is incomplete or malformed. */
-  stopped: 'end' | 'malformed' = 'end';
+  stopReason: 'end' | 'malformed' = 'end';
 
   readonly #chunk: Buffer;
   /** Buffer for `peekNext` when the next header is outside the chunk, which `view` is still using. */
-  readonly #ahead = Buffer.alloc(MIN_ENTRY_BYTES);
+  readonly #peekBuffer = Buffer.alloc(MIN_ENTRY_BYTES);
   #file: DiskFile | null = null;
   #end = 0;
   /** The chunk holds the file range `[chunkStart, chunkEnd)`. */
   #chunkStart = 0;
   #chunkEnd = 0;
-  #following = 0;
+  #nextPosition = 0;
   #readBytes = 0;
 
   /**
@@ -59,14 +59,14 @@ export class BatchScanner {
   over(file: DiskFile, position: number, end: number, readBytes = this.#chunk.length): this {
     this.#file = file;
     this.#end = end;
-    this.#following = position;
+    this.#nextPosition = position;
     this.#chunkStart = 0;
     this.#chunkEnd = 0;
-    this.readAtOnce(readBytes);
+    this.setReadSize(readBytes);
     return this;
   }
 
-  readAtOnce(readBytes: number): void {
+  setReadSize(readBytes: number): void {
     this.#readBytes = Math.min(Math.max(readBytes, BATCH_HEADER_BYTES), this.#chunk.length);
   }
 
@@ -77,23 +77,23 @@ export class BatchScanner {
 
   /** Moves to the next batch. Returns false at the end or at an incomplete batch. @throws DiskError */
   next(): boolean {
-    const position = this.#following;
+    const position = this.#nextPosition;
     const available = this.#end - position;
-    this.stopped = available === 0 ? 'end' : 'malformed';
+    this.stopReason = available === 0 ? 'end' : 'malformed';
     if (available < MIN_ENTRY_BYTES) return false;
-    const at = this.#bring(position, Math.min(available, BATCH_HEADER_BYTES));
+    const at = this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES));
     if (at < 0) return false;
     const chunk = this.#chunk;
     const length = chunk.readInt32BE(at + BatchField.batchLength);
     const magic = chunk.readInt8(at + BatchField.magic);
-    const least = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
-    if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < least) return false;
+    const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
+    if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < minSizeBytes) return false;
     if (length + BATCH_OVERHEAD_BYTES > available) return false;
     this.position = position;
     this.sizeBytes = length + BATCH_OVERHEAD_BYTES;
     this.magic = magic;
-    this.#following = position + this.sizeBytes;
-    this.#take(at);
+    this.#nextPosition = position + this.sizeBytes;
+    this.#parseHeader(at);
     return true;
   }
 
@@ -101,11 +101,11 @@ export class BatchScanner {
    * Returns the base offset and leader epoch of the next batch without moving, or null if no magic 2 batch
    * follows. @throws DiskError
    */
-  following(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
-    const position = this.#following;
+  peekNext(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
+    const position = this.#nextPosition;
     if (this.#end - position < MIN_ENTRY_BYTES) return null;
     const isInChunk = position >= this.#chunkStart && position + MIN_ENTRY_BYTES <= this.#chunkEnd;
-    const buffer = isInChunk ? this.#chunk : this.#ahead;
+    const buffer = isInChunk ? this.#chunk : this.#peekBuffer;
     const at = isInChunk ? position - this.#chunkStart : 0;
     if (!isInChunk) {
       const read = (this.#file as DiskFile).read(position, buffer, 0, MIN_ENTRY_BYTES);
@@ -120,9 +120,9 @@ export class BatchScanner {
    * Loads the entire current batch into the chunk and returns its position there, or -1 if it does not fit.
    * @throws DiskError
    */
-  whole(): number {
+  loadBatch(): number {
     if (this.sizeBytes > this.#chunk.length) return -1;
-    const at = this.#bring(this.position, this.sizeBytes);
+    const at = this.#ensureBuffered(this.position, this.sizeBytes);
     if (at >= 0 && this.magic === CURRENT_MAGIC) this.view.at(this.#chunk, at);
     return at;
   }
@@ -136,8 +136,8 @@ export class BatchScanner {
    * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer. @throws
    * DiskError
    */
-  readWhole(): { readonly buffer: Buffer; readonly start: number } | null {
-    const start = this.whole();
+  readBatch(): { readonly buffer: Buffer; readonly start: number } | null {
+    const start = this.loadBatch();
     if (start >= 0) return { buffer: this.#chunk, start };
     const buffer = Buffer.allocUnsafe(this.sizeBytes);
     const read = (this.#file as DiskFile).read(this.position, buffer, 0, this.sizeBytes);
@@ -149,33 +149,33 @@ export class BatchScanner {
    * header is reloaded afterwards. @throws DiskError
    */
   isValid(compute: Compute): boolean {
-    const at = this.whole();
+    const at = this.loadBatch();
     if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(at);
     if (at >= 0) return isCrcValid(compute, this.#chunk, at, this.sizeBytes);
-    const stored = this.view.crc;
+    const storedCrc = this.view.crc;
     let crc = 0;
     let position = this.position + BatchField.attributes;
     const end = this.endPosition;
     this.#chunkEnd = this.#chunkStart;
     while (position < end) {
-      const wanted = Math.min(this.#chunk.length, end - position);
-      const read = (this.#file as DiskFile).read(position, this.#chunk, 0, wanted);
-      if (read !== wanted) return false;
-      crc = compute.crc32c(this.#chunk, 0, wanted, crc);
-      position += wanted;
+      const bytesToRead = Math.min(this.#chunk.length, end - position);
+      const read = (this.#file as DiskFile).read(position, this.#chunk, 0, bytesToRead);
+      if (read !== bytesToRead) return false;
+      crc = compute.crc32c(this.#chunk, 0, bytesToRead, crc);
+      position += bytesToRead;
     }
-    const header = this.#bring(this.position, BATCH_HEADER_BYTES);
-    if (header >= 0) this.#take(header);
-    return header >= 0 && crc === stored;
+    const header = this.#ensureBuffered(this.position, BATCH_HEADER_BYTES);
+    if (header >= 0) this.#parseHeader(header);
+    return header >= 0 && crc === storedCrc;
   }
 
   #isLegacyValid(at: number): boolean {
     if (at >= 0) return isLegacyCrcValid(this.#chunk, at);
-    const whole = this.readWhole();
-    return whole !== null && isLegacyCrcValid(whole.buffer, whole.start);
+    const batch = this.readBatch();
+    return batch !== null && isLegacyCrcValid(batch.buffer, batch.start);
   }
 
-  #take(at: number): void {
+  #parseHeader(at: number): void {
     const view = this.view.at(this.#chunk, at);
     if (this.magic === CURRENT_MAGIC) {
       this.baseOffset = view.baseOffset;
@@ -185,7 +185,7 @@ export class BatchScanner {
       this.leaderEpoch = view.partitionLeaderEpoch;
       return;
     }
-    const entry = legacyEntryAt(this.#chunk, at);
+    const entry = readLegacyEntry(this.#chunk, at);
     this.baseOffset = entry.lastOffset;
     this.lastOffset = entry.lastOffset;
     this.maxTimestampHigh = highHalf(entry.maxTimestampMs);
@@ -197,13 +197,13 @@ export class BatchScanner {
    * Ensures that `[position, position + lengthBytes)` is in the chunk. Returns its position in the chunk, or
    * -1 if the file is too short.
    */
-  #bring(position: number, lengthBytes: number): number {
+  #ensureBuffered(position: number, lengthBytes: number): number {
     if (position < this.#chunkStart || position + lengthBytes > this.#chunkEnd) {
-      const wanted = Math.min(Math.max(this.#readBytes, lengthBytes), this.#end - position);
+      const bytesToRead = Math.min(Math.max(this.#readBytes, lengthBytes), this.#end - position);
       this.#chunkStart = position;
       // Mark the chunk as empty first, in case the read throws.
       this.#chunkEnd = position;
-      this.#chunkEnd += (this.#file as DiskFile).read(position, this.#chunk, 0, wanted);
+      this.#chunkEnd += (this.#file as DiskFile).read(position, this.#chunk, 0, bytesToRead);
       if (this.#chunkEnd < position + lengthBytes) return -1;
     }
     return position - this.#chunkStart;

@@ -2,7 +2,7 @@
 // above the size of every read buffer.
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { BATCH_SIZE_LIMITS } from '../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS } from '../../sim/batch-sizes.ts';
 import { Random } from '../base/random.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
@@ -10,13 +10,13 @@ import { LogHarness, NONE, type ReadRecord, readAll, readBatches } from './log-h
 import type { LogConfig } from './log-config.ts';
 import type { PartitionLog } from './partition-log.ts';
 
-const MAX_BATCH_BYTES = BATCH_SIZE_LIMITS.at(-1) as number;
+const MAX_BATCH_BYTES = BATCH_SIZE_THRESHOLDS.at(-1) as number;
 const PRODUCER = 5;
 
 /** Sizes at which a batch, or the header after it, ends at or near a buffer limit. */
-const SIZES = [100, ...BATCH_SIZE_LIMITS.flatMap(around)].filter((size) => size <= MAX_BATCH_BYTES);
+const SIZES = [100, ...BATCH_SIZE_THRESHOLDS.flatMap(sizesAround)].filter((size) => size <= MAX_BATCH_BYTES);
 
-function around(limit: number): number[] {
+function sizesAround(limit: number): number[] {
   return [
     limit - BATCH_HEADER_BYTES,
     limit - BATCH_HEADER_BYTES + 1,
@@ -27,39 +27,39 @@ function around(limit: number): number[] {
   ];
 }
 
-interface Written {
+interface WrittenLog {
   readonly harness: LogHarness;
   readonly sizes: readonly number[];
   /** The timestamp of each batch. Every batch has one record. */
-  readonly times: readonly number[];
+  readonly timestamps: readonly number[];
   readonly records: readonly ReadRecord[];
 }
 
 /** Writes one batch of each size in seeded random order. Every third batch starts a new leader epoch. */
-function write(seed: number, config: Partial<LogConfig> = {}): Written {
+function write(seed: number, config: Partial<LogConfig> = {}): WrittenLog {
   const random = new Random(seed, 21);
   const harness = new LogHarness({ seed, config }).open();
   const log = harness.log();
   const sizes = shuffled(random, SIZES);
   const startMs = harness.clock.wallMs() - 10_000;
-  const times = sizes.map((_, i) => startMs + 10 * i + random.below(25));
+  const timestamps = sizes.map((_, i) => startMs + 10 * i + random.below(25));
   sizes.forEach((sizeBytes, i) => {
     const producer = { producerId: PRODUCER, producerEpoch: 0, baseSequence: i };
-    const batch = harness.batchOf(sizeBytes, { ...producer, timestampMs: times[i] as number });
+    const batch = harness.batchOf(sizeBytes, { ...producer, timestampMs: timestamps[i] as number });
     harness.produce(log, batch, { leaderEpoch: Math.floor(i / 3) });
   });
   const records = readAll(log);
   assert.equal(records.length, sizes.length);
-  return { harness, sizes, times, records };
+  return { harness, sizes, timestamps, records };
 }
 
 function shuffled<T>(random: Random, items: readonly T[]): T[] {
-  const left = [...items];
-  return items.map(() => left.splice(random.below(left.length), 1)[0] as T);
+  const remaining = [...items];
+  return items.map(() => remaining.splice(random.below(remaining.length), 1)[0] as T);
 }
 
 /** Reads from every offset with byte limits below, at and above the batch size. */
-function checkReads(log: PartitionLog, { sizes, records }: Written): void {
+function checkReads(log: PartitionLog, { sizes, records }: WrittenLog): void {
   const end = log.logEndOffset;
   for (let offset = 0; offset < end; offset++) {
     const sizeBytes = sizes[offset] as number;
@@ -76,24 +76,24 @@ function checkReads(log: PartitionLog, { sizes, records }: Written): void {
   assert.deepEqual(readAll(log), records);
 }
 
-function checkTimes(log: PartitionLog, harness: LogHarness, times: readonly number[]): void {
-  const find = (look: (done: Parameters<PartitionLog['offsetForMaxTimestamp']>[0]) => void): number => {
+function checkTimestampLookups(log: PartitionLog, harness: LogHarness, timestamps: readonly number[]): void {
+  const find = (lookup: (done: Parameters<PartitionLog['offsetForMaxTimestamp']>[0]) => void): number => {
     let found: number | null = null;
-    look((errorCode, at) => {
+    lookup((errorCode, at) => {
       assert.equal(errorCode, NONE);
       found = at?.offset ?? -1;
     });
     assert.ok(harness.clock.runUntilTrue(() => found !== null));
     return found ?? -1;
   };
-  for (const time of times) {
-    const expected = times.findIndex((other) => other >= time);
+  for (const time of timestamps) {
+    const expected = timestamps.findIndex((other) => other >= time);
     assert.equal(
       find((done) => log.offsetForTimestamp(time, done)),
       expected,
     );
   }
-  const latest = times.indexOf(Math.max(...times));
+  const latest = timestamps.indexOf(Math.max(...timestamps));
   assert.equal(
     find((done) => log.offsetForMaxTimestamp(done)),
     latest,
@@ -121,10 +121,10 @@ suite('batches with sizes around the read buffer limits', () => {
     test(`can be read by offset and found by timestamp, with ${segmentBytes}-byte segments`, () => {
       const written = write(seed, config);
       checkReads(written.harness.log(), written);
-      checkTimes(written.harness.log(), written.harness, written.times);
+      checkTimestampLookups(written.harness.log(), written.harness, written.timestamps);
       written.harness.close();
       const log = written.harness.open().log();
-      checkTimes(log, written.harness, written.times);
+      checkTimestampLookups(log, written.harness, written.timestamps);
       checkReads(log, written);
       checkProducer(log, written.harness);
     });
@@ -140,7 +140,7 @@ suite('batches with sizes around the read buffer limits', () => {
         assert.deepEqual(readAll(log), written.records, `without ${suffix}`);
         log.checkInvariants();
       }
-      checkTimes(harness.log(), harness, written.times);
+      checkTimestampLookups(harness.log(), harness, written.timestamps);
       checkProducer(harness.log(), harness);
     });
 
@@ -148,12 +148,12 @@ suite('batches with sizes around the read buffer limits', () => {
       const { harness, records } = write(seed, config);
       for (let end = records.length - 1; end > 0; end -= 5) {
         const log = harness.log();
-        let isCut = false;
+        let isTruncated = false;
         log.truncateTo(end, (error) => {
           assert.equal(error, null);
-          isCut = true;
+          isTruncated = true;
         });
-        assert.ok(harness.clock.runUntilTrue(() => isCut));
+        assert.ok(harness.clock.runUntilTrue(() => isTruncated));
         assert.deepEqual(readAll(log), records.slice(0, end));
         assert.equal([...log.producers()][0]?.lastSequence, end - 1);
         if (end % 2 === 0) continue;
@@ -180,9 +180,9 @@ suite('batches with sizes around the read buffer limits', () => {
       const before = new Map(readAll(log).map((record) => [record.offset, record.value]));
       harness.flush(log);
       log.highWatermark = log.logEndOffset;
-      const { baseOffset: dirtyFrom } = log.segments.at(-1) as { baseOffset: number };
+      const { baseOffset: activeBaseOffset } = log.segments.at(-1) as { baseOffset: number };
       assert.ok(
-        harness.clock.runUntilTrue(() => log.offsets.cleaned >= dirtyFrom),
+        harness.clock.runUntilTrue(() => log.offsets.cleaned >= activeBaseOffset),
         'the log is cleaned',
       );
       for (let kill = 0; kill < 2; kill++) {

@@ -1,6 +1,6 @@
 import { DiskError, type FileRange } from '../io/disk.ts';
 import type { LogCore } from './log-core.ts';
-import type { LogRead, ReadOptions } from './log-read.ts';
+import type { ReadResult, ReadOptions } from './log-read.ts';
 import { guardRead, readLog, STORAGE_ERROR } from './log-reader.ts';
 import { CHUNK_BYTES } from './log-resources.ts';
 import type { Segment } from './segment.ts';
@@ -8,16 +8,17 @@ import type { Segment } from './segment.ts';
 /**
  * Implements `PartitionLog.read`. A disk error is reported to the log and returned as KAFKA_STORAGE_ERROR.
  */
-export function checkedRead(core: LogCore, offset: number, options: ReadOptions): LogRead {
+export function checkedRead(core: LogCore, offset: number, options: ReadOptions): ReadResult {
   if (core.offline) return STORAGE_ERROR;
   const { disk } = core.resources.environment;
-  const { segments, unreadable } = core;
-  const isSuspect = unreadable?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
-  const read = (): LogRead =>
-    isSuspect ? readProbed(core, offset, options) : readLog(core, offset, options);
+  const { segments, unreadableSegments } = core;
+  const hadReadError =
+    unreadableSegments?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
+  const read = (): ReadResult =>
+    hadReadError ? readAndProbe(core, offset, options) : readLog(core, offset, options);
   return guardRead(
-    () => (options.withoutWaiting === true ? disk.withoutWaiting(read) : read()),
-    (error) => core.readFailed(offset, error),
+    () => (options.nonBlocking === true ? disk.nonBlocking(read) : read()),
+    (error) => core.onReadFailed(offset, error),
   );
 }
 
@@ -26,20 +27,20 @@ export function checkedRead(core: LogCore, offset: number, options: ReadOptions)
  * in a segment, its bytes are therefore test-read first, so that only this partition fails.
  * @throws DiskError, ColdRead
  */
-function readProbed(core: LogCore, offset: number, options: ReadOptions): LogRead {
+function readAndProbe(core: LogCore, offset: number, options: ReadOptions): ReadResult {
   try {
-    return probed(
+    return probeRange(
       core,
       readLog(core, offset, { ...options, maxBytes: Math.min(options.maxBytes, CHUNK_BYTES) }),
     );
   } catch (error) {
     if (!(error instanceof DiskError) || !options.minOneBatch) throw error;
     // The first batch may still be readable.
-    return probed(core, readLog(core, offset, { ...options, maxBytes: 1 }));
+    return probeRange(core, readLog(core, offset, { ...options, maxBytes: 1 }));
   }
 }
 
-function probed(core: LogCore, read: LogRead): LogRead {
+function probeRange(core: LogCore, read: ReadResult): ReadResult {
   const { range } = read;
   const segment = core.segments.all().find(({ file }) => file.path === range?.path);
   if (range === null || segment === undefined) return read;

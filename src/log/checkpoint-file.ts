@@ -31,8 +31,8 @@ export function formatOffsetCheckpoint(entries: readonly OffsetEntry[]): string 
 export function parseOffsetCheckpoint(text: string): OffsetEntry[] {
   return parse(text, 3).map(([topic = '', partition = '', offset = '']) => ({
     topic,
-    partition: integer(partition),
-    offset: integer(offset),
+    partition: parseInteger(partition),
+    offset: parseInteger(offset),
   }));
 }
 
@@ -43,12 +43,12 @@ export function formatEpochCheckpoint(entries: readonly EpochEntry[]): string {
 /** @throws CheckpointFormatError if the text is malformed, or epochs or offsets do not increase */
 export function parseEpochCheckpoint(text: string): EpochEntry[] {
   const entries = parse(text, 2).map(([epoch = '', startOffset = '']) => ({
-    epoch: integer(epoch),
-    startOffset: integer(startOffset),
+    epoch: parseInteger(epoch),
+    startOffset: parseInteger(startOffset),
   }));
   entries.reduce(
-    (former, entry) => {
-      if (entry.epoch <= former.epoch || entry.startOffset <= former.startOffset) {
+    (previous, entry) => {
+      if (entry.epoch <= previous.epoch || entry.startOffset <= previous.startOffset) {
         throw new CheckpointFormatError(`epoch ${entry.epoch} at ${entry.startOffset} is out of order`);
       }
       return entry;
@@ -65,7 +65,7 @@ export function formatNumbers(entries: readonly (readonly number[])[]): string {
 
 /** @throws CheckpointFormatError */
 export function parseNumbers(text: string, fields: number): number[][] {
-  return parse(text, fields).map((parts) => parts.map(integer));
+  return parse(text, fields).map((parts) => parts.map(parseInteger));
 }
 
 function format(lines: readonly string[]): string {
@@ -80,7 +80,7 @@ function parse(text: string, fields: number): string[][] {
   if (lines.at(-1) === '') lines.pop();
   const [version = '', count = '', ...entries] = lines;
   if (version !== VERSION) throw new CheckpointFormatError(`unknown version ${JSON.stringify(version)}`);
-  if (integer(count) !== entries.length) {
+  if (parseInteger(count) !== entries.length) {
     throw new CheckpointFormatError(`expected ${count} entries, found ${entries.length}`);
   }
   return entries.map((line) => {
@@ -90,7 +90,7 @@ function parse(text: string, fields: number): string[][] {
   });
 }
 
-function integer(text: string): number {
+function parseInteger(text: string): number {
   const value = Number(text);
   if (!/^-?\d+$/.test(text) || !Number.isSafeInteger(value)) {
     throw new CheckpointFormatError(`not a number: ${JSON.stringify(text)}`);

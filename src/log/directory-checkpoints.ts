@@ -1,7 +1,7 @@
 import { type DiskCallback, DiskError } from '../io/disk.ts';
 import { formatOffsetCheckpoint, type OffsetEntry } from './checkpoint-file.ts';
 import { formatCleanShutdown } from './clean-shutdown.ts';
-import { forgetBoot } from './boot-record.ts';
+import { removeBootId } from './boot-record.ts';
 import {
   CLEAN_SHUTDOWN_FILE,
   CLEANER_FILE,
@@ -14,8 +14,8 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { CheckpointedOffsets } from './log-offsets.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { isShortage } from './shortage.ts';
-import type { SleepingLog } from './sleeping-logs.ts';
+import { isResourceExhausted } from './shortage.ts';
+import type { LazyLog } from './sleeping-logs.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
@@ -33,7 +33,7 @@ const RECOVERY_POINTS: CheckpointKind = { file: RECOVERY_POINT_FILE, field: 'rec
 const LOG_STARTS: CheckpointKind = { file: LOG_START_FILE, field: 'logStartOffset' };
 const HIGH_WATERMARKS: CheckpointKind = { file: HIGH_WATERMARK_FILE, field: 'highWatermark' };
 const CLEANED: CheckpointKind = { file: CLEANER_FILE, field: 'cleaned' };
-const ALL = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED];
+const ALL_CHECKPOINTS = [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEANED];
 const KINDS = {
   recoveryPoints: RECOVERY_POINTS,
   logStarts: LOG_STARTS,
@@ -44,7 +44,7 @@ const KINDS = {
 interface Job {
   readonly files: readonly CheckpointKind[];
   /** Whether this job completes the pending `reset` calls. At most one such job is queued. */
-  readonly settles: boolean;
+  readonly completesResets: boolean;
   readonly done: (error: DiskError | null) => void;
 }
 
@@ -57,17 +57,17 @@ export class DirectoryCheckpoints {
   readonly directory: LogDirectory;
   readonly #environment: LogEnvironment;
   readonly #logs: () => readonly PartitionLog[];
-  readonly #sleeping: () => Iterable<SleepingLog>;
-  readonly #texts = new Map<string, string>();
+  readonly #lazyLogs: () => Iterable<LazyLog>;
+  readonly #lastWritten = new Map<string, string>();
   /** Partitions that appear in the files but have no log here, usually because it was deleted. */
   #orphans = new Set<string>();
   /** Orphans omitted by the write in progress. The files may list them until it completes. */
-  #leaving: ReadonlySet<string> = new Set();
+  #orphansBeingRemoved: ReadonlySet<string> = new Set();
   #running = false;
   #queue: Job[] = [];
   /** Callbacks waiting for the next write of the log start offsets. */
-  #startWaiters: DiskCallback[] = [];
-  #settling: { readonly log: PartitionLog; readonly done: DiskCallback }[] = [];
+  #logStartWaiters: DiskCallback[] = [];
+  #pendingResets: { readonly log: PartitionLog; readonly done: DiskCallback }[] = [];
 
   /**
    * @param logs returns the open logs of this directory
@@ -77,27 +77,27 @@ export class DirectoryCheckpoints {
     environment: LogEnvironment,
     directory: LogDirectory,
     logs: () => readonly PartitionLog[],
-    sleeping: () => Iterable<SleepingLog>,
+    lazyLogs: () => Iterable<LazyLog>,
   ) {
     this.#environment = environment;
     this.directory = directory;
     this.#logs = logs;
-    this.#sleeping = sleeping;
+    this.#lazyLogs = lazyLogs;
   }
 
   /** Writes one checkpoint file. Calls `done` whether or not the write succeeds. */
-  save(what: keyof typeof KINDS, done: () => void): void {
-    this.#enqueue({ files: [KINDS[what]], settles: false, done });
+  save(kind: keyof typeof KINDS, done: () => void): void {
+    this.#enqueue({ files: [KINDS[kind]], completesResets: false, done });
   }
 
   /** Durably writes the log start offsets. Calls made before the write starts share it. */
   saveLogStarts(done: DiskCallback): void {
-    if (this.#startWaiters.push(done) > 1) return;
+    if (this.#logStartWaiters.push(done) > 1) return;
     this.#environment.clock.defer(() => {
-      const waiters = this.#startWaiters.splice(0);
+      const waiters = this.#logStartWaiters.splice(0);
       this.#enqueue({
         files: [LOG_STARTS],
-        settles: false,
+        completesResets: false,
         done: (error) => waiters.forEach((waiter) => waiter(error)),
       });
     });
@@ -111,20 +111,20 @@ export class DirectoryCheckpoints {
   /**
    * Whether the files have no entry for `log` that is ahead of it or belongs to an earlier log with its name.
    */
-  isSettled(log: PartitionLog): boolean {
+  isConsistentWith(log: PartitionLog): boolean {
     const name = partitionDirectoryName(log.topic, log.partition);
-    return log.offsets.isSettled && !this.#orphans.has(name) && !this.#leaving.has(name);
+    return log.offsets.isCheckpointSafe && !this.#orphans.has(name) && !this.#orphansBeingRemoved.has(name);
   }
 
   /**
    * Rewrites the files so that they are consistent with `log`, or completes synchronously if they already
    * are. Concurrent calls share one write.
    */
-  settle(log: PartitionLog, done: DiskCallback): void {
-    if (this.isSettled(log)) return done(null);
-    this.#settling.push({ log, done });
-    if (this.#queue.some((job) => job.settles)) return undefined;
-    return this.#enqueue({ files: ALL, settles: true, done: () => {} });
+  reset(log: PartitionLog, done: DiskCallback): void {
+    if (this.isConsistentWith(log)) return done(null);
+    this.#pendingResets.push({ log, done });
+    if (this.#queue.some((job) => job.completesResets)) return undefined;
+    return this.#enqueue({ files: ALL_CHECKPOINTS, completesResets: true, done: () => {} });
   }
 
   /**
@@ -132,12 +132,12 @@ export class DirectoryCheckpoints {
    * then.
    * @param onError called after each failed attempt
    */
-  settleSurely(log: PartitionLog, done: () => void, failed: (error: DiskError) => void): void {
-    this.settle(log, (error) => {
+  resetWithRetry(log: PartitionLog, done: () => void, onError: (error: DiskError) => void): void {
+    this.reset(log, (error) => {
       if (error === null || log.offline) return done();
       const { clock } = this.#environment;
-      clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.settleSurely(log, done, failed));
-      return failed(error);
+      clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.resetWithRetry(log, done, onError));
+      return onError(error);
     });
   }
 
@@ -145,10 +145,10 @@ export class DirectoryCheckpoints {
    * Writes all checkpoints, then the clean shutdown marker unless `brokerEpoch` is null. All logs must be
    * closed.
    */
-  finish(brokerEpoch: number | null, done: () => void): void {
+  writeOnShutdown(brokerEpoch: number | null, done: () => void): void {
     this.#enqueue({
-      files: ALL,
-      settles: false,
+      files: ALL_CHECKPOINTS,
+      completesResets: false,
       done: (error) => {
         if (error !== null || brokerEpoch === null || this.directory.offline) return done();
         const { disk, logger } = this.#environment;
@@ -156,7 +156,7 @@ export class DirectoryCheckpoints {
         try {
           // Everything is flushed, and the next broker to use the directory may not maintain the boot ID
           // file.
-          forgetBoot(disk, this.directory.path);
+          removeBootId(disk, this.directory.path);
         } catch (failure) {
           logger.warn('Failed to delete the boot ID file', {
             event: 'log_dir.boot_id_delete_failed',
@@ -180,30 +180,30 @@ export class DirectoryCheckpoints {
 
   #enqueue(job: Job): void {
     this.#queue.push(job);
-    if (!this.#running) this.#next();
+    if (!this.#running) this.#runNextJob();
   }
 
-  #next(): void {
+  #runNextJob(): void {
     const job = this.#queue.shift();
     this.#running = job !== undefined;
     if (job === undefined) return;
-    const served = job.settles ? this.#settling.splice(0) : [];
+    const resets = job.completesResets ? this.#pendingResets.splice(0) : [];
     runSteps(this.#environment.clock, this.#write(job.files), (thrown, error) => {
       if (thrown !== null) throw thrown;
-      for (const { log, done } of served)
-        done(this.isSettled(log) ? null : (error ?? offlineError(this.directory)));
+      for (const { log, done } of resets)
+        done(this.isConsistentWith(log) ? null : (error ?? offlineError(this.directory)));
       job.done(error ?? null);
-      this.#next();
+      this.#runNextJob();
     });
   }
 
   *#write(files: readonly CheckpointKind[]): Steps<DiskError | null> {
-    if (files !== ALL) return yield* this.#writeFiles(files);
-    this.#leaving = this.#orphans;
+    if (files !== ALL_CHECKPOINTS) return yield* this.#writeFiles(files);
+    this.#orphansBeingRemoved = this.#orphans;
     this.#orphans = new Set();
     const error = yield* this.#writeFiles(files);
-    if (error !== null) for (const orphan of this.#leaving) this.#orphans.add(orphan);
-    this.#leaving = new Set();
+    if (error !== null) for (const orphan of this.#orphansBeingRemoved) this.#orphans.add(orphan);
+    this.#orphansBeingRemoved = new Set();
     return error;
   }
 
@@ -216,13 +216,13 @@ export class DirectoryCheckpoints {
   }
 
   *#writeFile({ file, field }: CheckpointKind): Steps<DiskError | null> {
-    const entries = this.#sleepingEntries(field);
+    const entries = this.#lazyLogEntries(field);
     const written: { readonly log: PartitionLog; readonly offset: number }[] = [];
     const logs = this.#logs();
     for (let i = 0; i < logs.length; i++) {
       const log = logs[i] as PartitionLog;
-      const offset = log.offsets.claims[field];
-      if (isTold(log, field, offset)) {
+      const offset = log.offsets.checkpointable[field];
+      if (needsEntry(log, field, offset)) {
         entries.push({ topic: log.topic, partition: log.partition, offset });
         log.offsets.checkpointed[field] = Math.max(log.offsets.checkpointed[field], offset);
         written.push({ log, offset });
@@ -237,9 +237,9 @@ export class DirectoryCheckpoints {
   }
 
   /** Lazy logs keep their checkpointed offsets, which remain valid if a log is loaded during the write. */
-  #sleepingEntries(field: CheckpointKind['field']): OffsetEntry[] {
+  #lazyLogEntries(field: CheckpointKind['field']): OffsetEntry[] {
     const entries: OffsetEntry[] = [];
-    for (const { topic, partition, directory, checkpointed } of this.#sleeping()) {
+    for (const { topic, partition, directory, checkpointed } of this.#lazyLogs()) {
       const offset = checkpointed[field];
       if (directory === this.directory && offset > 0) entries.push({ topic, partition, offset });
     }
@@ -247,17 +247,17 @@ export class DirectoryCheckpoints {
   }
 
   *#replace(file: string, text: string): Steps<DiskError | null> {
-    if (this.#texts.get(file) === text) return null;
+    if (this.#lastWritten.get(file) === text) return null;
     const { disk, logger } = this.#environment;
     const path = `${this.directory.path}/${file}`;
-    this.#texts.delete(file);
+    this.#lastWritten.delete(file);
     const error = yield* awaitDisk((done: DiskCallback) => disk.replaceFile(path, Buffer.from(text), done));
     if (error === null) {
-      this.#texts.set(file, text);
+      this.#lastWritten.set(file, text);
       return null;
     }
     logger.warn('Failed to write checkpoint file', { event: 'log_dir.checkpoint_write_failed', path, error });
-    if (!isShortage(error)) this.directory.fail(error);
+    if (!isResourceExhausted(error)) this.directory.fail(error);
     return error;
   }
 }
@@ -265,9 +265,9 @@ export class DirectoryCheckpoints {
 /**
  * Omits a cleaner offset of 0, and a log start offset that the first segment's base offset already implies.
  */
-function isTold(log: PartitionLog, field: CheckpointKind['field'], offset: number): boolean {
+function needsEntry(log: PartitionLog, field: CheckpointKind['field'], offset: number): boolean {
   if (field === 'cleaned') return offset > 0;
-  return field !== 'logStartOffset' || log.isBurying || offset > (log.segments[0]?.baseOffset ?? 0);
+  return field !== 'logStartOffset' || log.isDeletingSegments || offset > (log.segments[0]?.baseOffset ?? 0);
 }
 
 function offlineError(directory: LogDirectory): DiskError {

@@ -1,4 +1,4 @@
-import type { Disk, DirectoryEntry, ListedDirectories } from '../io/disk.ts';
+import type { Disk, DirectoryEntry, SubdirectoryListing } from '../io/disk.ts';
 import type { Steps } from '../base/steps.ts';
 
 /**
@@ -8,31 +8,31 @@ import type { Steps } from '../base/steps.ts';
 export class DirectoryListing {
   readonly #disk: Disk;
   readonly #path: string;
-  #found: ListedDirectories | null = null;
+  #prefetched: SubdirectoryListing | null = null;
   #entries: readonly DirectoryEntry[] | null = null;
-  #onFound: (() => void) | null = null;
+  #onPrefetched: (() => void) | null = null;
 
   /** Starts listing the log directory at `path`. */
   constructor(disk: Disk, path: string) {
     this.#disk = disk;
     this.#path = path;
-    disk.listInside(path, (found) => {
-      this.#found ??= found;
-      this.#onFound?.();
+    disk.listSubdirectories(path, (listed) => {
+      this.#prefetched ??= listed;
+      this.#onPrefetched?.();
     });
   }
 
   /** Discards the prefetched listing after a rename or removal. */
-  changed(): void {
+  invalidate(): void {
     this.#entries = null;
-    this.#found = NOTHING;
+    this.#prefetched = EMPTY_LISTING;
   }
 
   /** Waits until the prefetch has completed. */
   *ready(): Steps<void> {
-    if (this.#found !== null) return;
+    if (this.#prefetched !== null) return;
     yield (resume) => {
-      this.#onFound = resume;
+      this.#onPrefetched = resume;
     };
   }
 
@@ -41,10 +41,10 @@ export class DirectoryListing {
    * DiskError
    */
   entries(): readonly DirectoryEntry[] {
-    const found = this.#entries ?? this.#found?.('') ?? null;
+    const listed = this.#entries ?? this.#prefetched?.('') ?? null;
     // Cached because startup reads them more than once.
-    this.#entries = found;
-    return found ?? this.#disk.list(this.#path);
+    this.#entries = listed;
+    return listed ?? this.#disk.list(this.#path);
   }
 
   /**
@@ -52,8 +52,8 @@ export class DirectoryListing {
    * DiskError
    */
   entriesOf(name: string): DirectoryEntry[] {
-    return this.#found?.(name) ?? this.#disk.list(`${this.#path}/${name}`);
+    return this.#prefetched?.(name) ?? this.#disk.list(`${this.#path}/${name}`);
   }
 }
 
-const NOTHING: ListedDirectories = () => null;
+const EMPTY_LISTING: SubdirectoryListing = () => null;

@@ -16,37 +16,37 @@ import type { LoadProgress } from './load-progress.ts';
 import { loadLog } from './log-loader.ts';
 import { type LogResources, newScanner } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
-import type { SleepingLog } from './sleeping-logs.ts';
+import type { LazyLog } from './sleeping-logs.ts';
 import type { StepRunner } from '../base/step-runner.ts';
 import type { Steps } from '../base/steps.ts';
-import { suspectBytes } from './suspect-segments.ts';
+import { bytesToRecover } from './suspect-segments.ts';
 
 /** Maximum logs loaded concurrently per directory. Each needs a read buffer. */
-const MAX_PARALLEL = 64;
+const MAX_CONCURRENCY = 64;
 
 export interface LoadedDirectory {
   readonly logs: PartitionLog[];
   /** Logs that will be loaded on first use. */
-  readonly sleeping: readonly SleepingLog[];
+  readonly lazyLogs: readonly LazyLog[];
   /** Paths of deleted logs that have not been removed yet. */
   readonly deleted: string[];
   /** Partitions that appear in the checkpoints but have no log here. */
   readonly orphans: Set<string>;
   /** The logs in which recovery kept segments after an offset gap. */
-  readonly gapped: readonly PartitionLog[];
+  readonly logsWithGaps: readonly PartitionLog[];
 }
 
-export interface DirectoryLoading {
+export interface DirectoryLoadOptions {
   readonly configOf: (topic: string) => LogConfig;
   /** Whether a topic uses tiered storage. Loading its logs would discard the epochs of remote segments. */
   readonly isTiered: (topic: string) => boolean;
   /** Whether to defer loading the logs after a clean shutdown. */
-  readonly leavesSleeping: boolean;
+  readonly loadLazily: boolean;
   /**
    * Logs loaded concurrently (`num.recovery.threads.per.data.dir`). One log can be read while another flushes
    * its rebuilt files.
    */
-  readonly parallel: number;
+  readonly concurrency: number;
   readonly runner: StepRunner;
   readonly progress: LoadProgress;
 }
@@ -59,43 +59,44 @@ export interface DirectoryLoading {
 export function* loadDirectory(
   resources: LogResources,
   directory: LogDirectory,
-  loading: DirectoryLoading,
+  options: DirectoryLoadOptions,
 ): Steps<LoadedDirectory> {
-  const { sleeping: all, ...found } = yield* findLogs(resources, directory, loading.progress);
-  if (directory.wasClean && loading.leavesSleeping) return { ...found, logs: [], sleeping: all, gapped: [] };
+  const { lazyLogs: discovered, ...found } = yield* findLogs(resources, directory, options.progress);
+  if (directory.hadCleanShutdown && options.loadLazily)
+    return { ...found, logs: [], lazyLogs: discovered, logsWithGaps: [] };
   const logs: PartitionLog[] = [];
-  const gapped: PartitionLog[] = [];
-  const keepsBehindGaps = directory.mayLackWrites ? 'compacted' : 'all';
-  const tiered = all.flatMap((log): SleepingLog[] =>
-    loading.isTiered(log.topic) ? [{ ...log, keepsBehindGaps }] : [],
+  const logsWithGaps: PartitionLog[] = [];
+  const keepAfterGaps = directory.mayHaveLostWrites ? 'compacted' : 'all';
+  const tiered = discovered.flatMap((log): LazyLog[] =>
+    options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
   );
-  const sleeping = all.filter(({ topic }) => !loading.isTiered(topic));
+  const toLoad = discovered.filter(({ topic }) => !options.isTiered(topic));
   let failure: unknown = null;
   let next = 0;
-  const loadSome = function* (): Steps<void> {
+  const loadRemaining = function* (): Steps<void> {
     const scanner = newScanner();
-    while (next < sleeping.length && failure === null) {
-      const request = sleeping[next++] as SleepingLog;
+    while (next < toLoad.length && failure === null) {
+      const request = toLoad[next++] as LazyLog;
       let hasGap = false;
       const onGap = (): void => void (hasGap = true);
-      const config = loading.configOf(request.topic);
-      const log = yield* loadLog(resources, scanner, { ...request, config, keepsBehindGaps, onGap });
+      const config = options.configOf(request.topic);
+      const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps, onGap });
       logs.push(log);
-      if (hasGap) gapped.push(log);
-      loading.progress.loaded();
+      if (hasGap) logsWithGaps.push(log);
+      options.progress.onLogLoaded();
       yield;
     }
   };
   yield (resume) => {
-    let left = Math.max(1, Math.min(loading.parallel, MAX_PARALLEL, sleeping.length));
-    for (let i = left; i > 0; i--) {
-      loading.runner.run(loadSome(), (error) => {
+    let runningLoaders = Math.max(1, Math.min(options.concurrency, MAX_CONCURRENCY, toLoad.length));
+    for (let i = runningLoaders; i > 0; i--) {
+      options.runner.run(loadRemaining(), (error) => {
         failure ??= error;
-        if (--left === 0) resume();
+        if (--runningLoaders === 0) resume();
       });
     }
   };
-  if (failure === null) return { ...found, logs, sleeping: tiered, gapped };
+  if (failure === null) return { ...found, logs, lazyLogs: tiered, logsWithGaps };
   for (const log of logs) log.abandon(() => {});
   throw failure;
 }
@@ -108,16 +109,16 @@ function* findLogs(
   resources: LogResources,
   directory: LogDirectory,
   progress: LoadProgress,
-): Steps<Omit<LoadedDirectory, 'logs' | 'gapped'>> {
+): Steps<Omit<LoadedDirectory, 'logs' | 'logsWithGaps'>> {
   const { disk, logger } = resources.environment;
   const recoveryPoints = readCheckpoint(resources, directory, RECOVERY_POINT_FILE);
   const logStarts = readCheckpoint(resources, directory, LOG_START_FILE);
   const highWatermarks = readCheckpoint(resources, directory, HIGH_WATERMARK_FILE);
   const cleaned = readCheckpoint(resources, directory, CLEANER_FILE);
-  const logs: { readonly log: SleepingLog; readonly bytes: number }[] = [];
+  const logs: { readonly log: LazyLog; readonly bytes: number }[] = [];
   const deleted: string[] = [];
   const checkpoints = [recoveryPoints, logStarts, highWatermarks, cleaned];
-  const orphans = new Set(checkpoints.flatMap((one) => [...one.keys()]));
+  const orphans = new Set(checkpoints.flatMap((checkpoint) => [...checkpoint.keys()]));
   const listing = directory.listing ?? new DirectoryListing(disk, directory.path);
   directory.listing = null;
   yield* listing.ready();
@@ -143,24 +144,24 @@ function* findLogs(
         highWatermark: highWatermarks.get(key) ?? 0,
         cleaned: cleaned.get(key) ?? 0,
       };
-      const bytes = directory.wasClean ? 0 : suspectBytes(entries(), checkpointed.recoveryPoint);
-      progress.found(bytes);
+      const bytes = directory.hadCleanShutdown ? 0 : bytesToRecover(entries(), checkpointed.recoveryPoint);
+      progress.onLogFound(bytes);
       const log = {
         topic,
         partition,
         directory,
-        place: { path },
-        trusted: directory.wasClean,
+        location: { path },
+        trusted: directory.hadCleanShutdown,
         checkpointed,
         entries,
-        onChecked: (checkedBytes: number) => progress.checked(checkedBytes),
+        onChecked: (checkedBytes: number) => progress.onBytesChecked(checkedBytes),
       };
       logs.push({ log, bytes });
     }
     yield;
   }
   logs.sort((a, b) => b.bytes - a.bytes);
-  return { sleeping: logs.map(({ log }) => log), deleted, orphans };
+  return { lazyLogs: logs.map(({ log }) => log), deleted, orphans };
 }
 
 /**

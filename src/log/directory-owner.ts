@@ -18,9 +18,10 @@ import { type MetaProperties, parseMetaProperties } from './meta-properties.ts';
  * Durably creates a directory and its missing parents. Otherwise a crash could lose the directory along with
  * files flushed inside it. @throws DiskError
  */
-export function* makeDirectory(disk: Disk, path: string): Steps<void> {
+export function* createDirectoryDurably(disk: Disk, path: string): Steps<void> {
   const parents: string[] = [];
-  for (let at = path; at !== '/' && !disk.exists(at); at = parentOf(at)) parents.push(parentOf(at));
+  for (let current = path; current !== '/' && !disk.exists(current); current = parentOf(current))
+    parents.push(parentOf(current));
   disk.makeDirectory(path);
   for (const parent of parents.toReversed()) {
     const error = yield* awaitDisk((done) => disk.flushDirectory(parent, done));
@@ -51,14 +52,14 @@ export function lockDirectory(disk: Disk, path: string): DiskLock {
  * Returns the directory's `meta.properties`, or null if there is none.
  * @throws BrokerError `DIRECTORY_UNREADABLE` if the file is corrupt, DiskError
  */
-export function readMeta(disk: Disk, path: string): MetaProperties | null {
+export function readMetaProperties(disk: Disk, path: string): MetaProperties | null {
   const file = `${path}/${META_PROPERTIES_FILE}`;
   if (!disk.exists(file)) return null;
   try {
     return parseMetaProperties(disk.readFile(file).toString());
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
-    throw unreadable(file, error);
+    throw unreadableDirectoryError(file, error);
   }
 }
 
@@ -69,7 +70,7 @@ export function readMeta(disk: Disk, path: string): MetaProperties | null {
  * @returns the cluster ID, or null if none was expected or found
  * @throws BrokerError `DIRECTORY_MISMATCH`
  */
-export function checkOwner(
+export function checkOwnership(
   metas: ReadonlyMap<string, MetaProperties | null>,
   expected: { readonly nodeId: number; readonly clusterId: string | null },
 ): string | null {
@@ -77,13 +78,13 @@ export function checkOwner(
   for (const [path, meta] of metas) {
     if (meta === null) continue;
     if (meta.nodeId !== expected.nodeId)
-      throw mismatch(
+      throw mismatchError(
         `${path} belongs to node ${meta.nodeId} according to its ${META_PROPERTIES_FILE}, but this is ` +
           `node ${expected.nodeId}: set node.id to ${meta.nodeId} or point log.dirs elsewhere`,
       );
     clusterId ??= meta.clusterId;
     if (meta.clusterId !== null && meta.clusterId !== clusterId)
-      throw mismatch(
+      throw mismatchError(
         `${path} belongs to cluster ${meta.clusterId} according to its ${META_PROPERTIES_FILE}, not ` +
           `${clusterId}: point log.dirs elsewhere, or remove the directory if its data is not needed`,
       );
@@ -99,7 +100,7 @@ function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): v
     if (meta === null || meta.directoryId === null) continue;
     const other = paths.get(meta.directoryId);
     if (other !== undefined)
-      throw mismatch(
+      throw mismatchError(
         `${other} and ${path} have the same directory id ${meta.directoryId} in ` +
           `${META_PROPERTIES_FILE}, so one is a copy of the other: remove one of them from log.dirs`,
       );
@@ -111,7 +112,7 @@ function checkDirectoryIds(metas: ReadonlyMap<string, MetaProperties | null>): v
  * Whether the directory contains logs. Ignores a metadata log without segments, which an interrupted format
  * leaves behind. @throws DiskError
  */
-export function holdsLogs(disk: Disk, path: string): boolean {
+export function containsLogs(disk: Disk, path: string): boolean {
   return disk.list(path).some(({ kind, name }) => {
     if (kind !== 'directory' || parsePartitionDirectory(name) === null) return false;
     if (name !== METADATA_LOG_DIRECTORY) return true;
@@ -119,17 +120,17 @@ export function holdsLogs(disk: Disk, path: string): boolean {
   });
 }
 
-export function lacksMeta(path: string): BrokerError {
+export function missingMetaPropertiesError(path: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_NOT_EMPTY',
     `${path} contains logs but no meta.properties: restore that file, or point log.dirs elsewhere`,
   );
 }
 
-export function unreadable(path: string, cause: Error): BrokerError {
+export function unreadableDirectoryError(path: string, cause: Error): BrokerError {
   return new BrokerError('DIRECTORY_UNREADABLE', `${path} cannot be used: ${cause.message}`, { cause });
 }
 
-function mismatch(message: string): BrokerError {
+function mismatchError(message: string): BrokerError {
   return new BrokerError('DIRECTORY_MISMATCH', message);
 }

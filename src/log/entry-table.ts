@@ -1,19 +1,19 @@
 import { assert } from '../base/assert.ts';
 import { type Disk, type DiskCallback, DiskError, type DiskFile } from '../io/disk.ts';
-import type { IndexMemory, MemoryHolder } from './index-memory.ts';
+import type { IndexMemory, SpillableTable } from './index-memory.ts';
 
 /** Initial capacity of the tail, in entries. */
-const FIRST_CAPACITY = 16;
+const INITIAL_CAPACITY = 16;
 /** An attached table spills its tail to the file once it holds this many entries. */
 const MAX_TAIL_ENTRIES = 1024;
 /**
  * Entries per page read from the file. Pages are cached, since a sequential reader needs the following
  * entries next.
  */
-const NEAR_ENTRIES = 512;
+const PAGE_ENTRIES = 512;
 /** Pages cached per table, for consumers that read different parts of one segment. */
 const MAX_PAGES = 16;
-const NOTHING: Buffer = Buffer.alloc(0);
+const EMPTY_BUFFER: Buffer = Buffer.alloc(0);
 
 /** A cached copy of the file's entries `[first, end)`. */
 interface Page {
@@ -25,9 +25,9 @@ interface Page {
 /** The log that owns a table. It must not truncate or close its files during a spill. */
 export interface IndexOwner {
   /** Called when the table starts writing entries to free memory. */
-  spillBegan(): void;
+  onSpillStarted(): void;
   /** Called when the spill ends. On error, the entries stay in memory. */
-  spillEnded(error: DiskError | null): void;
+  onSpillFinished(error: DiskError | null): void;
 }
 
 /**
@@ -41,7 +41,7 @@ export interface IndexOwner {
  * Until the next `persist` completes, the file may have fewer entries than the table, or more after a
  * truncation.
  */
-export class EntryTable implements MemoryHolder {
+export class EntryTable implements SpillableTable {
   count = 0;
   path: string;
   readonly entryBytes: number;
@@ -56,16 +56,16 @@ export class EntryTable implements MemoryHolder {
   #persisting = false;
   /** Size of the tail being spilled, or 0 if no spill is in progress. */
   #spillingBytes = 0;
-  #waiting: DiskCallback[] = [];
+  #waiters: DiskCallback[] = [];
   /** Lets an in-flight write detect that the table was truncated in the meantime. */
-  #cuts = 0;
+  #truncationCount = 0;
   /** The most recently used element of `#pages`. */
-  #near: Page | null = null;
+  #currentPage: Page | null = null;
   /** A ring buffer in load order. `#nextPage` is the next slot to fill. */
   #pages: Page[] = [];
   #nextPage = 0;
   /** The buffer that the result of the last `locate` or `grow` points into. */
-  #located: Buffer = NOTHING;
+  #located: Buffer = EMPTY_BUFFER;
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
 
@@ -78,7 +78,7 @@ export class EntryTable implements MemoryHolder {
 
   /** Creates an empty table and an empty file, discarding any existing contents. @throws DiskError */
   static create(disk: Disk, path: string, entryBytes: number): EntryTable {
-    const table = new EntryTable(disk, path, entryBytes, NOTHING);
+    const table = new EntryTable(disk, path, entryBytes, EMPTY_BUFFER);
     const file = disk.open(path, 'open-or-create');
     try {
       if (file.sizeBytes > 0) file.truncate(0);
@@ -89,9 +89,9 @@ export class EntryTable implements MemoryHolder {
   }
 
   /** Creates an empty table for a rebuild. The file is untouched until `persist` or `replace`. */
-  static rebuilt(disk: Disk, path: string, entryBytes: number): EntryTable {
-    const table = new EntryTable(disk, path, entryBytes, NOTHING);
-    table.#cuts = 1;
+  static forRebuild(disk: Disk, path: string, entryBytes: number): EntryTable {
+    const table = new EntryTable(disk, path, entryBytes, EMPTY_BUFFER);
+    table.#truncationCount = 1;
     return table;
   }
 
@@ -113,16 +113,16 @@ export class EntryTable implements MemoryHolder {
     this.#owner = owner;
     if (this.#memory !== null) return;
     this.#memory = memory;
-    this.#count(0, this.#tail?.length ?? 0);
-    if (this.#pages.length > 0) memory.pageRead(this, this.#pageBytes);
+    this.#reportTailSize(0, this.#tail?.length ?? 0);
+    if (this.#pages.length > 0) memory.onPageLoaded(this, this.#pageBytes);
   }
 
   /** Stops memory accounting and spilling when the segment leaves the log. An in-flight write continues. */
   detach(): void {
-    this.#memory?.pageDropped(this);
-    this.#memory?.spilled(this.#spillingBytes);
+    this.#memory?.onPagesEvicted(this);
+    this.#memory?.onSpillFinished(this.#spillingBytes);
     this.#spillingBytes = 0;
-    this.#count(this.#tail?.length ?? 0, 0);
+    this.#reportTailSize(this.#tail?.length ?? 0, 0);
     this.#memory = null;
     this.#owner = null;
   }
@@ -162,10 +162,10 @@ export class EntryTable implements MemoryHolder {
       this.#located = this.#tail as Buffer;
       return (index - this.#first) * this.entryBytes;
     }
-    let near = this.#near;
-    if (near === null || index < near.first || index >= near.end) near = this.#bringNear(index);
-    this.#located = near.bytes;
-    return (index - near.first) * this.entryBytes;
+    let page = this.#currentPage;
+    if (page === null || index < page.first || index >= page.end) page = this.#loadPage(index);
+    this.#located = page.bytes;
+    return (index - page.first) * this.entryBytes;
   }
 
   /** Index of the first entry in the tail. Entries from here on need no disk read. */
@@ -174,13 +174,13 @@ export class EntryTable implements MemoryHolder {
   }
 
   /** Index of the first entry in the current page. */
-  get nearFirst(): number {
-    return this.#near?.first ?? 0;
+  get pageFirst(): number {
+    return this.#currentPage?.first ?? 0;
   }
 
   /** Exclusive end of the current page. At most `pageFirst` if the page is empty. */
-  get nearEnd(): number {
-    return this.#near === null ? 0 : Math.min(this.#near.end, this.#first);
+  get pageEnd(): number {
+    return this.#currentPage === null ? 0 : Math.min(this.#currentPage.end, this.#first);
   }
 
   /** Returns the buffer that the result of the last `locate` or `grow` points into. */
@@ -203,7 +203,7 @@ export class EntryTable implements MemoryHolder {
     const memory = this.#memory;
     if (memory !== null) {
       if (this.count - this.#first >= MAX_TAIL_ENTRIES) this.spill();
-      memory.makeRoom(Math.max(length, FIRST_CAPACITY * this.entryBytes));
+      memory.makeRoom(Math.max(length, INITIAL_CAPACITY * this.entryBytes));
     }
     // Either call above may have spilled this tail.
     const used = (this.count - this.#first) * this.entryBytes;
@@ -212,7 +212,7 @@ export class EntryTable implements MemoryHolder {
 
   /** Reallocates the tail to start at entry `first`, with a capacity of at least `bytes`. */
   #resize(first: number, bytes: number): void {
-    let length = FIRST_CAPACITY * this.entryBytes;
+    let length = INITIAL_CAPACITY * this.entryBytes;
     while (length < bytes) length *= 2;
     // Avoid Node's buffer pool, where a small buffer pins a whole slab.
     const resized = Buffer.allocUnsafeSlow(length);
@@ -222,28 +222,28 @@ export class EntryTable implements MemoryHolder {
   }
 
   #setTail(first: number, tail: Buffer | null): void {
-    const former = this.#tail?.length ?? 0;
-    const now = tail?.length ?? 0;
+    const oldBytes = this.#tail?.length ?? 0;
+    const newBytes = tail?.length ?? 0;
     this.#tail = tail;
     this.#first = first;
-    this.#located = NOTHING;
-    if (former !== now) this.#count(former, now);
+    this.#located = EMPTY_BUFFER;
+    if (oldBytes !== newBytes) this.#reportTailSize(oldBytes, newBytes);
   }
 
-  #count(formerBytes: number, bytes: number): void {
-    this.#memory?.resized(this, formerBytes, bytes, bytes > FIRST_CAPACITY * this.entryBytes);
+  #reportTailSize(oldBytes: number, bytes: number): void {
+    this.#memory?.onTailResized(this, oldBytes, bytes, bytes > INITIAL_CAPACITY * this.entryBytes);
   }
 
   /**
    * Drops the entries from `count` on. The file is truncated by the next `persist`.
    * @throws DiskError, leaving the table unchanged
    */
-  cut(count: number): void {
+  truncate(count: number): void {
     if (count >= this.count) return;
     if (count <= this.#first && this.#first > 0) {
       // Keep the last entry in memory, because the next append is compared with it.
       const last = count === 0 ? null : this.#copyOf(count - 1);
-      this.#setTail(Math.max(count - 1, 0), last ?? (this.#tail === null ? null : NOTHING));
+      this.#setTail(Math.max(count - 1, 0), last ?? (this.#tail === null ? null : EMPTY_BUFFER));
     } else if (this.#persisting) {
       // The in-flight write still uses the old buffer.
       const copy = Buffer.allocUnsafeSlow((this.#tail as Buffer).length);
@@ -253,12 +253,12 @@ export class EntryTable implements MemoryHolder {
     this.count = count;
     this.#persisted = Math.min(this.#persisted, count);
     for (const page of this.#pages) page.end = Math.min(page.end, count);
-    this.#cuts++;
+    this.#truncationCount++;
   }
 
   #copyOf(index: number): Buffer {
     const at = this.locate(index);
-    const copy = Buffer.allocUnsafeSlow(FIRST_CAPACITY * this.entryBytes);
+    const copy = Buffer.allocUnsafeSlow(INITIAL_CAPACITY * this.entryBytes);
     this.#located.copy(copy, 0, at, at + this.entryBytes);
     return copy;
   }
@@ -267,7 +267,7 @@ export class EntryTable implements MemoryHolder {
    * Loads the last entry into memory, because the next append is compared with it.
    * @throws DiskError
    */
-  holdLast(): void {
+  loadLastEntry(): void {
     if (this.count === 0 || this.#first < this.count) return;
     this.#setTail(this.count - 1, this.#copyOf(this.count - 1));
   }
@@ -276,7 +276,7 @@ export class EntryTable implements MemoryHolder {
   release(): void {
     if (!this.isPersisted) return;
     this.#setTail(this.count, null);
-    this.dropPage();
+    this.evictPages();
   }
 
   spill(): void {
@@ -284,11 +284,11 @@ export class EntryTable implements MemoryHolder {
     const owner = this.#owner;
     if (memory === null || owner === null || this.#spillingBytes > 0 || this.#tail === null) return;
     this.#spillingBytes = this.#tail.length;
-    memory.spilling(this, this.#spillingBytes);
-    owner.spillBegan();
+    memory.onSpillStarted(this, this.#spillingBytes);
+    owner.onSpillStarted();
     this.persist((error) => {
       this.#endSpill(error);
-      owner.spillEnded(error);
+      owner.onSpillFinished(error);
     });
   }
 
@@ -297,38 +297,39 @@ export class EntryTable implements MemoryHolder {
     const bytes = this.#spillingBytes;
     if (bytes === 0) return;
     this.#spillingBytes = 0;
-    this.#memory?.spilled(bytes);
-    if (error === null) this.#dropFront();
+    this.#memory?.onSpillFinished(bytes);
+    if (error === null) this.#shrinkTail();
   }
 
   /** Drops the persisted entries from the tail, except for the last entry. */
-  #dropFront(): void {
+  #shrinkTail(): void {
     if (this.#tail === null) return;
     const first = Math.max(Math.min(this.#persisted, this.count - 1), this.#first);
     const bytes = (this.count - first) * this.entryBytes;
     // If nothing can be freed yet, register the tail as a spill candidate again.
-    if (this.#persisting || bytes > this.#tail.length / 2) this.#count(this.#tail.length, this.#tail.length);
+    if (this.#persisting || bytes > this.#tail.length / 2)
+      this.#reportTailSize(this.#tail.length, this.#tail.length);
     else this.#resize(first, bytes);
   }
 
-  dropPage(): void {
-    if (this.#near !== null && this.#located === this.#near.bytes) this.#located = NOTHING;
-    this.#near = null;
+  evictPages(): void {
+    if (this.#currentPage !== null && this.#located === this.#currentPage.bytes) this.#located = EMPTY_BUFFER;
+    this.#currentPage = null;
     this.#pages = [];
     this.#nextPage = 0;
-    this.#memory?.pageDropped(this);
+    this.#memory?.onPagesEvicted(this);
   }
 
   /** Writes the unpersisted entries. Calls `done` once all current entries are written, or on error. */
   persist(done: DiskCallback): void {
-    this.#waiting.push(done);
+    this.#waiters.push(done);
     if (this.#persisting) return;
     try {
-      if (this.isPersisted && this.#isTrim()) this.#answer(null);
+      if (this.isPersisted && this.#hasExactFileSize()) this.#completeWaiters(null);
       else this.#write();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#answer(error);
+      this.#completeWaiters(error);
     }
   }
 
@@ -372,7 +373,7 @@ export class EntryTable implements MemoryHolder {
     this.detach();
     this.#closeFile();
     this.#tail = null;
-    this.dropPage();
+    this.evictPages();
   }
 
   /** Deletes the file if it exists. No write may be in flight. @throws DiskError */
@@ -381,18 +382,20 @@ export class EntryTable implements MemoryHolder {
     if (this.#disk.exists(this.path)) this.#disk.remove(this.path);
   }
 
-  #isTrim(): boolean {
-    return this.#cuts === 0 || this.#open('open-or-create').sizeBytes === this.count * this.entryBytes;
+  #hasExactFileSize(): boolean {
+    return (
+      this.#truncationCount === 0 || this.#open('open-or-create').sizeBytes === this.count * this.entryBytes
+    );
   }
 
   /** @throws DiskError if the file cannot be opened or truncated */
   #write(): void {
     const file = this.#open('open-or-create');
     const end = this.count;
-    const cuts = this.#cuts;
+    const truncationCount = this.#truncationCount;
     const sizeBytes = this.#persisted * this.entryBytes;
     if (file.sizeBytes !== sizeBytes) file.truncate(sizeBytes);
-    if (end === this.#persisted) return this.#answer(null);
+    if (end === this.#persisted) return this.#completeWaiters(null);
     const start = (this.#persisted - this.#first) * this.entryBytes;
     // No copy is needed: only a truncation modifies existing entries, and it switches to a new buffer.
     const part = (this.#tail as Buffer).subarray(start, (end - this.#first) * this.entryBytes);
@@ -402,11 +405,12 @@ export class EntryTable implements MemoryHolder {
       if (error !== null) {
         // This handle is now unusable. The next write reopens and truncates the file.
         if (error.code === 'ECUT') this.#closeFile();
-        return this.#answer(error);
+        return this.#completeWaiters(error);
       }
       // A truncation during the write leaves stale entries in the file, which the next write removes.
-      if (this.#cuts === cuts) this.#persisted = end;
-      if (this.#persisted === this.count && this.#cuts === cuts) return this.#answer(null);
+      if (this.#truncationCount === truncationCount) this.#persisted = end;
+      if (this.#persisted === this.count && this.#truncationCount === truncationCount)
+        return this.#completeWaiters(null);
       return this.persist(() => {});
     });
   }
@@ -416,41 +420,41 @@ export class EntryTable implements MemoryHolder {
     this.#file = null;
   }
 
-  #answer(error: DiskError | null): void {
-    for (const done of this.#waiting.splice(0)) done(error);
+  #completeWaiters(error: DiskError | null): void {
+    for (const done of this.#waiters.splice(0)) done(error);
   }
 
   /** Makes the page with entry `index` current, reading it if it is not cached. @throws DiskError */
-  #bringNear(index: number): Page {
+  #loadPage(index: number): Page {
     for (const page of this.#pages) {
-      if (index >= page.first && index < page.end) return (this.#near = page);
+      if (index >= page.first && index < page.end) return (this.#currentPage = page);
     }
     // Allocate a page or reuse the oldest one.
-    const near = (this.#pages[this.#nextPage] ??= {
-      bytes: Buffer.allocUnsafeSlow(NEAR_ENTRIES * this.entryBytes),
+    const loaded = (this.#pages[this.#nextPage] ??= {
+      bytes: Buffer.allocUnsafeSlow(PAGE_ENTRIES * this.entryBytes),
       first: 0,
       end: 0,
     });
-    this.#readPage(near, index);
+    this.#readPage(loaded, index);
     this.#nextPage = (this.#nextPage + 1) % MAX_PAGES;
-    this.#memory?.pageRead(this, this.#pageBytes);
-    return (this.#near = near);
+    this.#memory?.onPageLoaded(this, this.#pageBytes);
+    return (this.#currentPage = loaded);
   }
 
   #readPage(page: Page, index: number): void {
-    const first = index - (index % NEAR_ENTRIES);
-    const end = Math.min(first + NEAR_ENTRIES, this.#first);
-    const wanted = (end - first) * this.entryBytes;
+    const first = index - (index % PAGE_ENTRIES);
+    const end = Math.min(first + PAGE_ENTRIES, this.#first);
+    const lengthBytes = (end - first) * this.entryBytes;
     // Invalidate the page first, in case the read fails.
     page.end = 0;
-    const read = this.#open('read-write').read(first * this.entryBytes, page.bytes, 0, wanted);
-    assert(read === wanted, `${this.path} must not shrink while it is open`);
+    const read = this.#open('read-write').read(first * this.entryBytes, page.bytes, 0, lengthBytes);
+    assert(read === lengthBytes, `${this.path} must not shrink while it is open`);
     page.first = first;
     page.end = end;
   }
 
   get #pageBytes(): number {
-    return this.#pages.length * NEAR_ENTRIES * this.entryBytes;
+    return this.#pages.length * PAGE_ENTRIES * this.entryBytes;
   }
 
   #open(mode: 'open-or-create' | 'read-write'): DiskFile {

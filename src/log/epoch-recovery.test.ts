@@ -16,18 +16,18 @@ const FEW_SEGMENTS_BYTES = 5 * CHUNK_BYTES;
 const REPLACED = new Set([3, 4, 8]);
 
 /** Returns the OffsetForLeaderEpoch result for every epoch, and for a few unknown ones. */
-function endsOf(log: PartitionLog): unknown[] {
+function epochEndOffsets(log: PartitionLog): unknown[] {
   return Array.from({ length: EPOCHS + 3 }, (_, epoch) => log.endOffsetForEpoch(epoch));
 }
 
-function put(harness: LogHarness, path: string, text: string): void {
+function writeFile(harness: LogHarness, path: string, text: string): void {
   harness.disk.replaceFile(path, Buffer.from(text), (error) => assert.equal(error, null));
 }
 
 /**
  * Builds a compacted, flushed log of single-record batches. Some batches are larger than the read buffers.
  */
-function compacted(segmentBytes: number): LogHarness {
+function createCompactedLog(segmentBytes: number): LogHarness {
   const harness = new LogHarness({
     config: { cleanupPolicy: ['compact'], segmentBytes, minCleanableDirtyRatio: 0 },
   });
@@ -44,8 +44,8 @@ function compacted(segmentBytes: number): LogHarness {
   }
   harness.flush(log);
   log.highWatermark = log.logEndOffset;
-  const dirtyFrom = log.segments.at(-1)?.baseOffset ?? 0;
-  assert.ok(harness.clock.runUntilTrue(() => log.offsets.cleaned >= dirtyFrom));
+  const activeBaseOffset = log.segments.at(-1)?.baseOffset ?? 0;
+  assert.ok(harness.clock.runUntilTrue(() => log.offsets.cleaned >= activeBaseOffset));
   const epochs = new Set(readAll(log).map(({ epoch }) => epoch));
   assert.ok(!epochs.has(3) && epochs.has(2), 'compaction removed entire epochs');
   return harness;
@@ -60,29 +60,29 @@ function checkRecords(log: PartitionLog): void {
 
 suite('leader epochs of a compacted log after a crash', () => {
   for (const segmentBytes of [CHUNK_BYTES + 1, FEW_SEGMENTS_BYTES]) {
-    const what = `segments of ${segmentBytes} bytes`;
+    const variant = `segments of ${segmentBytes} bytes`;
 
-    test(`keep their start offsets, with ${what}`, () => {
-      const harness = compacted(segmentBytes);
-      const ends = endsOf(harness.log());
+    test(`keep their start offsets, with ${variant}`, () => {
+      const harness = createCompactedLog(segmentBytes);
+      const ends = epochEndOffsets(harness.log());
       const records = readAll(harness.log());
       for (const kind of ['process', 'power', 'process'] as const) {
         harness.crash(kind);
         // Without recovery points every segment is checked.
-        if (kind === 'process') put(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
+        if (kind === 'process') writeFile(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
         const log = harness.open().log();
-        assert.deepEqual(endsOf(log), ends);
+        assert.deepEqual(epochEndOffsets(log), ends);
         assert.deepEqual(readAll(log), records);
         checkRecords(log);
       }
     });
 
-    test(`follow the batches if the checkpoint is older or newer than the log, with ${what}`, () => {
-      const harness = compacted(segmentBytes);
+    test(`follow the batches if the checkpoint is older or newer than the log, with ${variant}`, () => {
+      const harness = createCompactedLog(segmentBytes);
       const lines = harness.disk.readFile(CHECKPOINT).toString().trim().split('\n').slice(2);
       assert.equal(lines.length, EPOCHS);
       const end = harness.log().logEndOffset;
-      const ends = endsOf(harness.log());
+      const ends = epochEndOffsets(harness.log());
       const stale = [
         ...[0, 1, 4, 5, 9].map((count) => lines.slice(0, count)),
         [...lines, `${EPOCHS} ${end}`, `${EPOCHS + 1} ${end + 7}`],
@@ -92,24 +92,24 @@ suite('leader epochs of a compacted log after a crash', () => {
       ];
       for (const entries of stale) {
         harness.crash('process');
-        put(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
-        put(harness, CHECKPOINT, ['0', entries.length, ...entries, ''].join('\n'));
+        writeFile(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
+        writeFile(harness, CHECKPOINT, ['0', entries.length, ...entries, ''].join('\n'));
         const log = harness.open().log();
         checkRecords(log);
         assert.equal(log.latestEpoch, EPOCHS - 1);
-        if (entries.length > EPOCHS) assert.deepEqual(endsOf(log), ends);
+        if (entries.length > EPOCHS) assert.deepEqual(epochEndOffsets(log), ends);
       }
     });
   }
 
   test('start at their first batch if the checkpoint predates a truncation', () => {
-    const harness = compacted(FEW_SEGMENTS_BYTES);
+    const harness = createCompactedLog(FEW_SEGMENTS_BYTES);
     const first = readAll(harness.log()).find(({ epoch }) => epoch === 5)?.offset ?? -1;
     harness.crash('process');
-    put(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
+    writeFile(harness, '/data/recovery-point-offset-checkpoint', '0\n0\n');
     // Epoch 4 may have been truncated before epoch 5 began. A follower that still has its records must
     // truncate them, too.
-    put(harness, CHECKPOINT, `0\n4\n0 0\n1 6\n2 12\n4 18\n`);
+    writeFile(harness, CHECKPOINT, `0\n4\n0 0\n1 6\n2 12\n4 18\n`);
     const log = harness.open().log();
     assert.deepEqual(log.endOffsetForEpoch(4), { epoch: 2, endOffset: first });
   });

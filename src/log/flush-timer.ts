@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
-export interface TimedFlush {
+export interface Flushable {
   /** Called once when the scheduled deadline passes. */
   flushNow(): void;
 }
@@ -8,7 +8,7 @@ export interface TimedFlush {
 /** A single timer that enforces `flush.ms` for all logs. */
 export class FlushTimer {
   readonly #clock: Clock;
-  readonly #deadlines = new Map<TimedFlush, number>();
+  readonly #deadlines = new Map<Flushable, number>();
   #timer: TimerHandle | null = null;
   #timerMs = Number.POSITIVE_INFINITY;
 
@@ -17,14 +17,14 @@ export class FlushTimer {
   }
 
   /** Schedules a flush of `log` after `delayMs`, unless one is due earlier. */
-  schedule(log: TimedFlush, delayMs: number): void {
+  schedule(log: Flushable, delayMs: number): void {
     const deadlineMs = this.#clock.monotonicMs() + delayMs;
     if ((this.#deadlines.get(log) ?? Number.POSITIVE_INFINITY) <= deadlineMs) return;
     this.#deadlines.set(log, deadlineMs);
     if (deadlineMs < this.#timerMs) this.#arm(deadlineMs);
   }
 
-  cancel(log: TimedFlush): void {
+  cancel(log: Flushable): void {
     this.#deadlines.delete(log);
     if (this.#deadlines.size === 0) this.#disarm();
   }
@@ -45,7 +45,7 @@ export class FlushTimer {
     this.#timer = null;
     this.#timerMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.monotonicMs();
-    const due: TimedFlush[] = [];
+    const due: Flushable[] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     for (const [log, deadlineMs] of this.#deadlines) {
       if (deadlineMs <= nowMs) due.push(log);

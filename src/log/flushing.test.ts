@@ -98,7 +98,7 @@ test('a failed flush is not retried, and takes the directory and all its logs of
 test('a flush is retried later if there is no space for an auxiliary file', () => {
   const harness = new LogHarness().open();
   const log = harness.log();
-  const lift = harness.disk.faults.add({
+  const clearFault = harness.disk.faults.add({
     operation: 'append',
     code: 'ENOSPC',
     pathPrefix: '/data/t-0/leader-epoch',
@@ -111,7 +111,7 @@ test('a flush is retried later if there is no space for an auxiliary file', () =
   assert.equal((failed as DiskError | null)?.code, 'ENOSPC');
   assert.equal(log.flushedEndOffset, 0);
   assert.equal(log.offline, false);
-  lift();
+  clearFault();
   harness.clock.runFor(1000);
   assert.equal(log.flushedEndOffset, 1);
 });
@@ -135,12 +135,12 @@ test('a long chain of flushes started from flush callbacks does not overflow the
   const harness = new LogHarness().open();
   const log = harness.log();
   harness.produce(log, harness.batch(1));
-  let left = 20_000;
-  const again = (): void => {
-    if (--left > 0) log.flush(again);
+  let remaining = 20_000;
+  const flushAgain = (): void => {
+    if (--remaining > 0) log.flush(flushAgain);
   };
-  log.flush(again);
-  assert.equal(left, 0);
+  log.flush(flushAgain);
+  assert.equal(remaining, 0);
 });
 
 test('a flush also makes the directory entry of a new segment durable', () => {
@@ -149,9 +149,9 @@ test('a flush also makes the directory entry of a new segment durable', () => {
   harness.produce(log, harness.batch(harness.records(1, 150)));
   harness.flush(log);
   // Prevent the producer snapshot from being written, because that would also sync the directory.
-  const lift = harness.disk.faults.add({ operation: 'rename' });
+  const clearFault = harness.disk.faults.add({ operation: 'rename' });
   harness.produce(log, harness.batch(harness.records(1, 150)));
-  lift();
+  clearFault();
   assert.equal(log.segmentCount, 2);
   harness.flush(log);
   harness.crash('power');

@@ -1,11 +1,11 @@
-export interface FoundDamage {
+export interface CorruptionReport {
   readonly topic: string;
   readonly partition: number;
   /** The corrupt batch is at or after this offset, in the same segment. */
   readonly offset: number;
   /** A description for the operator. */
-  readonly what: string;
+  readonly reason: string;
 }
 
 /** Called when a corrupt batch is found, possibly more than once for the same batch. */
-export type DamageListener = (damage: FoundDamage) => void;
+export type CorruptionListener = (report: CorruptionReport) => void;

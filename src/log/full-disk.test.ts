@@ -50,10 +50,10 @@ test('a power loss while segments are deleted without a checkpoint loses no reta
   for (let seed = 1; seed <= 20; seed++) {
     const harness = new LogHarness({ seed, config: { segmentBytes: 1500 }, disk: { entryLoss: 0.5 } });
     fill(harness.open());
-    const lift = harness.disk.faults.add({ pathPrefix: '/data/log-start', code: 'ENOSPC' });
+    const clearFault = harness.disk.faults.add({ pathPrefix: '/data/log-start', code: 'ENOSPC' });
     harness.log().advanceLogStart(4);
     harness.clock.runFor(1000);
-    lift();
+    clearFault();
     harness.crash('power');
     assert.equal(harness.open().log().logEndOffset, 6);
     assert.deepEqual(segmentOffsets(harness), [0, 1, 2, 3, 4, 5].slice(harness.log().logStartOffset));
@@ -72,11 +72,15 @@ for (const [producer, first] of [
         harness.append(log, harness.batch(1, { producerId: 7, producerEpoch: 0, baseSequence })).errorCode,
       );
     if (first > 0) assert.equal(send(0), 'NONE');
-    const lift = harness.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0', code: 'ENOSPC' });
+    const clearFault = harness.disk.faults.add({
+      operation: 'append',
+      pathPrefix: '/data/t-0',
+      code: 'ENOSPC',
+    });
     const inFlight = [0, 1, 2, 3, 4].map((i) => first + i);
     for (let retry = 0; retry < 5; retry++)
       assert.deepEqual(new Set(inFlight.map(send)), new Set(['KAFKA_STORAGE_ERROR']));
-    lift();
+    clearFault();
     assert.deepEqual(new Set(inFlight.map(send)), new Set(['NONE']));
     assert.equal(send(first + 6), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   });

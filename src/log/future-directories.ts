@@ -3,7 +3,7 @@ import { parsePartitionDirectory, partitionDirectoryName } from './file-names.ts
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 
-const FUTURE = '-future';
+const FUTURE_SUFFIX = '-future';
 
 /** A replica move between log directories that was in progress when the broker stopped. */
 export interface UnfinishedMove {
@@ -22,7 +22,7 @@ export interface UnfinishedMove {
  * here is taken offline, so that a replica stored in it is not recreated empty.
  * @returns the moves to restart
  */
-export function settleFutures(
+export function recoverInterruptedMoves(
   environment: LogEnvironment,
   directories: readonly LogDirectory[],
 ): UnfinishedMove[] {
@@ -34,7 +34,9 @@ export function settleFutures(
   if (directories.some(({ offline }) => offline)) return unfinished;
   try {
     const entriesOf = ({ listing, path }: LogDirectory) => listing?.entries() ?? disk.list(path);
-    if (!directories.some((directory) => entriesOf(directory).some(({ name }) => name.endsWith(FUTURE))))
+    if (
+      !directories.some((directory) => entriesOf(directory).some(({ name }) => name.endsWith(FUTURE_SUFFIX)))
+    )
       return unfinished;
     for (const directory of directories) {
       for (const { kind, name } of entriesOf(directory)) {
@@ -49,7 +51,7 @@ export function settleFutures(
     }
     for (const { topic, partition, directory, path } of futures) {
       const key = partitionDirectoryName(topic, partition);
-      directory.listing?.changed();
+      directory.listing?.invalidate();
       if (live.has(key)) {
         disk.removeTree(path);
         unfinished.push({ topic, partition, directory });

@@ -11,28 +11,28 @@ function withOrphanInB(): LogHarness {
   const { manager, directories } = harness;
   const [, b] = directories;
   assert.ok(manager !== null && b !== undefined);
-  const former = manager.create('t', 0, TOPIC_ID, { directoryId: b.directoryId });
-  harness.produce(former, harness.batch(5));
-  former.highWatermark = 5;
-  former.advanceLogStart(3);
-  harness.flush(former);
+  const deleted = manager.create('t', 0, TOPIC_ID, { directoryId: b.directoryId });
+  harness.produce(deleted, harness.batch(5));
+  deleted.highWatermark = 5;
+  deleted.advanceLogStart(3);
+  harness.flush(deleted);
   harness.close();
   harness.open();
   harness.manager?.delete('t', 0);
   return harness;
 }
 
-function move(harness: LogHarness, log: PartitionLog): PartitionLog {
+function createFutureLog(harness: LogHarness, log: PartitionLog): PartitionLog {
   const { manager, directories } = harness;
   const [, b] = directories;
   assert.ok(manager !== null && b !== undefined);
-  const copy = manager.futures.create(log, b, 0);
+  const future = manager.futures.create(log, b, 0);
   const bytes = harness.batch(2);
   bytes.writeBigInt64BE(0n, 0);
-  harness.produce(copy, bytes, { origin: 'replica' });
-  copy.highWatermark = 2;
-  harness.flush(copy);
-  return copy;
+  harness.produce(future, bytes, { origin: 'replica' });
+  future.highWatermark = 2;
+  harness.flush(future);
+  return future;
 }
 
 suite('promoting a future log', () => {
@@ -45,7 +45,9 @@ suite('promoting a future log', () => {
       harness.produce(log, harness.batch(2));
       log.highWatermark = 2;
       harness.flush(log);
-      harness.manager.futures.replaceCurrent(log, move(harness, log), (error) => assert.equal(error, null));
+      harness.manager.futures.replaceCurrent(log, createFutureLog(harness, log), (error) =>
+        assert.equal(error, null),
+      );
       harness.clock.runFor(waitMs);
       harness.crash('process');
       harness.open();
@@ -68,9 +70,9 @@ suite('promoting a future log', () => {
       });
       harness.flush(log);
       assert.ok(harness.clock.runUntilTrue(() => isSaved));
-      const copy = move(harness, log);
-      copy.advanceLogStart(1);
-      harness.manager.futures.replaceCurrent(log, copy, (error) => assert.equal(error, null));
+      const future = createFutureLog(harness, log);
+      future.advanceLogStart(1);
+      harness.manager.futures.replaceCurrent(log, future, (error) => assert.equal(error, null));
       harness.clock.runFor(waitMs);
       harness.crash('process');
       harness.open();
@@ -85,9 +87,9 @@ suite('promoting a future log', () => {
     const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
     harness.produce(log, harness.batch(2));
     harness.flush(log);
-    const copy = move(harness, log);
+    const future = createFutureLog(harness, log);
     let failed = false;
-    harness.manager.futures.replaceCurrent(log, copy, (error) => {
+    harness.manager.futures.replaceCurrent(log, future, (error) => {
       failed = error !== null;
     });
     harness.manager.delete('t', 0);

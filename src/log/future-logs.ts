@@ -2,13 +2,13 @@ import { assert } from '../base/assert.ts';
 import { type DiskCallback, DiskError } from '../io/disk.ts';
 import type { DirectoryCheckpoints } from './directory-checkpoints.ts';
 import { deletedDirectoryName, partitionDirectoryName } from './file-names.ts';
-import { settleFutures, type UnfinishedMove } from './future-directories.ts';
+import { recoverInterruptedMoves, type UnfinishedMove } from './future-directories.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
-import type { LogMaker } from './log-maker.ts';
+import type { LogFactory } from './log-maker.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { isShortage } from './shortage.ts';
-import type { TreeRemover } from './tree-remover.ts';
+import { isResourceExhausted } from './shortage.ts';
+import type { DirectoryDeleter } from './tree-remover.ts';
 
 /** The log manager's current logs, which future logs replace. */
 export interface CurrentLogs {
@@ -16,7 +16,7 @@ export interface CurrentLogs {
   get(topic: string, partition: number): PartitionLog | null;
   checkpointsOf(directory: LogDirectory): DirectoryCheckpoints;
   /** Unregisters `log`, if it is still registered, and makes `future` the partition's current log. */
-  exchange(log: PartitionLog, future: PartitionLog): void;
+  replace(log: PartitionLog, future: PartitionLog): void;
 }
 
 /** Delay before retrying a directory flush that failed for lack of resources. */
@@ -24,8 +24,8 @@ const RETRY_MS = 1000;
 
 export interface FutureLogsOptions {
   readonly environment: LogEnvironment;
-  readonly maker: LogMaker;
-  readonly remover: TreeRemover;
+  readonly factory: LogFactory;
+  readonly deleter: DirectoryDeleter;
   readonly current: CurrentLogs;
 }
 
@@ -39,7 +39,7 @@ export class FutureLogs {
   /** Keyed by the directory name of the current log. */
   readonly #byName = new Map<string, PartitionLog>();
   /** Future logs that are being promoted, and so already appear in their directory's checkpoints. */
-  readonly #arriving = new Set<PartitionLog>();
+  readonly #promoting = new Set<PartitionLog>();
   /** Moves interrupted by the last shutdown, for the caller to restart. */
   unfinishedMoves: readonly UnfinishedMove[] = [];
 
@@ -48,8 +48,8 @@ export class FutureLogs {
   }
 
   /** Resolves the future logs left by the previous run. Call before loading logs. */
-  settle(directories: readonly LogDirectory[]): void {
-    this.unfinishedMoves = settleFutures(this.#options.environment, directories);
+  recover(directories: readonly LogDirectory[]): void {
+    this.unfinishedMoves = recoverInterruptedMoves(this.#options.environment, directories);
   }
 
   /** Returns the partition's future log, or null if there is none. */
@@ -62,16 +62,16 @@ export class FutureLogs {
   }
 
   /** Returns the future logs that the checkpoints must list in addition to the current logs. */
-  arriving(): Iterable<PartitionLog> {
-    return this.#arriving;
+  promoting(): Iterable<PartitionLog> {
+    return this.#promoting;
   }
 
   /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
   create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     assert(this.get(log.topic, log.partition) === null, 'a partition must have at most one future log');
-    const made = this.#options.maker.makeFuture(log, directory, baseOffset);
-    this.#byName.set(partitionDirectoryName(log.topic, log.partition), made);
-    return made;
+    const future = this.#options.factory.createFuture(log, directory, baseOffset);
+    this.#byName.set(partitionDirectoryName(log.topic, log.partition), future);
+    return future;
   }
 
   /**
@@ -80,7 +80,7 @@ export class FutureLogs {
   drop(future: PartitionLog, remove: boolean): void {
     this.#byName.delete(partitionDirectoryName(future.topic, future.partition));
     future.abandon(() => {
-      if (remove && !future.directory.offline) this.#options.remover.later(future.path, 0);
+      if (remove && !future.directory.offline) this.#options.deleter.schedule(future.path, 0);
     });
   }
 
@@ -96,21 +96,21 @@ export class FutureLogs {
     const { current } = this.#options;
     const { topic, partition } = log;
     const checkpoints = current.checkpointsOf(future.directory);
-    const end = (error: DiskError | null): void => {
-      this.#arriving.delete(future);
+    const finish = (error: DiskError | null): void => {
+      this.#promoting.delete(future);
       if (error !== null && current.get(topic, partition) !== future)
         checkpoints.addOrphan(partitionDirectoryName(topic, partition));
       done(error);
     };
-    this.#arriving.add(future);
-    checkpoints.settle(future, (error) => {
-      if (error !== null) return end(error);
+    this.#promoting.add(future);
+    checkpoints.reset(future, (error) => {
+      if (error !== null) return finish(error);
       return checkpoints.saveLogStarts((startError) => {
-        if (startError !== null) return end(startError);
+        if (startError !== null) return finish(startError);
         const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
         if (!isCurrent || log.offline || future.offline)
-          return end(new DiskError('ENOENT', future.path, 'move'));
-        return this.#rename(log, future, end);
+          return finish(new DiskError('ENOENT', future.path, 'move'));
+        return this.#rename(log, future, finish);
       });
     });
   }
@@ -118,28 +118,29 @@ export class FutureLogs {
   #rename(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
     const { topic, partition } = log;
     const { disk, random } = this.#options.environment;
-    const former = log.path;
-    const target = `${log.directory.path}/${deletedDirectoryName(topic, partition, random)}`;
-    const error = attempt(log.directory, () => disk.rename(former, target));
+    const originalPath = log.path;
+    const deletedPath = `${log.directory.path}/${deletedDirectoryName(topic, partition, random)}`;
+    const error = tryFileOperation(log.directory, () => disk.rename(originalPath, deletedPath));
     if (error !== null) return done(error);
-    log.moved(target);
-    return this.#flushNames(log, (flushError) => {
+    log.onDirectoryRenamed(deletedPath);
+    return this.#flushRename(log, (flushError) => {
       if (flushError !== null) return done(flushError);
-      const place = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
-      const moveError = attempt(future.directory, () => disk.rename(future.path, place));
+      const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
+      const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
       if (moveError !== null) {
-        if (attempt(log.directory, () => disk.rename(target, former)) !== null) return done(moveError);
-        log.moved(former);
+        if (tryFileOperation(log.directory, () => disk.rename(deletedPath, originalPath)) !== null)
+          return done(moveError);
+        log.onDirectoryRenamed(originalPath);
         // Make the rollback durable: the future log is about to be deleted, and startup would also delete a
         // `-delete` directory.
-        return this.#flushNames(log, () => done(moveError));
+        return this.#flushRename(log, () => done(moveError));
       }
-      future.moved(place);
-      this.#exchange(log, future);
-      return this.#flushNames(future, (syncError) => {
-        const { remover } = this.#options;
+      future.onDirectoryRenamed(promotedPath);
+      this.#promote(log, future);
+      return this.#flushRename(future, (syncError) => {
+        const { deleter } = this.#options;
         // Until the rename is durable, startup needs the `-delete` directory to recognize the promotion.
-        const remove = (): void => remover.later(target, log.config.fileDeleteDelayMs);
+        const remove = (): void => deleter.schedule(deletedPath, log.config.fileDeleteDelayMs);
         log.abandon(syncError === null ? remove : () => undefined);
         done(syncError);
       });
@@ -150,29 +151,29 @@ export class FutureLogs {
    * Makes the rename of a log durable. It cannot be rolled back, so resource exhaustion is retried
    * indefinitely.
    */
-  #flushNames(log: PartitionLog, done: DiskCallback): void {
+  #flushRename(log: PartitionLog, done: DiskCallback): void {
     const { clock, disk, logger } = this.#options.environment;
     const { directory } = log;
     disk.flushDirectory(directory.path, (error) => {
-      if (error !== null && isShortage(error) && !log.offline) {
+      if (error !== null && isResourceExhausted(error) && !log.offline) {
         logger.warn('Replica move delayed: out of disk space or file descriptors; retrying', {
           event: 'replica.move_delayed',
           path: log.path,
           error,
         });
-        clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.#flushNames(log, done));
+        clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.#flushRename(log, done));
         return;
       }
-      if (error !== null && !isShortage(error)) directory.fail(error);
+      if (error !== null && !isResourceExhausted(error)) directory.fail(error);
       done(error);
     });
   }
 
-  #exchange(log: PartitionLog, future: PartitionLog): void {
+  #promote(log: PartitionLog, future: PartitionLog): void {
     this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
-    this.#arriving.delete(future);
+    this.#promoting.delete(future);
     future.offsets.cleaned = Math.min(log.offsets.cleaned, future.logEndOffset);
-    this.#options.current.exchange(log, future);
+    this.#options.current.replace(log, future);
   }
 }
 
@@ -180,13 +181,13 @@ export class FutureLogs {
  * Runs a file operation and returns its error. Any disk error but resource exhaustion takes the directory
  * offline.
  */
-function attempt(directory: LogDirectory, act: () => void): DiskError | null {
+function tryFileOperation(directory: LogDirectory, action: () => void): DiskError | null {
   try {
-    act();
+    action();
     return null;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    if (!isShortage(error)) directory.fail(error);
+    if (!isResourceExhausted(error)) directory.fail(error);
     return error;
   }
 }

@@ -10,19 +10,19 @@ import { LogHarness, readAll } from './log-harness.test.ts';
 
 const ENTRY_BYTES = 8;
 /** A table always keeps space for 16 entries, even under memory pressure. */
-const LEAST_TAIL_BYTES = 16 * ENTRY_BYTES;
+const MIN_TAIL_BYTES = 16 * ENTRY_BYTES;
 
 class CountingOwner implements IndexOwner {
-  running = 0;
+  spillsInFlight = 0;
   failures = 0;
 
-  spillBegan(): void {
-    this.running++;
+  onSpillStarted(): void {
+    this.spillsInFlight++;
   }
 
-  spillEnded(error: DiskError | null): void {
-    this.running--;
-    assert.ok(this.running >= 0);
+  onSpillFinished(error: DiskError | null): void {
+    this.spillsInFlight--;
+    assert.ok(this.spillsInFlight >= 0);
     if (error !== null) this.failures++;
   }
 }
@@ -45,8 +45,8 @@ class ModelTable {
     this.model.push(value);
   }
 
-  cut(count: number): void {
-    this.table.cut(count);
+  truncate(count: number): void {
+    this.table.truncate(count);
     this.model.length = Math.min(count, this.model.length);
   }
 
@@ -65,7 +65,7 @@ class ModelTable {
 /**
  * Applies random operations to several tables under a small memory limit, on a slow disk with write faults.
  */
-class History {
+class RandomRun {
   readonly random: Random;
   readonly clock = new VirtualClock();
   readonly memory: IndexMemory;
@@ -82,19 +82,19 @@ class History {
 
   step(): void {
     const { random } = this;
-    const one = random.pick(this.tables);
+    const subject = random.pick(this.tables);
     const roll = random.below(20);
-    if (roll < 10) for (let n = random.pick([1, 20, 700]); n > 0; n--) one.grow(random.below(1e9));
-    else if (roll < 12) one.cut(random.below(one.model.length + 1));
-    else if (roll < 13) one.table.persist(() => {});
-    else if (roll < 14) one.table.release();
-    else if (roll < 15) one.table.holdLast();
+    if (roll < 10) for (let n = random.pick([1, 20, 700]); n > 0; n--) subject.grow(random.below(1e9));
+    else if (roll < 12) subject.truncate(random.below(subject.model.length + 1));
+    else if (roll < 13) subject.table.persist(() => {});
+    else if (roll < 14) subject.table.release();
+    else if (roll < 15) subject.table.loadLastEntry();
     else if (roll < 16) this.disk.faults.add({ operation: ['append', 'cut'], code: 'ENOSPC', times: 1 });
     else if (roll < 17) this.clock.runFor(1);
-    else if (one.model.length > 0) one.check(random.below(one.model.length));
+    else if (subject.model.length > 0) subject.check(random.below(subject.model.length));
   }
 
-  settle(): void {
+  persistAll(): void {
     this.disk.faults.clear();
     this.clock.runFor(100);
     for (const { table } of this.tables) {
@@ -111,23 +111,23 @@ class History {
 test('tables keep their contents across spills, truncations and failed writes', () => {
   let failures = 0;
   for (let seed = 0; seed < 200; seed++) {
-    const history = new History(seed);
-    for (let i = 0; i < 120; i++) history.step();
-    for (const one of history.tables) one.checkAll();
-    history.settle();
-    for (const [i, one] of history.tables.entries()) {
-      one.checkAll();
-      assert.equal(one.owner.running, 0, 'every spill has finished');
-      failures += one.owner.failures;
-      const bytes = history.disk.readFile(`/x${i}`);
+    const run = new RandomRun(seed);
+    for (let i = 0; i < 120; i++) run.step();
+    for (const subject of run.tables) subject.checkAll();
+    run.persistAll();
+    for (const [i, subject] of run.tables.entries()) {
+      subject.checkAll();
+      assert.equal(subject.owner.spillsInFlight, 0, 'every spill has finished');
+      failures += subject.owner.failures;
+      const bytes = run.disk.readFile(`/x${i}`);
       const found = Array.from({ length: bytes.length / ENTRY_BYTES }, (_, n) =>
         bytes.readInt32BE(n * ENTRY_BYTES),
       );
-      assert.deepEqual(found, one.model, `seed ${seed}`);
-      one.table.close();
+      assert.deepEqual(found, subject.model, `seed ${seed}`);
+      subject.table.close();
     }
-    assert.equal(history.memory.heldBytes, 0, 'memory accounting returns to zero');
-    assert.equal(history.memory.leavingBytes, 0);
+    assert.equal(run.memory.usedBytes, 0, 'memory accounting returns to zero');
+    assert.equal(run.memory.spillingBytes, 0);
   }
   assert.ok(failures > 100, 'the run exercised failed writes');
 });
@@ -137,41 +137,41 @@ test('the memory of many growing tables stays within the limit', () => {
   const disk = new VirtualDisk();
   const random = new Random(5);
   const tables = Array.from({ length: 200 }, (_, i) => new ModelTable(disk, `/x${i}`, memory));
-  let most = 0;
+  let peakBytes = 0;
   for (let i = 0; i < 200_000; i++) {
     // Skew the choice so that some tables grow faster than others.
-    const one = tables[Math.min(random.below(200), random.below(200))] as ModelTable;
-    one.grow(i);
-    if (i % 5 === 0) one.check(random.below(one.model.length));
-    most = Math.max(most, memory.heldBytes);
+    const subject = tables[Math.min(random.below(200), random.below(200))] as ModelTable;
+    subject.grow(i);
+    if (i % 5 === 0) subject.check(random.below(subject.model.length));
+    peakBytes = Math.max(peakBytes, memory.usedBytes);
   }
-  assert.ok(most > 90_000, 'most of the available memory is used');
-  assert.ok(most <= 100_000, `${most} bytes`);
-  for (const one of tables) one.checkAll();
+  assert.ok(peakBytes > 90_000, 'most of the available memory is used');
+  assert.ok(peakBytes <= 100_000, `${peakBytes} bytes`);
+  for (const subject of tables) subject.checkAll();
 });
 
 test('a single table spills when it exceeds the per-table limit', () => {
   const memory = new IndexMemory();
-  const one = new ModelTable(new VirtualDisk(), '/x', memory);
-  let most = 0;
+  const subject = new ModelTable(new VirtualDisk(), '/x', memory);
+  let peakBytes = 0;
   for (let i = 0; i < 100_000; i++) {
-    one.grow(i);
-    most = Math.max(most, memory.heldBytes);
+    subject.grow(i);
+    peakBytes = Math.max(peakBytes, memory.usedBytes);
   }
-  assert.ok(most <= 1024 * ENTRY_BYTES, `${most} bytes`);
-  assert.ok(memory.heldBytes >= LEAST_TAIL_BYTES);
-  one.checkAll();
+  assert.ok(peakBytes <= 1024 * ENTRY_BYTES, `${peakBytes} bytes`);
+  assert.ok(memory.usedBytes >= MIN_TAIL_BYTES);
+  subject.checkAll();
 });
 
 test('entries can still be appended after disk reads start to fail', () => {
   const disk = new VirtualDisk();
-  const one = new ModelTable(disk, '/x', new IndexMemory(0));
-  for (let i = 0; i < 17; i++) one.grow(i);
+  const subject = new ModelTable(disk, '/x', new IndexMemory(0));
+  for (let i = 0; i < 17; i++) subject.grow(i);
   disk.faults.add({ operation: ['read', 'open'] });
-  one.check(16);
-  one.grow(17);
-  one.check(16);
-  one.check(17);
+  subject.check(16);
+  subject.grow(17);
+  subject.check(16);
+  subject.check(17);
 });
 
 test('the indexes of many large logs share one memory limit and still find every record', () => {
@@ -182,13 +182,13 @@ test('the indexes of many large logs share one memory limit and still find every
   const logs = Array.from({ length: 150 }, (_, i) => harness.log('t', i));
   const memory = harness.manager?.indexMemory;
   assert.ok(memory !== undefined);
-  let most = 0;
+  let peakBytes = 0;
   let entries = 0;
   for (let round = 0; round < 120; round++) {
     for (const log of logs) {
       harness.clock.runFor(1);
       log.append(harness.request(harness.batch(1)), (outcome) => assert.equal(outcome.errorCode, 0));
-      most = Math.max(most, memory.heldBytes - memory.leavingBytes);
+      peakBytes = Math.max(peakBytes, memory.usedBytes - memory.spillingBytes);
     }
   }
   for (const log of logs) {
@@ -197,7 +197,7 @@ test('the indexes of many large logs share one memory limit and still find every
     assert.equal(readAll(log).length, 120);
   }
   assert.ok(entries * 10 > 3 * maxIndexBytes, 'the entries would not all fit in memory');
-  assert.ok(most <= maxIndexBytes, `${most} bytes`);
+  assert.ok(peakBytes <= maxIndexBytes, `${peakBytes} bytes`);
   harness.close();
   harness.open();
   for (let i = 0; i < 150; i++) assert.equal(readAll(harness.log('t', i)).length, 120);
@@ -211,9 +211,9 @@ test('a promoted future log writes its indexes to its new directory', () => {
   const other = directories.find((directory) => directory !== log.directory);
   assert.ok(other !== undefined);
   const future = manager.futures.create(log, other, 0);
-  for (const one of [log, future]) {
-    harness.whenIdle(one);
-    harness.flush(one);
+  for (const subject of [log, future]) {
+    harness.whenIdle(subject);
+    harness.flush(subject);
   }
   let moved = false;
   manager.futures.replaceCurrent(log, future, (error) => {

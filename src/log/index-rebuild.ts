@@ -56,11 +56,11 @@ export function* rebuildIndexes(
       position = scanner.endPosition;
       yield;
     }
-    if (scanner.stopped !== 'end') return false;
+    if (scanner.stopReason !== 'end') return false;
   }
   if (lastIndexedOffset(segment.offsetIndex, segment.timeIndex) >= nextOffset) onEntriesPastEnd(nextOffset);
-  segment.offsetIndex.table.cut(0);
-  segment.timeIndex.table.cut(0);
+  segment.offsetIndex.table.truncate(0);
+  segment.timeIndex.table.truncate(0);
   for (const point of points) {
     segment.offsetIndex.append(point.lastOffset, point.position);
     segment.timeIndex.maybeAppend(point.maxTimestampHigh, point.maxTimestampLow, point.offsetOfMaxTimestamp);
@@ -68,7 +68,7 @@ export function* rebuildIndexes(
   segment.maxTimestampHigh = max.high;
   segment.maxTimestampLow = max.low;
   segment.offsetOfMaxTimestamp = max.offset;
-  segment.indexesRebuilt(bytesSinceEntry);
+  segment.onIndexesRebuilt(bytesSinceEntry);
   if (isSealed()) segment.seal();
   const error = yield* awaitDisk((done) => segment.indexes.persist(isSealed(), done));
   if (error !== null) throw error;

@@ -13,7 +13,7 @@ const increments = fc.array(fc.tuple(fc.integer({ min: 1, max: 50 }), fc.integer
 });
 
 /** Persists the index and returns both the in-memory instance and one reopened from the file. */
-function bothWays(disk: VirtualDisk, index: OffsetIndex): OffsetIndex[] {
+function inMemoryAndReopened(disk: VirtualDisk, index: OffsetIndex): OffsetIndex[] {
   index.table.persist((error) => assert.equal(error, null));
   const reopened = OffsetIndex.open(
     disk,
@@ -38,7 +38,7 @@ test('offset index lookups match a linear scan', () => {
         built.append(offset, position);
         return { offset, position };
       });
-      for (const index of bothWays(disk, built)) {
+      for (const index of inMemoryAndReopened(disk, built)) {
         for (const target of targets) {
           const floor = entries.findLastIndex((entry) => entry.offset <= target);
           assert.equal(index.floorOfOffset(target), floor);
@@ -47,9 +47,9 @@ test('offset index lookups match a linear scan', () => {
           const below = entries.findLast((entry) => entry.position <= target * 100);
           assert.equal(index.floorOfPosition(target * 100), below?.position ?? 0);
         }
-        const cut = targets[0] ?? 0;
-        index.truncateTo(cut);
-        assert.equal(index.count, entries.filter((entry) => entry.offset < cut).length);
+        const truncationOffset = targets[0] ?? 0;
+        index.truncateTo(truncationOffset);
+        assert.equal(index.count, entries.filter((entry) => entry.offset < truncationOffset).length);
       }
     }),
     { numRuns: 60 },
@@ -76,9 +76,9 @@ test('time index lookups match a linear scan', () => {
           entries.findLastIndex((entry) => entry.timestamp < target),
         );
       }
-      const cut = targets[0] ?? 0;
-      index.truncateTo(cut);
-      assert.equal(index.count, entries.filter((entry) => entry.offset < cut).length);
+      const truncationOffset = targets[0] ?? 0;
+      index.truncateTo(truncationOffset);
+      assert.equal(index.count, entries.filter((entry) => entry.offset < truncationOffset).length);
     }),
     { numRuns: 60 },
   );
@@ -140,7 +140,7 @@ test('the file matches the table after any sequence of appends, truncations and 
         model.push(i);
       } else if (roll < 7) {
         const count = random.below(model.length + 1);
-        table.cut(count);
+        table.truncate(count);
         model = model.slice(0, count);
       } else if (roll < 9) {
         table.persist((error) => assert.equal(error, null));
@@ -188,12 +188,12 @@ function largeIndex(offsetOf: (i: number) => number): { index: OffsetIndex; read
 test('a lookup in a 200-page index reads one page, or a few if the offsets are unevenly distributed', () => {
   const random = new Random(1, 2, 3);
   const lookups = 200;
-  const shapes: { offsetOf: (i: number) => number; most: number }[] = [
-    { offsetOf: (i) => 15 * i + 14, most: 1 },
-    { offsetOf: (i) => 15 * i + ((i * 7919) % 15), most: 1.3 },
-    { offsetOf: (i) => Math.floor(i ** 1.8) + i, most: 9 },
+  const shapes: { offsetOf: (i: number) => number; maxReads: number }[] = [
+    { offsetOf: (i) => 15 * i + 14, maxReads: 1 },
+    { offsetOf: (i) => 15 * i + ((i * 7919) % 15), maxReads: 1.3 },
+    { offsetOf: (i) => Math.floor(i ** 1.8) + i, maxReads: 9 },
   ];
-  for (const { offsetOf, most } of shapes) {
+  for (const { offsetOf, maxReads } of shapes) {
     const { index, reads } = largeIndex(offsetOf);
     const before = reads();
     for (let i = 0; i < lookups; i++) {
@@ -201,16 +201,17 @@ test('a lookup in a 200-page index reads one page, or a few if the offsets are u
       assert.equal(index.floorOfOffset(offsetOf(entry)), entry);
     }
     const perLookup = (reads() - before) / lookups;
-    assert.ok(perLookup > 0 && perLookup <= most, `${perLookup} reads per lookup`);
+    assert.ok(perLookup > 0 && perLookup <= maxReads, `${perLookup} reads per lookup`);
   }
 });
 
 test('interleaved readers at different positions of a large index do not reread pages', () => {
   const { index, reads } = largeIndex((i) => 15 * i + 14);
-  const places = Array.from({ length: 12 }, (_, i) => 8000 * i + 7);
-  for (const entry of places) assert.equal(index.floorOfOffset(15 * entry + 14), entry);
+  const entryIndexes = Array.from({ length: 12 }, (_, i) => 8000 * i + 7);
+  for (const entry of entryIndexes) assert.equal(index.floorOfOffset(15 * entry + 14), entry);
   const before = reads();
   for (let round = 1; round <= 3; round++)
-    for (const entry of places) assert.equal(index.floorOfOffset(15 * (entry + round) + 14), entry + round);
+    for (const entry of entryIndexes)
+      assert.equal(index.floorOfOffset(15 * (entry + round) + 14), entry + round);
   assert.equal(reads(), before);
 });

@@ -6,7 +6,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import { nullLogger } from '../base/logger.ts';
 import { assignOffsetAndEpoch } from '../records/batch.ts';
-import type { AppendOutcome } from './append-request.ts';
+import type { AppendResult } from './append-request.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
 
@@ -18,7 +18,7 @@ function batchAt(harness: LogHarness, offset: number, epoch = 0): Buffer {
   return batch;
 }
 
-function replicate(harness: LogHarness, batches: Buffer[], leaderEpoch = 0): AppendOutcome {
+function replicate(harness: LogHarness, batches: Buffer[], leaderEpoch = 0): AppendResult {
   return harness.append(harness.log(), Buffer.concat(batches), { origin: 'replica', leaderEpoch });
 }
 
@@ -30,7 +30,7 @@ function offsetsOf(log: PartitionLog): number[] {
 function watchCorruption(harness: LogHarness): number[] {
   const offsets: number[] = [];
   assert.ok(harness.manager !== null);
-  harness.manager.onDamage(({ offset }) => offsets.push(offset));
+  harness.manager.onCorruption(({ offset }) => offsets.push(offset));
   return offsets;
 }
 
@@ -48,23 +48,23 @@ function openSegments(segments: Record<number, number[]>): LogHarness {
 
 /** Repairs the log from the given leader batches and returns the number of fetches needed. */
 function repair(harness: LogHarness, leader: ReadonlyMap<number, Buffer>): number {
-  const repairing = harness.log().damage.repairFrom(0, new Map());
+  const logRepair = harness.log().corruption.repairFrom(0, new Map());
   let fetches = -1;
-  for (; !repairing.isWhole; fetches++) {
+  for (; !logRepair.isComplete; fetches++) {
     assert.ok(fetches < 10, 'the repair terminates');
     let isDone = false;
     const done = (): void => void (isDone = true);
-    const batches = [...leader].filter(([offset]) => offset >= repairing.wantedOffset);
-    if (fetches < 0) repairing.advance(done);
-    else repairing.take(Buffer.concat(batches.map(([, batch]) => batch)), done);
+    const batches = [...leader].filter(([offset]) => offset >= logRepair.fetchOffset);
+    if (fetches < 0) logRepair.advance(done);
+    else logRepair.applyLeaderBatches(Buffer.concat(batches.map(([, batch]) => batch)), done);
     assert.ok(harness.clock.runUntilTrue(() => isDone));
   }
-  repairing.discard();
+  logRepair.discard();
   return fetches;
 }
 
 suite('an imported log whose leader epochs decrease', () => {
-  function imported(): LogHarness {
+  function importedLog(): LogHarness {
     const harness = new LogHarness().open();
     const log = harness.log();
     for (const leaderEpoch of [0, 6]) harness.produce(log, harness.batch(1), { leaderEpoch });
@@ -74,7 +74,7 @@ suite('an imported log whose leader epochs decrease', () => {
   }
 
   test('keeps its records and epochs after a process crash', () => {
-    const harness = imported();
+    const harness = importedLog();
     const records = readAll(harness.log());
     const ends = [0, 1, 2].map((epoch) => harness.log().endOffsetForEpoch(epoch));
     harness.crash('process');
@@ -88,7 +88,7 @@ suite('an imported log whose leader epochs decrease', () => {
   });
 
   test('keeps its records after a later power loss', () => {
-    const harness = imported();
+    const harness = importedLog();
     harness.close();
     harness.produce(harness.open().log(), harness.batch(1), { leaderEpoch: 3 });
     harness.flush(harness.log());
@@ -97,7 +97,7 @@ suite('an imported log whose leader epochs decrease', () => {
   });
 
   test('keeps flushed records above the recovery point after a power loss', () => {
-    const harness = imported();
+    const harness = importedLog();
     const records = readAll(harness.log());
     harness.flush(harness.log());
     harness.crash('power');
@@ -118,27 +118,27 @@ suite('an imported log whose leader epochs decrease', () => {
   });
 
   test('keeps its records after a clean shutdown without checkpoints', () => {
-    const harness = imported();
+    const harness = importedLog();
     harness.close();
     for (const { name } of harness.disk.list(DIRECTORY))
       if (name.endsWith('-checkpoint')) harness.disk.remove(`${DIRECTORY}/${name}`);
     harness.disk.remove('/data/recovery-point-offset-checkpoint');
-    harness.managerOptions = { leavesSleeping: true };
+    harness.managerOptions = { loadLazily: true };
     let isLoaded = false;
-    harness.open().manager?.wake('t', 0, () => void (isLoaded = true));
+    harness.open().manager?.load('t', 0, () => void (isLoaded = true));
     assert.ok(harness.clock.runUntilTrue(() => isLoaded));
     assert.equal(harness.log().logEndOffset, 5);
   });
 
   test('needs no repair', () => {
-    assert.equal(repair(imported(), new Map()), 0);
+    assert.equal(repair(importedLog(), new Map()), 0);
   });
 });
 
 suite('offset gaps with cleanup.policy=delete', () => {
   const OFFSETS = [2, 3, 7, 9, 15];
 
-  function gapped(): LogHarness {
+  function logWithGaps(): LogHarness {
     const harness = new LogHarness().open();
     replicate(
       harness,
@@ -149,7 +149,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
 
   test('survive a restart, and reads do not report them as corruption', () => {
     for (const stop of ['clean', 'kill']) {
-      const harness = gapped();
+      const harness = logWithGaps();
       if (stop === 'clean') harness.close();
       else harness.crash('process');
       const reported = watchCorruption(harness.open());
@@ -169,7 +169,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 
   test('are not corruption where a truncation leaves the log end offset in one', () => {
-    const harness = gapped();
+    const harness = logWithGaps();
     const reported = watchCorruption(harness);
     let isTruncated = false;
     harness.log().truncateTo(12, () => void (isTruncated = true));
@@ -180,7 +180,7 @@ suite('offset gaps with cleanup.policy=delete', () => {
   });
 
   test('need no repair', () => {
-    assert.equal(repair(gapped(), new Map()), 0);
+    assert.equal(repair(logWithGaps(), new Map()), 0);
   });
 
   test('between segments written by an Apache Kafka follower are not corruption', () => {
@@ -212,16 +212,16 @@ suite('offset gaps with cleanup.policy=delete', () => {
 
   test('are corruption if a base offset is out of order', () => {
     expectErrors('log.records_missing_in_segment');
-    for (const wrongOffset of [0, 3, 500]) {
+    for (const corruptOffset of [0, 3, 500]) {
       const harness = openSegments({ 0: [0, 1, 2, 3, 4] });
       const reported = watchCorruption(harness);
       const log = harness.log();
       const position = harness.disk.readFile(`${DIRECTORY}/${'0'.repeat(20)}.log`).readInt32BE(8) + 12;
       const header = Buffer.alloc(8);
-      header.writeBigInt64BE(BigInt(wrongOffset));
+      header.writeBigInt64BE(BigInt(corruptOffset));
       log.segments[0]?.file.write(position, header);
       log.read(1, { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true });
-      assert.deepEqual(reported, [1], `base offset ${wrongOffset}`);
+      assert.deepEqual(reported, [1], `base offset ${corruptOffset}`);
     }
   });
 });
@@ -231,7 +231,7 @@ suite('a gap before the next segment', () => {
   const BATCH_BYTES = 300;
 
   /** Returns a cleanly closed log with three batches per segment, and its batches by offset. */
-  function written(indexIntervalBytes: number): { harness: LogHarness; batches: Map<number, Buffer> } {
+  function closedLog(indexIntervalBytes: number): { harness: LogHarness; batches: Map<number, Buffer> } {
     const harness = new LogHarness({ config: { segmentBytes: 3 * BATCH_BYTES, indexIntervalBytes } }).open();
     const batches = new Map<number, Buffer>();
     for (let offset = 0; offset < 9; offset++) {
@@ -268,7 +268,7 @@ suite('a gap before the next segment', () => {
         'log.records_missing_at_end',
         'log.records_missing_between_segments',
       );
-      const { harness, batches } = written(indexIntervalBytes);
+      const { harness, batches } = closedLog(indexIntervalBytes);
       lose(harness);
       harness.open().log();
       harness.close();
@@ -285,7 +285,7 @@ suite('a gap before the next segment', () => {
       'log.records_missing_at_end',
       'log.records_missing_between_segments',
     );
-    const { harness } = written(1);
+    const { harness } = closedLog(1);
     truncate(harness, BATCH_BYTES);
     for (const name of ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint'])
       harness.disk.remove(`/data/${name}`);
@@ -301,7 +301,7 @@ suite('a gap before the next segment', () => {
         'log.records_missing_at_end',
         'log.records_missing_between_segments',
       );
-      const { harness, batches } = written(4096);
+      const { harness, batches } = closedLog(4096);
       harness.open().crash('process');
       harness.disk.remove(pathOf(3));
       if (recoveryPoint === 'lost') harness.disk.remove('/data/recovery-point-offset-checkpoint');
@@ -319,7 +319,7 @@ suite('a gap before the next segment', () => {
         'log.records_missing_at_end',
         'log.records_missing_between_segments',
       );
-      const { harness, batches } = written(4096);
+      const { harness, batches } = closedLog(4096);
       truncate(harness, 2 * BATCH_BYTES);
       const log = harness.open().log();
       log.offsetForTimestamp(harness.clock.wallMs() + 1, () => {});
@@ -338,7 +338,7 @@ suite('a gap before the next segment', () => {
 
   test('only logs a single warning if a segment was removed together with its indexes', (t) => {
     const warn = t.mock.method(nullLogger, 'warn');
-    const { harness } = written(1);
+    const { harness } = closedLog(1);
     for (const suffix of ['.log', '.index', '.timeindex'])
       harness.disk.remove(pathOf(3).replace('.log', suffix));
     const reported = watchCorruption(harness.open());
@@ -356,7 +356,7 @@ suite('a gap before the next segment', () => {
       'log.records_missing_at_end',
       'log.records_missing_between_segments',
     );
-    const { harness } = written(4096);
+    const { harness } = closedLog(4096);
     truncate(harness, BATCH_BYTES);
     const timeIndex = pathOf(3).replace('.log', '.timeindex');
     const entry = Buffer.from(harness.disk.readFile(timeIndex));
@@ -373,7 +373,7 @@ suite('a gap before the next segment', () => {
       'log.records_missing_at_end',
       'log.records_missing_between_segments',
     );
-    const { harness, batches } = written(1);
+    const { harness, batches } = closedLog(1);
     truncate(harness, BATCH_BYTES);
     for (const offset of [4, 5]) batches.delete(offset);
     assert.equal(repair(harness.open(), batches), 1);

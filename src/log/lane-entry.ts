@@ -1,16 +1,16 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { BlockBudget } from '../records/block-budget.ts';
 import type { RecordError } from '../records/record-error.ts';
-import type { AppendCallback, AppendOutcome, AppendRequest } from './append-request.ts';
+import type { AppendCallback, AppendResult, AppendRequest } from './append-request.ts';
 
 const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
 /** An append that is passing through the `AppendPipeline`. */
-export class LaneEntry {
+export class PendingAppend {
   readonly request: AppendRequest;
   readonly #done: AppendCallback;
   /** Callbacks of retries of this batch that arrived while it was pending. They share its result. */
-  #followers: AppendCallback[] | null = null;
+  #retryCallbacks: AppendCallback[] | null = null;
   /** Holds the batches in `[start, end)`: either the request's buffer or a rebuilt batch. */
   buffer: Buffer;
   start: number;
@@ -37,36 +37,36 @@ export class LaneEntry {
   }
 
   /** The bytes to write. */
-  get part(): Buffer {
+  get bytesToWrite(): Buffer {
     if (this.start === 0 && this.end === this.buffer.length) return this.buffer;
     return this.buffer.subarray(this.start, this.end);
   }
 
-  holds(budget: BlockBudget, bytes: number): void {
+  holdBudget(budget: BlockBudget, bytes: number): void {
     this.#budget = budget;
     this.heldBytes = bytes;
   }
 
-  #letGo(): void {
+  #releaseBudget(): void {
     const { heldBytes } = this;
     this.heldBytes = 0;
     if (heldBytes > 0) this.#budget?.release(heldBytes);
   }
 
-  follow(done: AppendCallback): void {
-    this.#followers ??= [];
-    this.#followers.push(done);
+  addRetryCallback(done: AppendCallback): void {
+    this.#retryCallbacks ??= [];
+    this.#retryCallbacks.push(done);
   }
 
   /** Completes this append with the result of `original`, a pending append of the same batch. */
-  follows(leader: LaneEntry): void {
-    this.#letGo();
-    leader.follow(this.#done);
+  attachTo(original: PendingAppend): void {
+    this.#releaseBudget();
+    original.addRetryCallback(this.#done);
   }
 
   succeed(logStartOffset: number): void {
-    this.#letGo();
-    const outcome = {
+    this.#releaseBudget();
+    const result = {
       errorCode: ErrorCode.NONE,
       errorMessage: null,
       recordErrors: NO_RECORD_ERRORS,
@@ -76,23 +76,24 @@ export class LaneEntry {
       logStartOffset,
       duplicate: false,
     };
-    this.#done(outcome);
-    if (this.#followers !== null) for (const done of this.#followers) done({ ...outcome, duplicate: true });
+    this.#done(result);
+    if (this.#retryCallbacks !== null)
+      for (const done of this.#retryCallbacks) done({ ...result, duplicate: true });
   }
 
   /** Completes a retry of a batch that is already in the log, using the offsets of the original. */
-  repeat(
-    first: { baseOffset: number; endOffset: number; timestampMs: number },
+  succeedAsDuplicate(
+    original: { baseOffset: number; endOffset: number; timestampMs: number },
     logStartOffset: number,
   ): void {
-    this.#letGo();
+    this.#releaseBudget();
     this.#done({
       errorCode: ErrorCode.NONE,
       errorMessage: null,
       recordErrors: NO_RECORD_ERRORS,
-      baseOffset: first.baseOffset,
-      endOffset: first.endOffset,
-      logAppendTimeMs: first.timestampMs,
+      baseOffset: original.baseOffset,
+      endOffset: original.endOffset,
+      logAppendTimeMs: original.timestampMs,
       logStartOffset,
       duplicate: true,
     });
@@ -105,8 +106,8 @@ export class LaneEntry {
     logStartOffset: number,
     recordErrors: readonly RecordError[] = NO_RECORD_ERRORS,
   ): void {
-    this.#letGo();
-    const outcome: AppendOutcome = {
+    this.#releaseBudget();
+    const result: AppendResult = {
       errorCode,
       errorMessage,
       recordErrors,
@@ -116,7 +117,7 @@ export class LaneEntry {
       logStartOffset,
       duplicate: false,
     };
-    this.#done(outcome);
-    if (this.#followers !== null) for (const done of this.#followers) done(outcome);
+    this.#done(result);
+    if (this.#retryCallbacks !== null) for (const done of this.#retryCallbacks) done(result);
   }
 }

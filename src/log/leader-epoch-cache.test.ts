@@ -87,8 +87,8 @@ test('every offset maps to the epoch it was written in, for any sequence of appe
       const cache = new LeaderEpochCache();
       let log: number[] = [];
       let epoch = 0;
-      for (const [epochs, records, cut] of steps) {
-        if (cut === 0) {
+      for (const [epochs, records, truncationRoll] of steps) {
+        if (truncationRoll === 0) {
           log = log.slice(0, Math.floor(log.length / 2));
           cache.truncateFromEnd(log.length);
         }

@@ -37,10 +37,10 @@ export class LeaderEpochCache {
    */
   assign(epoch: number, startOffset: number): void {
     if (epoch < 0) return;
-    const before = this.#entries.length;
+    const previousCount = this.#entries.length;
     for (let last = this.#entries.at(-1); last !== undefined; last = this.#entries.at(-1)) {
       if (last.epoch === epoch && last.startOffset <= startOffset) {
-        if (this.#entries.length !== before) this.#onChange();
+        if (this.#entries.length !== previousCount) this.#onChange();
         return;
       }
       if (last.epoch < epoch && last.startOffset < startOffset) break;
@@ -74,9 +74,9 @@ export class LeaderEpochCache {
 
   /** Removes the epochs that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
-    const before = this.#entries.length;
+    const previousCount = this.#entries.length;
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= endOffset) this.#entries.pop();
-    if (this.#entries.length !== before) this.#onChange();
+    if (this.#entries.length !== previousCount) this.#onChange();
   }
 
   /**
@@ -84,10 +84,10 @@ export class LeaderEpochCache {
    * `startOffset`.
    */
   truncateFromStart(startOffset: number): void {
-    const holding = this.#floorOfOffset(startOffset);
-    const entry = this.#entries[holding];
-    if (entry === undefined || (holding === 0 && entry.startOffset === startOffset)) return;
-    this.#entries.splice(0, holding + 1, { epoch: entry.epoch, startOffset });
+    const index = this.#floorOfOffset(startOffset);
+    const entry = this.#entries[index];
+    if (entry === undefined || (index === 0 && entry.startOffset === startOffset)) return;
+    this.#entries.splice(0, index + 1, { epoch: entry.epoch, startOffset });
     this.#onChange();
   }
 
@@ -128,9 +128,9 @@ export class LeaderEpochCache {
 
   checkInvariants(): void {
     this.#entries.reduce(
-      (former, entry) => {
+      (previous, entry) => {
         assert(
-          entry.epoch > former.epoch && entry.startOffset > former.startOffset,
+          entry.epoch > previous.epoch && entry.startOffset > previous.startOffset,
           'leader epochs and their start offsets must increase',
         );
         return entry;

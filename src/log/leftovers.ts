@@ -18,7 +18,7 @@ import { type Steps } from '../base/steps.ts';
 const INDEX_SUFFIXES = [OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX] as const;
 const SEGMENT_SUFFIXES = [LOG_SUFFIX, ...INDEX_SUFFIXES] as const;
 /** Matches the temporary files of an interrupted write, deletion or compaction. */
-const UNFINISHED = /\.(deleted|tmp|cleaned|swap)$/;
+const TEMP_SUFFIX_PATTERN = /\.(deleted|tmp|cleaned|swap)$/;
 
 /**
  * Completes or rolls back the file operations that were in progress in a partition directory when the broker
@@ -28,31 +28,31 @@ const UNFINISHED = /\.(deleted|tmp|cleaned|swap)$/;
  * @returns the remaining entries by name
  * @throws DiskError
  */
-export function* clearLeftovers(
+export function* completeInterruptedOperations(
   { disk, compute, logger }: Pick<LogEnvironment, 'disk' | 'compute' | 'logger'>,
   path: string,
   scanner: BatchScanner,
   entries: readonly DirectoryEntry[],
 ): Steps<Map<string, DirectoryEntry>> {
   const names = entries.filter((entry) => entry.kind === 'file').map((entry) => entry.name);
-  const isClear = !names.some((name) => UNFINISHED.test(name));
-  if (isClear) return withoutOrphans(disk, path, entries);
+  const hasNoTempFiles = !names.some((name) => TEMP_SUFFIX_PATTERN.test(name));
+  if (hasNoTempFiles) return removeOrphanedIndexes(disk, path, entries);
   for (const name of names) {
-    const isSnapshotOfState = name.endsWith(`.checkpoint${DELETED_SUFFIX}`);
-    if ((name.endsWith(DELETED_SUFFIX) && !isSnapshotOfState) || name.endsWith('.tmp'))
+    const isRaftSnapshot = name.endsWith(`.checkpoint${DELETED_SUFFIX}`);
+    if ((name.endsWith(DELETED_SUFFIX) && !isRaftSnapshot) || name.endsWith('.tmp'))
       disk.remove(`${path}/${name}`);
   }
   yield;
-  removeUnfinished(disk, path, names);
+  removeIncompleteCleanerOutput(disk, path, names);
   const swaps = disk.list(path).filter((entry) => entry.name.endsWith(SWAP_SUFFIX));
   if (swaps.length > 0) {
     const range = yield* replacedRange({ disk, compute }, path, scanner, swaps);
     // The swap has begun if a source segment is marked as deleted. Segments deleted by retention are below
     // the range.
-    const isBegun = names.some(
+    const hasSwapBegun = names.some(
       (name) => (offsetOfFileName(name, LOG_SUFFIX + DELETED_SUFFIX) ?? -1) >= range.start,
     );
-    if (range.isSound || isBegun) yield* finishSwaps(disk, path, swaps, range);
+    if (range.isValid || hasSwapBegun) yield* finishSwaps(disk, path, swaps, range);
     else {
       logger.warn('Deleting corrupt cleaned segment; the original segments are intact', {
         event: 'cleaner.corrupt_segment_deleted',
@@ -61,43 +61,46 @@ export function* clearLeftovers(
       for (const { name } of swaps) disk.remove(`${path}/${name}`);
     }
   }
-  return withoutOrphans(disk, path, disk.list(path));
+  return removeOrphanedIndexes(disk, path, disk.list(path));
 }
 
 /** Returns the base offsets of the time indexes that have no segment file, under any suffix. */
-export function orphanedBases(entries: readonly DirectoryEntry[]): number[] {
-  const names = new Set(entries.map(({ name }) => name.replace(UNFINISHED, '')));
+export function orphanedIndexOffsets(entries: readonly DirectoryEntry[]): number[] {
+  const names = new Set(entries.map(({ name }) => name.replace(TEMP_SUFFIX_PATTERN, '')));
   return entries
     .map(({ name }) => offsetOfFileName(name, TIME_INDEX_SUFFIX))
     .filter((base): base is number => base !== null && !names.has(offsetFileName(base, LOG_SUFFIX)));
 }
 
 /** Deletes the indexes that have no segment file and returns the remaining entries. */
-function withoutOrphans(
+function removeOrphanedIndexes(
   disk: Disk,
   path: string,
   entries: readonly DirectoryEntry[],
 ): Map<string, DirectoryEntry> {
-  const left = new Map(entries.map((entry) => [entry.name, entry]));
-  for (const name of left.keys()) {
-    const suffix = INDEX_SUFFIXES.find((one) => offsetOfFileName(name, one) !== null);
-    if (suffix === undefined || left.has(name.slice(0, -suffix.length) + LOG_SUFFIX)) continue;
+  const remaining = new Map(entries.map((entry) => [entry.name, entry]));
+  for (const name of remaining.keys()) {
+    const suffix = INDEX_SUFFIXES.find((candidate) => offsetOfFileName(name, candidate) !== null);
+    if (suffix === undefined || remaining.has(name.slice(0, -suffix.length) + LOG_SUFFIX)) continue;
     disk.remove(`${path}/${name}`);
-    left.delete(name);
+    remaining.delete(name);
   }
-  return left;
+  return remaining;
 }
 
 /** Deletes incomplete cleaner output, and any `.swap` files at or after its offset. */
-function removeUnfinished(disk: Disk, path: string, names: readonly string[]): void {
-  let least = Number.POSITIVE_INFINITY;
+function removeIncompleteCleanerOutput(disk: Disk, path: string, names: readonly string[]): void {
+  let minOffset = Number.POSITIVE_INFINITY;
   for (const name of names) {
     if (!name.endsWith(CLEANED_SUFFIX)) continue;
-    least = Math.min(least, segmentOffset(name.slice(0, -CLEANED_SUFFIX.length)) ?? Number.POSITIVE_INFINITY);
+    minOffset = Math.min(
+      minOffset,
+      segmentOffset(name.slice(0, -CLEANED_SUFFIX.length)) ?? Number.POSITIVE_INFINITY,
+    );
   }
   for (const name of names) {
     const isLaterSwap =
-      name.endsWith(SWAP_SUFFIX) && (segmentOffset(name.slice(0, -SWAP_SUFFIX.length)) ?? -1) >= least;
+      name.endsWith(SWAP_SUFFIX) && (segmentOffset(name.slice(0, -SWAP_SUFFIX.length)) ?? -1) >= minOffset;
     if (isLaterSwap || name.endsWith(CLEANED_SUFFIX)) disk.remove(`${path}/${name}`);
   }
 }
@@ -107,7 +110,7 @@ interface ReplacedRange {
   readonly start: number;
   readonly end: number;
   /** False if a batch is corrupt. The range then ends before that batch, whose header cannot be trusted. */
-  readonly isSound: boolean;
+  readonly isValid: boolean;
 }
 
 function* replacedRange(
@@ -118,7 +121,7 @@ function* replacedRange(
 ): Steps<ReplacedRange> {
   let start = Number.POSITIVE_INFINITY;
   let end = -1;
-  let isSound = true;
+  let isValid = true;
   for (const { name } of swaps) {
     const offset = offsetOfFileName(name.slice(0, -SWAP_SUFFIX.length), LOG_SUFFIX);
     if (offset === null) continue;
@@ -126,17 +129,17 @@ function* replacedRange(
     end = Math.max(end, offset);
     const file = disk.open(`${path}/${name}`, 'read');
     scanner.over(file, 0, file.sizeBytes);
-    let next = offset;
-    while (isSound && scanner.next()) {
-      isSound = scanner.baseOffset >= next && scanner.isValid(compute);
-      next = scanner.lastOffset + 1;
-      if (isSound) end = Math.max(end, next);
+    let nextOffset = offset;
+    while (isValid && scanner.next()) {
+      isValid = scanner.baseOffset >= nextOffset && scanner.isValid(compute);
+      nextOffset = scanner.lastOffset + 1;
+      if (isValid) end = Math.max(end, nextOffset);
       yield;
     }
-    isSound &&= scanner.stopped === 'end';
+    isValid &&= scanner.stopReason === 'end';
     file.close();
   }
-  return { start, end, isSound };
+  return { start, end, isValid };
 }
 
 /** Replaces the segments in the range with the `.swap` segments. */
@@ -150,18 +153,18 @@ function* finishSwaps(
     const offset = segmentOffset(name);
     if (offset !== null && offset >= start && offset < end) disk.remove(`${path}/${name}`);
   }
-  yield* flushNames(disk, path);
+  yield* flushDirectory(disk, path);
   // Rename the log files first, as the cleaner does: while a `.log.swap` exists, files with the final names
   // are assumed to belong to the source segments.
   const isLog = (name: string): boolean => name.endsWith(LOG_SUFFIX + SWAP_SUFFIX);
-  for (const logs of [true, false]) {
-    for (const { name } of swaps.filter((swap) => isLog(swap.name) === logs))
+  for (const logFiles of [true, false]) {
+    for (const { name } of swaps.filter((swap) => isLog(swap.name) === logFiles))
       disk.rename(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`);
-    yield* flushNames(disk, path);
+    yield* flushDirectory(disk, path);
   }
 }
 
-function* flushNames(disk: Disk, path: string): Steps<void> {
+function* flushDirectory(disk: Disk, path: string): Steps<void> {
   const error = yield* awaitDisk((done) => disk.flushDirectory(path, done));
   if (error !== null) throw error;
 }

@@ -1,13 +1,13 @@
 import type { LogEnvironment } from './log-environment.ts';
 
 /** Minimum interval between progress messages. */
-const LINE_MS = 5_000;
+const REPORT_INTERVAL_MS = 5_000;
 
 /** Logs the progress of log loading every few seconds, and a summary at the end. */
 export class LoadProgress {
   readonly #environment: LogEnvironment;
   readonly #startMs: number;
-  #lineMs: number;
+  #nextReportMs: number;
   #logs = 0;
   #logsLoaded = 0;
   #bytes = 0;
@@ -16,30 +16,30 @@ export class LoadProgress {
   constructor(environment: LogEnvironment) {
     this.#environment = environment;
     this.#startMs = environment.clock.monotonicMs();
-    this.#lineMs = this.#startMs + LINE_MS;
+    this.#nextReportMs = this.#startMs + REPORT_INTERVAL_MS;
   }
 
   /** Registers a log that has `bytes` to recover. */
-  found(bytes: number): void {
+  onLogFound(bytes: number): void {
     this.#logs++;
     this.#bytes += bytes;
   }
 
-  checked(bytes: number): void {
+  onBytesChecked(bytes: number): void {
     this.#bytesChecked += bytes;
-    this.#maybeTell();
+    this.#maybeReport();
   }
 
-  loaded(): void {
+  onLogLoaded(): void {
     this.#logsLoaded++;
-    this.#maybeTell();
+    this.#maybeReport();
   }
 
   /** Logs a summary if any bytes were recovered or loading was slow. */
-  finished(): void {
+  onFinished(): void {
     const { clock, logger } = this.#environment;
     const tookMs = Math.round(clock.monotonicMs() - this.#startMs);
-    if (this.#bytesChecked === 0 && tookMs < LINE_MS) return;
+    if (this.#bytesChecked === 0 && tookMs < REPORT_INTERVAL_MS) return;
     logger.info('Loaded logs', {
       event: 'log.loaded',
       logs: this.#logsLoaded,
@@ -48,11 +48,11 @@ export class LoadProgress {
     });
   }
 
-  #maybeTell(): void {
+  #maybeReport(): void {
     const { clock, logger } = this.#environment;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#lineMs) return;
-    this.#lineMs = nowMs + LINE_MS;
+    if (nowMs < this.#nextReportMs) return;
+    this.#nextReportMs = nowMs + REPORT_INTERVAL_MS;
     logger.info('Loading logs', {
       event: 'log.loading',
       loaded: this.#logsLoaded,

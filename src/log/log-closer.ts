@@ -14,11 +14,11 @@ const MAX_CLOSING = 32;
 export class LogCloser {
   readonly #clock: Clock;
   readonly #logs: readonly PartitionLog[];
-  readonly #closed: (log: PartitionLog, error: DiskError | null) => void;
+  readonly #onClosed: (log: PartitionLog, error: DiskError | null) => void;
   readonly #done: () => void;
   #next = 0;
-  #open = 0;
-  #pumping = false;
+  #inFlight = 0;
+  #isLooping = false;
 
   /**
    * @param onClosed called for each log
@@ -27,43 +27,43 @@ export class LogCloser {
   constructor(
     clock: Clock,
     logs: readonly PartitionLog[],
-    closed: (log: PartitionLog, error: DiskError | null) => void,
+    onClosed: (log: PartitionLog, error: DiskError | null) => void,
     done: () => void,
   ) {
     this.#clock = clock;
     this.#logs = logs;
-    this.#closed = closed;
+    this.#onClosed = onClosed;
     this.#done = done;
   }
 
   start(): void {
     assert(this.#next === 0, 'start must be called only once');
-    this.#pump();
+    this.#closeMore();
   }
 
-  #pump(): void {
-    if (this.#pumping) return;
-    this.#pumping = true;
+  #closeMore(): void {
+    if (this.#isLooping) return;
+    this.#isLooping = true;
     const deadlineMs = this.#clock.monotonicMs() + STEP_BUDGET_MS;
-    while (this.#open < MAX_CLOSING && this.#next < this.#logs.length) {
+    while (this.#inFlight < MAX_CLOSING && this.#next < this.#logs.length) {
       this.#close(this.#logs[this.#next++] as PartitionLog);
       if (this.#clock.monotonicMs() < deadlineMs) continue;
       this.#clock.defer(() => {
-        this.#pumping = false;
-        this.#pump();
+        this.#isLooping = false;
+        this.#closeMore();
       });
       return;
     }
-    this.#pumping = false;
-    if (this.#open === 0 && this.#next === this.#logs.length) this.#done();
+    this.#isLooping = false;
+    if (this.#inFlight === 0 && this.#next === this.#logs.length) this.#done();
   }
 
   #close(log: PartitionLog): void {
-    this.#open++;
+    this.#inFlight++;
     log.close((error) => {
-      this.#open--;
-      this.#closed(log, error);
-      this.#pump();
+      this.#inFlight--;
+      this.#onClosed(log, error);
+      this.#closeMore();
     });
   }
 }

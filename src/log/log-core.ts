@@ -5,17 +5,17 @@ import type { ProduceRules } from '../records/validate.ts';
 import { BackgroundWork } from './background-work.ts';
 import type { IndexOwner } from './entry-table.ts';
 import type { Irregularities } from './irregularities.ts';
-import type { LaneEntry } from './lane-entry.ts';
+import type { PendingAppend } from './lane-entry.ts';
 import type { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogOffsets } from './log-offsets.ts';
-import type { LogPlace } from './log-place.ts';
+import type { LogLocation } from './log-place.ts';
 import type { LogResources } from './log-resources.ts';
-import type { ProducerState } from './producer-state.ts';
+import type { ProducerStateManager } from './producer-state.ts';
 import { produceRules } from './produce-rules.ts';
 import type { SegmentList } from './segment-list.ts';
-import { isShortage } from './shortage.ts';
+import { isResourceExhausted } from './shortage.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 import { rebuildIndexes } from './index-rebuild.ts';
 import type { Segment } from './segment.ts';
@@ -28,29 +28,29 @@ export interface LogParts {
   readonly partition: number;
   readonly topicId: Uuid;
   readonly directory: LogDirectory;
-  readonly place: LogPlace;
+  readonly location: LogLocation;
   readonly config: LogConfig;
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
-  readonly producers: ProducerState<LaneEntry>;
+  readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
   /** Whether the leader epoch checkpoint differs from `epochs`. */
   readonly epochsDirty: boolean;
   /** Whether the checksum file differs from the transaction indexes. */
-  readonly abortedDirty: boolean;
+  readonly txnChecksumsDirty: boolean;
   /** Whether `partition.metadata` still has to be written. */
-  readonly writeMetadata: boolean;
+  readonly needsMetadataWrite: boolean;
   /**
    * Whether the directory entries of the log's files, and of the partition directory, may not be durable yet.
    */
-  readonly entriesDirty: boolean;
+  readonly directoryEntriesDirty: boolean;
   /**
    * Whether records are missing from the end of the log despite a clean shutdown. After an unclean shutdown
    * the controller already assumes that they may be.
    */
-  readonly lacksRecords: boolean;
+  readonly hasLostRecords: boolean;
 }
 
 /**
@@ -61,33 +61,33 @@ export class LogCore implements IndexOwner {
   readonly partition: number;
   topicId: Uuid;
   readonly directory: LogDirectory;
-  readonly place: LogPlace;
+  readonly location: LogLocation;
   readonly resources: LogResources;
   #logger: Logger | null = null;
   readonly segments: SegmentList;
   readonly tail = new TailPositions();
   readonly epochs: LeaderEpochCache;
   readonly irregularities: Irregularities;
-  readonly producers: ProducerState<LaneEntry>;
+  readonly producers: ProducerStateManager<PendingAppend>;
   readonly snapshots: SnapshotStore;
   readonly offsets: LogOffsets;
   readonly background = new BackgroundWork();
   /** Segments whose indexes are being rebuilt, or whose rebuild failed. */
   readonly #rebuilding = new WeakSet<Segment>();
   /** Segments for which missing records have already been reported. */
-  readonly #holed = new WeakSet<Segment>();
+  readonly #reportedMissing = new WeakSet<Segment>();
   config: LogConfig;
   rules: ProduceRules;
   /** Whether the partition directory and its parent need an fsync. */
   directoryDirty = false;
   parentDirty = false;
-  #isUnnamed: boolean;
+  #isDirectorySyncDeferred: boolean;
   /** The log end offset when the partition directory was last seen to exist. */
   #checkedEndOffset = 0;
   /** Lets work that spans event loop iterations detect that the log was truncated. */
-  cuts = 0;
+  truncationCount = 0;
   /** The lowest truncation offset since the last call to `PartitionLog.takeTruncationOffset`. */
-  cutFrom = Number.POSITIVE_INFINITY;
+  minTruncationOffset = Number.POSITIVE_INFINITY;
   /** Whether the log was taken offline because its files may be inconsistent. */
   broken = false;
   closed = false;
@@ -95,11 +95,11 @@ export class LogCore implements IndexOwner {
   isBeingCleaned = false;
   isRepairing = false;
   /** See `LogParts.hasLostRecords`. Cleared by `LogCorruption.acceptLogEnd`. */
-  lacksRecords: boolean;
+  hasLostRecords: boolean;
   /** Number of segments repaired since the log was loaded. */
-  repairs = 0;
+  repairCount = 0;
   /** Segments that have had a read error. Created lazily. */
-  unreadable: WeakSet<Segment> | null = null;
+  unreadableSegments: WeakSet<Segment> | null = null;
 
   constructor(resources: LogResources, parts: LogParts) {
     this.resources = resources;
@@ -107,7 +107,7 @@ export class LogCore implements IndexOwner {
     this.partition = parts.partition;
     this.topicId = parts.topicId;
     this.directory = parts.directory;
-    this.place = parts.place;
+    this.location = parts.location;
     this.segments = parts.segments;
     this.epochs = parts.epochs;
     this.irregularities = parts.irregularities;
@@ -117,35 +117,35 @@ export class LogCore implements IndexOwner {
     this.offsets = parts.offsets;
     this.config = parts.config;
     this.rules = produceRules(parts.topic, parts.partition, parts.config);
-    this.#isUnnamed = parts.entriesDirty;
-    this.lacksRecords = parts.lacksRecords;
-    this.takeName();
+    this.#isDirectorySyncDeferred = parts.directoryEntriesDirty;
+    this.hasLostRecords = parts.hasLostRecords;
+    this.maybeRequireDirectorySync();
     this.producers.transactions.setHighWatermark(parts.offsets.highWatermark);
-    for (const segment of this.segments.all()) this.adopt(segment);
+    for (const segment of this.segments.all()) this.attachSegment(segment);
   }
 
   /**
    * Requests the deferred directory fsyncs once the log has records. An empty log loses nothing without them.
    */
-  takeName(): void {
-    if (!this.#isUnnamed || this.offsets.end === 0) return;
-    this.#isUnnamed = false;
+  maybeRequireDirectorySync(): void {
+    if (!this.#isDirectorySyncDeferred || this.offsets.end === 0) return;
+    this.#isDirectorySyncDeferred = false;
     this.directoryDirty = true;
     this.parentDirty = true;
   }
 
   /** Prepares a segment that has become part of the log. */
-  adopt(segment: Segment): void {
+  attachSegment(segment: Segment): void {
     segment.indexes.attach(this.resources.indexMemory, this);
-    if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.mayEndEarly = true;
-    if (this.irregularities.has(`lost-after ${segment.baseOffset}`)) segment.isTruncated = true;
+    if (this.irregularities.has(`gap-after ${segment.baseOffset}`)) segment.hasLegalTailGap = true;
+    if (this.irregularities.has(`lost-after ${segment.baseOffset}`)) segment.hasLostTail = true;
   }
 
-  spillBegan(): void {
+  onSpillStarted(): void {
     this.background.begin();
   }
 
-  spillEnded(error: DiskError | null): void {
+  onSpillFinished(error: DiskError | null): void {
     if (error !== null && !this.offline)
       this.logger.warn('Failed to write index', { event: 'index.write_failed', error });
     this.background.end();
@@ -161,8 +161,8 @@ export class LogCore implements IndexOwner {
    * A rate-limited logger for errors that every request may hit while a disk is failing. The limit is shared
    * by all logs.
    */
-  get failures(): Logger {
-    return this.resources.failures.logger.child({ topic: this.topic, partition: this.partition });
+  get failureLogger(): Logger {
+    return this.resources.failureLimiter.logger.child({ topic: this.topic, partition: this.partition });
   }
 
   get offline(): boolean {
@@ -171,8 +171,8 @@ export class LogCore implements IndexOwner {
 
   /** Notifies the replica that a write failed or the log went offline, so that it can give up leadership. */
   reportFailure(error: Error): void {
-    const { topic, partition, place } = this;
-    if (!this.closed) this.resources.logFailure.listener?.({ topic, partition, path: place.path, error });
+    const { topic, partition, location } = this;
+    if (!this.closed) this.resources.logFailure.listener?.({ topic, partition, path: location.path, error });
   }
 
   /**
@@ -182,7 +182,7 @@ export class LogCore implements IndexOwner {
   hasLostDirectory(): boolean {
     if (this.offline || this.offsets.end === this.#checkedEndOffset) return false;
     this.#checkedEndOffset = this.offsets.end;
-    return !this.resources.environment.disk.exists(this.place.path);
+    return !this.resources.environment.disk.exists(this.location.path);
   }
 
   /** Takes this log offline until the next startup, which recovers it. */
@@ -191,7 +191,7 @@ export class LogCore implements IndexOwner {
     this.directory.hasBrokenLog = true;
     this.logger.error('Log is offline until the broker restarts', {
       event: 'log.offline',
-      path: this.place.path,
+      path: this.location.path,
       error: cause,
     });
     this.reportFailure(cause);
@@ -199,19 +199,19 @@ export class LogCore implements IndexOwner {
 
   // Callbacks for the read path.
 
-  recordsMissing(segment: Segment, offset: number): void {
+  onRecordsMissing(segment: Segment, offset: number): void {
     const isCleaned = this.config.cleanupPolicy.includes('compact') || this.offsets.cleaned > 0;
-    if (isCleaned || this.#holed.has(segment)) return;
-    this.#holed.add(segment);
+    if (isCleaned || this.#reportedMissing.has(segment)) return;
+    this.#reportedMissing.add(segment);
     this.logger.error('Records are missing from a segment', {
       event: 'log.records_missing_in_segment',
       segment: segment.file.path,
       offset,
     });
-    this.damaged(offset, 'records are missing');
+    this.reportCorruption(offset, 'records are missing');
   }
 
-  gapFound(segment: Segment, next: Segment): void {
+  onOffsetGap(segment: Segment, next: Segment): void {
     if (segment.isGapLogged) return;
     segment.isGapLogged = true;
     this.logger.warn('Offset gap between segments; expected only if the topic was compacted earlier', {
@@ -225,31 +225,33 @@ export class LogCore implements IndexOwner {
    * Handles a failed read. Any error but resource exhaustion is reported as corruption, which another replica
    * can repair.
    */
-  readFailed(offset: number, error: DiskError): void {
+  onReadFailed(offset: number, error: DiskError): void {
     if (this.offline) return;
-    this.failures.error('Failed to read from log', { event: 'log.read_failed', offset, error });
-    if (isShortage(error)) return this.reportFailure(error);
+    this.failureLogger.error('Failed to read from log', { event: 'log.read_failed', offset, error });
+    if (isResourceExhausted(error)) return this.reportFailure(error);
     const { segments } = this;
-    (this.unreadable ??= new WeakSet()).add(segments.at(Math.max(segments.floor(offset), 0)) as Segment);
+    (this.unreadableSegments ??= new WeakSet()).add(
+      segments.at(Math.max(segments.floor(offset), 0)) as Segment,
+    );
     // Force a check for a missing partition directory.
     this.#checkedEndOffset = -1;
-    return this.damaged(offset, `read error ${error.code}`);
+    return this.reportCorruption(offset, `read error ${error.code}`);
   }
 
   /** Reports a corrupt batch at or after `offset`, in the same segment. */
-  damaged(offset: number, what: string): void {
+  reportCorruption(offset: number, reason: string): void {
     const { topic, partition } = this;
-    this.resources.damage.listener?.({ topic, partition, offset, what });
+    this.resources.corruption.listener?.({ topic, partition, offset, reason });
   }
 
-  indexSuspect(segment: Segment): void {
+  scheduleIndexRebuild(segment: Segment): void {
     if (this.#rebuilding.has(segment) || this.offline) return;
     const isSealed = (): boolean => segment !== this.segments.active;
     this.#rebuilding.add(segment);
     const { clock } = this.resources.environment;
     this.background.begin();
     const steps = rebuildIndexes(segment, this.config.indexIntervalBytes, isSealed, (endOffset) =>
-      this.#recordLostEnd(segment, endOffset),
+      this.#recordLostTail(segment, endOffset),
     );
     runSteps(clock, steps, (error, isRebuilt) => {
       // A segment that cannot be rebuilt stays in the set, so that it is attempted and logged only once.
@@ -259,9 +261,9 @@ export class LogCore implements IndexOwner {
           event: 'index.rebuilt',
           segment: segment.file.path,
         });
-      } else if (error instanceof DiskError && isShortage(error)) {
+      } else if (error instanceof DiskError && isResourceExhausted(error)) {
         this.#rebuilding.delete(segment);
-        this.failures.warn('Index rebuild postponed: out of disk space or file descriptors', {
+        this.failureLogger.warn('Index rebuild postponed: out of disk space or file descriptors', {
           event: 'index.rebuild_postponed',
           segment: segment.file.path,
           error,
@@ -281,10 +283,10 @@ export class LogCore implements IndexOwner {
    * Records that the old indexes had entries in the gap after `endOffset`, which proves that records were
    * lost.
    */
-  #recordLostEnd(segment: Segment, endOffset: number): void {
+  #recordLostTail(segment: Segment, endOffset: number): void {
     const next = this.segments.at(this.segments.floor(segment.baseOffset) + 1);
     if (next === undefined || endOffset >= next.baseOffset) return;
-    segment.isTruncated = true;
+    segment.hasLostTail = true;
     this.irregularities.add(`lost-after ${segment.baseOffset}`);
   }
 
@@ -292,8 +294,8 @@ export class LogCore implements IndexOwner {
     return this.resources.scanner;
   }
 
-  get places(): LogResources['places'] {
-    return this.resources.places;
+  get positionCache(): LogResources['positionCache'] {
+    return this.resources.positionCache;
   }
 
   get logStartOffset(): number {
@@ -307,7 +309,9 @@ export class LogCore implements IndexOwner {
   /** Every transaction that starts below this offset has a fully replicated marker. */
   get lastStableOffset(): number {
     const { highWatermark, start } = this.offsets;
-    const unstable = this.producers.transactions.firstUnstableOffset;
-    return unstable >= 0 && unstable < highWatermark ? Math.max(unstable, start) : highWatermark;
+    const firstUnstableOffset = this.producers.transactions.firstUnstableOffset;
+    return firstUnstableOffset >= 0 && firstUnstableOffset < highWatermark
+      ? Math.max(firstUnstableOffset, start)
+      : highWatermark;
   }
 }

@@ -3,14 +3,14 @@ import type { DiskLock } from '../io/disk.ts';
 import type { DirectoryListing } from './directory-listing.ts';
 
 /** The state read from a log directory's files when it is opened. */
-export interface DirectoryFacts {
+export interface DirectoryProperties {
   readonly path: string;
   readonly directoryId: Uuid;
   readonly clusterId: string;
-  readonly wasClean: boolean;
+  readonly hadCleanShutdown: boolean;
   readonly markerBrokerEpoch: number;
   /** Whether the system rebooted without a clean broker shutdown, so that unflushed writes may be lost. */
-  readonly mayLackWrites: boolean;
+  readonly mayHaveLostWrites: boolean;
 }
 
 /**
@@ -23,11 +23,11 @@ export class LogDirectory {
   readonly directoryId: Uuid;
   readonly clusterId: string;
   /** Whether the clean shutdown marker was present at startup. It has since been durably removed. */
-  readonly wasClean: boolean;
+  readonly hadCleanShutdown: boolean;
   /** The broker epoch in the clean shutdown marker, or -1 if there was none. */
   readonly markerBrokerEpoch: number;
   /** See `DirectoryProperties`. */
-  readonly mayLackWrites: boolean;
+  readonly mayHaveLostWrites: boolean;
   /** The listing prefetched when the directory was opened. The initial load consumes it. */
   listing: DirectoryListing | null = null;
   /**
@@ -39,13 +39,13 @@ export class LogDirectory {
   #offlineCause: Error | null = null;
   readonly #listeners = new Set<(cause: Error) => void>();
 
-  constructor(facts: DirectoryFacts, lock: DiskLock) {
-    this.path = facts.path;
-    this.directoryId = facts.directoryId;
-    this.clusterId = facts.clusterId;
-    this.wasClean = facts.wasClean;
-    this.markerBrokerEpoch = facts.markerBrokerEpoch;
-    this.mayLackWrites = facts.mayLackWrites;
+  constructor(properties: DirectoryProperties, lock: DiskLock) {
+    this.path = properties.path;
+    this.directoryId = properties.directoryId;
+    this.clusterId = properties.clusterId;
+    this.hadCleanShutdown = properties.hadCleanShutdown;
+    this.markerBrokerEpoch = properties.markerBrokerEpoch;
+    this.mayHaveLostWrites = properties.mayHaveLostWrites;
     this.#lock = lock;
   }
 

@@ -5,11 +5,11 @@ import { VirtualDisk, type VirtualDiskOptions } from '../../sim/virtual/disk.ts'
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { nullLogger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
-import { HeldCompute } from '../records/held-compute.test.ts';
+import { PausableCompute } from '../records/held-compute.test.ts';
 import { BatchView } from '../records/batch.ts';
 import { type BatchInput, buildBatch, buildCompressedBatch, type RecordInput } from '../records/builder.ts';
 import { readRecords } from '../records/reader.ts';
-import type { AppendOutcome, AppendRequest } from './append-request.ts';
+import type { AppendResult, AppendRequest } from './append-request.ts';
 import { DEFAULT_LOG_CONFIG, type LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { LogManager, type LogManagerOptions } from './log-manager.ts';
@@ -22,7 +22,7 @@ export const TOPIC_ID = 'AQIDBAUGBwgJCgsMDQ4PEA';
 export class LogHarness {
   readonly clock = new VirtualClock();
   readonly disk: VirtualDisk;
-  readonly compute = new HeldCompute();
+  readonly compute = new PausableCompute();
   readonly random: Random;
   readonly paths: readonly string[];
   config: LogConfig;
@@ -100,18 +100,18 @@ export class LogHarness {
     return this.manager.get(topic, partition) ?? this.manager.create(topic, partition, TOPIC_ID);
   }
 
-  batch(records: number | RecordInput[], rest: Partial<BatchInput> = {}): Buffer {
+  batch(records: number | RecordInput[], overrides: Partial<BatchInput> = {}): Buffer {
     const list = typeof records === 'number' ? this.records(records) : records;
-    return buildBatch({ records: list, ...rest }, this.compute);
+    return buildBatch({ records: list, ...overrides }, this.compute);
   }
 
   /** Builds a single-record batch of exactly `sizeBytes`. */
   batchOf(
     sizeBytes: number,
-    rest: Partial<BatchInput> & { key?: string; timestampMs?: number } = {},
+    overrides: Partial<BatchInput> & { key?: string; timestampMs?: number } = {},
   ): Buffer {
-    const { key, timestampMs = this.clock.wallMs(), ...input } = rest;
-    const of = (valueBytes: number): Buffer =>
+    const { key, timestampMs = this.clock.wallMs(), ...input } = overrides;
+    const build = (valueBytes: number): Buffer =>
       this.batch(
         [
           {
@@ -122,23 +122,23 @@ export class LogHarness {
         ],
         input,
       );
-    let valueBytes = sizeBytes - of(0).length;
-    let batch = of(valueBytes);
+    let valueBytes = sizeBytes - build(0).length;
+    let batch = build(valueBytes);
     // The varint length fields grow with the value, so the first estimate may be too large.
-    while (batch.length > sizeBytes) batch = of((valueBytes -= batch.length - sizeBytes));
+    while (batch.length > sizeBytes) batch = build((valueBytes -= batch.length - sizeBytes));
     assert.equal(batch.length, sizeBytes);
     return batch;
   }
 
   /** Builds a gzip-compressed batch. */
   compressedBatch(records: number): Buffer {
-    let packed: Buffer | null = null;
+    let compressed: Buffer | null = null;
     const input = { records: this.records(records) };
     buildCompressedBatch(input, { codec: 1, level: null }, this.compute, (_error, batch) => {
-      packed = batch;
+      compressed = batch;
     });
-    assert.ok(packed !== null);
-    return packed;
+    assert.ok(compressed !== null);
+    return compressed;
   }
 
   records(count: number, valueBytes = 20): RecordInput[] {
@@ -149,7 +149,7 @@ export class LogHarness {
     }));
   }
 
-  request(bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendRequest {
+  request(bytes: Buffer, overrides: Partial<AppendRequest> = {}): AppendRequest {
     return {
       buffer: bytes,
       start: 0,
@@ -158,25 +158,25 @@ export class LogHarness {
       origin: 'client',
       produceVersion: 13,
       nowMs: this.clock.wallMs(),
-      ...rest,
+      ...overrides,
     };
   }
 
   /** Appends a copy of `bytes` and waits for the result. */
-  append(log: PartitionLog, bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendOutcome {
-    let outcome = null as AppendOutcome | null;
-    log.append(this.request(Buffer.from(bytes), rest), (result) => {
+  append(log: PartitionLog, bytes: Buffer, overrides: Partial<AppendRequest> = {}): AppendResult {
+    let outcome = null as AppendResult | null;
+    log.append(this.request(Buffer.from(bytes), overrides), (result) => {
       assert.equal(outcome, null);
       outcome = result;
     });
     assert.ok(this.clock.runUntilTrue(() => outcome !== null));
     log.checkInvariants();
-    return outcome as AppendOutcome;
+    return outcome as AppendResult;
   }
 
   /** Appends and asserts success. */
-  produce(log: PartitionLog, bytes: Buffer, rest: Partial<AppendRequest> = {}): AppendOutcome {
-    const outcome = this.append(log, bytes, rest);
+  produce(log: PartitionLog, bytes: Buffer, overrides: Partial<AppendRequest> = {}): AppendResult {
+    const outcome = this.append(log, bytes, overrides);
     assert.equal(errorName(outcome.errorCode), 'NONE', outcome.errorMessage ?? '');
     return outcome;
   }

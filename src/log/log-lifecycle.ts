@@ -1,37 +1,37 @@
 import { type DiskCallback, DiskError } from '../io/disk.ts';
-import type { AppendLane } from './append-lane.ts';
+import type { AppendPipeline } from './append-lane.ts';
 import type { LogCore } from './log-core.ts';
-import type { LogFlushing } from './log-flushing.ts';
+import type { LogFlusher } from './log-flushing.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 
 /** Takes a log out of service: on a clean close, on deletion, or when the log or its directory fails. */
 export class LogLifecycle {
   readonly #core: LogCore;
-  readonly #flushing: LogFlushing;
-  readonly #lane: AppendLane;
+  readonly #flusher: LogFlusher;
+  readonly #pipeline: AppendPipeline;
   readonly #deleter: SegmentDeleter;
   readonly #removeOfflineListener: () => void;
 
-  constructor(core: LogCore, flushing: LogFlushing, lane: AppendLane, deleter: SegmentDeleter) {
+  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline, deleter: SegmentDeleter) {
     this.#core = core;
-    this.#flushing = flushing;
-    this.#lane = lane;
+    this.#flusher = flusher;
+    this.#pipeline = pipeline;
     this.#deleter = deleter;
     this.#removeOfflineListener = core.directory.onOffline(() => this.#stopWrites());
   }
 
   /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
   whenIdle(done: () => void): void {
-    this.#lane.whenIdle(() => {
-      if (this.#core.background.isQuiet) return done();
-      return this.#core.background.whenQuiet(() => this.whenIdle(done));
+    this.#pipeline.whenIdle(() => {
+      if (this.#core.background.isIdle) return done();
+      return this.#core.background.whenIdle(() => this.whenIdle(done));
     });
   }
 
   /** Drains in-flight work, snapshots the producer state, flushes, and closes the files even on an error. */
   close(done: DiskCallback): void {
     if (this.#core.offline) return this.closeFiles(null, done);
-    this.#lane.refuseHeld('The log is being closed');
+    this.#pipeline.rejectIfPaused('The log is being closed');
     return this.whenIdle(() => {
       const { segments, snapshots, producers, offsets } = this.#core;
       try {
@@ -41,9 +41,9 @@ export class LogLifecycle {
         return this.closeFiles(error, done);
       }
       segments.active.seal();
-      this.#flushing.closing();
+      this.#flusher.markClosing();
       const finish = (): void => {
-        this.#flushing.flush((error) => {
+        this.#flusher.flush((error) => {
           if (error !== null) return this.closeFiles(error, done);
           return segments.active.flush(true, (indexError) => this.closeFiles(indexError, done));
         });
@@ -57,8 +57,8 @@ export class LogLifecycle {
   closeFiles(error: DiskError | null, done: DiskCallback): void {
     this.#core.closed = true;
     this.#removeOfflineListener();
-    this.#flushing.close();
-    this.#lane.shut();
+    this.#flusher.close();
+    this.#pipeline.shutDown();
     this.whenIdle(() => {
       for (const segment of this.#core.segments.all()) segment.close();
       this.#deleter.close();
@@ -73,7 +73,7 @@ export class LogLifecycle {
   }
 
   #stopWrites(): void {
-    this.#flushing.cancelTimer();
-    this.#lane.shut();
+    this.#flusher.cancelTimer();
+    this.#pipeline.shutDown();
   }
 }

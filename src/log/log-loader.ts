@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { ZERO_UUID, type Uuid } from '../base/uuid.ts';
-import { ABORTED_CHECKSUM_FILE, formatAbortedChecksums, parseAbortedChecksums } from './aborted-checksums.ts';
+import { TXN_CHECKSUM_FILE, formatTxnChecksums, parseTxnChecksums } from './aborted-checksums.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import { CheckpointFormatError, formatEpochCheckpoint, parseEpochCheckpoint } from './checkpoint-file.ts';
 import {
@@ -13,28 +13,28 @@ import {
   SNAPSHOT_SUFFIX,
 } from './file-names.ts';
 import { IRREGULARITIES_FILE, Irregularities } from './irregularities.ts';
-import type { LaneEntry } from './lane-entry.ts';
+import type { PendingAppend } from './lane-entry.ts';
 import { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { clearLeftovers, orphanedBases, removeSegmentFiles } from './leftovers.ts';
-import type { Found, Loading, LoadRequest } from './log-loading.ts';
+import { completeInterruptedOperations, orphanedIndexOffsets, removeSegmentFiles } from './leftovers.ts';
+import type { LoadedSegments, LoadContext, LoadRequest } from './log-loading.ts';
 import { LogOffsets } from './log-offsets.ts';
 import { recoverFrom } from './log-recovery.ts';
 import type { LogResources } from './log-resources.ts';
 import { PartitionLog } from './partition-log.ts';
 import { parsePartitionMetadata } from './partition-metadata.ts';
-import { ProducerState } from './producer-state.ts';
+import { ProducerStateManager } from './producer-state.ts';
 import { SegmentList } from './segment-list.ts';
 import { type Segment, createSegment } from './segment.ts';
 import { SnapshotStore } from './snapshot-store.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
-import { suspectFrom } from './suspect-segments.ts';
+import { firstUnflushedSegment } from './suspect-segments.ts';
 import {
   checkSealedEnd,
   openSegment,
-  openWhole,
-  rebuildTransactions,
-  storedIndexedOffset,
+  scanSegment,
+  rebuildCorruptTransactionIndexes,
+  lastOffsetInIndexFiles,
 } from './trusted-segments.ts';
 
 /**
@@ -48,60 +48,64 @@ export function* loadLog(
   scanner: BatchScanner,
   request: LoadRequest,
 ): Steps<PartitionLog> {
-  const loading = yield* prepare(resources, scanner, request);
+  const context = yield* createLoadContext(resources, scanner, request);
   try {
-    return yield* load(loading);
+    return yield* load(context);
   } catch (error) {
-    for (const one of loading.opened) one.close();
+    for (const resource of context.opened) resource.close();
     throw error;
   }
 }
 
-function* load(loading: Loading): Steps<PartitionLog> {
-  const { resources, request, epochs, producers, snapshots, path } = loading;
-  epochs.onDecrease = () => loading.irregularities.add('epoch-decrease');
-  const found = yield* loadSegments(loading);
+function* load(context: LoadContext): Steps<PartitionLog> {
+  const { resources, request, epochs, producers, snapshots, path } = context;
+  epochs.onDecrease = () => context.irregularities.add('epoch-decrease');
+  const loaded = yield* loadSegments(context);
   const { disk, clock } = resources.environment;
-  let { segments, logEndOffset } = found;
+  let { segments, logEndOffset } = loaded;
   const { checkpointed } = request;
-  const { topicId, isWritten } = readTopicId(loading);
+  const { topicId, isWritten } = readTopicId(context);
   // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
   // log with the same name.
-  const isInherited = topicId === ZERO_UUID && loading.logStartOffset > logEndOffset;
-  const logStartOffset = Math.max(isInherited ? 0 : loading.logStartOffset, segments[0]?.baseOffset ?? 0);
-  const promised = Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark, loading.logStartOffset);
-  const lacksRecords = logEndOffset < promised;
-  if (lacksRecords)
-    loading.logger.error('Records are missing at the end of the log', {
+  const isInherited = topicId === ZERO_UUID && context.logStartOffset > logEndOffset;
+  const logStartOffset = Math.max(isInherited ? 0 : context.logStartOffset, segments[0]?.baseOffset ?? 0);
+  const expectedEndOffset = Math.max(
+    checkpointed.recoveryPoint,
+    checkpointed.highWatermark,
+    context.logStartOffset,
+  );
+  const hasLostRecords = logEndOffset < expectedEndOffset;
+  if (hasLostRecords)
+    context.logger.error('Records are missing at the end of the log', {
       event: 'log.records_missing_at_end',
       path,
       logEndOffset,
-      promised,
+      promised: expectedEndOffset,
     });
   if (segments.length === 0 || logEndOffset < logStartOffset) {
     for (const segment of segments.toReversed()) segment.discard();
     segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];
-    loading.opened.push(...segments);
+    context.opened.push(...segments);
     logEndOffset = logStartOffset;
     epochs.clear();
     producers.clear();
-    if (logStartOffset > 0) yield* makeNamesDurable(loading);
+    if (logStartOffset > 0) yield* flushPartitionDirectory(context);
   }
   epochs.truncateFromEnd(logEndOffset);
   epochs.truncateFromStart(logStartOffset);
   snapshots.removeAbove(logEndOffset);
   snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
-  (segments.at(-1) as Segment).indexes.holdLast();
+  (segments.at(-1) as Segment).indexes.loadLastEntries();
   return new PartitionLog(resources, {
     topic: request.topic,
     partition: request.partition,
     topicId,
     directory: request.directory,
-    place: request.place,
+    location: request.location,
     config: request.config,
     segments: new SegmentList(segments),
     epochs,
-    irregularities: loading.irregularities,
+    irregularities: context.irregularities,
     producers,
     snapshots,
     offsets: new LogOffsets(
@@ -116,11 +120,11 @@ function* load(loading: Loading): Steps<PartitionLog> {
       },
       { ...checkpointed },
     ),
-    abortedDirty: formatAbortedChecksums(segments) !== loading.abortedText,
-    epochsDirty: formatEpochCheckpoint(epochs.entries) !== loading.epochText,
-    writeMetadata: !isWritten && topicId !== ZERO_UUID,
-    entriesDirty: !request.trusted,
-    lacksRecords: lacksRecords && request.trusted,
+    txnChecksumsDirty: formatTxnChecksums(segments) !== context.txnChecksumText,
+    epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
+    needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
+    directoryEntriesDirty: !request.trusted,
+    hasLostRecords: hasLostRecords && request.trusted,
   });
 }
 
@@ -128,46 +132,50 @@ function* load(loading: Loading): Steps<PartitionLog> {
  * The checkpoint omits a log start offset that equals the first segment's base offset, so the file name must
  * be durable. @throws DiskError
  */
-function* makeNamesDurable({ resources, path }: Loading): Steps<void> {
+function* flushPartitionDirectory({ resources, path }: LoadContext): Steps<void> {
   const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(path, done));
   if (error !== null) throw error;
 }
 
-function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadRequest): Steps<Loading> {
+function* createLoadContext(
+  resources: LogResources,
+  scanner: BatchScanner,
+  request: LoadRequest,
+): Steps<LoadContext> {
   const { disk, compute, logger } = resources.environment;
-  const { path } = request.place;
+  const { path } = request.location;
   const entries = request.entries?.() ?? disk.list(path);
-  const files = yield* clearLeftovers(resources.environment, path, scanner, entries);
+  const files = yield* completeInterruptedOperations(resources.environment, path, scanner, entries);
   const offsetsOf = (suffix: string): number[] =>
     [...files.keys()]
       .map((name) => offsetOfFileName(name, suffix))
       .filter((offset) => offset !== null)
       .sort((a, b) => a - b);
-  const bases = offsetsOf(LOG_SUFFIX);
+  const baseOffsets = offsetsOf(LOG_SUFFIX);
   const textOf = (name: string): string | null =>
     files.has(name) ? disk.readFile(`${path}/${name}`).toString() : null;
   const epochText = textOf(LEADER_EPOCH_FILE);
-  const abortedText = textOf(ABORTED_CHECKSUM_FILE) ?? '';
-  const logOf = logger.child({ topic: request.topic, partition: request.partition });
-  const checkpointedEpochs = readEpochs(epochText, logOf);
-  const epochs = usableEpochs(checkpointedEpochs, { request, bases, files });
-  const logStartOffset = logStartOf(request, epochs, logOf);
+  const txnChecksumText = textOf(TXN_CHECKSUM_FILE) ?? '';
+  const partitionLogger = logger.child({ topic: request.topic, partition: request.partition });
+  const checkpointedEpochs = readEpochs(epochText, partitionLogger);
+  const epochs = usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
+  const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
   // Finish deleting segments below the log start offset. Some may already be gone, so the rest need not be
   // contiguous.
-  while (bases[1] !== undefined && bases[1] <= logStartOffset) {
-    logOf.info('Deleting segment below the log start offset', {
+  while (baseOffsets[1] !== undefined && baseOffsets[1] <= logStartOffset) {
+    partitionLogger.info('Deleting segment below the log start offset', {
       event: 'log.segment_below_start_deleted',
-      baseOffset: bases[0],
+      baseOffset: baseOffsets[0],
       logStartOffset,
     });
-    removeSegmentFiles(disk, path, bases.shift() as number);
+    removeSegmentFiles(disk, path, baseOffsets.shift() as number);
   }
   const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
   // An orphaned index before the last segment indicates a lost segment. A crash during a roll or truncation
   // leaves orphans only after the last segment.
-  for (const orphan of orphanedBases(entries)) {
-    const next = bases.findIndex((base) => base > orphan);
-    if (next > 0) irregularities.add(`lost-after ${bases[next - 1] as number}`);
+  for (const orphan of orphanedIndexOffsets(entries)) {
+    const next = baseOffsets.findIndex((base) => base > orphan);
+    if (next > 0) irregularities.add(`lost-after ${baseOffsets[next - 1] as number}`);
   }
   return {
     resources,
@@ -175,19 +183,19 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
     path,
     scanner,
     opened: [],
-    logger: logOf,
+    logger: partitionLogger,
     files,
-    bases,
+    baseOffsets,
     logStartOffset,
-    producers: new ProducerState<LaneEntry>(resources.producerExpiration),
-    lostTransactions: new Set<number>(),
-    snapshots: new SnapshotStore(disk, compute, request.place, offsetsOf(SNAPSHOT_SUFFIX)),
-    abortedText,
-    abortedChecksums: parseAbortedChecksums(abortedText),
+    producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
+    corruptTxnIndexes: new Set<number>(),
+    snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)),
+    txnChecksumText,
+    txnChecksums: parseTxnChecksums(txnChecksumText),
     epochs: epochs ?? new LeaderEpochCache(),
     checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
     epochText: epochText ?? formatEpochCheckpoint([]),
-    epochsLost: epochs === null,
+    needsEpochRebuild: epochs === null,
     irregularities,
   };
 }
@@ -196,7 +204,11 @@ function* prepare(resources: LogResources, scanner: BatchScanner, request: LoadR
  * Returns the checkpointed log start offset. After a clean shutdown, the first leader epoch starts there too.
  * A higher checkpoint is corrupt, and is ignored because it would delete valid records.
  */
-function logStartOf(request: LoadRequest, epochs: LeaderEpochCache | null, logger: Logger): number {
+function validatedLogStartOffset(
+  request: LoadRequest,
+  epochs: LeaderEpochCache | null,
+  logger: Logger,
+): number {
   const { logStartOffset } = request.checkpointed;
   const first = epochs?.entries[0]?.startOffset ?? logStartOffset;
   if (!request.trusted || first >= logStartOffset) return logStartOffset;
@@ -233,27 +245,27 @@ function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | nul
  */
 function usableEpochs(
   checkpointed: LeaderEpochCache | null,
-  { request, bases, files }: Pick<Loading, 'request' | 'bases' | 'files'>,
+  { request, baseOffsets, files }: Pick<LoadContext, 'request' | 'baseOffsets' | 'files'>,
 ): LeaderEpochCache | null {
-  const isEmpty = bases.every((base) => files.get(offsetFileName(base, LOG_SUFFIX))?.sizeBytes === 0);
+  const isEmpty = baseOffsets.every((base) => files.get(offsetFileName(base, LOG_SUFFIX))?.sizeBytes === 0);
   if (checkpointed === null) return isEmpty ? new LeaderEpochCache() : null;
-  const logStartOffset = Math.max(request.checkpointed.logStartOffset, bases[0] ?? 0);
-  const isShort = !request.trusted && (checkpointed.entries[0]?.startOffset ?? 0) > logStartOffset;
-  return isShort ? null : new LeaderEpochCache(checkpointed.entries);
+  const logStartOffset = Math.max(request.checkpointed.logStartOffset, baseOffsets[0] ?? 0);
+  const startsTooLate = !request.trusted && (checkpointed.entries[0]?.startOffset ?? 0) > logStartOffset;
+  return startsTooLate ? null : new LeaderEpochCache(checkpointed.entries);
 }
 
 /** Returns the topic ID in `partition.metadata`, or the default if the file is missing or corrupt. */
-function readTopicId(loading: Loading): { readonly topicId: Uuid; readonly isWritten: boolean } {
-  const { files, path, logger, request, resources } = loading;
-  const otherwise = { topicId: request.defaultTopicId ?? ZERO_UUID, isWritten: false };
-  if (!files.has(PARTITION_METADATA_FILE)) return otherwise;
+function readTopicId(context: LoadContext): { readonly topicId: Uuid; readonly isWritten: boolean } {
+  const { files, path, logger, request, resources } = context;
+  const fallback = { topicId: request.defaultTopicId ?? ZERO_UUID, isWritten: false };
+  if (!files.has(PARTITION_METADATA_FILE)) return fallback;
   try {
     const text = resources.environment.disk.readFile(`${path}/${PARTITION_METADATA_FILE}`).toString();
     return { topicId: parsePartitionMetadata(text), isWritten: true };
   } catch (error) {
     if (!(error instanceof CheckpointFormatError)) throw error;
     logger.warn('Failed to parse partition.metadata', { event: 'log.partition_metadata_corrupt', error });
-    return otherwise;
+    return fallback;
   }
 }
 
@@ -261,23 +273,24 @@ function readTopicId(loading: Loading): { readonly topicId: Uuid; readonly isWri
  * Opens the trusted segments, recovers the rest, and rebuilds the epochs and producer state up to the log
  * end.
  */
-function* loadSegments(loading: Loading): Steps<Found> {
-  const { request, epochsLost, bases } = loading;
+function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
+  const { request, needsEpochRebuild, baseOffsets } = context;
   const segments: Segment[] = [];
-  const firstSuspect = request.trusted
-    ? bases.length
-    : suspectFrom(bases, request.checkpointed.recoveryPoint);
-  let endOffset = bases[0] ?? 0;
-  for (let i = 0; i < firstSuspect; i++) {
-    const segment = openSegment(loading, bases[i] as number);
+  const firstUnflushed = request.trusted
+    ? baseOffsets.length
+    : firstUnflushedSegment(baseOffsets, request.checkpointed.recoveryPoint);
+  let endOffset = baseOffsets[0] ?? 0;
+  for (let i = 0; i < firstUnflushed; i++) {
+    const segment = openSegment(context, baseOffsets[i] as number);
     // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
-    const isLast = i === bases.length - 1;
-    const needsEnd = segment === null || segment.sizeBytes === 0 || epochsLost;
-    const indexedOffset = needsEnd && !isLast ? storedIndexedOffset(loading, bases[i] as number) : -1;
-    const end = needsEnd || isLast ? yield* openWhole(loading, i, segment, endOffset) : null;
-    if (end !== null && end.torn) {
+    const isLast = i === baseOffsets.length - 1;
+    const needsScan = segment === null || segment.sizeBytes === 0 || needsEpochRebuild;
+    const indexedOffset =
+      needsScan && !isLast ? lastOffsetInIndexFiles(context, baseOffsets[i] as number) : -1;
+    const end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
+    if (end !== null && end.isTorn) {
       // A clean shutdown never leaves a segment in this state.
-      loading.logger.warn(
+      context.logger.warn(
         'Segment is inconsistent despite a clean shutdown; truncating at the first invalid batch, if any',
         {
           event: 'log.corrupt_after_clean_shutdown',
@@ -287,24 +300,31 @@ function* loadSegments(loading: Loading): Steps<Found> {
       );
       if (isLast) {
         end.segment.close();
-        return yield* recoverLast(loading, bases, { segments, logEndOffset: bases[i] as number });
+        return yield* recoverLastSegment(context, baseOffsets, {
+          segments,
+          logEndOffset: baseOffsets[i] as number,
+        });
       }
       end.segment.file.truncate(end.segment.sizeBytes);
-      end.segment.markChanged();
+      end.segment.markDirty();
     }
     segments.push(end?.segment ?? (segment as Segment));
-    if (!isLast && end !== null) checkSealedEnd(loading, end, indexedOffset, bases[i + 1] as number);
-    endOffset = end?.endOffset ?? (bases[i + 1] as number);
+    if (!isLast && end !== null) checkSealedEnd(context, end, indexedOffset, baseOffsets[i + 1] as number);
+    endOffset = end?.endOffset ?? (baseOffsets[i + 1] as number);
     yield;
   }
-  yield* rebuildTransactions(loading, segments);
-  return yield* recoverFrom(loading, bases, firstSuspect, { segments, logEndOffset: endOffset });
+  yield* rebuildCorruptTransactionIndexes(context, segments);
+  return yield* recoverFrom(context, baseOffsets, firstUnflushed, { segments, logEndOffset: endOffset });
 }
 
 /** Recovers the last segment from its start, while still trusting the earlier segments. */
-function* recoverLast(loading: Loading, bases: readonly number[], before: Found): Steps<Found> {
-  const recoveryPoint = Math.min(loading.request.checkpointed.recoveryPoint, before.logEndOffset);
-  const request = { ...loading.request, checkpointed: { ...loading.request.checkpointed, recoveryPoint } };
-  yield* rebuildTransactions(loading, before.segments);
-  return yield* recoverFrom({ ...loading, request }, bases, bases.length - 1, before);
+function* recoverLastSegment(
+  context: LoadContext,
+  baseOffsets: readonly number[],
+  loaded: LoadedSegments,
+): Steps<LoadedSegments> {
+  const recoveryPoint = Math.min(context.request.checkpointed.recoveryPoint, loaded.logEndOffset);
+  const request = { ...context.request, checkpointed: { ...context.request.checkpointed, recoveryPoint } };
+  yield* rebuildCorruptTransactionIndexes(context, loaded.segments);
+  return yield* recoverFrom({ ...context, request }, baseOffsets, baseOffsets.length - 1, loaded);
 }

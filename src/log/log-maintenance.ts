@@ -2,7 +2,7 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogRegistry } from './log-registry.ts';
-import { ManagerTimers } from './manager-timers.ts';
+import { MaintenanceScheduler } from './manager-timers.ts';
 import type { PartitionLog } from './partition-log.ts';
 
 export interface LogMaintenanceOptions {
@@ -24,12 +24,12 @@ export interface LogMaintenanceOptions {
 export class LogMaintenance {
   readonly #environment: LogEnvironment;
   readonly #registry: LogRegistry;
-  readonly #timers: ManagerTimers;
+  readonly #timers: MaintenanceScheduler;
 
   constructor(environment: LogEnvironment, registry: LogRegistry, options: LogMaintenanceOptions) {
     this.#environment = environment;
     this.#registry = registry;
-    this.#timers = new ManagerTimers(environment.clock, {
+    this.#timers = new MaintenanceScheduler(environment.clock, {
       initialDelayMs: options.initialTaskDelayMs ?? 30_000,
       recoveryPointMs: options.recoveryPointIntervalMs ?? 60_000,
       logStartMs: options.logStartIntervalMs ?? 60_000,
@@ -41,10 +41,10 @@ export class LogMaintenance {
 
   start(): void {
     this.#timers.start({
-      recoveryPoints: () => this.#checkpointAll('recoveryPoints'),
-      logStarts: () => this.#checkpointAll('logStarts'),
-      highWatermarks: () => this.#checkpointAll('highWatermarks'),
-      lookAfter: () => this.#checkDirectoriesExist(),
+      checkpointRecoveryPoints: () => this.#checkpointAll('recoveryPoints'),
+      checkpointLogStartOffsets: () => this.#checkpointAll('logStarts'),
+      checkpointHighWatermarks: () => this.#checkpointAll('highWatermarks'),
+      checkDirectoriesExist: () => this.#checkDirectoriesExist(),
       expireProducers: () => this.#forEachLog((log, nowMs) => log.expireProducers(nowMs)),
       applyRetention: () => this.#forEachLog((log, nowMs) => this.#applyRetention(log, nowMs)),
     });
@@ -66,12 +66,12 @@ export class LogMaintenance {
       if (directory.offline || this.#environment.disk.exists(directory.path)) continue;
       directory.fail(new DiskError('ENOENT', directory.path, 'access'));
     }
-    this.#forEachLog((log) => log.lookAfter());
+    this.#forEachLog((log) => log.checkDirectoryExists());
   }
 
   *#applyRetention(log: PartitionLog, nowMs: number): Steps<void> {
     try {
-      yield* log.retain(nowMs);
+      yield* log.applyRetentionInSteps(nowMs);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#environment.logger.warn('Failed to delete old segments', {

@@ -14,22 +14,22 @@ test('prepare spreads partition directories evenly over the log directories, and
   const { harness, manager } = twoDirectories();
   const { disk } = harness;
   let prepared = 0;
-  for (let i = 0; i < 10; i++) manager.maker.prepare('t', i, undefined, () => prepared++);
+  for (let i = 0; i < 10; i++) manager.factory.prepare('t', i, undefined, () => prepared++);
   assert.equal(prepared, 10);
-  const found = (path: string) => disk.list(path).filter(({ kind }) => kind === 'directory');
-  assert.deepEqual([found('/a').length, found('/b').length], [5, 5]);
+  const partitionDirs = (path: string) => disk.list(path).filter(({ kind }) => kind === 'directory');
+  assert.deepEqual([partitionDirs('/a').length, partitionDirs('/b').length], [5, 5]);
   disk.makeDirectory = () => assert.fail('the directory already exists');
   for (let i = 0; i < 10; i++) harness.produce(manager.create('t', i, TOPIC_ID), harness.batch(1));
-  assert.deepEqual([found('/a').length, found('/b').length], [5, 5]);
+  assert.deepEqual([partitionDirs('/a').length, partitionDirs('/b').length], [5, 5]);
 });
 
 test('a prepared directory is removed if the log is canceled or created in another log directory', () => {
   const { harness, manager } = twoDirectories();
   const [a, b] = manager.directories;
   assert.ok(a && b);
-  for (let i = 0; i < 2; i++) manager.maker.prepare('t', i, a.directoryId, () => {});
+  for (let i = 0; i < 2; i++) manager.factory.prepare('t', i, a.directoryId, () => {});
   assert.ok(harness.disk.exists('/a/t-0') && harness.disk.exists('/a/t-1'));
-  manager.maker.forget('t', 0);
+  manager.factory.cancelPrepare('t', 0);
   assert.equal(manager.create('t', 1, TOPIC_ID, { directoryId: b.directoryId }).path, '/b/t-1');
   assert.deepEqual([harness.disk.exists('/a/t-0'), harness.disk.exists('/a/t-1')], [false, false]);
 });
@@ -40,7 +40,7 @@ test('a missing log directory goes offline instead of being recreated for a new 
   harness.disk.removeTree('/a');
   const [a] = manager.directories;
   assert.ok(a);
-  manager.maker.prepare('t', 0, a.directoryId, () => {});
+  manager.factory.prepare('t', 0, a.directoryId, () => {});
   assert.throws(() => manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId }), {
     code: 'DISK_FAILED',
   });

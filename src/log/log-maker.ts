@@ -7,13 +7,13 @@ import { LeaderEpochCache } from './leader-epoch-cache.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
 import { LogOffsets } from './log-offsets.ts';
-import type { LogPlace } from './log-place.ts';
+import type { LogLocation } from './log-place.ts';
 import type { LogResources } from './log-resources.ts';
 import { PartitionLog } from './partition-log.ts';
-import { ProducerState } from './producer-state.ts';
+import { ProducerStateManager } from './producer-state.ts';
 import { createSegment } from './segment.ts';
 import { SegmentList } from './segment-list.ts';
-import { isShortage } from './shortage.ts';
+import { isResourceExhausted } from './shortage.ts';
 import { SnapshotStore } from './snapshot-store.ts';
 
 export interface LogIdentity {
@@ -23,7 +23,7 @@ export interface LogIdentity {
 }
 
 /** Creates empty logs and chooses their log directory. */
-export class LogMaker {
+export class LogFactory {
   readonly #resources: LogResources;
   readonly #directories: readonly LogDirectory[];
   /** Returns the number of logs in a directory. */
@@ -44,7 +44,7 @@ export class LogMaker {
   }
 
   /** Sets the directory in which the partition's log will be created. */
-  prefer(topic: string, partition: number, directory: LogDirectory): void {
+  setPreferredDirectory(topic: string, partition: number, directory: LogDirectory): void {
     this.#preferred.set(partitionDirectoryName(topic, partition), directory);
   }
 
@@ -56,19 +56,19 @@ export class LogMaker {
   prepare(topic: string, partition: number, directoryId: Uuid | undefined, done: () => void): void {
     const { disk } = this.#resources.environment;
     const name = partitionDirectoryName(topic, partition);
-    const directory = this.#choose(name, directoryId);
+    const directory = this.#chooseDirectory(name, directoryId);
     // An existing partition directory is dealt with in `create`.
     if (directory === null || this.#prepared.has(name) || disk.exists(`${directory.path}/${name}`))
       return done();
     this.#prepared.set(name, directory);
-    return disk.makeDirectoryLater(`${directory.path}/${name}`, (error) => {
+    return disk.makeDirectoryAsync(`${directory.path}/${name}`, (error) => {
       if (error !== null) this.#prepared.delete(name);
       done();
     });
   }
 
   /** Removes the directory that `prepare` created. */
-  forget(topic: string, partition: number): void {
+  cancelPrepare(topic: string, partition: number): void {
     const name = partitionDirectoryName(topic, partition);
     const directory = this.#prepared.get(name);
     if (directory === undefined) return;
@@ -79,7 +79,7 @@ export class LogMaker {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       // A leftover directory is empty, and is removed when a log with this name is created.
-      if (!isShortage(error)) directory.fail(error);
+      if (!isResourceExhausted(error)) directory.fail(error);
     }
   }
 
@@ -87,30 +87,30 @@ export class LogMaker {
    * Creates an empty log in the given directory, or else in the online directory with the fewest logs.
    * @throws BrokerError `LOG_DIRECTORY_OFFLINE` if no directory is available, `DISK_FAILED` on a disk error
    */
-  make(id: LogIdentity, config: LogConfig, directoryId: Uuid | undefined): PartitionLog {
+  create(id: LogIdentity, config: LogConfig, directoryId: Uuid | undefined): PartitionLog {
     const name = partitionDirectoryName(id.topic, id.partition);
-    const directory = this.#choose(name, directoryId);
+    const directory = this.#chooseDirectory(name, directoryId);
     if (directory === null)
       throw new BrokerError('LOG_DIRECTORY_OFFLINE', 'No online log directory is available for a new log');
     const isPrepared = this.#prepared.get(name) === directory;
     if (isPrepared) this.#prepared.delete(name);
-    else this.forget(id.topic, id.partition);
-    const place = { path: `${directory.path}/${name}` };
-    let isMade = isPrepared;
+    else this.cancelPrepare(id.topic, id.partition);
+    const location = { path: `${directory.path}/${name}` };
+    let isCreated = isPrepared;
     try {
-      if (!isPrepared) this.#makeDirectory(directory, place.path);
-      isMade = true;
-      const log = this.#makeAt(id, directory, config, { place, baseOffset: 0 });
+      if (!isPrepared) this.#createDirectory(directory, location.path);
+      isCreated = true;
+      const log = this.#createAt(id, directory, config, { location, baseOffset: 0 });
       log.preallocate();
       this.#preferred.delete(name);
       return log;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      const isFailed = !isShortage(error);
+      const isFailed = !isResourceExhausted(error);
       if (isFailed) directory.fail(error);
       // Nothing was created in the failed directory, so retrying in another cannot produce a duplicate log.
-      if (isFailed && !isMade && this.#choose(name, directoryId) !== null)
-        return this.make(id, config, directoryId);
+      if (isFailed && !isCreated && this.#chooseDirectory(name, directoryId) !== null)
+        return this.create(id, config, directoryId);
       throw new BrokerError('DISK_FAILED', `Failed to create the log for ${name}: ${error.message}`, {
         cause: error,
       });
@@ -118,37 +118,38 @@ export class LogMaker {
   }
 
   /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
-  makeFuture(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
+  createFuture(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
     const { topic, partition, topicId, config } = log;
     const name = futureDirectoryName(topic, partition, this.#resources.environment.random);
-    const place = { path: `${directory.path}/${name}` };
-    this.#makeDirectory(directory, place.path);
-    return this.#makeAt({ topic, partition, topicId }, directory, config, { place, baseOffset });
+    const location = { path: `${directory.path}/${name}` };
+    this.#createDirectory(directory, location.path);
+    return this.#createAt({ topic, partition, topicId }, directory, config, { location, baseOffset });
   }
 
   /**
    * Returns the preferred or prepared directory, or else the one with the fewest logs. Null if none is
    * available.
    */
-  #choose(name: string, directoryId: Uuid | undefined): LogDirectory | null {
-    const fits = (directory: LogDirectory | undefined): directory is LogDirectory =>
+  #chooseDirectory(name: string, directoryId: Uuid | undefined): LogDirectory | null {
+    const isEligible = (directory: LogDirectory | undefined): directory is LogDirectory =>
       directory !== undefined &&
       !directory.offline &&
       (directoryId === undefined || directory.directoryId === directoryId);
     const preferred = this.#preferred.get(name);
     if (preferred?.offline === false) return preferred;
     const prepared = this.#prepared.get(name);
-    if (fits(prepared)) return prepared;
+    if (isEligible(prepared)) return prepared;
     let best: LogDirectory | null = null;
     for (const directory of this.#directories) {
-      if (fits(directory) && (best === null || this.#load(directory) < this.#load(best))) best = directory;
+      if (isEligible(directory) && (best === null || this.#logCount(directory) < this.#logCount(best)))
+        best = directory;
     }
     return best;
   }
 
-  #load(directory: LogDirectory): number {
+  #logCount(directory: LogDirectory): number {
     let prepared = 0;
-    for (const one of this.#prepared.values()) if (one === directory) prepared++;
+    for (const candidate of this.#prepared.values()) if (candidate === directory) prepared++;
     return this.#countIn(directory) + prepared;
   }
 
@@ -156,18 +157,20 @@ export class LogMaker {
    * Never recreates a missing log directory, because that would hide the loss of its logs.
    * @throws DiskError
    */
-  #makeDirectory(directory: LogDirectory, path: string): void {
+  #createDirectory(directory: LogDirectory, path: string): void {
     const { disk } = this.#resources.environment;
     if (!disk.exists(directory.path)) throw new DiskError('ENOENT', directory.path, 'create directory');
-    if (disk.exists(path)) this.#removeRemains(path);
+    if (disk.exists(path)) this.#removeLeftoverDirectory(path);
     disk.makeDirectory(path);
   }
 
   /** Removes a partition directory left by a failed attempt, provided that it contains no records. */
-  #removeRemains(path: string): void {
+  #removeLeftoverDirectory(path: string): void {
     const { disk } = this.#resources.environment;
-    const records = disk.list(path).find((entry) => entry.name.endsWith(LOG_SUFFIX) && entry.sizeBytes > 0);
-    if (records !== undefined) {
+    const nonEmptySegment = disk
+      .list(path)
+      .find((entry) => entry.name.endsWith(LOG_SUFFIX) && entry.sizeBytes > 0);
+    if (nonEmptySegment !== undefined) {
       throw new BrokerError(
         'DISK_FAILED',
         `${path} already contains records of a log that was not loaded: move it out of the log directory`,
@@ -176,33 +179,33 @@ export class LogMaker {
     disk.removeTree(path);
   }
 
-  #makeAt(
+  #createAt(
     id: LogIdentity,
     directory: LogDirectory,
     config: LogConfig,
-    { place, baseOffset }: { readonly place: LogPlace; readonly baseOffset: number },
+    { location, baseOffset }: { readonly location: LogLocation; readonly baseOffset: number },
   ): PartitionLog {
     const { environment, producerExpiration } = this.#resources;
     const { disk, clock, compute } = environment;
     return new PartitionLog(this.#resources, {
       ...id,
       directory,
-      place,
+      location,
       config,
-      segments: new SegmentList([createSegment(disk, place.path, baseOffset, clock.wallMs())]),
+      segments: new SegmentList([createSegment(disk, location.path, baseOffset, clock.wallMs())]),
       epochs: new LeaderEpochCache(),
       irregularities: new Irregularities(),
-      producers: new ProducerState(producerExpiration),
-      snapshots: new SnapshotStore(disk, compute, place, []),
+      producers: new ProducerStateManager(producerExpiration),
+      snapshots: new SnapshotStore(disk, compute, location, []),
       offsets: new LogOffsets(
         { start: baseOffset, end: baseOffset, flushedEnd: baseOffset, highWatermark: baseOffset },
         { recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleaned: 0 },
       ),
       epochsDirty: false,
-      abortedDirty: false,
-      writeMetadata: true,
-      entriesDirty: true,
-      lacksRecords: false,
+      txnChecksumsDirty: false,
+      needsMetadataWrite: true,
+      directoryEntriesDirty: true,
+      hasLostRecords: false,
     });
   }
 }

@@ -8,7 +8,7 @@ import type { LogDirectory } from './log-directory.ts';
 import { openLogDirectories, type OpenDirectoriesOptions } from './open-directories.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-const TWO = { paths: ['/a', '/b'] };
+const TWO_DIRECTORIES = { paths: ['/a', '/b'] };
 
 function environmentOf(harness: LogHarness) {
   const { clock, disk, compute, random } = harness;
@@ -31,7 +31,7 @@ function openDirectories(
 
 suite('log directories', () => {
   test('blank directories are formatted with one cluster ID and distinct directory IDs', () => {
-    const harness = new LogHarness(TWO);
+    const harness = new LogHarness(TWO_DIRECTORIES);
     const { directories } = openDirectories(harness);
     assert.equal(directories.length, 2);
     const [a, b] = directories as [LogDirectory, LogDirectory];
@@ -39,15 +39,15 @@ suite('log directories', () => {
     assert.notEqual(a.directoryId, b.directoryId);
     for (const directory of directories) directory.release();
     harness.disk.crash('power');
-    const again = openDirectories(harness).directories;
+    const reopened = openDirectories(harness).directories;
     assert.deepEqual(
-      again.map((directory) => directory.directoryId),
+      reopened.map((directory) => directory.directoryId),
       [a.directoryId, b.directoryId],
     );
   });
 
   test('a new directory takes the cluster ID of an already formatted one', () => {
-    const harness = new LogHarness(TWO);
+    const harness = new LogHarness(TWO_DIRECTORIES);
     const [a] = openDirectories(harness, { paths: ['/a'], clusterId: 'the-cluster' }).directories;
     a?.release();
     const both = openDirectories(harness).directories;
@@ -58,19 +58,19 @@ suite('log directories', () => {
   });
 
   test('opening fails if a directory is locked, and releases the locks already acquired', () => {
-    const harness = new LogHarness(TWO);
-    const [held] = openDirectories(harness, { paths: ['/b'] }).directories;
-    const refused = openDirectories(harness);
-    assert.equal(refused.error?.code, 'DIRECTORY_LOCKED');
+    const harness = new LogHarness(TWO_DIRECTORIES);
+    const [locked] = openDirectories(harness, { paths: ['/b'] }).directories;
+    const rejected = openDirectories(harness);
+    assert.equal(rejected.error?.code, 'DIRECTORY_LOCKED');
     assert.match(
-      refused.error?.message ?? '',
+      rejected.error?.message ?? '',
       /\/b is in use by another broker \(.*locked by another broker/,
     );
-    held?.release();
+    locked?.release();
     assert.equal(openDirectories(harness).error, null);
   });
 
-  const meta = (text: string): LogHarness => {
+  const withMetaProperties = (text: string): LogHarness => {
     const harness = new LogHarness();
     harness.disk.makeDirectory('/data');
     harness.disk.replaceFile('/data/meta.properties', Buffer.from(text), () => {});
@@ -80,12 +80,12 @@ suite('log directories', () => {
   test('opening fails if a directory belongs to another node or cluster, is unformatted, or is unreadable', () => {
     const codeOf = (harness: LogHarness, options: Partial<OpenDirectoriesOptions> = {}): string | undefined =>
       openDirectories(harness, options).error?.code;
-    assert.equal(codeOf(meta('version=1\ncluster.id=c\nnode.id=2\n')), 'DIRECTORY_MISMATCH');
+    assert.equal(codeOf(withMetaProperties('version=1\ncluster.id=c\nnode.id=2\n')), 'DIRECTORY_MISMATCH');
     assert.equal(
-      codeOf(meta('version=1\ncluster.id=c\nnode.id=1\n'), { clusterId: 'd' }),
+      codeOf(withMetaProperties('version=1\ncluster.id=c\nnode.id=1\n'), { clusterId: 'd' }),
       'DIRECTORY_MISMATCH',
     );
-    assert.equal(codeOf(meta('version=7\n')), 'DIRECTORY_UNREADABLE');
+    assert.equal(codeOf(withMetaProperties('version=7\n')), 'DIRECTORY_UNREADABLE');
     assert.equal(codeOf(new LogHarness(), { formatBlank: false }), 'DIRECTORY_NOT_FORMATTED');
     const withLogs = new LogHarness();
     withLogs.disk.makeDirectory('/data/t-0');
@@ -96,7 +96,7 @@ suite('log directories', () => {
   });
 
   test('a directory without an ID is assigned one', () => {
-    const harness = meta('version=1\ncluster.id=c\nnode.id=1\n');
+    const harness = withMetaProperties('version=1\ncluster.id=c\nnode.id=1\n');
     const [directory] = openDirectories(harness).directories;
     directory?.release();
     assert.equal(openDirectories(harness).directories[0]?.directoryId, directory?.directoryId);
@@ -106,10 +106,10 @@ suite('log directories', () => {
     const harness = new LogHarness().open();
     harness.close(42);
     const first = openDirectories(harness).directories[0];
-    assert.deepEqual([first?.wasClean, first?.markerBrokerEpoch], [true, 42]);
+    assert.deepEqual([first?.hadCleanShutdown, first?.markerBrokerEpoch], [true, 42]);
     harness.disk.crash('power');
     const second = openDirectories(harness).directories[0];
-    assert.deepEqual([second?.wasClean, second?.markerBrokerEpoch], [false, -1]);
+    assert.deepEqual([second?.hadCleanShutdown, second?.markerBrokerEpoch], [false, -1]);
   });
 
   test("a disk error while opening is reported with the directory's path", () => {
@@ -123,7 +123,7 @@ suite('log directories', () => {
 
 suite('log manager', () => {
   test('a new log is placed in the requested directory, or else in the one with the fewest logs', () => {
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     const { manager } = harness;
     assert.ok(manager);
     for (let i = 0; i < 6; i++) manager.create('t', i, TOPIC_ID);
@@ -140,7 +140,7 @@ suite('log manager', () => {
   });
 
   test('logs in all directories are loaded after a restart', () => {
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     for (let i = 0; i < 10; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
     harness.close();
     harness.open();
@@ -150,13 +150,13 @@ suite('log manager', () => {
   });
 
   test('the previous broker epoch is unknown if the clean shutdown markers disagree', () => {
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     harness.close();
     harness.disk.remove('/b/.kafka_cleanshutdown');
     harness.open();
     assert.equal(harness.manager?.previousBrokerEpoch, -1);
     assert.deepEqual(
-      harness.directories.map((directory) => directory.wasClean),
+      harness.directories.map((directory) => directory.hadCleanShutdown),
       [true, false],
     );
   });
@@ -216,7 +216,7 @@ suite('log manager', () => {
   });
 
   test('startup fails if a log exists in two directories', () => {
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     harness.log();
     harness.close();
     harness.disk.makeDirectory('/b/t-0');
@@ -225,11 +225,11 @@ suite('log manager', () => {
 
   test('an unreadable directory goes offline, and startup fails only if no directory is left', () => {
     expectErrors('log_dir.failed');
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(1));
     const onB = [...(harness.manager?.all() ?? [])].filter((log) => log.directory.path === '/b').length;
     harness.close();
-    const lift = harness.disk.faults.add({ operation: 'list', pathPrefix: '/b/t' });
+    const clearFault = harness.disk.faults.add({ operation: 'list', pathPrefix: '/b/t' });
     harness.open();
     assert.deepEqual(
       harness.directories.map((directory) => directory.offline),
@@ -238,7 +238,7 @@ suite('log manager', () => {
     assert.equal(harness.manager?.count, 4 - onB);
     harness.manager?.create('u', 0, TOPIC_ID);
     harness.close();
-    lift();
+    clearFault();
     // The logs of the directory that was offline are loaded again.
     harness.open();
     assert.equal(harness.manager?.count, 5);
@@ -256,14 +256,14 @@ suite('log manager', () => {
   ] as const) {
     test(`startup fails without losing logs if file descriptors run out on ${operation} ${path}`, () => {
       expectErrors('log_dir.failed');
-      const harness = new LogHarness(TWO).open();
+      const harness = new LogHarness(TWO_DIRECTORIES).open();
       for (let i = 0; i < 4; i++) harness.produce(harness.log('t', i), harness.batch(i + 1));
       for (const log of harness.manager?.all() ?? []) log.highWatermark = log.logEndOffset;
       harness.manager?.get('t', 3)?.advanceLogStart(2);
       harness.close();
-      const fault = harness.disk.faults.add({ operation, pathPrefix: path, code: 'EMFILE' });
+      const clearFault = harness.disk.faults.add({ operation, pathPrefix: path, code: 'EMFILE' });
       assert.throws(() => harness.open(), { code: 'TOO_MANY_FILES', message: /ulimit/ });
-      fault();
+      clearFault();
       harness.crash('process');
       harness.open();
       const found = [0, 1, 2, 3].map((i) => harness.manager?.get('t', i));
@@ -281,14 +281,14 @@ suite('log manager', () => {
 
   test('a removed directory is detected within seconds', () => {
     expectErrors('log_dir.failed');
-    const harness = new LogHarness(TWO);
-    const gone: string[] = [];
-    harness.managerOptions = { onDirectoryOffline: (directory) => gone.push(directory.path) };
+    const harness = new LogHarness(TWO_DIRECTORIES);
+    const offlinePaths: string[] = [];
+    harness.managerOptions = { onDirectoryOffline: (directory) => offlinePaths.push(directory.path) };
     harness.open();
     for (let i = 0; i < 4; i++) harness.log('t', i);
     harness.disk.removeTree('/a');
     harness.clock.runFor(3000);
-    assert.deepEqual(gone, ['/a']);
+    assert.deepEqual(offlinePaths, ['/a']);
     assert.deepEqual(
       [...(harness.manager?.all() ?? [])].map((log) => log.offline === (log.directory.path === '/a')),
       [true, true, true, true],
@@ -299,7 +299,7 @@ suite('log manager', () => {
 
   test('no clean shutdown marker is written to a directory in which a log failed to close', () => {
     expectErrors('log_dir.failed', 'log.close_failed');
-    const harness = new LogHarness(TWO).open();
+    const harness = new LogHarness(TWO_DIRECTORIES).open();
     for (let i = 0; i < 2; i++) harness.produce(harness.log('t', i), harness.batch(1));
     harness.disk.faults.add({ operation: 'flush', pathPrefix: '/a/t' });
     harness.close();
@@ -313,7 +313,7 @@ suite('log manager', () => {
     harness.close();
     harness.open();
     harness.manager?.delete('t', 0);
-    const lift = harness.disk.faults.add({
+    const clearFault = harness.disk.faults.add({
       operation: 'append',
       code: 'ENOSPC',
       pathPrefix: '/data/recovery',
@@ -324,7 +324,7 @@ suite('log manager', () => {
     harness.clock.runFor(1000);
     assert.deepEqual(codes, [56]);
     log.append(harness.request(harness.batch(1)), (outcome) => codes.push(outcome.errorCode));
-    lift();
+    clearFault();
     harness.clock.runFor(1000);
     assert.deepEqual(codes, [56, 0]);
     harness.flush(log);

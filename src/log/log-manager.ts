@@ -4,7 +4,7 @@ import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
 import { deletedDirectoryName, partitionDirectoryName, strayDirectoryName } from './file-names.ts';
-import type { DamageListener } from './found-damage.ts';
+import type { CorruptionListener } from './found-damage.ts';
 import { FutureLogs } from './future-logs.ts';
 import type { IndexMemory } from './index-memory.ts';
 import { LogCloser } from './log-closer.ts';
@@ -13,12 +13,12 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
 import { LogMaintenance, type LogMaintenanceOptions } from './log-maintenance.ts';
-import { LogMaker } from './log-maker.ts';
+import { LogFactory } from './log-maker.ts';
 import { LogRegistry } from './log-registry.ts';
-import { type LogResources, newResources } from './log-resources.ts';
+import { type LogResources, createLogResources } from './log-resources.ts';
 import { LogStartup, type LogStartupOptions } from './log-startup.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { TreeRemover } from './tree-remover.ts';
+import { DirectoryDeleter } from './tree-remover.ts';
 
 export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOptions {
   /**
@@ -46,8 +46,8 @@ export class LogManager {
   readonly #options: LogManagerOptions;
   readonly #registry: LogRegistry;
   readonly #maintenance: LogMaintenance;
-  readonly #remover: TreeRemover;
-  readonly maker: LogMaker;
+  readonly #directoryDeleter: DirectoryDeleter;
+  readonly factory: LogFactory;
   readonly futures: FutureLogs;
   /** Null if the cleaner is disabled. */
   readonly cleaner: LogCleaner | null;
@@ -57,35 +57,35 @@ export class LogManager {
     this.directories = options.directories;
     this.#environment = environment;
     this.#options = options;
-    this.#resources = newResources(environment, options.producerIdExpirationMs, options.maxIndexBytes);
+    this.#resources = createLogResources(environment, options.producerIdExpirationMs, options.maxIndexBytes);
     if (options.isFullyReplicated !== undefined)
       this.#resources.isFullyReplicated = options.isFullyReplicated;
     this.#registry = new LogRegistry(this.#resources, {
       directories: options.directories,
       configOf: options.configOf,
-      promotedLogs: () => this.futures.arriving(),
+      promotedLogs: () => this.futures.promoting(),
     });
-    this.#remover = new TreeRemover(environment);
-    this.maker = new LogMaker(this.#resources, options.directories, (directory) =>
+    this.#directoryDeleter = new DirectoryDeleter(environment);
+    this.factory = new LogFactory(this.#resources, options.directories, (directory) =>
       this.#registry.countIn(directory),
     );
     this.futures = new FutureLogs({
       environment,
-      maker: this.maker,
-      remover: this.#remover,
+      factory: this.factory,
+      deleter: this.#directoryDeleter,
       current: {
         get: (topic, partition) => this.get(topic, partition),
         checkpointsOf: (directory) => this.#registry.checkpointsOf(directory),
-        exchange: (log, future) => {
+        replace: (log, future) => {
           this.#registry.remove(log);
           this.#registry.add(future);
         },
       },
     });
     this.#maintenance = new LogMaintenance(environment, this.#registry, options);
-    this.cleaner = options.cleaner === undefined ? null : this.#makeCleaner(options.cleaner);
+    this.cleaner = options.cleaner === undefined ? null : this.#createCleaner(options.cleaner);
     for (const directory of options.directories)
-      directory.onOffline((cause) => this.#directoryFailed(directory, cause));
+      directory.onOffline((cause) => this.#onDirectoryFailed(directory, cause));
   }
 
   /**
@@ -102,8 +102,8 @@ export class LogManager {
   ): void {
     const manager = new LogManager(environment, options);
     assert(options.directories.length > 0, 'a log manager must have at least one directory');
-    manager.futures.settle(options.directories);
-    new LogStartup(manager.#resources, manager.#registry, manager.#remover, options).run((error) => {
+    manager.futures.recover(options.directories);
+    new LogStartup(manager.#resources, manager.#registry, manager.#directoryDeleter, options).run((error) => {
       if (error !== null) return manager.close({ clean: false, brokerEpoch: -1 }, () => done(error, null));
       manager.#maintenance.start();
       manager.cleaner?.start();
@@ -111,12 +111,12 @@ export class LogManager {
     });
   }
 
-  #makeCleaner(settings: CleanerSettings): LogCleaner {
+  #createCleaner(settings: CleanerSettings): LogCleaner {
     return new LogCleaner(this.#environment, settings, {
       all: () => this.#registry.openLogs(),
       mayClean: (log) =>
         this.get(log.topic, log.partition) === log && this.futures.get(log.topic, log.partition) === null,
-      cleaned: (log) => this.#registry.checkpointsOf(log.directory).save('cleaned', () => {}),
+      onCleaned: (log) => this.#registry.checkpointsOf(log.directory).save('cleaned', () => {}),
     });
   }
 
@@ -130,21 +130,21 @@ export class LogManager {
    * Whether the partition has a log that is not loaded yet. Call `load` before getting it or creating a log
    * with its name.
    */
-  isSleeping(topic: string, partition: number): boolean {
-    return this.#registry.unloaded.get(partitionDirectoryName(topic, partition)) !== undefined;
+  isLazy(topic: string, partition: number): boolean {
+    return this.#registry.lazyLogs.get(partitionDirectoryName(topic, partition)) !== undefined;
   }
 
   /** Returns the partitions whose logs are not loaded yet. */
-  sleeping(): IterableIterator<{ readonly topic: string; readonly partition: number }> {
-    return this.#registry.unloaded.all();
+  lazyLogs(): IterableIterator<{ readonly topic: string; readonly partition: number }> {
+    return this.#registry.lazyLogs.all();
   }
 
   /**
    * Loads a lazy log. Calls `done` once `get` returns it or its directory is offline, synchronously unless
    * its files need recovery.
    */
-  wake(topic: string, partition: number, done: () => void): void {
-    this.#registry.unloaded.wake(partitionDirectoryName(topic, partition), done);
+  load(topic: string, partition: number, done: () => void): void {
+    this.#registry.lazyLogs.load(partitionDirectoryName(topic, partition), done);
   }
 
   /** Returns null if the log does not exist or is not loaded yet. */
@@ -153,7 +153,7 @@ export class LogManager {
   }
 
   /** Returns the size and free space of the directory's file system. @throws DiskError */
-  roomIn(directory: LogDirectory): { readonly totalBytes: number; readonly usableBytes: number } {
+  diskSpace(directory: LogDirectory): { readonly totalBytes: number; readonly usableBytes: number } {
     const { disk } = this.#environment;
     return { totalBytes: disk.totalBytes(directory.path), usableBytes: disk.freeBytes(directory.path) };
   }
@@ -163,8 +163,8 @@ export class LogManager {
   }
 
   /** Sets the listener for corrupt batches found in any log. */
-  onDamage(listener: DamageListener): void {
-    this.#resources.damage.listener = listener;
+  onCorruption(listener: CorruptionListener): void {
+    this.#resources.corruption.listener = listener;
   }
 
   /** Sets the listener for individual logs that cannot be written or go offline. */
@@ -173,7 +173,7 @@ export class LogManager {
   }
 
   /** Updates `producer.id.expiration.ms` for all logs. */
-  expireProducersAfter(durationMs: number): void {
+  setProducerIdExpiration(durationMs: number): void {
     this.#resources.producerExpiration.afterMs = durationMs;
   }
 
@@ -197,11 +197,11 @@ export class LogManager {
     options: { readonly directoryId?: Uuid; readonly config?: LogConfig } = {},
   ): PartitionLog {
     assert(
-      this.get(topic, partition) === null && !this.isSleeping(topic, partition),
+      this.get(topic, partition) === null && !this.isLazy(topic, partition),
       'the log must not exist yet',
     );
     const config = options.config ?? this.#options.configOf(topic);
-    const log = this.maker.make({ topic, partition, topicId }, config, options.directoryId);
+    const log = this.factory.create({ topic, partition, topicId }, config, options.directoryId);
     this.#registry.add(log);
     return log;
   }
@@ -211,14 +211,16 @@ export class LogManager {
     const log = this.get(topic, partition);
     assert(log !== null, 'the log to delete must exist');
     const target = `${log.directory.path}/${deletedDirectoryName(topic, partition, this.#environment.random)}`;
-    this.#takeOut(log, target, () => this.#remover.later(target, log.config.fileDeleteDelayMs));
+    this.#closeAndRename(log, target, () =>
+      this.#directoryDeleter.schedule(target, log.config.fileDeleteDelayMs),
+    );
   }
 
   /**
    * Closes a log that belongs to no topic in the cluster and renames it to `-stray`. Its files are kept,
    * since they may hold acknowledged records.
    */
-  setAside(log: PartitionLog): void {
+  markStray(log: PartitionLog): void {
     const { topic, partition, directory } = log;
     const target = `${directory.path}/${strayDirectoryName(topic, partition, this.#environment.random)}`;
     this.#environment.logger.warn('Renaming stray log that belongs to no topic in the cluster metadata', {
@@ -226,20 +228,20 @@ export class LogManager {
       path: log.path,
       newPath: target,
     });
-    this.#takeOut(log, target, () => undefined);
+    this.#closeAndRename(log, target, () => undefined);
   }
 
   /**
    * Unregisters a log, renames its directory and closes its files. Calls `done` only if the rename succeeded.
    */
-  #takeOut(log: PartitionLog, target: string, done: () => void): void {
+  #closeAndRename(log: PartitionLog, target: string, done: () => void): void {
     this.#registry.remove(log);
     let renamed = false;
     try {
       // A missing partition directory does not mean that the log directory has failed.
       if (!log.directory.offline && this.#environment.disk.exists(log.path)) {
         this.#environment.disk.rename(log.path, target);
-        log.moved(target);
+        log.onDirectoryRenamed(target);
         renamed = true;
       }
     } catch (error) {
@@ -263,7 +265,7 @@ export class LogManager {
     this.#resources.gate.uncork();
   }
 
-  #directoryFailed(directory: LogDirectory, cause: Error): void {
+  #onDirectoryFailed(directory: LogDirectory, cause: Error): void {
     this.#environment.logger.error('Log directory failed; taking it offline', {
       event: 'log_dir.failed',
       path: directory.path,
@@ -281,35 +283,36 @@ export class LogManager {
     assert(!this.#closing, 'a log manager must be closed only once');
     this.#closing = true;
     this.#maintenance.stop();
-    this.#resources.failures.flush();
-    this.#remover.close();
-    for (const log of this.#registry.openLogs()) log.lookAfter();
-    const failed = new Set(this.#registry.unloaded.close());
-    for (const { trusted, directory } of this.#registry.unloaded.all()) if (!trusted) failed.add(directory);
+    this.#resources.failureLimiter.flush();
+    this.#directoryDeleter.close();
+    for (const log of this.#registry.openLogs()) log.checkDirectoryExists();
+    const uncleanDirectories = new Set(this.#registry.lazyLogs.close());
+    for (const { trusted, directory } of this.#registry.lazyLogs.all())
+      if (!trusted) uncleanDirectories.add(directory);
     const { clock, logger } = this.#environment;
-    const closed = (log: PartitionLog, error: DiskError | null): void => {
-      if (error !== null || log.directory.offline) failed.add(log.directory);
+    const onClosed = (log: PartitionLog, error: DiskError | null): void => {
+      if (error !== null || log.directory.offline) uncleanDirectories.add(log.directory);
       if (error !== null)
         logger.error('Failed to close log cleanly', { event: 'log.close_failed', path: log.path, error });
     };
-    const finish = (): void => this.#finishClose(options, failed, done);
+    const finish = (): void => this.#finishClose(options, uncleanDirectories, done);
     const closeLogs = (): void =>
-      new LogCloser(clock, [...this.#registry.openLogs()], closed, finish).start();
+      new LogCloser(clock, [...this.#registry.openLogs()], onClosed, finish).start();
     if (this.cleaner === null) closeLogs();
     else this.cleaner.stop(closeLogs);
   }
 
   #finishClose(
     options: { readonly clean: boolean; readonly brokerEpoch: number },
-    failed: ReadonlySet<LogDirectory>,
+    uncleanDirectories: ReadonlySet<LogDirectory>,
     done: () => void,
   ): void {
-    let left = this.directories.length;
+    let remaining = this.directories.length;
     for (const checkpoints of this.#registry.allCheckpoints()) {
       const { directory } = checkpoints;
-      const isClean = options.clean && !failed.has(directory) && !directory.hasBrokenLog;
-      checkpoints.finish(isClean ? options.brokerEpoch : null, () => {
-        if (--left === 0) done();
+      const isClean = options.clean && !uncleanDirectories.has(directory) && !directory.hasBrokenLog;
+      checkpoints.writeOnShutdown(isClean ? options.brokerEpoch : null, () => {
+        if (--remaining === 0) done();
       });
     }
   }

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BATCH_SIZE_LIMITS, drawLargeValueBytes } from '../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS, drawLargeValueBytes } from '../../sim/batch-sizes.ts';
 import { rounds } from '../../test/harness/rounds.ts';
 import { SSD_LATENCY, type VirtualDiskOptions } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { BATCH_HEADER_BYTES } from '../records/batch.ts';
-import type { AppendOutcome } from './append-request.ts';
+import type { AppendResult } from './append-request.ts';
 import { LogHarness, type ReadRecord, readAll, valuesOf } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-const MAX_BATCH_BYTES = BATCH_SIZE_LIMITS.at(-1) as number;
+const MAX_BATCH_BYTES = BATCH_SIZE_THRESHOLDS.at(-1) as number;
 
 /**
  * Applies random operations to a log and compares it with an array of records. A crash must leave a prefix of
@@ -22,10 +22,10 @@ class Model {
   readonly harness: LogHarness;
   readonly #random: Random;
   /** Probability of a batch about as large as a read buffer. Nonzero for every fifth seed. */
-  readonly #largeBatches: number;
+  readonly #largeBatchProbability: number;
   #records: ReadRecord[] = [];
   /** Earlier contents of the log since the last flush, which a power loss may bring back. */
-  #former: ReadRecord[][] = [];
+  #priorStates: ReadRecord[][] = [];
   /** Records of the appends that have failed since the last successful one. */
   #failed: ReadRecord[] = [];
   #flushed = 0;
@@ -35,12 +35,13 @@ class Model {
 
   constructor(seed: number, disk: VirtualDiskOptions) {
     this.#random = new Random(seed, 77);
-    this.#largeBatches = seed % 5 === 4 ? 0.1 : 0;
+    this.#largeBatchProbability = seed % 5 === 4 ? 0.1 : 0;
     this.harness = new LogHarness({
       seed,
       disk,
       config: {
-        segmentBytes: this.#random.between(1800, 6000) + (this.#largeBatches > 0 ? MAX_BATCH_BYTES : 0),
+        segmentBytes:
+          this.#random.between(1800, 6000) + (this.#largeBatchProbability > 0 ? MAX_BATCH_BYTES : 0),
         indexIntervalBytes: this.#random.pick([0, 100, 1000]),
         indexSizeMaxBytes: this.#random.pick([96, 10_000]),
         flushMessages: this.#random.pick([1, 10, 2 ** 63]),
@@ -65,8 +66,8 @@ class Model {
     else if (roll < 72) this.#epoch++;
     else if (roll < 76) this.#truncate();
     else if (roll < 78) this.#advanceStart();
-    else if (roll < 80) this.#retain();
-    else if (roll < 84) this.#fail();
+    else if (roll < 80) this.#applyRetention();
+    else if (roll < 84) this.#appendWithFaults();
     else if (roll < 90) this.harness.clock.runFor(this.#random.below(20));
     else if (roll < 93) this.#crash('power');
     else if (roll < 96) this.#crash('process');
@@ -76,7 +77,7 @@ class Model {
 
   /** Batches are uncompressed, so reads return the appended bytes unchanged. */
   #batch(): Buffer {
-    if (this.#largeBatches > 0 && this.#random.chance(this.#largeBatches))
+    if (this.#largeBatchProbability > 0 && this.#random.chance(this.#largeBatchProbability))
       return this.harness.batchOf(drawLargeValueBytes(this.#random, MAX_BATCH_BYTES) + BATCH_HEADER_BYTES);
     const records = this.harness.records(1 + this.#random.below(5), this.#random.pick([0, 10, 60, 300]));
     return this.harness.batch(records);
@@ -87,7 +88,7 @@ class Model {
     if (corked) this.harness.manager?.cork();
     for (let count = this.#random.between(1, 4); count > 0; count--) this.#appendOne(false);
     if (corked) this.harness.manager?.uncork();
-    if (this.#random.chance(0.5)) this.#settle();
+    if (this.#random.chance(0.5)) this.#awaitIdle();
   }
 
   #appendOne(mayFail: boolean): void {
@@ -96,10 +97,10 @@ class Model {
     const epoch = this.#epoch;
     const { log } = this;
     this.#inFlight++;
-    log.append(this.harness.request(batch, { leaderEpoch: epoch }), (outcome: AppendOutcome) => {
+    log.append(this.harness.request(batch, { leaderEpoch: epoch }), (outcome: AppendResult) => {
       this.#inFlight--;
       if (mayFail && outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
-        return this.#noteFailure(values, epoch);
+        return this.#recordFailure(values, epoch);
       this.#failed = [];
       assert.equal(errorName(outcome.errorCode), 'NONE', outcome.errorMessage ?? '');
       assert.equal(outcome.baseOffset, this.#records.at(-1) === undefined ? outcome.baseOffset : this.#end);
@@ -111,10 +112,10 @@ class Model {
   }
 
   /** A failed write is truncated, but its records can reappear if a crash loses that truncation. */
-  #noteFailure(values: readonly string[], epoch: number): void {
+  #recordFailure(values: readonly string[], epoch: number): void {
     const base = (this.#failed.at(-1) ?? this.#records.at(-1))?.offset ?? -1;
     this.#failed = [...this.#failed, ...values.map((value, i) => ({ offset: base + 1 + i, value, epoch }))];
-    this.#former.push([...this.#records, ...this.#failed]);
+    this.#priorStates.push([...this.#records, ...this.#failed]);
   }
 
   get #end(): number {
@@ -122,7 +123,7 @@ class Model {
     return last === undefined ? this.log.logEndOffset : last.offset + 1;
   }
 
-  #settle(): void {
+  #awaitIdle(): void {
     this.harness.whenIdle(this.log);
     assert.equal(this.#inFlight, 0);
     assert.equal(this.log.logEndOffset, this.#end);
@@ -133,7 +134,7 @@ class Model {
   }
 
   #read(): void {
-    this.#settle();
+    this.#awaitIdle();
     const { log } = this;
     const from = this.#random.between(log.logStartOffset, log.logEndOffset);
     const to = this.#random.between(from, log.logEndOffset);
@@ -159,19 +160,19 @@ class Model {
   }
 
   #flush(): void {
-    this.#settle();
+    this.#awaitIdle();
     this.harness.flush(this.log);
     assert.equal(this.log.flushedEndOffset, this.log.logEndOffset);
-    this.#noteFlush();
+    this.#recordFlush();
   }
 
-  #noteFlush(): void {
+  #recordFlush(): void {
     this.#flushed = this.log.flushedEndOffset;
-    this.#former = [];
+    this.#priorStates = [];
   }
 
   #truncate(): void {
-    this.#settle();
+    this.#awaitIdle();
     const { log } = this;
     if (log.logEndOffset === log.logStartOffset) return;
     const offset = this.#boundary(this.#random.between(log.logStartOffset, log.logEndOffset - 1));
@@ -180,13 +181,13 @@ class Model {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    this.#former.push(this.#records);
-    let cut = false;
+    this.#priorStates.push(this.#records);
+    let isTruncated = false;
     log.truncateTo(offset, (error) => {
       assert.equal(error, null);
-      cut = true;
+      isTruncated = true;
     });
-    assert.ok(this.harness.clock.runUntilTrue(() => cut));
+    assert.ok(this.harness.clock.runUntilTrue(() => isTruncated));
     assert.ok(bytes.range === null || bytes.range.revoked, 'truncation revokes leases on the removed bytes');
     bytes.range?.release();
     this.#records = this.#records.filter((record) => record.offset < offset);
@@ -197,7 +198,7 @@ class Model {
   }
 
   #advanceStart(): void {
-    this.#settle();
+    this.#awaitIdle();
     const { log } = this;
     this.#start = this.#random.between(log.logStartOffset, log.logEndOffset);
     log.advanceLogStart(this.#start);
@@ -208,8 +209,8 @@ class Model {
    * Applies size or time retention up to a random high watermark. Exactly the eligible segments must be
    * deleted.
    */
-  #retain(): void {
-    this.#settle();
+  #applyRetention(): void {
+    this.#awaitIdle();
     const { log } = this;
     const nowMs = this.harness.clock.wallMs();
     log.highWatermark = this.#random.between(
@@ -244,10 +245,10 @@ class Model {
   }
 
   /** Injects write faults for a few appends. They may fail, but the log must stay usable. */
-  #fail(): void {
-    this.#settle();
+  #appendWithFaults(): void {
+    this.#awaitIdle();
     const { faults } = this.harness.disk;
-    const lift = this.#random.chance(0.5)
+    const clearFault = this.#random.chance(0.5)
       ? faults.add({ operation: ['append', 'open'], code: 'ENOSPC', probability: 0.5 })
       : faults.add({
           operation: 'append',
@@ -255,13 +256,13 @@ class Model {
           probability: 0.5,
         });
     for (let i = 0; i < 3; i++) this.#appendOne(true);
-    this.#settle();
-    lift();
+    this.#awaitIdle();
+    clearFault();
   }
 
   #crash(kind: 'power' | 'process'): void {
-    if (this.#random.chance(0.5)) this.#settle();
-    const flushed = Math.max(this.#flushed, this.#former.length === 0 ? this.log.flushedEndOffset : 0);
+    if (this.#random.chance(0.5)) this.#awaitIdle();
+    const flushed = Math.max(this.#flushed, this.#priorStates.length === 0 ? this.log.flushedEndOffset : 0);
     const { segmentBytes } = this.log.config;
     this.harness.crash(kind);
     this.harness.open();
@@ -270,8 +271,11 @@ class Model {
     const found = readAll(log);
     if (kind === 'process') {
       // Acknowledged appends must survive; in-flight appends may or may not.
-      const told = this.#visible();
-      assert.deepEqual(found.filter((record) => record.offset >= this.#start).slice(0, told.length), told);
+      const acknowledged = this.#visible();
+      assert.deepEqual(
+        found.filter((record) => record.offset >= this.#start).slice(0, acknowledged.length),
+        acknowledged,
+      );
     } else {
       this.#checkSurvivors(found, flushed);
     }
@@ -280,20 +284,23 @@ class Model {
     this.#epoch++;
     this.#inFlight = 0;
     this.#flushed = log.flushedEndOffset;
-    this.#former = kind === 'process' ? this.#former : [];
+    this.#priorStates = kind === 'process' ? this.#priorStates : [];
     this.#checkEpochs();
   }
 
   /** After a power loss, the log must be a prefix of one of its states since the last flush. */
   #checkSurvivors(found: ReadRecord[], flushed: number): void {
     const { log } = this;
-    assert.ok(log.logEndOffset >= Math.min(flushed, ...this.#former.map(() => 0)), 'flushed records survive');
-    if (this.#former.length === 0) assert.ok(log.logEndOffset >= flushed, 'flushed records survive');
-    const timelines = [this.#records, ...this.#former];
+    assert.ok(
+      log.logEndOffset >= Math.min(flushed, ...this.#priorStates.map(() => 0)),
+      'flushed records survive',
+    );
+    if (this.#priorStates.length === 0) assert.ok(log.logEndOffset >= flushed, 'flushed records survive');
+    const timelines = [this.#records, ...this.#priorStates];
     const matches = timelines.some((timeline) => {
       const shared = timeline.filter((record) => record.offset >= log.logStartOffset);
-      const least = Math.min(shared.length, found.length);
-      return found.slice(0, least).every((record, i) => record.value === shared[i]?.value);
+      const commonLength = Math.min(shared.length, found.length);
+      return found.slice(0, commonLength).every((record, i) => record.value === shared[i]?.value);
     });
     assert.ok(matches, 'the surviving records are a prefix of the written records');
   }
@@ -305,14 +312,14 @@ class Model {
   }
 
   #restart(): void {
-    this.#settle();
+    this.#awaitIdle();
     this.harness.close();
     this.harness.open();
-    assert.equal(this.harness.directories[0]?.wasClean, true);
+    assert.equal(this.harness.directories[0]?.hadCleanShutdown, true);
     assert.equal(this.log.logEndOffset, this.#end);
     assert.equal(this.log.logStartOffset, this.#start);
     assert.deepEqual(readAll(this.log), this.#visible());
-    this.#noteFlush();
+    this.#recordFlush();
     this.#checkEpochs();
   }
 }

@@ -9,7 +9,7 @@ const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inli
 const METADATA = '/data/t-0/partition.metadata';
 
 /** Starts `count` appends. The returned array receives their error codes as they complete. */
-function answers(harness: LogHarness, log: PartitionLog, count: number): number[] {
+function startAppends(harness: LogHarness, log: PartitionLog, count: number): number[] {
   const codes: number[] = [];
   for (let i = 0; i < count; i++)
     log.append(harness.request(harness.batch(1)), ({ errorCode }) => codes.push(errorCode));
@@ -51,27 +51,27 @@ suite('log names, topic IDs and checkpoints', () => {
 
   test('appends are rejected while there is no space for partition.metadata', () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
-    const lift = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
     const log = harness.log();
-    const codes = answers(harness, log, 2);
+    const codes = startAppends(harness, log, 2);
     harness.clock.runFor(100);
     assert.deepEqual(codes, [KAFKA_STORAGE_ERROR, KAFKA_STORAGE_ERROR]);
     assert.equal(log.logEndOffset, 0);
     assert.equal(log.offline, false);
-    lift();
+    clearFault();
     harness.produce(log, harness.batch(1));
     assert.equal(harness.disk.exists(METADATA), true);
   });
 
   test("a producer's later batch cannot overtake a rejected batch", () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
-    const lift = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
     const log = harness.log();
     const [first, second] = [0, 1].map((baseSequence) =>
       harness.batch(1, { producerId: 9, producerEpoch: 0, baseSequence }),
     ) as [Buffer, Buffer];
     assert.equal(harness.append(log, first).errorCode, KAFKA_STORAGE_ERROR);
-    lift();
+    clearFault();
     assert.equal(harness.append(log, second).errorCode, KAFKA_STORAGE_ERROR);
     harness.produce(log, first);
     harness.produce(log, second);
@@ -82,7 +82,7 @@ suite('log names, topic IDs and checkpoints', () => {
     const harness = new LogHarness({ disk: { latency: SLOW } }).open();
     harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
     const log = harness.log();
-    const codes = answers(harness, log, 2);
+    const codes = startAppends(harness, log, 2);
     harness.clock.runFor(100);
     assert.deepEqual(codes, [KAFKA_STORAGE_ERROR, KAFKA_STORAGE_ERROR]);
     assert.equal(log.directory.offline, true);

@@ -21,7 +21,7 @@ export class LogOffsets {
   /** Everything below this offset has been compacted. */
   cleaned: number;
   /** The target of a pending truncation. Checkpoints must not exceed it. */
-  cutAt = Number.POSITIVE_INFINITY;
+  pendingTruncationOffset = Number.POSITIVE_INFINITY;
   /**
    * Upper bounds for the values that a restart may find in the checkpoints. A checkpoint that is ahead of the
    * log would make recovery trust unflushed data.
@@ -42,39 +42,39 @@ export class LogOffsets {
   }
 
   /** The offsets that are safe to checkpoint now. */
-  get claims(): Readonly<CheckpointedOffsets> {
-    const { cutAt } = this;
+  get checkpointable(): Readonly<CheckpointedOffsets> {
+    const { pendingTruncationOffset } = this;
     return {
-      recoveryPoint: Math.min(this.flushedEnd, cutAt),
-      logStartOffset: Math.min(this.start, cutAt),
-      highWatermark: Math.min(this.highWatermark, cutAt),
-      cleaned: Math.min(this.cleaned, cutAt),
+      recoveryPoint: Math.min(this.flushedEnd, pendingTruncationOffset),
+      logStartOffset: Math.min(this.start, pendingTruncationOffset),
+      highWatermark: Math.min(this.highWatermark, pendingTruncationOffset),
+      cleaned: Math.min(this.cleaned, pendingTruncationOffset),
     };
   }
 
   /** Whether no checkpointed offset is ahead of its safe value. */
-  get isSettled(): boolean {
-    const { checkpointed, claims } = this;
+  get isCheckpointSafe(): boolean {
+    const { checkpointed, checkpointable } = this;
     return (
-      checkpointed.recoveryPoint <= claims.recoveryPoint &&
-      checkpointed.logStartOffset <= claims.logStartOffset &&
-      checkpointed.highWatermark <= claims.highWatermark &&
-      checkpointed.cleaned <= claims.cleaned
+      checkpointed.recoveryPoint <= checkpointable.recoveryPoint &&
+      checkpointed.logStartOffset <= checkpointable.logStartOffset &&
+      checkpointed.highWatermark <= checkpointable.highWatermark &&
+      checkpointed.cleaned <= checkpointable.cleaned
     );
   }
 
-  cut(offset: number): void {
+  truncateTo(offset: number): void {
     this.end = offset;
     this.start = Math.min(this.start, offset);
     this.flushedEnd = Math.min(this.flushedEnd, offset);
     this.highWatermark = Math.min(this.highWatermark, offset);
     this.cleaned = Math.min(this.cleaned, offset);
-    this.cutAt = Number.POSITIVE_INFINITY;
+    this.pendingTruncationOffset = Number.POSITIVE_INFINITY;
   }
 
   /** Resets the offsets for an empty log that starts at `offset`. */
   restartAt(offset: number): void {
-    this.cut(offset);
+    this.truncateTo(offset);
     this.start = offset;
     this.end = offset;
     this.flushedEnd = offset;

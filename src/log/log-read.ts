@@ -14,9 +14,9 @@ export interface ReadOptions {
    * Whether to skip an empty batch at the end of a segment. Only for consumers: followers need the producer
    * sequence in its header.
    */
-  readonly skipsEmptyEnd?: boolean;
+  readonly skipEmptyLastBatch?: boolean;
   /** Whether to return `ReadResult.cold` instead of blocking on the disk. */
-  readonly withoutWaiting?: boolean;
+  readonly nonBlocking?: boolean;
 }
 
 /**
@@ -24,7 +24,7 @@ export interface ReadOptions {
  * records may precede that offset, and it excludes batches at or above the upper bound. It may end with a
  * partial batch if no batch boundary near `maxBytes` is known, but then contains at least one complete batch.
  */
-export interface LogRead {
+export interface ReadResult {
   /** `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[logStartOffset, logEndOffset]`) or `KAFKA_STORAGE_ERROR`. */
   readonly errorCode: ErrorCode;
   /** A lease with one reference, owned by the caller. Null if there is no data. */

@@ -5,7 +5,7 @@ import type { LogConfig } from './log-config.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogResources } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { type SleepingLog, SleepingLogs } from './sleeping-logs.ts';
+import { type LazyLog, LazyLogs } from './sleeping-logs.ts';
 
 export interface LogRegistryOptions {
   readonly directories: readonly LogDirectory[];
@@ -17,19 +17,19 @@ export interface LogRegistryOptions {
 /** The logs of a node by partition, and the checkpoints of the directories that hold them. */
 export class LogRegistry {
   /** Logs that were found at startup and are loaded on first use. */
-  readonly unloaded: SleepingLogs;
+  readonly lazyLogs: LazyLogs;
   readonly #open = new Map<string, PartitionLog>();
   readonly #openCounts = new Map<LogDirectory, number>();
   readonly #checkpoints = new Map<LogDirectory, DirectoryCheckpoints>();
 
   constructor(resources: LogResources, { directories, configOf, promotedLogs }: LogRegistryOptions) {
-    this.unloaded = new SleepingLogs(resources, configOf, (log) => void this.add(log));
+    this.lazyLogs = new LazyLogs(resources, configOf, (log) => void this.add(log));
     for (const directory of directories) {
       const checkpoints = new DirectoryCheckpoints(
         resources.environment,
         directory,
         () => [...this.#open.values(), ...promotedLogs()].filter((log) => log.directory === directory),
-        () => this.unloaded.all(),
+        () => this.lazyLogs.all(),
       );
       this.#checkpoints.set(directory, checkpoints);
     }
@@ -50,7 +50,7 @@ export class LogRegistry {
 
   /** Includes unloaded logs. */
   countIn(directory: LogDirectory): number {
-    return (this.#openCounts.get(directory) ?? 0) + this.unloaded.countIn(directory);
+    return (this.#openCounts.get(directory) ?? 0) + this.lazyLogs.countIn(directory);
   }
 
   checkpointsOf(directory: LogDirectory): DirectoryCheckpoints {
@@ -70,18 +70,18 @@ export class LogRegistry {
     const checkpoints = this.checkpointsOf(log.directory);
     this.#open.set(name, log);
     this.#adjustCount(log.directory, 1);
-    log.settleCheckpoints = (truncated, done) => checkpoints.settle(truncated, done);
+    log.resetCheckpoints = (truncated, done) => checkpoints.reset(truncated, done);
     log.saveLogStart = (_log, done) => checkpoints.saveLogStarts(done);
     // The checkpoints may be ahead of the log, or describe an earlier log with the same name.
-    if (!checkpoints.isSettled(log))
-      log.activate((done, failed) => checkpoints.settleSurely(log, done, failed));
+    if (!checkpoints.isConsistentWith(log))
+      log.awaitCheckpointReset((done, failed) => checkpoints.resetWithRetry(log, done, failed));
     return otherPath === undefined ? null : duplicateLogError(otherPath, log.path);
   }
 
-  addUnloaded(log: SleepingLog): BrokerError | null {
+  addLazy(log: LazyLog): BrokerError | null {
     const otherPath = this.#pathOf(partitionDirectoryName(log.topic, log.partition));
-    if (otherPath !== undefined) return duplicateLogError(otherPath, log.place.path);
-    this.unloaded.add(log);
+    if (otherPath !== undefined) return duplicateLogError(otherPath, log.location.path);
+    this.lazyLogs.add(log);
     return null;
   }
 
@@ -93,7 +93,7 @@ export class LogRegistry {
   }
 
   #pathOf(name: string): string | undefined {
-    return this.#open.get(name)?.path ?? this.unloaded.get(name)?.place.path;
+    return this.#open.get(name)?.path ?? this.lazyLogs.get(name)?.location.path;
   }
 
   #adjustCount(directory: LogDirectory, delta: number): void {
@@ -101,9 +101,9 @@ export class LogRegistry {
   }
 }
 
-function duplicateLogError(one: string, other: string): BrokerError {
+function duplicateLogError(path: string, otherPath: string): BrokerError {
   return new BrokerError(
     'LOG_DUPLICATED',
-    `${one} and ${other} are logs of the same partition: remove the older one`,
+    `${path} and ${otherPath} are logs of the same partition: remove the older one`,
   );
 }

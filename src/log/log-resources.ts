@@ -1,11 +1,11 @@
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
-import { BlockBudget, MAX_BLOCK_BYTES_HELD } from '../records/block-budget.ts';
+import { BlockBudget, BLOCK_BUDGET_BYTES } from '../records/block-budget.ts';
 import type { ValidationResources } from '../records/validate.ts';
 import { AppendGate } from './append-gate.ts';
-import { BatchPlaces } from './batch-places.ts';
+import { BatchPositionCache } from './batch-places.ts';
 import { BatchScanner } from './batch-scanner.ts';
 import { FlushTimer } from './flush-timer.ts';
-import type { DamageListener } from './found-damage.ts';
+import type { CorruptionListener } from './found-damage.ts';
 import { IndexMemory, MAX_INDEX_BYTES } from './index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
@@ -21,14 +21,14 @@ export interface LogResources {
   readonly validation: ValidationResources;
   /** Only for lookups that complete without yielding. */
   readonly scanner: BatchScanner;
-  readonly places: BatchPlaces;
+  readonly positionCache: BatchPositionCache;
   /** Rate-limits the messages that every request may trigger while a disk is failing or full. */
-  readonly failures: RepeatLimiter;
+  readonly failureLimiter: RepeatLimiter;
   readonly producerExpiration: ProducerExpiration;
   /** See `LogManagerOptions.isFullyReplicated`. */
   isFullyReplicated: (topic: string, partition: number) => boolean;
   /** Notified when a read finds a corrupt batch. */
-  readonly damage: { listener: DamageListener | null };
+  readonly corruption: { listener: CorruptionListener | null };
   readonly verifications: VerificationQueue;
   /** Notified when a log cannot be written or goes offline. */
   readonly logFailure: { listener: LogFailureListener | null };
@@ -40,9 +40,9 @@ const PRODUCER_ID_EXPIRATION_MS = 86_400_000;
 export const CHUNK_BYTES = 256 * 1024;
 
 /** Rate limit for identical request failure messages. */
-const FAILURE_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
+const FAILURE_LOG_LIMIT = { maxPerInterval: 10, intervalMs: 10_000 };
 
-export function newResources(
+export function createLogResources(
   environment: LogEnvironment,
   producerIdExpirationMs = PRODUCER_ID_EXPIRATION_MS,
   maxIndexBytes = MAX_INDEX_BYTES,
@@ -54,18 +54,18 @@ export function newResources(
     indexMemory: new IndexMemory(maxIndexBytes),
     validation: {
       compute: environment.compute,
-      budget: new BlockBudget(MAX_BLOCK_BYTES_HELD),
+      budget: new BlockBudget(BLOCK_BUDGET_BYTES),
       defer: (callback) => environment.clock.defer(callback),
     },
     scanner: newScanner(),
-    places: new BatchPlaces(),
-    failures: limitRepeats(environment.logger, {
-      ...FAILURE_LINES,
+    positionCache: new BatchPositionCache(),
+    failureLimiter: limitRepeats(environment.logger, {
+      ...FAILURE_LOG_LIMIT,
       monotonicMs: () => environment.clock.monotonicMs(),
     }),
     producerExpiration: { afterMs: producerIdExpirationMs },
     isFullyReplicated: () => true,
-    damage: { listener: null },
+    corruption: { listener: null },
     verifications: new VerificationQueue(environment.clock),
     logFailure: { listener: null },
   };

@@ -2,7 +2,7 @@ import { DiskError } from '../io/disk.ts';
 import type { LogCore } from './log-core.ts';
 import type { Segment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
-import { isShortage, lacksDescriptors } from './shortage.ts';
+import { isResourceExhausted, isOutOfDescriptors } from './shortage.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
@@ -16,10 +16,10 @@ export class LogStartDeletion {
   /** Writes the log start offset checkpoint. */
   readonly #saveLogStart: (done: (error: DiskError | null) => void) => void;
   /** Whether the last checkpoint write failed. */
-  #isDue = false;
+  #needsRetry = false;
   #isFreeingSpace = false;
   /** Number of deletions since the renames were last known to be durable. */
-  #burials = 0;
+  #unsyncedDeletions = 0;
 
   constructor(
     core: LogCore,
@@ -32,30 +32,30 @@ export class LogStartDeletion {
   }
 
   /** Whether segments below the log start offset may still exist on disk under their original names. */
-  get isUnderWay(): boolean {
-    return this.#burials > 0;
+  get isInProgress(): boolean {
+    return this.#unsyncedDeletions > 0;
   }
 
   /** Schedules the deletion of segments that have been removed from the log. */
   add(segments: readonly Segment[]): void {
-    this.#deleter.bury(segments);
+    this.#deleter.enqueue(segments);
     if (this.#deleter.isEmpty) return;
-    this.#burials++;
-    this.#saveThenBury();
+    this.#unsyncedDeletions++;
+    this.#checkpointThenDelete();
   }
 
   /** Retries the deletion if the checkpoint could not be written. */
-  tryAgain(): void {
-    if (!this.#isDue) return;
-    this.#isDue = false;
-    this.#saveThenBury();
+  retry(): void {
+    if (!this.#needsRetry) return;
+    this.#needsRetry = false;
+    this.#checkpointThenDelete();
   }
 
-  #saveThenBury(): void {
+  #checkpointThenDelete(): void {
     this.#saveLogStart((error) => {
-      if (error === null) this.#core.background.whenQuiet(() => this.#bury());
-      else if (isShortage(error) && !lacksDescriptors(error)) this.#freeSpace();
-      else this.#isDue = true;
+      if (error === null) this.#core.background.whenIdle(() => this.#startDeletion());
+      else if (isResourceExhausted(error) && !isOutOfDescriptors(error)) this.#freeSpace();
+      else this.#needsRetry = true;
     });
   }
 
@@ -65,24 +65,24 @@ export class LogStartDeletion {
    */
   #freeSpace(): void {
     const { background, resources } = this.#core;
-    this.#isDue = true;
+    this.#needsRetry = true;
     if (this.#isFreeingSpace || this.#deleter.isEmpty) return;
     this.#isFreeingSpace = true;
-    background.whenQuiet(() => {
+    background.whenIdle(() => {
       background.begin();
       runSteps(resources.environment.clock, this.#unlinkOldest(), (error, isUnlinked) => {
         if (error !== null) throw error;
         this.#isFreeingSpace = false;
         background.end();
-        if (isUnlinked === true) this.tryAgain();
+        if (isUnlinked === true) this.retry();
       });
     });
   }
 
   /** Earlier deletions are made durable first, so that a power loss cannot leave a gap between segments. */
   *#unlinkOldest(): Steps<boolean> {
-    const { place, resources } = this.#core;
-    const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(place.path, done));
+    const { location, resources } = this.#core;
+    const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(location.path, done));
     if (error !== null || this.#core.offline) return false;
     yield* this.#deleter.unlinkOldest();
     return true;
@@ -93,19 +93,19 @@ export class LogStartDeletion {
    * durable. Producer snapshots are deleted last, because a surviving segment needs the snapshot at its base
    * offset.
    */
-  #bury(): void {
+  #startDeletion(): void {
     const { background, resources } = this.#core;
     background.begin();
-    runSteps(resources.environment.clock, this.#deletion(), (error) => {
+    runSteps(resources.environment.clock, this.#deleteSegments(), (error) => {
       if (error !== null) throw error;
       background.end();
     });
   }
 
-  *#deletion(): Steps<void> {
-    const { place, resources, segments, snapshots, logger } = this.#core;
-    const burials = this.#burials;
-    yield* this.#deleter.work();
+  *#deleteSegments(): Steps<void> {
+    const { location, resources, segments, snapshots, logger } = this.#core;
+    const deletionCount = this.#unsyncedDeletions;
+    yield* this.#deleter.renameQueued();
     if (this.#core.offline) return;
     try {
       yield* snapshots.removeBelow(segments.first.baseOffset);
@@ -117,7 +117,7 @@ export class LogStartDeletion {
       });
     }
     const { disk } = resources.environment;
-    const error = yield* awaitDisk((done) => disk.flushDirectory(place.path, done));
-    if (error === null && this.#burials === burials) this.#burials = 0;
+    const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
+    if (error === null && this.#unsyncedDeletions === deletionCount) this.#unsyncedDeletions = 0;
   }
 }

@@ -3,7 +3,7 @@ import { StepRunner } from '../base/step-runner.ts';
 import { runSteps } from '../base/steps.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
-import { recordBoot } from './boot-record.ts';
+import { writeBootId } from './boot-record.ts';
 import { type LoadedDirectory, loadDirectory } from './directory-loader.ts';
 import { LoadProgress } from './load-progress.ts';
 import type { LogConfig } from './log-config.ts';
@@ -11,9 +11,9 @@ import type { LogDirectory } from './log-directory.ts';
 import type { LogRegistry } from './log-registry.ts';
 import type { LogResources } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { lacksDescriptors, tooManyFiles } from './shortage.ts';
-import { setAsideStaleCopies } from './stale-copies.ts';
-import type { TreeRemover } from './tree-remover.ts';
+import { isOutOfDescriptors, tooManyFilesError } from './shortage.ts';
+import { renameStaleDuplicates } from './stale-copies.ts';
+import type { DirectoryDeleter } from './tree-remover.ts';
 
 export interface LogStartupOptions {
   /** The data log directories, already opened and locked. */
@@ -25,7 +25,7 @@ export interface LogStartupOptions {
   /** Whether a topic uses tiered storage. Its logs are not loaded, even after a crash. */
   readonly isTiered?: (topic: string) => boolean;
   /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
-  readonly leavesSleeping?: boolean;
+  readonly loadLazily?: boolean;
   /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory, all on the main thread. */
   readonly recoveryThreads?: number;
   /** `log.segment.delete.delay.ms`, for partition directories marked for deletion before startup. */
@@ -36,19 +36,19 @@ export interface LogStartupOptions {
 export class LogStartup {
   readonly #resources: LogResources;
   readonly #registry: LogRegistry;
-  readonly #remover: TreeRemover;
+  readonly #directoryDeleter: DirectoryDeleter;
   readonly #options: LogStartupOptions;
   #duplicateError: BrokerError | null = null;
 
   constructor(
     resources: LogResources,
     registry: LogRegistry,
-    remover: TreeRemover,
+    directoryDeleter: DirectoryDeleter,
     options: LogStartupOptions,
   ) {
     this.#resources = resources;
     this.#registry = registry;
-    this.#remover = remover;
+    this.#directoryDeleter = directoryDeleter;
     this.#options = options;
   }
 
@@ -57,23 +57,27 @@ export class LogStartup {
     const { environment } = this.#resources;
     const { directories, topicIdOf } = this.#options;
     if (topicIdOf === undefined) return this.#loadDirectories(done);
-    return runSteps(environment.clock, setAsideStaleCopies(environment, directories, topicIdOf), (error) => {
-      if (error !== null) throw error;
-      this.#loadDirectories(done);
-    });
+    return runSteps(
+      environment.clock,
+      renameStaleDuplicates(environment, directories, topicIdOf),
+      (error) => {
+        if (error !== null) throw error;
+        this.#loadDirectories(done);
+      },
+    );
   }
 
   #loadDirectories(done: (error: BrokerError | null) => void): void {
     const { environment } = this.#resources;
-    const { directories, configOf, recoveryThreads: parallel = 2 } = this.#options;
-    const { isTiered = () => false, leavesSleeping = false } = this.#options;
+    const { directories, configOf, recoveryThreads: concurrency = 2 } = this.#options;
+    const { isTiered = () => false, loadLazily = false } = this.#options;
     const runner = new StepRunner(environment.clock);
     const progress = new LoadProgress(environment);
-    const loading = { configOf, isTiered, leavesSleeping, parallel, runner, progress };
+    const loadOptions = { configOf, isTiered, loadLazily, concurrency, runner, progress };
     let remaining = directories.length;
     const onDirectoryDone = (): void => {
       if (--remaining > 0) return;
-      progress.finished();
+      progress.onFinished();
       done(this.#fatalError());
     };
     for (const directory of directories) {
@@ -82,10 +86,10 @@ export class LogStartup {
         environment.clock.defer(onDirectoryDone);
         continue;
       }
-      runner.run(loadDirectory(this.#resources, directory, loading), (error, found) => {
-        if (found !== undefined) {
-          this.#register(directory, found);
-          return this.#recordBoot(directory, found.gapped, onDirectoryDone);
+      runner.run(loadDirectory(this.#resources, directory, loadOptions), (error, loaded) => {
+        if (loaded !== undefined) {
+          this.#register(directory, loaded);
+          return this.#recordBootId(directory, loaded.logsWithGaps, onDirectoryDone);
         }
         if (!(error instanceof DiskError)) throw error;
         directory.fail(error);
@@ -94,21 +98,22 @@ export class LogStartup {
     }
   }
 
-  #register(directory: LogDirectory, found: LoadedDirectory): void {
-    for (const path of found.deleted) this.#remover.later(path, this.#options.fileDeleteDelayMs ?? 60_000);
-    for (const name of found.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
-    for (const log of found.logs) this.#duplicateError ??= this.#registry.add(log);
-    for (const log of found.sleeping) this.#duplicateError ??= this.#registry.addUnloaded(log);
+  #register(directory: LogDirectory, loaded: LoadedDirectory): void {
+    for (const path of loaded.deleted)
+      this.#directoryDeleter.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
+    for (const name of loaded.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
+    for (const log of loaded.logs) this.#duplicateError ??= this.#registry.add(log);
+    for (const log of loaded.lazyLogs) this.#duplicateError ??= this.#registry.addLazy(log);
   }
 
   /**
    * Once the boot ID is recorded, a gap between segments after a system crash means lost writes. Logs that
    * already have gaps are therefore flushed and checkpointed first, in the background.
    */
-  #recordBoot(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
+  #recordBootId(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
     const { disk, logger } = this.#resources.environment;
     const record = (then: () => void): void =>
-      recordBoot(disk, directory.path, (error) => {
+      writeBootId(disk, directory.path, (error) => {
         if (error !== null)
           logger.warn('Failed to write the boot ID file', {
             event: 'log_dir.boot_id_write_failed',
@@ -132,8 +137,8 @@ export class LogStartup {
     if (this.#duplicateError !== null) return this.#duplicateError;
     const { directories } = this.#options;
     for (const { offlineCause } of directories)
-      if (offlineCause instanceof DiskError && lacksDescriptors(offlineCause))
-        return tooManyFiles(offlineCause);
+      if (offlineCause instanceof DiskError && isOutOfDescriptors(offlineCause))
+        return tooManyFilesError(offlineCause);
     if (directories.some((directory) => !directory.offline)) return null;
     const message = 'All log directories are offline; see the preceding errors';
     return new BrokerError('LOG_DIRECTORY_OFFLINE', message, { cause: directories[0]?.offlineCause });

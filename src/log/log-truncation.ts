@@ -1,10 +1,10 @@
 import { type DiskCallback, DiskError } from '../io/disk.ts';
-import type { AppendLane } from './append-lane.ts';
+import type { AppendPipeline } from './append-lane.ts';
 import type { LogCore } from './log-core.ts';
 import { newScanner } from './log-resources.ts';
 import { findOffset } from './offset-lookup.ts';
 import { replayProducers } from './producer-replay.ts';
-import { ProducerState } from './producer-state.ts';
+import { ProducerStateManager } from './producer-state.ts';
 import { createSegment } from './segment.ts';
 import type { SegmentDeleter } from './segment-deleter.ts';
 import { finishSteps, runSteps, type Steps } from '../base/steps.ts';
@@ -12,13 +12,13 @@ import { finishSteps, runSteps, type Steps } from '../base/steps.ts';
 /** The components of the log that a truncation needs. */
 export interface TruncationHost {
   /** Paused during a truncation, so that concurrent appends are applied after it. */
-  readonly lane: AppendLane;
+  readonly pipeline: AppendPipeline;
   readonly deleter: SegmentDeleter;
   /** See `PartitionLog.whenIdle`. */
   readonly whenIdle: (done: () => void) => void;
   /** Lowers any checkpointed offsets that are ahead of the log. */
-  readonly settleCheckpoints: (done: DiskCallback) => void;
-  readonly breakDown: (cause: Error) => void;
+  readonly resetCheckpoints: (done: DiskCallback) => void;
+  readonly takeOffline: (cause: Error) => void;
 }
 
 /**
@@ -51,10 +51,10 @@ export class LogTruncation {
         return done(null);
       }
       if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
-      return this.#cut(offset, done, () => {
-        this.#core.cutFrom = Math.min(this.#core.cutFrom, offset);
-        this.#isRebuilding = this.#cutFiles(offset);
-        offsets.cut(offset);
+      return this.#truncate(offset, done, () => {
+        this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
+        this.#isRebuilding = this.#truncateFiles(offset);
+        offsets.truncateTo(offset);
         producers.transactions.setHighWatermark(offsets.highWatermark);
         epochs.truncateFromEnd(offset);
       });
@@ -65,10 +65,10 @@ export class LogTruncation {
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
-      this.#cut(Math.min(offset, offsets.start), done, () => {
-        this.#core.cutFrom = 0;
-        this.#emptyFiles(offset);
-        this.#core.adopt(segments.active);
+      this.#truncate(Math.min(offset, offsets.start), done, () => {
+        this.#core.minTruncationOffset = 0;
+        this.#deleteAllSegments(offset);
+        this.#core.attachSegment(segments.active);
         offsets.restartAt(offset);
         producers.transactions.setHighWatermark(offset);
         epochs.clear();
@@ -77,44 +77,44 @@ export class LogTruncation {
   }
 
   /** @param maxCheckpointOffset the highest offset that the checkpoints may hold from now on */
-  #cut(promised: number, done: DiskCallback, act: () => void): void {
+  #truncate(maxCheckpointOffset: number, done: DiskCallback, action: () => void): void {
     const core = this.#core;
     const host = this.#host;
-    core.offsets.cutAt = promised;
-    host.lane.hold();
+    core.offsets.pendingTruncationOffset = maxCheckpointOffset;
+    host.pipeline.pause();
     const finish = (failure: DiskError | null): void => {
-      core.offsets.cutAt = Number.POSITIVE_INFINITY;
+      core.offsets.pendingTruncationOffset = Number.POSITIVE_INFINITY;
       if (failure !== null && !core.offline) core.reportFailure(failure);
-      host.lane.letGo();
+      host.pipeline.resume();
       done(failure);
     };
-    host.settleCheckpoints((error) => {
+    host.resetCheckpoints((error) => {
       if (error !== null) return finish(error);
-      return core.background.whenQuiet(() => {
-        if (core.offline) return finish(new DiskError('EIO', core.place.path, 'truncate'));
-        const failure = this.#actOnFiles(act);
+      return core.background.whenIdle(() => {
+        if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
+        const failure = this.#applyToFiles(action);
         return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
       });
     });
   }
 
-  #actOnFiles(act: () => void): DiskError | null {
+  #applyToFiles(action: () => void): DiskError | null {
     const core = this.#core;
-    const { lane, deleter, breakDown } = this.#host;
+    const { pipeline, deleter, takeOffline } = this.#host;
     core.tail.clear();
-    core.cuts++;
+    core.truncationCount++;
     core.directoryDirty = true;
     // Rename deleted segments first, so that their file names cannot collide with a new segment's.
-    if (!deleter.isEmpty) finishSteps(deleter.work());
+    if (!deleter.isEmpty) finishSteps(deleter.renameQueued());
     try {
-      act();
+      action();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       // After a partial truncation, the files and the in-memory state may differ.
-      breakDown(error);
+      takeOffline(error);
       return error;
     }
-    lane.reset();
+    pipeline.reset();
     return null;
   }
 
@@ -124,13 +124,12 @@ export class LogTruncation {
    * @returns whether the producer state must be rebuilt
    * @throws DiskError, leaving the log partially truncated
    */
-  #cutFiles(offset: number): boolean {
+  #truncateFiles(offset: number): boolean {
     const { segments, producers, snapshots, scanner } = this.#core;
-    const holding = segments.floor(offset);
-    if (holding + 1 < segments.count)
-      for (const segment of segments.removeFrom(holding + 1)) segment.discard();
+    const index = segments.floor(offset);
+    if (index + 1 < segments.count) for (const segment of segments.removeFrom(index + 1)) segment.discard();
     const { active } = segments;
-    active.indexes.holdLast();
+    active.indexes.loadLastEntries();
     const position = findOffset(active, scanner, offset) ? scanner.position : active.sizeBytes;
     active.truncate(position, offset, scanner);
     this.#recordGapBelow(offset);
@@ -144,7 +143,7 @@ export class LogTruncation {
     const { active } = this.#core.segments;
     if (config.cleanupPolicy.includes('compact') || endOffset === active.baseOffset) return;
     if (findOffset(active, scanner, endOffset - 1)) return;
-    active.mayEndEarly = true;
+    active.hasLegalTailGap = true;
     irregularities.add('offset-gap');
     irregularities.add(`gap-after ${active.baseOffset}`);
   }
@@ -153,11 +152,11 @@ export class LogTruncation {
    * Deletes all segments and creates an empty one at `offset`. @throws DiskError, leaving the log partially
    * truncated
    */
-  #emptyFiles(offset: number): void {
-    const { resources, place, segments, producers, snapshots } = this.#core;
+  #deleteAllSegments(offset: number): void {
+    const { resources, location, segments, producers, snapshots } = this.#core;
     const { disk, clock } = resources.environment;
     for (const segment of segments.all().toReversed()) segment.discard();
-    segments.replaceAll(createSegment(disk, place.path, offset, clock.wallMs()));
+    segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
     snapshots.removeAbove(-1);
     producers.clear();
   }
@@ -166,10 +165,10 @@ export class LogTruncation {
   #rebuildProducers(done: DiskCallback): void {
     const { background, resources } = this.#core;
     background.begin();
-    runSteps(resources.environment.clock, this.#replayedProducers(), (error) => {
+    runSteps(resources.environment.clock, this.#replayProducers(), (error) => {
       this.#isRebuilding = false;
       if (error !== null && !(error instanceof DiskError)) throw error;
-      if (error !== null) this.#host.breakDown(error);
+      if (error !== null) this.#host.takeOffline(error);
       background.end();
       done(error);
     });
@@ -179,11 +178,11 @@ export class LogTruncation {
    * Keeps the old state until the replay completes, so that the last stable offset cannot advance too far.
    * @throws DiskError
    */
-  *#replayedProducers(): Steps<void> {
+  *#replayProducers(): Steps<void> {
     const { resources, segments, snapshots, offsets, producers } = this.#core;
-    const found = new ProducerState<never>(resources.producerExpiration);
+    const rebuilt = new ProducerStateManager<never>(resources.producerExpiration);
     const source = {
-      producers: found,
+      producers: rebuilt,
       snapshots,
       scanner: newScanner(),
       nowMs: resources.environment.clock.wallMs(),
@@ -192,6 +191,6 @@ export class LogTruncation {
     // Copy the list: segments below the log start may be removed meanwhile, although their files outlive the
     // replay.
     yield* replayProducers(source, [...segments.all()], offsets.end);
-    producers.replaceBy(found);
+    producers.replaceWith(rebuilt);
   }
 }

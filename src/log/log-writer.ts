@@ -2,32 +2,32 @@ import { assert } from '../base/assert.ts';
 import { DiskError } from '../io/disk.ts';
 import { type BatchView, CURRENT_MAGIC } from '../records/batch.ts';
 import { highHalf, lowHalf } from '../records/int64.ts';
-import { legacyEntryAt } from '../records/legacy.ts';
-import { markerOf } from '../records/transaction-marker.ts';
+import { readLegacyEntry } from '../records/legacy.ts';
+import { readTransactionMarker } from '../records/transaction-marker.ts';
 import type { ProduceRules } from '../records/validate.ts';
-import type { LaneHost } from './append-lane.ts';
-import type { LaneEntry } from './lane-entry.ts';
+import type { AppendHost } from './append-lane.ts';
+import type { PendingAppend } from './lane-entry.ts';
 import type { LogCore } from './log-core.ts';
-import type { LogFlushing } from './log-flushing.ts';
-import { type Incoming, MAX_RELATIVE, mustRoll } from './roll.ts';
+import type { LogFlusher } from './log-flushing.ts';
+import { type RollParams, MAX_RELATIVE, shouldRoll } from './roll.ts';
 import { createSegment, type Segment } from './segment.ts';
-import { isReadOnly, isShortage } from './shortage.ts';
+import { isReadOnly, isResourceExhausted } from './shortage.ts';
 
 /**
  * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
  * batches.
  */
-export class LogWriter implements LaneHost {
+export class LogWriter implements AppendHost {
   readonly #core: LogCore;
-  readonly #flushing: LogFlushing;
-  readonly #breakDown: (cause: Error) => void;
+  readonly #flusher: LogFlusher;
+  readonly #takeOffline: (cause: Error) => void;
   /** Called after each publish. */
   onAppended: (() => void) | null = null;
 
-  constructor(core: LogCore, flushing: LogFlushing, breakDown: (cause: Error) => void) {
+  constructor(core: LogCore, flusher: LogFlusher, takeOffline: (cause: Error) => void) {
     this.#core = core;
-    this.#flushing = flushing;
-    this.#breakDown = breakDown;
+    this.#flusher = flusher;
+    this.#takeOffline = takeOffline;
   }
 
   get offline(): boolean {
@@ -50,20 +50,20 @@ export class LogWriter implements LaneHost {
     return this.#core.rules;
   }
 
-  segmentFor(entry: LaneEntry): Segment {
+  segmentFor(entry: PendingAppend): Segment {
     const { segments, config, scanner, offsets } = this.#core;
-    if (!mustRoll(segments.active, incomingOf(entry), config, scanner)) return segments.active;
+    if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
     // Start the new segment at the log end offset if possible, so that recovery can distinguish a lost tail
     // from compaction.
-    const isNear = entry.endOffset - 1 - offsets.end <= MAX_RELATIVE;
-    return this.roll(isNear ? offsets.end : entry.baseOffset, entry.request.nowMs);
+    const fitsIndex = entry.endOffset - 1 - offsets.end <= MAX_RELATIVE;
+    return this.roll(fitsIndex ? offsets.end : entry.baseOffset, entry.request.nowMs);
   }
 
-  hasRoom(segment: Segment, pendingBytes: number, entry: LaneEntry): boolean {
+  hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean {
     const { config, scanner } = this.#core;
     const limitBytes = Math.min(config.segmentBytes, MAX_RELATIVE);
     if (segment.sizeBytes + pendingBytes + entry.sizeBytes > limitBytes) return false;
-    return !mustRoll(segment, incomingOf(entry), config, scanner);
+    return !shouldRoll(segment, rollParamsOf(entry), config, scanner);
   }
 
   /**
@@ -79,22 +79,25 @@ export class LogWriter implements LaneHost {
     try {
       // Trim first: once a later segment exists, a zero-filled tail would look like lost records.
       sealed.trim();
-      segment = createSegment(disk, core.place.path, baseOffset, nowMs);
+      segment = createSegment(disk, core.location.path, baseOffset, nowMs);
     } catch (error) {
-      if (error instanceof DiskError && !isShortage(error)) core.directory.fail(error);
+      if (error instanceof DiskError && !isResourceExhausted(error)) core.directory.fail(error);
       throw error;
     }
     this.setRollJitter(segment);
     this.preallocate(segment);
     sealed.seal();
     segments.push(segment);
-    core.adopt(segment);
+    core.attachSegment(segment);
     core.tail.clear();
     core.directoryDirty = true;
-    background.run((done) => sealed.indexes.persist(true, done), this.#besideFailed);
-    background.run((done) => snapshots.write(baseOffset, producers, clock, done), this.#besideFailed);
+    background.run((done) => sealed.indexes.persist(true, done), this.#onAuxiliaryWriteFailed);
+    background.run(
+      (done) => snapshots.write(baseOffset, producers, clock, done),
+      this.#onAuxiliaryWriteFailed,
+    );
     // Flush the sealed segment early to shorten recovery after a crash.
-    this.#flushing.flushNow();
+    this.#flusher.flushNow();
     return segment;
   }
 
@@ -123,7 +126,7 @@ export class LogWriter implements LaneHost {
   }
 
   /** Not fatal: the next flush writes the indexes from memory, and recovery works without a snapshot. */
-  readonly #besideFailed = (error: DiskError): void => {
+  readonly #onAuxiliaryWriteFailed = (error: DiskError): void => {
     this.#core.logger.warn('Failed to write an index or producer state snapshot; no records are lost', {
       event: 'log.auxiliary_write_failed',
       error,
@@ -147,7 +150,7 @@ export class LogWriter implements LaneHost {
       config.indexIntervalBytes,
     );
     tail.push(baseOffset, endOffset, position);
-    this.#core.places.appended(segment, baseOffset, position, sizeBytes);
+    this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
     if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
       epochs.assign(batch.partitionLeaderEpoch, baseOffset);
     if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
@@ -159,37 +162,40 @@ export class LogWriter implements LaneHost {
   /** Publishes a replicated magic 0 or 1 entry, which has no base offset, leader epoch or producer. */
   #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
     const { offsets, config, tail } = this.#core;
-    const { lastOffset, sizeBytes, maxTimestampMs } = legacyEntryAt(buffer, start);
+    const { lastOffset, sizeBytes, maxTimestampMs } = readLegacyEntry(buffer, start);
     assert(lastOffset >= offsets.end, 'a batch must be published at or above the log end offset');
     const position = segment.sizeBytes;
-    const times = { maxTimestampHigh: highHalf(maxTimestampMs), maxTimestampLow: lowHalf(maxTimestampMs) };
-    segment.add({ lastOffset, position, sizeBytes, ...times }, config.indexIntervalBytes);
+    const timestamps = {
+      maxTimestampHigh: highHalf(maxTimestampMs),
+      maxTimestampLow: lowHalf(maxTimestampMs),
+    };
+    segment.add({ lastOffset, position, sizeBytes, ...timestamps }, config.indexIntervalBytes);
     tail.push(offsets.end, lastOffset + 1, position);
     offsets.end = lastOffset + 1;
   }
 
   #publishProducer(segment: Segment, batch: BatchView, reserved: boolean): void {
     const { producers } = this.#core;
-    const marker = markerOf(batch);
+    const marker = readTransactionMarker(batch);
     const aborted = reserved ? producers.publish(batch, marker) : producers.apply(batch, marker);
     if (aborted !== null) segment.addAborted(aborted);
   }
 
-  published(): void {
+  onPublished(): void {
     this.onAppended?.();
-    this.#flushing.published();
+    this.#flusher.onPublished();
   }
 
-  broken(error: Error): void {
-    this.#breakDown(error);
+  takeOffline(error: Error): void {
+    this.#takeOffline(error);
   }
 
-  writeFailed(error: DiskError): void {
+  onWriteFailed(error: DiskError): void {
     // A read-only file system fails the whole directory, so that the controller moves its leaderships.
     if (isReadOnly(error)) this.#core.directory.fail(error);
-    else if (error.code === 'ECUT') this.#breakDown(error);
+    else if (error.code === 'ECUT') this.#takeOffline(error);
     else {
-      this.#core.failures.error('Failed to append to log; the write was rolled back', {
+      this.#core.failureLogger.error('Failed to append to log; the write was rolled back', {
         event: 'log.append_failed',
         error,
       });
@@ -198,7 +204,7 @@ export class LogWriter implements LaneHost {
   }
 }
 
-function incomingOf(entry: LaneEntry): Incoming {
+function rollParamsOf(entry: PendingAppend): RollParams {
   return {
     sizeBytes: entry.sizeBytes,
     lastOffset: entry.endOffset - 1,

@@ -1,17 +1,17 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 
-const LOOK_AFTER_MS = 2_000;
+const DIRECTORY_CHECK_INTERVAL_MS = 2_000;
 
-export interface ManagerChores {
-  recoveryPoints(): void;
-  logStarts(): void;
-  highWatermarks(): void;
-  lookAfter(): void;
+export interface MaintenanceTasks {
+  checkpointRecoveryPoints(): void;
+  checkpointLogStartOffsets(): void;
+  checkpointHighWatermarks(): void;
+  checkDirectoriesExist(): void;
   expireProducers(): void;
   applyRetention(): void;
 }
 
-export interface ManagerPeriods {
+export interface MaintenanceIntervals {
   /** Delay before the first retention run and the first recovery point and log start offset checkpoints. */
   readonly initialDelayMs: number;
   readonly recoveryPointMs: number;
@@ -22,25 +22,25 @@ export interface ManagerPeriods {
 }
 
 /** Schedules the periodic tasks of `LogMaintenance`. */
-export class ManagerTimers {
+export class MaintenanceScheduler {
   readonly #clock: Clock;
-  readonly #periods: ManagerPeriods;
+  readonly #intervals: MaintenanceIntervals;
   readonly #timers = new Map<object, TimerHandle>();
   #stopped = false;
 
-  constructor(clock: Clock, periods: ManagerPeriods) {
+  constructor(clock: Clock, intervals: MaintenanceIntervals) {
     this.#clock = clock;
-    this.#periods = periods;
+    this.#intervals = intervals;
   }
 
-  start(chores: ManagerChores): void {
-    const { initialDelayMs, recoveryPointMs, logStartMs, retentionMs } = this.#periods;
-    this.#every(recoveryPointMs, () => chores.recoveryPoints(), initialDelayMs);
-    this.#every(logStartMs, () => chores.logStarts(), initialDelayMs);
-    this.#every(this.#periods.highWatermarkMs, () => chores.highWatermarks());
-    this.#every(LOOK_AFTER_MS, () => chores.lookAfter());
-    this.#every(this.#periods.expireProducersMs, () => chores.expireProducers());
-    this.#every(retentionMs, () => chores.applyRetention(), initialDelayMs);
+  start(tasks: MaintenanceTasks): void {
+    const { initialDelayMs, recoveryPointMs, logStartMs, retentionMs } = this.#intervals;
+    this.#schedulePeriodic(recoveryPointMs, () => tasks.checkpointRecoveryPoints(), initialDelayMs);
+    this.#schedulePeriodic(logStartMs, () => tasks.checkpointLogStartOffsets(), initialDelayMs);
+    this.#schedulePeriodic(this.#intervals.highWatermarkMs, () => tasks.checkpointHighWatermarks());
+    this.#schedulePeriodic(DIRECTORY_CHECK_INTERVAL_MS, () => tasks.checkDirectoriesExist());
+    this.#schedulePeriodic(this.#intervals.expireProducersMs, () => tasks.expireProducers());
+    this.#schedulePeriodic(retentionMs, () => tasks.applyRetention(), initialDelayMs);
   }
 
   stop(): void {
@@ -49,17 +49,17 @@ export class ManagerTimers {
     this.#timers.clear();
   }
 
-  #every(periodMs: number, chore: () => void, firstMs = periodMs): void {
+  #schedulePeriodic(periodMs: number, task: () => void, firstDelayMs = periodMs): void {
     const arm = (delayMs: number): void => {
       if (this.#stopped) return;
       this.#timers.set(
-        chore,
+        task,
         this.#clock.schedule(this.#clock.monotonicMs() + delayMs, () => {
-          chore();
+          task();
           arm(periodMs);
         }),
       );
     };
-    arm(firstMs);
+    arm(firstDelayMs);
   }
 }

@@ -5,18 +5,18 @@
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LogConfig } from './log-config.ts';
 import type { OffsetIndex } from './offset-index.ts';
-import { findOffset, isOffsetEntryRight, LOOKUP_READ_BYTES } from './offset-lookup.ts';
+import { findOffset, verifyOffsetIndexEntry, LOOKUP_READ_BYTES } from './offset-lookup.ts';
 import type { Segment } from './segment.ts';
 import type { TimeIndex } from './time-index.ts';
 
 /** The state that shows whether the cleaner has run, or may run, on this replica. */
-export interface CompactionFacts {
+export interface CompactionState {
   readonly config: Pick<LogConfig, 'cleanupPolicy'>;
   readonly offsets: { readonly cleaned: number };
 }
 
 /** Whether gaps are expected in this log and need no inspection. */
-export function isCompacted({ config, offsets }: CompactionFacts): boolean {
+export function isCompacted({ config, offsets }: CompactionState): boolean {
   return config.cleanupPolicy.includes('compact') || offsets.cleaned > 0;
 }
 
@@ -33,7 +33,7 @@ export function hasCorruptOffsets(
   endOffset: number,
 ): boolean {
   const entry = segment.offsetIndex.floorOfOffset(offset) - 1;
-  const isIndexed = entry >= 0 && isOffsetEntryRight(segment, scanner, entry);
+  const isIndexed = entry >= 0 && verifyOffsetIndexEntry(segment, scanner, entry);
   const position = isIndexed ? segment.offsetIndex.positionAt(entry) : 0;
   scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
   let nextOffset = segment.baseOffset;
@@ -42,7 +42,7 @@ export function hasCorruptOffsets(
     if (nextOffset > offset) return false;
     nextOffset = scanner.lastOffset + 1;
   }
-  return scanner.stopped === 'malformed';
+  return scanner.stopReason === 'malformed';
 }
 
 /**
@@ -50,11 +50,11 @@ export function hasCorruptOffsets(
  * Apache Kafka's cleaner and followers leave such gaps, but an index entry within the gap is.
  * @throws DiskError
  */
-export function hasLostEnd(segment: Segment, scanner: BatchScanner): boolean {
-  if (segment.mayEndEarly) return false;
+export function detectLostTail(segment: Segment, scanner: BatchScanner): boolean {
+  if (segment.hasLegalTailGap) return false;
   const indexedOffset = lastIndexedOffset(segment.offsetIndex, segment.timeIndex);
-  segment.isTruncated ||= indexedOffset >= 0 && !findOffset(segment, scanner, indexedOffset);
-  return segment.isTruncated;
+  segment.hasLostTail ||= indexedOffset >= 0 && !findOffset(segment, scanner, indexedOffset);
+  return segment.hasLostTail;
 }
 
 /** Returns the highest offset in the indexes, or -1 if they are empty or missing. @throws DiskError */

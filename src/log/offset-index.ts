@@ -7,7 +7,7 @@ export const OFFSET_ENTRY_BYTES = 8;
 /**
  * Interpolation probes before a lookup falls back to binary search, in case the entries are unevenly spaced.
  */
-const MAX_GUESSES = 2;
+const MAX_INTERPOLATION_PROBES = 2;
 
 /**
  * `{baseOffset}.index` (docs/formats.md §11). Each entry maps the last offset of a batch to its file
@@ -28,8 +28,8 @@ export class OffsetIndex {
   }
 
   /** Creates an empty index for a rebuild, leaving the file untouched for now. */
-  static rebuilt(disk: Disk, path: string, baseOffset: number): OffsetIndex {
-    return new OffsetIndex(EntryTable.rebuilt(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
+  static forRebuild(disk: Disk, path: string, baseOffset: number): OffsetIndex {
+    return new OffsetIndex(EntryTable.forRebuild(disk, path, OFFSET_ENTRY_BYTES), baseOffset);
   }
 
   /**
@@ -38,13 +38,13 @@ export class OffsetIndex {
   static open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): OffsetIndex | null {
     if (sizeBytes % OFFSET_ENTRY_BYTES !== 0) return null;
     const index = new OffsetIndex(EntryTable.existing(disk, path, OFFSET_ENTRY_BYTES, sizeBytes), baseOffset);
-    let isRight = false;
+    let isValid = false;
     try {
-      isRight = index.count === 0 || index.offsetAt(index.count - 1) >= baseOffset;
+      isValid = index.count === 0 || index.offsetAt(index.count - 1) >= baseOffset;
     } finally {
-      if (!isRight) index.table.close();
+      if (!isValid) index.table.close();
     }
-    return isRight ? index : null;
+    return isValid ? index : null;
   }
 
   get count(): number {
@@ -80,18 +80,18 @@ export class OffsetIndex {
     const { table } = this;
     let low = -1;
     let high = table.count - 1;
-    const { tailFirst, nearFirst, nearEnd } = table;
+    const { tailFirst, pageFirst, pageEnd } = table;
     if (tailFirst < table.count) {
       if (this.#field(tailFirst, fieldStart) <= value) low = tailFirst;
       else high = tailFirst - 1;
     }
-    if (low < 0 && nearFirst < nearEnd) {
-      if (this.#field(nearFirst, fieldStart) > value) high = nearFirst - 1;
-      else if (this.#field(nearEnd - 1, fieldStart) <= value) low = nearEnd - 1;
-      else [low, high] = [nearFirst, nearEnd - 1];
+    if (low < 0 && pageFirst < pageEnd) {
+      if (this.#field(pageFirst, fieldStart) > value) high = pageFirst - 1;
+      else if (this.#field(pageEnd - 1, fieldStart) <= value) low = pageEnd - 1;
+      else [low, high] = [pageFirst, pageEnd - 1];
     }
-    const isAtHand = low >= tailFirst || (low >= nearFirst && high < nearEnd);
-    return isAtHand
+    const isInMemory = low >= tailFirst || (low >= pageFirst && high < pageEnd);
+    return isInMemory
       ? this.#floorWithin(value, fieldStart, low, high)
       : this.#floorByPages(value, fieldStart, low, high);
   }
@@ -117,21 +117,21 @@ export class OffsetIndex {
    */
   #floorByPages(value: number, fieldStart: number, low: number, high: number): number {
     const { table } = this;
-    const { tailFirst, nearFirst, nearEnd } = table;
-    let known = tailFirst < table.count ? tailFirst : nearFirst < nearEnd ? nearEnd - 1 : -1;
+    const { tailFirst, pageFirst, pageEnd } = table;
+    let reference = tailFirst < table.count ? tailFirst : pageFirst < pageEnd ? pageEnd - 1 : -1;
     for (let probes = 0; low < high; probes++) {
       let probe = (low + high + 1) >> 1;
-      if (probes < MAX_GUESSES && known >= 0) {
-        const guess = Math.floor((value / this.#field(known, fieldStart)) * (known + 1));
-        if (Number.isSafeInteger(guess)) probe = Math.min(Math.max(guess, low + 1), high);
+      if (probes < MAX_INTERPOLATION_PROBES && reference >= 0) {
+        const estimate = Math.floor((value / this.#field(reference, fieldStart)) * (reference + 1));
+        if (Number.isSafeInteger(estimate)) probe = Math.min(Math.max(estimate, low + 1), high);
       }
       this.#field(probe, fieldStart);
-      const first = Math.max(table.nearFirst, low + 1);
-      const last = Math.min(table.nearEnd - 1, high);
+      const first = Math.max(table.pageFirst, low + 1);
+      const last = Math.min(table.pageEnd - 1, high);
       if (this.#field(first, fieldStart) > value) high = first - 1;
       else if (this.#field(last, fieldStart) <= value) low = last;
       else return this.#floorWithin(value, fieldStart, first, last);
-      known = last;
+      reference = last;
     }
     return low;
   }
@@ -158,7 +158,7 @@ export class OffsetIndex {
 
   /** Drops the entries at and above `offset`. @throws DiskError */
   truncateTo(offset: number): void {
-    this.table.cut(this.floorOfOffset(offset - 1) + 1);
+    this.table.truncate(this.floorOfOffset(offset - 1) + 1);
   }
 
   isFull(maxBytes: number): boolean {

@@ -21,7 +21,7 @@ export interface IndexedSegment {
   readonly offsetIndex: OffsetIndex;
   readonly timeIndex: TimeIndex;
   /** Set when an index entry is found not to match the file. */
-  isSuspect: boolean;
+  hasCorruptIndex: boolean;
 }
 
 /**
@@ -31,7 +31,7 @@ export interface IndexedSegment {
  */
 export function findOffset(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
   if (isAtNextEntry(segment, scanner, offset)) return true;
-  let found = startBefore(segment, scanner, offset);
+  let found = seekToFloorEntry(segment, scanner, offset);
   while (found && scanner.lastOffset < offset) found = scanner.next();
   return found;
 }
@@ -45,19 +45,19 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
   const { offsetIndex } = segment;
   const next = offsetIndex.floorOfOffset(offset) + 1;
   if (next >= offsetIndex.count || (next > 0 && offsetIndex.offsetAt(next - 1) === offset)) return false;
-  const before = next === 0 ? 0 : offsetIndex.positionAt(next - 1);
+  const previousPosition = next === 0 ? 0 : offsetIndex.positionAt(next - 1);
   const position = offsetIndex.positionAt(next);
-  if (position - before <= LOOKUP_READ_BYTES - BATCH_HEADER_BYTES || position >= segment.sizeBytes)
+  if (position - previousPosition <= LOOKUP_READ_BYTES - BATCH_HEADER_BYTES || position >= segment.sizeBytes)
     return false;
   // Read only the header, to avoid copying record data.
   scanner.over(segment.file, position, segment.sizeBytes, BATCH_HEADER_BYTES);
-  const isThere =
+  const containsOffset =
     scanner.next() &&
     scanner.baseOffset <= offset &&
     scanner.lastOffset >= offset &&
     scanner.lastOffset <= offsetIndex.offsetAt(next);
-  scanner.readAtOnce(LOOKUP_READ_BYTES);
-  return isThere;
+  scanner.setReadSize(LOOKUP_READ_BYTES);
+  return containsOffset;
 }
 
 /**
@@ -65,16 +65,16 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
  * skipped, so a corrupt index costs time but never gives a wrong result. An entry's batch may end below its
  * offset, because older Kafka versions index the last offset of a multi-batch append.
  */
-function startBefore(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
+function seekToFloorEntry(segment: IndexedSegment, scanner: BatchScanner, offset: number): boolean {
   let i = segment.offsetIndex.floorOfOffset(offset);
-  for (let tries = 0; i >= 0 && tries < MAX_BAD_ENTRIES; i--, tries++) {
-    if (segment.offsetIndex.offsetAt(i) <= offset && isOffsetEntryRight(segment, scanner, i)) return true;
-    segment.isSuspect = true;
+  for (let skipped = 0; i >= 0 && skipped < MAX_BAD_ENTRIES; i--, skipped++) {
+    if (segment.offsetIndex.offsetAt(i) <= offset && verifyOffsetIndexEntry(segment, scanner, i)) return true;
+    segment.hasCorruptIndex = true;
   }
   scanner.over(segment.file, 0, segment.sizeBytes, LOOKUP_READ_BYTES);
   const isFound = scanner.next();
   // The batch has a corrupt offset and will be skipped.
-  if (isFound && scanner.lastOffset < segment.baseOffset) segment.isSuspect = true;
+  if (isFound && scanner.lastOffset < segment.baseOffset) segment.hasCorruptIndex = true;
   return isFound;
 }
 
@@ -82,7 +82,7 @@ function startBefore(segment: IndexedSegment, scanner: BatchScanner, offset: num
  * Whether offset index entry `i` matches the file. Moves the scanner to its batch, or marks the index as
  * corrupt. @throws DiskError
  */
-export function isOffsetEntryRight(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
+export function verifyOffsetIndexEntry(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const position = segment.offsetIndex.positionAt(i);
   if (position > 0 && position < segment.sizeBytes) {
     scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
@@ -94,7 +94,7 @@ export function isOffsetEntryRight(segment: IndexedSegment, scanner: BatchScanne
     )
       return true;
   }
-  segment.isSuspect = true;
+  segment.hasCorruptIndex = true;
   return false;
 }
 
@@ -102,12 +102,12 @@ export function isOffsetEntryRight(segment: IndexedSegment, scanner: BatchScanne
  * Whether time index entry `i` matches the file. Moves the scanner, and marks the index as corrupt on a
  * mismatch. @throws DiskError
  */
-export function isTimeEntryRight(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
+export function verifyTimeIndexEntry(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const offset = segment.timeIndex.offsetAt(i);
-  const isRight =
+  const isValid =
     findOffset(segment, scanner, offset) &&
     scanner.baseOffset <= offset &&
     segment.timeIndex.compareAt(i, scanner.maxTimestampHigh, scanner.maxTimestampLow) === 0;
-  if (!isRight) segment.isSuspect = true;
-  return isRight;
+  if (!isValid) segment.hasCorruptIndex = true;
+  return isValid;
 }

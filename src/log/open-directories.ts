@@ -3,23 +3,23 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import { randomUuid, ZERO_UUID } from '../base/uuid.ts';
 import { DiskError, type DiskLock } from '../io/disk.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
-import { mayLackWrites, recordBoot } from './boot-record.ts';
+import { mayHaveLostWrites, writeBootId } from './boot-record.ts';
 import { parseCleanShutdown } from './clean-shutdown.ts';
 import { DirectoryListing } from './directory-listing.ts';
 import {
-  checkOwner,
-  holdsLogs,
-  lacksMeta,
+  checkOwnership,
+  containsLogs,
+  missingMetaPropertiesError,
   lockDirectory,
-  makeDirectory,
-  readMeta,
-  unreadable,
+  createDirectoryDurably,
+  readMetaProperties,
+  unreadableDirectoryError,
 } from './directory-owner.ts';
 import { CLEAN_SHUTDOWN_FILE, META_PROPERTIES_FILE, METADATA_LOG_DIRECTORY } from './file-names.ts';
-import { type DirectoryFacts, LogDirectory } from './log-directory.ts';
+import { type DirectoryProperties, LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import { formatMetaProperties, type MetaProperties } from './meta-properties.ts';
-import { lacksDescriptors, tooManyFiles } from './shortage.ts';
+import { isOutOfDescriptors, tooManyFilesError } from './shortage.ts';
 
 export interface OpenDirectoriesOptions {
   /** The distinct absolute paths in `log.dirs` and `metadata.log.dir`. */
@@ -63,7 +63,10 @@ export function openLogDirectories(
     for (const lock of locks.values()) lock.release();
     if (error instanceof BrokerError) return done(error, []);
     if (error instanceof DiskError)
-      return done(lacksDescriptors(error) ? tooManyFiles(error) : unreadable(error.path, error), []);
+      return done(
+        isOutOfDescriptors(error) ? tooManyFilesError(error) : unreadableDirectoryError(error.path, error),
+        [],
+      );
     throw error;
   });
 }
@@ -78,21 +81,21 @@ function* openAll(
   const metas = new Map<string, MetaProperties | null>();
   for (const path of options.paths) {
     try {
-      yield* makeDirectory(disk, path);
+      yield* createDirectoryDurably(disk, path);
       locks.set(path, lockDirectory(disk, path));
-      const meta = readMeta(disk, path);
-      if (meta === null && holdsLogs(disk, path)) throw lacksMeta(path);
+      const meta = readMetaProperties(disk, path);
+      if (meta === null && containsLogs(disk, path)) throw missingMetaPropertiesError(path);
       if (meta === null && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}`))
-        throw notFormatted(path, 'formatting was interrupted');
+        throw notFormattedError(path, 'formatting was interrupted');
       metas.set(path, meta);
     } catch (error) {
       failed.set(path, toleratedFailure(options, path, error));
     }
   }
-  const clusterId = checkOwner(metas, options) ?? options.newClusterId ?? randomUuid(random);
+  const clusterId = checkOwnership(metas, options) ?? options.newClusterId ?? randomUuid(random);
   const directories: LogDirectory[] = [];
   for (const [path, meta] of metas) {
-    if (meta === null && !options.formatBlank) throw notFormatted(path, 'it has no meta.properties');
+    if (meta === null && !options.formatBlank) throw notFormattedError(path, 'it has no meta.properties');
     const directoryId = meta?.directoryId ?? randomUuid(random);
     if (meta?.directoryId === null)
       environment.logger.warn('Assigning a directory ID to a log directory that has none', {
@@ -108,12 +111,18 @@ function* openAll(
         );
         if (error !== null) throw error;
       }
-      const marker = yield* takeMarker(environment, path);
-      const isLacking = !marker.wasClean && mayLackWrites(disk, path);
+      const marker = yield* consumeCleanShutdownMarker(environment, path);
+      const isRebooted = !marker.hadCleanShutdown && mayHaveLostWrites(disk, path);
       // After a crash, the previous boot ID must be kept until the logs are recovered.
-      if (meta === null || marker.wasClean) yield* nameBoot(environment, path);
-      const facts: DirectoryFacts = { path, directoryId, clusterId, ...marker, mayLackWrites: isLacking };
-      const directory = new LogDirectory(facts, locks.get(path) as DiskLock);
+      if (meta === null || marker.hadCleanShutdown) yield* recordBootId(environment, path);
+      const properties: DirectoryProperties = {
+        path,
+        directoryId,
+        clusterId,
+        ...marker,
+        mayHaveLostWrites: isRebooted,
+      };
+      const directory = new LogDirectory(properties, locks.get(path) as DiskLock);
       directory.listing = new DirectoryListing(disk, path);
       directories.push(directory);
     } catch (error) {
@@ -126,9 +135,9 @@ function* openAll(
       path,
       error: cause,
     });
-    const unknown = { wasClean: false, markerBrokerEpoch: -1, mayLackWrites: true };
-    const facts: DirectoryFacts = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
-    const directory = new LogDirectory(facts, locks.get(path) ?? { release: () => undefined });
+    const unknown = { hadCleanShutdown: false, markerBrokerEpoch: -1, mayHaveLostWrites: true };
+    const properties: DirectoryProperties = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
+    const directory = new LogDirectory(properties, locks.get(path) ?? { release: () => undefined });
     directory.fail(cause);
     directories.push(directory);
   }
@@ -140,33 +149,33 @@ function* openAll(
  */
 function toleratedFailure(options: OpenDirectoriesOptions, path: string, error: unknown): DiskError {
   const isTolerated = options.essentialPath !== undefined && options.essentialPath !== path;
-  if (isTolerated && error instanceof DiskError && !lacksDescriptors(error)) return error;
+  if (isTolerated && error instanceof DiskError && !isOutOfDescriptors(error)) return error;
   throw error;
 }
 
-function* nameBoot({ disk }: LogEnvironment, path: string): Steps<void> {
-  const error = yield* awaitDisk((done) => recordBoot(disk, path, done));
+function* recordBootId({ disk }: LogEnvironment, path: string): Steps<void> {
+  const error = yield* awaitDisk((done) => writeBootId(disk, path, done));
   if (error !== null) throw error;
 }
 
 /** Reads the clean shutdown marker and durably removes it. */
-function* takeMarker(
+function* consumeCleanShutdownMarker(
   environment: LogEnvironment,
   path: string,
-): Steps<{ wasClean: boolean; markerBrokerEpoch: number }> {
+): Steps<{ hadCleanShutdown: boolean; markerBrokerEpoch: number }> {
   const { disk } = environment;
   const file = `${path}/${CLEAN_SHUTDOWN_FILE}`;
-  if (!disk.exists(file)) return { wasClean: false, markerBrokerEpoch: -1 };
+  if (!disk.exists(file)) return { hadCleanShutdown: false, markerBrokerEpoch: -1 };
   const markerBrokerEpoch = parseCleanShutdown(disk.readFile(file).toString());
   disk.remove(file);
   const error = yield* awaitDisk((done) => disk.flushDirectory(path, done));
   if (error !== null) throw error;
-  return { wasClean: true, markerBrokerEpoch };
+  return { hadCleanShutdown: true, markerBrokerEpoch };
 }
 
-function notFormatted(path: string, why: string): BrokerError {
+function notFormattedError(path: string, reason: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_NOT_FORMATTED',
-    `${path} is not formatted (${why}): format it first, or point log.dirs elsewhere`,
+    `${path} is not formatted (${reason}): format it first, or point log.dirs elsewhere`,
   );
 }

@@ -20,14 +20,14 @@ test('appended records can be read before and after a clean restart', () => {
   );
   harness.close();
   harness.open();
-  assert.deepEqual(harness.directories[0]?.wasClean, true);
+  assert.deepEqual(harness.directories[0]?.hadCleanShutdown, true);
   assert.equal(harness.manager?.previousBrokerEpoch, 7);
-  const again = harness.log();
-  assert.equal(again.logEndOffset, expected.length);
-  assert.equal(again.topicId, log.topicId);
-  again.checkInvariants();
+  const reopened = harness.log();
+  assert.equal(reopened.logEndOffset, expected.length);
+  assert.equal(reopened.topicId, log.topicId);
+  reopened.checkInvariants();
   assert.deepEqual(
-    readAll(again).map((record) => record.value),
+    readAll(reopened).map((record) => record.value),
     expected,
   );
 });
@@ -47,14 +47,14 @@ for (const kind of ['process', 'power'] as const) {
       const all = readAll(log);
       harness.crash(kind);
       harness.open();
-      const again = harness.log();
-      again.checkInvariants();
-      const left = readAll(again);
-      assert.ok(left.length >= flushed.length, `seed ${seed}`);
-      assert.deepEqual(left, all.slice(0, left.length));
-      if (kind === 'process') assert.equal(left.length, all.length);
-      harness.produce(again, harness.batch(2));
-      assert.equal(readAll(again).length, left.length + 2);
+      const reopened = harness.log();
+      reopened.checkInvariants();
+      const recovered = readAll(reopened);
+      assert.ok(recovered.length >= flushed.length, `seed ${seed}`);
+      assert.deepEqual(recovered, all.slice(0, recovered.length));
+      if (kind === 'process') assert.equal(recovered.length, all.length);
+      harness.produce(reopened, harness.batch(2));
+      assert.equal(readAll(reopened).length, recovered.length + 2);
     }
   });
 }

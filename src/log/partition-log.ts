@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { type DiskCallback, DiskError } from '../io/disk.ts';
-import { AppendLane } from './append-lane.ts';
+import { AppendPipeline } from './append-lane.ts';
 import type { AppendCallback, AppendRequest } from './append-request.ts';
-import { CleaningPass, type CleaningTools } from './cleaner/cleaning-pass.ts';
+import { CleaningPass, type CleaningContext } from './cleaner/cleaning-pass.ts';
 import { type CleaningRange, cleaningRange } from './cleaner/cleaning-range.ts';
 import type { LogConfig } from './log-config.ts';
 import { LogCore, type LogParts } from './log-core.ts';
-import { LogFlushing } from './log-flushing.ts';
+import { LogFlusher } from './log-flushing.ts';
 import { LogLifecycle } from './log-lifecycle.ts';
 import type { LogResources } from './log-resources.ts';
 import { LogStartDeletion } from './log-start-deletion.ts';
@@ -15,8 +15,8 @@ import { LogTruncation } from './log-truncation.ts';
 import { LogWriter } from './log-writer.ts';
 import { produceRules } from './produce-rules.ts';
 import { ReadableLog } from './readable-log.ts';
-import { LogDamage } from './repair/log-damage.ts';
-import { checkDeletable, countDeletableOf } from './retention.ts';
+import { LogCorruption } from './repair/log-damage.ts';
+import { verifyDeletableSegments, countDeletableSegments } from './retention.ts';
 import { BatchView } from '../records/batch.ts';
 import type { Segment } from './segment.ts';
 import { SegmentDeleter } from './segment-deleter.ts';
@@ -29,9 +29,9 @@ import type { Steps } from '../base/steps.ts';
  */
 export class PartitionLog extends ReadableLog {
   readonly #core: LogCore;
-  readonly #flushing: LogFlushing;
+  readonly #flusher: LogFlusher;
   readonly #writer: LogWriter;
-  readonly #lane: AppendLane;
+  readonly #pipeline: AppendPipeline;
   readonly #deleter: SegmentDeleter;
   readonly #deletion: LogStartDeletion;
   readonly #topicIdBarrier: TopicIdBarrier;
@@ -39,7 +39,7 @@ export class PartitionLog extends ReadableLog {
   /** Created lazily. */
   #truncation: LogTruncation | null = null;
   /** Lowers any checkpointed offsets that are ahead of the log. Set by `LogRegistry`. */
-  settleCheckpoints: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
+  resetCheckpoints: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
   /** Durably writes the log start offset checkpoint. Set by `LogRegistry`. */
   saveLogStart: (log: PartitionLog, done: DiskCallback) => void = (_log, done) => done(null);
 
@@ -48,18 +48,18 @@ export class PartitionLog extends ReadableLog {
     const core = new LogCore(resources, parts);
     super(core);
     this.#core = core;
-    this.#flushing = new LogFlushing(core, {
+    this.#flusher = new LogFlusher(core, {
       epochs: parts.epochsDirty,
-      aborted: parts.abortedDirty,
-      metadata: parts.writeMetadata,
+      txnChecksums: parts.txnChecksumsDirty,
+      metadata: parts.needsMetadataWrite,
     });
-    this.#writer = new LogWriter(core, this.#flushing, (cause) => this.takeOffline(cause));
-    this.#lane = new AppendLane(this.#writer, resources.validation, core.producers, resources.gate);
+    this.#writer = new LogWriter(core, this.#flusher, (cause) => this.takeOffline(cause));
+    this.#pipeline = new AppendPipeline(this.#writer, resources.validation, core.producers, resources.gate);
     this.#deleter = new SegmentDeleter(resources.environment, () => core.config.fileDeleteDelayMs);
     this.#deletion = new LogStartDeletion(core, this.#deleter, (done) => this.saveLogStart(this, done));
-    this.#topicIdBarrier = new TopicIdBarrier(core, this.#flushing, this.#lane, parts.writeMetadata);
+    this.#topicIdBarrier = new TopicIdBarrier(core, this.#flusher, this.#pipeline, parts.needsMetadataWrite);
     this.#writer.setRollJitter(core.segments.active);
-    this.#lifecycle = new LogLifecycle(core, this.#flushing, this.#lane, this.#deleter);
+    this.#lifecycle = new LogLifecycle(core, this.#flusher, this.#pipeline, this.#deleter);
   }
 
   /**
@@ -71,7 +71,7 @@ export class PartitionLog extends ReadableLog {
   }
 
   /** Blocks all writes until stale checkpoint entries are reset. Call at most once, before any append. */
-  activate(reset: CheckpointReset): void {
+  awaitCheckpointReset(reset: CheckpointReset): void {
     this.#topicIdBarrier.awaitCheckpointReset(reset);
   }
 
@@ -96,8 +96,8 @@ export class PartitionLog extends ReadableLog {
    * Records a batch that was rejected before it reached the log, so that the producer's later batches cannot
    * overtake it.
    */
-  turnedAway(records: Buffer): void {
-    this.#core.producers.appendRefused(new BatchView().at(records, 0));
+  onAppendRejected(records: Buffer): void {
+    this.#core.producers.onAppendRejected(new BatchView().at(records, 0));
   }
 
   /**
@@ -106,7 +106,7 @@ export class PartitionLog extends ReadableLog {
    */
   append(request: AppendRequest, done: AppendCallback): void {
     this.#topicIdBarrier.beforeAppend();
-    this.#lane.append(request, done);
+    this.#pipeline.append(request, done);
   }
 
   /**
@@ -119,7 +119,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Makes everything published before the call durable. Calls made while a flush runs share the next one. */
   flush(done: DiskCallback): void {
-    this.#flushing.flush(done);
+    this.#flusher.flush(done);
   }
 
   /**
@@ -132,7 +132,7 @@ export class PartitionLog extends ReadableLog {
 
   /** Sets or clears the listener that is called when `flushedEndOffset` advances. */
   onFlushed(listener: (() => void) | null): void {
-    this.#flushing.onFlushed = listener;
+    this.#flusher.onFlushed = listener;
   }
 
   /** Calls `done`, possibly synchronously, once no append or background write is queued or in flight. */
@@ -141,15 +141,15 @@ export class PartitionLog extends ReadableLog {
   }
 
   /** Calls `done`, possibly synchronously, once no append is queued or in flight. */
-  whenAppended(done: () => void): void {
-    this.#lane.whenIdle(done);
+  whenAppendsDrained(done: () => void): void {
+    this.#pipeline.whenIdle(done);
   }
 
   /** Applies a new config, effective from the next append. */
   updateConfig(config: LogConfig): void {
     this.#core.config = config;
     this.#core.rules = produceRules(this.topic, this.partition, config);
-    this.#flushing.configChanged();
+    this.#flusher.onConfigChanged();
   }
 
   /**
@@ -161,7 +161,7 @@ export class PartitionLog extends ReadableLog {
    */
   truncateTo(offset: number, done: DiskCallback): void {
     assert(offset >= 0, 'the truncation offset must not be negative');
-    this.#cutter().truncateTo(offset, done);
+    this.#getTruncation().truncateTo(offset, done);
   }
 
   /**
@@ -169,26 +169,26 @@ export class PartitionLog extends ReadableLog {
    * loading a snapshot. Otherwise behaves like `truncateTo`.
    */
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
-    this.#cutter().truncateFullyAndStartAt(offset, done);
+    this.#getTruncation().truncateFullyAndStartAt(offset, done);
   }
 
   /**
    * Returns the lowest offset that the log was truncated to since the last call, or Infinity. Used while
    * copying the log.
    */
-  takeCut(): number {
-    const { cutFrom } = this.#core;
-    this.#core.cutFrom = Number.POSITIVE_INFINITY;
-    return cutFrom;
+  takeTruncationOffset(): number {
+    const { minTruncationOffset } = this.#core;
+    this.#core.minTruncationOffset = Number.POSITIVE_INFINITY;
+    return minTruncationOffset;
   }
 
-  #cutter(): LogTruncation {
+  #getTruncation(): LogTruncation {
     this.#truncation ??= new LogTruncation(this.#core, {
-      lane: this.#lane,
+      pipeline: this.#pipeline,
       deleter: this.#deleter,
       whenIdle: (done) => this.whenIdle(done),
-      settleCheckpoints: (done) => this.settleCheckpoints(this, done),
-      breakDown: (cause) => this.takeOffline(cause),
+      resetCheckpoints: (done) => this.resetCheckpoints(this, done),
+      takeOffline: (cause) => this.takeOffline(cause),
     });
     return this.#truncation;
   }
@@ -212,8 +212,8 @@ export class PartitionLog extends ReadableLog {
   }
 
   /** Whether segments below the log start offset may still exist on disk under their original names. */
-  get isBurying(): boolean {
-    return this.#deletion.isUnderWay;
+  get isDeletingSegments(): boolean {
+    return this.#deletion.isInProgress;
   }
 
   /**
@@ -223,15 +223,15 @@ export class PartitionLog extends ReadableLog {
    */
   applyRetention(nowMs: number): void {
     if (this.offline || this.#truncation?.isRebuilding === true) return;
-    this.#deletion.tryAgain();
+    this.#deletion.retry();
     const { segments } = this.#core;
-    const count = countDeletableOf(this.#core, nowMs);
+    const count = countDeletableSegments(this.#core, nowMs);
     if (count < segments.count) {
       if (count > 0) this.advanceLogStart((segments.at(count) as Segment).baseOffset);
       return;
     }
     // Pending appends go to the active segment, so it cannot be deleted yet.
-    if (!this.#lane.isIdle) return this.advanceLogStart(segments.active.baseOffset);
+    if (!this.#pipeline.isIdle) return this.advanceLogStart(segments.active.baseOffset);
     this.#writer.roll(this.logEndOffset, nowMs);
     this.advanceLogStart(this.logEndOffset);
   }
@@ -240,8 +240,8 @@ export class PartitionLog extends ReadableLog {
    * Runs `applyRetention` after verifying the segment timestamps without blocking. Does nothing if a
    * truncation or close is requested meanwhile. @throws DiskError
    */
-  *retain(nowMs: number): Steps<void> {
-    if (yield* checkDeletable(this.#core, nowMs)) this.applyRetention(nowMs);
+  *applyRetentionInSteps(nowMs: number): Steps<void> {
+    if (yield* verifyDeletableSegments(this.#core, nowMs)) this.applyRetention(nowMs);
   }
 
   /** Removes producers that have been idle for `producer.id.expiration.ms`. Called periodically. */
@@ -261,7 +261,7 @@ export class PartitionLog extends ReadableLog {
    * Rolls a new segment once no append is pending, so that all records become cleanable. @throws DiskError
    */
   *sealActive(): Steps<void> {
-    yield (resume) => this.#lane.whenIdle(resume);
+    yield (resume) => this.#pipeline.whenIdle(resume);
     const isEmpty = this.#core.segments.active.sizeBytes === 0;
     if (!this.offline && !isEmpty)
       this.#writer.roll(this.logEndOffset, this.#core.resources.environment.clock.wallMs());
@@ -273,22 +273,22 @@ export class PartitionLog extends ReadableLog {
   }
 
   /** Compacts a range of the log while reads and appends continue. See `CleaningPass`. */
-  *clean(range: CleaningRange, tools: CleaningTools): Steps<number> {
-    const endOffset = yield* new CleaningPass(this.#core, this.#deleter, range, tools).run();
-    this.#flushing.saveAborted();
+  *clean(range: CleaningRange, context: CleaningContext): Steps<number> {
+    const endOffset = yield* new CleaningPass(this.#core, this.#deleter, range, context).run();
+    this.#flusher.saveTxnChecksums();
     return endOffset;
   }
 
   /** Operations to report, verify and repair corrupt batches. */
-  get damage(): LogDamage {
-    return new LogDamage(this.#core, { deleter: this.#deleter, seal: () => this.sealActive() });
+  get corruption(): LogCorruption {
+    return new LogCorruption(this.#core, { deleter: this.#deleter, seal: () => this.sealActive() });
   }
 
   /** Updates the paths after the partition directory has been renamed. */
-  moved(path: string): void {
-    this.#core.place.path = path;
-    for (const segment of this.segments) segment.moved(path);
-    this.#deleter.moved(path);
+  onDirectoryRenamed(path: string): void {
+    this.#core.location.path = path;
+    for (const segment of this.segments) segment.onDirectoryRenamed(path);
+    this.#deleter.onDirectoryRenamed(path);
   }
 
   /**
@@ -300,7 +300,7 @@ export class PartitionLog extends ReadableLog {
   }
 
   /** Takes the log offline if its directory has disappeared, since writes to unlinked files would be lost. */
-  lookAfter(): void {
+  checkDirectoryExists(): void {
     if (this.#core.hasLostDirectory()) this.takeOffline(new DiskError('ENOENT', this.path, 'access'));
   }
 
@@ -314,7 +314,7 @@ export class PartitionLog extends ReadableLog {
     segments.checkInvariants();
     epochs.checkInvariants();
     offsets.checkInvariants();
-    this.#lane.checkInvariants();
+    this.#pipeline.checkInvariants();
     if (this.#truncation?.isRebuilding !== true) producers.checkInvariants(offsets.end);
     assert(
       segments.active.baseOffset <= offsets.end,

@@ -1,8 +1,8 @@
 import { addToSequence, NONE } from '../records/batch.ts';
 
 /** Batches retained per producer for duplicate detection. */
-const REMEMBERED_BATCHES = 5;
-const SEQUENCES = 0x8000_0000;
+const RETAINED_BATCHES = 5;
+const SEQUENCE_MODULUS = 0x8000_0000;
 
 /** Metadata of one of a producer's most recent batches. */
 export interface ProducerBatch {
@@ -15,11 +15,11 @@ export interface ProducerBatch {
 }
 
 export function firstSequenceOf(batch: ProducerBatch): number {
-  return addToSequence(batch.lastSequence, SEQUENCES - batch.offsetDelta);
+  return addToSequence(batch.lastSequence, SEQUENCE_MODULUS - batch.offsetDelta);
 }
 
 /** Array elements per packed batch, in the field order of `ProducerBatch`. */
-const FIELDS = 4;
+const FIELDS_PER_BATCH = 4;
 
 /**
  * The state of one producer ID in a log (docs/formats.md §12, §29). A log may have very many producers, so
@@ -63,20 +63,22 @@ export class ProducerEntry {
   /** The retained batches, oldest first. Allocates a new array on each call. */
   get batches(): ProducerBatch[] {
     const batches: ProducerBatch[] = [];
-    for (let at = 0; at < this.#packed.length; at += FIELDS) batches.push(this.#batchAt(at));
+    for (let at = 0; at < this.#packed.length; at += FIELDS_PER_BATCH) batches.push(this.#batchAt(at));
     return batches;
   }
 
   get lastBatch(): ProducerBatch | null {
-    return this.#packed.length === 0 ? null : this.#batchAt(this.#packed.length - FIELDS);
+    return this.#packed.length === 0 ? null : this.#batchAt(this.#packed.length - FIELDS_PER_BATCH);
   }
 
   /** -1 if no batch is retained. */
   get lastSequence(): number {
-    return this.#packed.length === 0 ? NONE : (this.#packed[this.#packed.length - FIELDS] as number);
+    return this.#packed.length === 0
+      ? NONE
+      : (this.#packed[this.#packed.length - FIELDS_PER_BATCH] as number);
   }
 
-  get isOpen(): boolean {
+  get hasOpenTransaction(): boolean {
     return this.currentTxnFirstOffset !== NONE;
   }
 
@@ -86,13 +88,13 @@ export class ProducerEntry {
     const { lastSequence, lastOffset, offsetDelta, timestampMs } = batch;
     const packed = this.#packed;
     this.lastTimestampMs = timestampMs;
-    if (packed.length < REMEMBERED_BATCHES * FIELDS) {
+    if (packed.length < RETAINED_BATCHES * FIELDS_PER_BATCH) {
       // `concat` allocates the exact length, whereas `push` would reserve several times as much.
       this.#packed = packed.concat([lastSequence, lastOffset, offsetDelta, timestampMs]);
       return;
     }
-    const at = packed.length - FIELDS;
-    for (let i = 0; i < at; i++) packed[i] = packed[i + FIELDS] as number;
+    const at = packed.length - FIELDS_PER_BATCH;
+    for (let i = 0; i < at; i++) packed[i] = packed[i + FIELDS_PER_BATCH] as number;
     packed[at] = lastSequence;
     packed[at + 1] = lastOffset;
     packed[at + 2] = offsetDelta;
@@ -110,7 +112,7 @@ export class ProducerEntry {
   /** Returns the retained batch with exactly this epoch and sequence range, or null. */
   find(epoch: number, firstSequence: number, lastSequence: number): ProducerBatch | null {
     if (epoch !== this.epoch) return null;
-    for (let at = 0; at < this.#packed.length; at += FIELDS) {
+    for (let at = 0; at < this.#packed.length; at += FIELDS_PER_BATCH) {
       if (this.#packed[at] !== lastSequence) continue;
       const batch = this.#batchAt(at);
       if (firstSequenceOf(batch) === firstSequence) return batch;
@@ -137,8 +139,8 @@ export class ProducerEntry {
 
 /** Whether `sequence` comes after `other`, allowing for wraparound. */
 export function isLaterSequence(sequence: number, other: number): boolean {
-  const distance = (sequence - other + SEQUENCES) % SEQUENCES;
-  return distance > 0 && distance < SEQUENCES / 2;
+  const distance = (sequence - other + SEQUENCE_MODULUS) % SEQUENCE_MODULUS;
+  return distance > 0 && distance < SEQUENCE_MODULUS / 2;
 }
 
 /** Shared by all entries without batches. Never modified. */
@@ -146,5 +148,5 @@ const NO_BATCHES: number[] = [];
 
 /** Whether `sequence` directly follows `lastSequence`, which is -1 if there is no previous batch. */
 export function isNextSequence(lastSequence: number, sequence: number): boolean {
-  return lastSequence === SEQUENCES - 1 ? sequence === 0 : sequence === lastSequence + 1;
+  return lastSequence === SEQUENCE_MODULUS - 1 ? sequence === 0 : sequence === lastSequence + 1;
 }

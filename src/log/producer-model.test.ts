@@ -4,12 +4,12 @@ import { rounds } from '../../test/harness/rounds.ts';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
-import type { AppendOutcome } from './append-request.ts';
+import type { AppendResult } from './append-request.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 /** A batch that the producer retries until it is acknowledged. */
-interface Sent {
+interface PendingBatch {
   readonly bytes: Buffer;
   readonly values: string[];
   baseOffset: number | null;
@@ -25,7 +25,7 @@ class Producer {
   readonly #producerId: number;
   readonly #random: Random;
   #sequence: number;
-  #unacknowledged: Sent[] = [];
+  #unacknowledged: PendingBatch[] = [];
   /** Incremented on each reconnect. Responses to earlier attempts are dropped, as on a closed connection. */
   #attempt = 0;
   readonly values: string[] = [];
@@ -50,7 +50,7 @@ class Producer {
       baseSequence: this.#sequence,
     });
     this.#sequence = (this.#sequence + records.length) % 2147483648;
-    const sent: Sent = {
+    const sent: PendingBatch = {
       bytes,
       values: records.map((record) => record.value?.toString('hex') ?? ''),
       baseOffset: null,
@@ -66,14 +66,14 @@ class Producer {
     for (const sent of this.#unacknowledged) this.#transmit(sent);
   }
 
-  #transmit(sent: Sent): void {
+  #transmit(sent: PendingBatch): void {
     const attempt = this.#attempt;
     this.#harness.log().append(this.#harness.request(Buffer.from(sent.bytes)), (outcome) => {
-      if (attempt === this.#attempt) this.#answered(sent, outcome);
+      if (attempt === this.#attempt) this.#onResponse(sent, outcome);
     });
   }
 
-  #answered(sent: Sent, outcome: AppendOutcome): void {
+  #onResponse(sent: PendingBatch, outcome: AppendResult): void {
     const name = errorName(outcome.errorCode);
     // Batches that follow a failed one are out of order. `resend` retries them together with it.
     if (name === 'KAFKA_STORAGE_ERROR' || name === 'OUT_OF_ORDER_SEQUENCE_NUMBER') return;
@@ -121,9 +121,9 @@ function run(seed: number): void {
   const values = readAll(harness.log()).map((record) => record.value);
   for (const producer of producers) {
     assert.equal(producer.pending, 0, 'all batches are eventually acknowledged');
-    const own = new Set(producer.values);
+    const producedValues = new Set(producer.values);
     assert.deepEqual(
-      values.filter((value) => own.has(value)),
+      values.filter((value) => producedValues.has(value)),
       producer.values,
     );
   }
@@ -159,10 +159,10 @@ test('a retry of an in-flight batch gets the same result as the original, whethe
   const log = harness.log();
   harness.produce(log, harness.batch(1));
   const batch = harness.batch(3, { producerId: 5, producerEpoch: 0, baseSequence: 0 });
-  const outcomes: AppendOutcome[] = [];
+  const outcomes: AppendResult[] = [];
   const send = (): void =>
     log.append(harness.request(Buffer.from(batch)), (outcome) => outcomes.push(outcome));
-  const lift = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
+  const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
   send();
   send();
   assert.equal(outcomes.length, 0);
@@ -171,7 +171,7 @@ test('a retry of an in-flight batch gets the same result as the original, whethe
     outcomes.map((outcome) => outcome.errorCode),
     [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.KAFKA_STORAGE_ERROR],
   );
-  lift();
+  clearFault();
   outcomes.length = 0;
   send();
   send();

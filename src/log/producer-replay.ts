@@ -1,8 +1,8 @@
 import { CURRENT_MAGIC } from '../records/batch.ts';
-import { markerOf } from '../records/transaction-marker.ts';
+import { readTransactionMarker } from '../records/transaction-marker.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import { findOffset } from './offset-lookup.ts';
-import type { ProducerState } from './producer-state.ts';
+import type { ProducerStateManager } from './producer-state.ts';
 import type { Segment } from './segment.ts';
 import type { SnapshotStore } from './snapshot-store.ts';
 import type { Steps } from '../base/steps.ts';
@@ -10,7 +10,7 @@ import type { AbortedTransaction } from './transaction-index.ts';
 
 /** The inputs for rebuilding a log's producer state from its files. */
 export interface ReplaySource {
-  readonly producers: ProducerState<unknown>;
+  readonly producers: ProducerStateManager<unknown>;
   readonly snapshots: SnapshotStore;
   readonly scanner: BatchScanner;
   /** Wall clock time, used to drop expired producers. */
@@ -23,14 +23,14 @@ export interface ReplaySource {
 }
 
 /** Applies the scanner's current batch. Returns the transaction that it aborts, if any. @throws DiskError */
-export function applyScanned(
-  producers: ProducerState<unknown>,
+export function applyCurrentBatch(
+  producers: ProducerStateManager<unknown>,
   scanner: BatchScanner,
 ): AbortedTransaction | null {
   if (scanner.magic !== CURRENT_MAGIC || !scanner.view.hasProducerId) return null;
   if (!scanner.view.isControl) return producers.apply(scanner.view, null);
   // The marker type is in the record, so the whole batch must be read. Control batches are small.
-  return scanner.whole() < 0 ? null : producers.apply(scanner.view, markerOf(scanner.view));
+  return scanner.loadBatch() < 0 ? null : producers.apply(scanner.view, readTransactionMarker(scanner.view));
 }
 
 /**
@@ -45,24 +45,24 @@ export function* replayProducers(
   endOffset: number,
 ): Steps<void> {
   const { producers, snapshots, scanner, nowMs } = source;
-  const decidedOffset = Math.min(
+  const committedOffset = Math.min(
     endOffset,
     Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
   );
-  const isNearStart = decidedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
-  const decided = yield* snapshots.newest(decidedOffset);
-  const snapshot = decided ?? (isNearStart ? null : yield* snapshots.newest(endOffset));
+  const isNearStart = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
+  const committedSnapshot = yield* snapshots.newest(committedOffset);
+  const snapshot = committedSnapshot ?? (isNearStart ? null : yield* snapshots.newest(endOffset));
   producers.transactions.setHighWatermark(source.highWatermark);
   yield* producers.load(snapshot?.entries ?? [], nowMs);
-  const from = snapshot?.offset ?? 0;
+  const replayFromOffset = snapshot?.offset ?? 0;
   for (let i = 0; i < segments.length; i++) {
     const segment = segments[i] as Segment;
     const nextBase = segments[i + 1]?.baseOffset ?? Number.POSITIVE_INFINITY;
-    if (nextBase <= from || segment.baseOffset >= endOffset || segment.sizeBytes === 0) continue;
-    if (!findOffset(segment, scanner, Math.max(from, segment.baseOffset))) continue;
+    if (nextBase <= replayFromOffset || segment.baseOffset >= endOffset || segment.sizeBytes === 0) continue;
+    if (!findOffset(segment, scanner, Math.max(replayFromOffset, segment.baseOffset))) continue;
     scanner.over(segment.file, scanner.position, segment.sizeBytes);
     while (scanner.next() && scanner.lastOffset < endOffset) {
-      applyScanned(producers, scanner);
+      applyCurrentBatch(producers, scanner);
       yield;
     }
   }

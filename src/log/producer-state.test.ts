@@ -4,22 +4,22 @@ import { errorName } from '../base/errors.ts';
 import { BatchView, addToSequence } from '../records/batch.ts';
 import { type BatchInput, buildBatch } from '../records/builder.ts';
 import { buildControlBatch } from '../records/control-records.ts';
-import { HeldCompute } from '../records/held-compute.test.ts';
-import { markerOf } from '../records/transaction-marker.ts';
+import { PausableCompute } from '../records/held-compute.test.ts';
+import { readTransactionMarker } from '../records/transaction-marker.ts';
 import { decodeProducerSnapshot, encodeInSteps, encodeProducerSnapshot } from './producer-snapshot.ts';
-import { ProducerState } from './producer-state.ts';
+import { ProducerStateManager } from './producer-state.ts';
 import { finishSteps } from '../base/steps.ts';
 
-const compute = new HeldCompute();
+const compute = new PausableCompute();
 const NOW = 1_000_000;
 
-function batch(baseSequence: number, count = 1, rest: Partial<BatchInput> = {}): BatchView {
+function batch(baseSequence: number, count = 1, overrides: Partial<BatchInput> = {}): BatchView {
   const records = Array.from({ length: count }, () => ({
     key: null,
     value: Buffer.from('v'),
     timestampMs: NOW,
   }));
-  const bytes = buildBatch({ records, producerId: 9, producerEpoch: 0, baseSequence, ...rest }, compute);
+  const bytes = buildBatch({ records, producerId: 9, producerEpoch: 0, baseSequence, ...overrides }, compute);
   return new BatchView().at(bytes, 0);
 }
 
@@ -42,7 +42,7 @@ function marker(
   return new BatchView().at(bytes, 0);
 }
 
-function verdict(state: ProducerState<string>, view: BatchView, checkSequence = true): string {
+function checkResult(state: ProducerStateManager<string>, view: BatchView, checkSequence = true): string {
   const result = state.check(view, checkSequence);
   if (result.kind === 'refused') return errorName(result.errorCode);
   if (result.kind === 'pending') return `pending duplicate of ${result.ticket}`;
@@ -51,14 +51,14 @@ function verdict(state: ProducerState<string>, view: BatchView, checkSequence = 
     : 'accepted';
 }
 
-function published(...views: BatchView[]): ProducerState<string> {
-  const state = new ProducerState<string>({ afterMs: 86_400_000 });
-  for (const view of views) state.apply(view, markerOf(view));
+function stateWith(...views: BatchView[]): ProducerStateManager<string> {
+  const state = new ProducerStateManager<string>({ afterMs: 86_400_000 });
+  for (const view of views) state.apply(view, readTransactionMarker(view));
   return state;
 }
 
 test('an unknown producer may start at any sequence', () => {
-  assert.equal(verdict(published(), batch(17)), 'accepted');
+  assert.equal(checkResult(stateWith(), batch(17)), 'accepted');
 });
 
 test('an unknown producer must not skip the earliest of its rejected batches', () => {
@@ -66,140 +66,140 @@ test('an unknown producer must not skip the earliest of its rejected batches', (
     [0, 1],
     [2147483647, 0],
   ] as const) {
-    const state = published();
-    for (const sequence of [second, first, second]) state.appendRefused(batch(sequence));
-    assert.equal(verdict(state, batch(second)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-    assert.equal(verdict(state, batch(first)), 'accepted');
+    const state = stateWith();
+    for (const sequence of [second, first, second]) state.onAppendRejected(batch(sequence));
+    assert.equal(checkResult(state, batch(second)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.equal(checkResult(state, batch(first)), 'accepted');
   }
 });
 
 test('a rejected batch is no longer tracked once its producer appears in the log', () => {
-  const state = published();
-  state.appendRefused(batch(0));
+  const state = stateWith();
+  state.onAppendRejected(batch(0));
   state.apply(batch(0), null);
   finishSteps(state.expire(NOW + 86_400_000));
-  assert.equal(verdict(state, batch(1)), 'accepted');
+  assert.equal(checkResult(state, batch(1)), 'accepted');
 });
 
 test('sequences must be consecutive and wrap around at the maximum', () => {
-  const state = published(batch(0, 3));
-  assert.equal(verdict(state, batch(3)), 'accepted');
-  assert.equal(verdict(state, batch(4)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  assert.equal(verdict(state, batch(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  const atEnd = published(batch(2147483645, 3));
-  assert.equal(verdict(atEnd, batch(0)), 'accepted');
-  const across = published(batch(2147483646, 4));
-  assert.equal(verdict(across, batch(2)), 'accepted');
-  assert.equal(verdict(across, batch(2147483646, 4)), 'duplicate of 0');
+  const state = stateWith(batch(0, 3));
+  assert.equal(checkResult(state, batch(3)), 'accepted');
+  assert.equal(checkResult(state, batch(4)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(checkResult(state, batch(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  const atEnd = stateWith(batch(2147483645, 3));
+  assert.equal(checkResult(atEnd, batch(0)), 'accepted');
+  const wrapped = stateWith(batch(2147483646, 4));
+  assert.equal(checkResult(wrapped, batch(2)), 'accepted');
+  assert.equal(checkResult(wrapped, batch(2147483646, 4)), 'duplicate of 0');
   assert.equal(addToSequence(2147483647, 1), 0);
 });
 
 test('the last five batches are detected as duplicates, and older ones are out of order', () => {
   const views = Array.from({ length: 7 }, (_, i) => batch(2 * i, 2, { baseOffset: 10 * i }));
-  const state = published(...views);
-  for (let i = 2; i < 7; i++) assert.equal(verdict(state, batch(2 * i, 2)), `duplicate of ${10 * i}`);
-  assert.equal(verdict(state, batch(2, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  const state = stateWith(...views);
+  for (let i = 2; i < 7; i++) assert.equal(checkResult(state, batch(2 * i, 2)), `duplicate of ${10 * i}`);
+  assert.equal(checkResult(state, batch(2, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   // A duplicate must have exactly the same sequence range.
-  assert.equal(verdict(state, batch(12, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(checkResult(state, batch(12, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
 
 test('an older epoch is rejected, and a newer epoch restarts at sequence 0', () => {
-  const state = published(batch(0, 1, { producerEpoch: 4 }));
-  assert.equal(verdict(state, batch(1, 1, { producerEpoch: 3 })), 'INVALID_PRODUCER_EPOCH');
-  assert.equal(verdict(state, batch(1, 1, { producerEpoch: 5 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  assert.equal(verdict(state, batch(0, 1, { producerEpoch: 5 })), 'accepted');
+  const state = stateWith(batch(0, 1, { producerEpoch: 4 }));
+  assert.equal(checkResult(state, batch(1, 1, { producerEpoch: 3 })), 'INVALID_PRODUCER_EPOCH');
+  assert.equal(checkResult(state, batch(1, 1, { producerEpoch: 5 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(checkResult(state, batch(0, 1, { producerEpoch: 5 })), 'accepted');
   state.apply(batch(0, 1, { producerEpoch: 5, baseOffset: 1 }), null);
-  assert.equal(verdict(state, batch(0, 1, { producerEpoch: 4 })), 'INVALID_PRODUCER_EPOCH');
+  assert.equal(checkResult(state, batch(0, 1, { producerEpoch: 4 })), 'INVALID_PRODUCER_EPOCH');
 });
 
 test('a reserved batch is treated like a published one until its write fails', () => {
-  const state = published(batch(0));
+  const state = stateWith(batch(0));
   const second = batch(1, 2, { baseOffset: 1 });
   state.reserve(second, null, 'second');
-  assert.equal(verdict(state, batch(1, 2)), 'pending duplicate of second');
-  assert.equal(verdict(state, batch(3)), 'accepted');
-  assert.equal(verdict(state, batch(1, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  assert.equal(verdict(state, batch(0)), 'duplicate of 0');
+  assert.equal(checkResult(state, batch(1, 2)), 'pending duplicate of second');
+  assert.equal(checkResult(state, batch(3)), 'accepted');
+  assert.equal(checkResult(state, batch(1, 1)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(checkResult(state, batch(0)), 'duplicate of 0');
   state.dropPending();
-  assert.equal(verdict(state, batch(1, 2)), 'accepted');
-  assert.equal(verdict(state, batch(3)), 'KAFKA_STORAGE_ERROR');
+  assert.equal(checkResult(state, batch(1, 2)), 'accepted');
+  assert.equal(checkResult(state, batch(3)), 'KAFKA_STORAGE_ERROR');
   state.reserve(second, null, 'second');
   state.publish(second, null);
-  assert.equal(verdict(state, batch(1, 2)), 'duplicate of 1');
-  assert.ok(state.isSettled);
+  assert.equal(checkResult(state, batch(1, 2)), 'duplicate of 1');
+  assert.ok(state.hasNoPendingBatches);
 });
 
 test("after a new producer's write fails, its later batches are rejected until the failed one is resent", () => {
-  const state = published();
+  const state = stateWith();
   state.reserve(batch(0, 2), null, 'first');
   state.reserve(batch(2, 2), null, 'second');
   state.dropPending();
-  assert.equal(verdict(state, batch(4)), 'KAFKA_STORAGE_ERROR');
-  assert.equal(verdict(state, batch(2, 2)), 'KAFKA_STORAGE_ERROR');
-  assert.equal(verdict(state, batch(0, 2)), 'accepted');
-  assert.equal(verdict(state, batch(7, 1, { producerEpoch: 1 })), 'accepted');
+  assert.equal(checkResult(state, batch(4)), 'KAFKA_STORAGE_ERROR');
+  assert.equal(checkResult(state, batch(2, 2)), 'KAFKA_STORAGE_ERROR');
+  assert.equal(checkResult(state, batch(0, 2)), 'accepted');
+  assert.equal(checkResult(state, batch(7, 1, { producerEpoch: 1 })), 'accepted');
   state.reserve(batch(0, 2), null, 'first');
-  assert.equal(verdict(state, batch(2, 2)), 'accepted');
+  assert.equal(checkResult(state, batch(2, 2)), 'accepted');
 });
 
 test('a reserved batch of a newer epoch fences the older one', () => {
-  const state = published(batch(0));
+  const state = stateWith(batch(0));
   state.reserve(batch(0, 1, { producerEpoch: 1, baseOffset: 1 }), null, 'newer');
-  assert.equal(verdict(state, batch(0)), 'INVALID_PRODUCER_EPOCH');
-  assert.equal(verdict(state, batch(0, 1, { producerEpoch: 1 })), 'pending duplicate of newer');
+  assert.equal(checkResult(state, batch(0)), 'INVALID_PRODUCER_EPOCH');
+  assert.equal(checkResult(state, batch(0, 1, { producerEpoch: 1 })), 'pending duplicate of newer');
 });
 
 test('a non-transactional batch is rejected while its producer has an open transaction', () => {
-  const state = published(batch(0, 1, { transactional: true }));
-  assert.equal(verdict(state, batch(1)), 'INVALID_TXN_STATE');
-  assert.equal(verdict(state, batch(1, 1, { transactional: true })), 'accepted');
-  state.apply(marker('COMMIT', 0, 1), markerOf(marker('COMMIT', 0, 1)));
-  assert.equal(verdict(state, batch(1)), 'accepted');
+  const state = stateWith(batch(0, 1, { transactional: true }));
+  assert.equal(checkResult(state, batch(1)), 'INVALID_TXN_STATE');
+  assert.equal(checkResult(state, batch(1, 1, { transactional: true })), 'accepted');
+  state.apply(marker('COMMIT', 0, 1), readTransactionMarker(marker('COMMIT', 0, 1)));
+  assert.equal(checkResult(state, batch(1)), 'accepted');
 });
 
 test('a marker ends the transaction, and resets the sequence only if it bumps the epoch', () => {
   const first = batch(0, 1, { transactional: true, baseOffset: 5 });
-  const kept = published(first, marker('ABORT', 0, 6));
-  assert.equal(verdict(kept, batch(1)), 'accepted');
-  assert.equal(verdict(kept, batch(0)), 'duplicate of 5');
-  const bumped = published(first, marker('ABORT', 1, 6));
-  assert.equal(verdict(bumped, batch(1)), 'INVALID_PRODUCER_EPOCH');
-  assert.equal(verdict(bumped, batch(0, 1, { producerEpoch: 1 })), 'accepted');
-  assert.equal(verdict(bumped, batch(3, 1, { producerEpoch: 1 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  const kept = stateWith(first, marker('ABORT', 0, 6));
+  assert.equal(checkResult(kept, batch(1)), 'accepted');
+  assert.equal(checkResult(kept, batch(0)), 'duplicate of 5');
+  const bumped = stateWith(first, marker('ABORT', 1, 6));
+  assert.equal(checkResult(bumped, batch(1)), 'INVALID_PRODUCER_EPOCH');
+  assert.equal(checkResult(bumped, batch(0, 1, { producerEpoch: 1 })), 'accepted');
+  assert.equal(checkResult(bumped, batch(3, 1, { producerEpoch: 1 })), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
 });
 
 test('the epoch is validated even if the sequence check is skipped', () => {
-  const state = published(batch(0, 1, { producerEpoch: 2 }));
-  assert.equal(verdict(state, batch(40, 1, { producerEpoch: 2 }), false), 'accepted');
-  assert.equal(verdict(state, batch(1, 1, { producerEpoch: 1 }), false), 'INVALID_PRODUCER_EPOCH');
+  const state = stateWith(batch(0, 1, { producerEpoch: 2 }));
+  assert.equal(checkResult(state, batch(40, 1, { producerEpoch: 2 }), false), 'accepted');
+  assert.equal(checkResult(state, batch(1, 1, { producerEpoch: 1 }), false), 'INVALID_PRODUCER_EPOCH');
 });
 
 test('an idle producer expires unless it has an open transaction', () => {
-  const state = new ProducerState<string>({ afterMs: 1000 });
+  const state = new ProducerStateManager<string>({ afterMs: 1000 });
   state.apply(batch(5), null);
   state.apply(batch(5, 1, { producerId: 10, transactional: true }), null);
   finishSteps(state.expire(NOW + 999));
   assert.equal(state.size, 2);
   finishSteps(state.expire(NOW + 1000));
   assert.equal(state.size, 1);
-  assert.equal(verdict(state, batch(9)), 'accepted');
+  assert.equal(checkResult(state, batch(9)), 'accepted');
 });
 
 test('a snapshot keeps the last batch, the epoch and the open transaction of each producer', () => {
-  const state = published(
+  const state = stateWith(
     batch(0, 2, { transactional: true, baseOffset: 100 }),
     batch(2, 3, { transactional: true, baseOffset: 102 }),
     batch(7, 1, { producerId: 10, baseOffset: 105 }),
   );
-  const loaded = new ProducerState<string>({ afterMs: 86_400_000 });
+  const loaded = new ProducerStateManager<string>({ afterMs: 86_400_000 });
   finishSteps(
     loaded.load(decodeProducerSnapshot(encodeProducerSnapshot(state.entries(), compute), compute), NOW),
   );
-  assert.equal(verdict(loaded, batch(2, 3)), 'duplicate of 102');
-  assert.equal(verdict(loaded, batch(5)), 'INVALID_TXN_STATE');
-  assert.equal(verdict(loaded, batch(5, 1, { transactional: true })), 'accepted');
-  assert.equal(verdict(loaded, batch(0, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-  assert.equal(verdict(loaded, batch(8, 1, { producerId: 10 })), 'accepted');
+  assert.equal(checkResult(loaded, batch(2, 3)), 'duplicate of 102');
+  assert.equal(checkResult(loaded, batch(5)), 'INVALID_TXN_STATE');
+  assert.equal(checkResult(loaded, batch(5, 1, { transactional: true })), 'accepted');
+  assert.equal(checkResult(loaded, batch(0, 2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+  assert.equal(checkResult(loaded, batch(8, 1, { producerId: 10 })), 'accepted');
   finishSteps(
     loaded.load(
       decodeProducerSnapshot(encodeProducerSnapshot(state.entries(), compute), compute),
@@ -210,7 +210,7 @@ test('a snapshot keeps the last batch, the epoch and the open transaction of eac
 });
 
 test('an incrementally encoded snapshot is unaffected by concurrent updates', () => {
-  const state = published();
+  const state = stateWith();
   for (let producerId = 0; producerId < 2000; producerId++) state.apply(batch(0, 2, { producerId }), null);
   const before = encodeProducerSnapshot(state.entries(), compute);
   const steps = encodeInSteps(state.freeze(), compute);
@@ -226,10 +226,10 @@ test('an incrementally encoded snapshot is unaffected by concurrent updates', ()
     state.apply(marker('ABORT', 1, 5002), { type: 'ABORT', coordinatorEpoch: 3 });
     producerId -= 7;
   }
-  state.thaw();
+  state.unfreeze();
   assert.ok(!encodeProducerSnapshot(state.entries(), compute).equals(before));
   assert.equal(
-    verdict(state, batch(3, 1, { producerId: 1999 })),
+    checkResult(state, batch(3, 1, { producerId: 1999 })),
     'accepted',
     'concurrent updates are applied',
   );
@@ -237,7 +237,7 @@ test('an incrementally encoded snapshot is unaffected by concurrent updates', ()
 });
 
 test('incremental expiration keeps producers that write between steps', () => {
-  const state = published();
+  const state = stateWith();
   for (let producerId = 0; producerId < 2000; producerId++) state.apply(batch(0, 1, { producerId }), null);
   const late = NOW + 86_400_000;
   const steps = state.expire(late);

@@ -16,7 +16,7 @@ import { UnstableTransactions } from './unstable-transactions.ts';
 import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
 
 /** The state that a producer's next batch is validated against. */
-interface ProducerOutlook extends GuardedProducer {
+interface EffectiveState extends GuardedProducer {
   /** -1 if no sequence is known for this epoch. */
   readonly lastSequence: number;
   readonly coordinatorEpoch: number;
@@ -26,13 +26,13 @@ interface ProducerOutlook extends GuardedProducer {
  * A batch or marker that is reserved but not yet published, with the producer's state after it. `ticket`
  * identifies the append to the pipeline.
  */
-interface PendingBatch<Ticket> extends ProducerOutlook {
+interface PendingBatch<Ticket> extends EffectiveState {
   /** -1 for a marker. */
   readonly firstSequence: number;
   readonly ticket: Ticket;
 }
 
-export type SequenceVerdict<Ticket> =
+export type ProducerCheckResult<Ticket> =
   | { readonly kind: 'accepted' }
   /** The batch is already in the log. */
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch }
@@ -43,15 +43,15 @@ export type SequenceVerdict<Ticket> =
 /** Shared placeholder for an empty map. Never modified. */
 const NO_ENTRIES = new Map<number, never>();
 const ACCEPTED = { kind: 'accepted' } as const;
-const UNKNOWN: ProducerOutlook = {
+const UNKNOWN_PRODUCER: EffectiveState = {
   epoch: NONE,
   lastSequence: NONE,
   coordinatorEpoch: NONE,
-  isOpen: false,
+  hasOpenTransaction: false,
   lastMarkerOffset: NONE,
 };
 /** The first `transaction.version` in which markers bump the producer epoch (KIP-890). */
-const FIRST_VERSION_THAT_BUMPS = 2;
+const FIRST_EPOCH_BUMP_VERSION = 2;
 /** Producers checked for expiration between yields. */
 const EXPIRED_PER_STEP = 512;
 /** Snapshot entries loaded between yields. */
@@ -69,7 +69,7 @@ export interface ProducerExpiration {
  * (docs/formats.md §29). Reserved batches are tracked separately from published ones, so that a failed write
  * can roll them back.
  */
-export class ProducerState<Ticket> {
+export class ProducerStateManager<Ticket> {
   /** The maps are allocated lazily, because most logs on a large broker are idle. */
   #entries: Map<number, ProducerEntry> = NO_ENTRIES;
   #pending: Map<number, PendingBatch<Ticket>[]> = NO_ENTRIES;
@@ -82,7 +82,7 @@ export class ProducerState<Ticket> {
   #failedWrites: FailedWrites | null = null;
   /** The total number of `freeze` calls, and the number not yet matched by `unfreeze`. */
   #generation = 0;
-  #frozen = 0;
+  #activeFreezes = 0;
   /** The transactions that limit the last stable offset. */
   readonly transactions = new UnstableTransactions();
   readonly #expiration: ProducerExpiration;
@@ -110,55 +110,59 @@ export class ProducerState<Ticket> {
    * until the matching `unfreeze`, which must be called exactly once.
    */
   freeze(): readonly ProducerEntry[] {
-    this.#frozen++;
+    this.#activeFreezes++;
     this.#generation++;
     return [...this.#entries.values()];
   }
 
   /** Releases the view returned by one `freeze` call. */
-  thaw(): void {
-    assert(this.#frozen > 0, 'unfreeze requires a matching freeze');
-    this.#frozen--;
+  unfreeze(): void {
+    assert(this.#activeFreezes > 0, 'unfreeze requires a matching freeze');
+    this.#activeFreezes--;
   }
 
   /**
    * Validates a data batch with a producer ID as the next append. `checkSequence` is set for client batches.
    */
-  check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
-    const verdict = this.#judge(batch, checkSequence, guard);
+  check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
+    const result = this.#validate(batch, checkSequence, guard);
     const isOutOfOrder =
-      verdict.kind === 'refused' && verdict.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
+      result.kind === 'refused' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
-      return verdict;
-    return refused(
+      return result;
+    return rejected(
       ErrorCode.KAFKA_STORAGE_ERROR,
       `An earlier batch of producer ${batch.producerId} could not be written`,
     );
   }
 
-  #judge(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): SequenceVerdict<Ticket> {
+  #validate(
+    batch: BatchView,
+    checkSequence: boolean,
+    guard?: VerificationGuard,
+  ): ProducerCheckResult<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
-    const outlook = this.#outlook(producerId);
-    if (checkSequence && outlook.epoch === epoch) {
-      const earlier = this.#findEarlier(batch);
-      if (earlier !== null) return earlier;
+    const state = this.#effectiveState(producerId);
+    if (checkSequence && state.epoch === epoch) {
+      const duplicate = this.#findDuplicate(batch);
+      if (duplicate !== null) return duplicate;
     }
-    if (epoch < outlook.epoch) {
-      return refused(
+    if (epoch < state.epoch) {
+      return rejected(
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        `Epoch of producer ${producerId} is ${epoch}, which is smaller than the last seen epoch ${outlook.epoch}`,
+        `Epoch of producer ${producerId} is ${epoch}, which is smaller than the last seen epoch ${state.epoch}`,
       );
     }
     if (guard !== undefined) {
-      const verdict = checkGuard(batch, outlook, guard);
-      if (verdict !== ACCEPTED) return verdict;
+      const result = checkGuard(batch, state, guard);
+      if (result !== ACCEPTED) return result;
     }
     if (checkSequence) {
-      const verdict = this.#checkSequence(batch, outlook);
-      if (verdict !== ACCEPTED) return verdict;
+      const result = this.#checkSequence(batch, state);
+      if (result !== ACCEPTED) return result;
     }
-    if (!outlook.isOpen || batch.isTransactional) return ACCEPTED;
-    return refused(
+    if (!state.hasOpenTransaction || batch.isTransactional) return ACCEPTED;
+    return rejected(
       ErrorCode.INVALID_TXN_STATE,
       `Producer ${producerId} sent a non-transactional batch while it has an open transaction`,
     );
@@ -173,19 +177,19 @@ export class ProducerState<Ticket> {
     batch: BatchView,
     marker: TransactionMarker,
     transactionVersion: number,
-  ): SequenceVerdict<Ticket> {
+  ): ProducerCheckResult<Ticket> {
     const { producerId, producerEpoch: epoch } = batch;
-    const { epoch: knownEpoch, coordinatorEpoch, isOpen } = this.#outlook(producerId);
-    const bumps = transactionVersion >= FIRST_VERSION_THAT_BUMPS;
-    const isFenced = bumps && isOpen ? epoch <= knownEpoch : epoch < knownEpoch;
+    const { epoch: knownEpoch, coordinatorEpoch, hasOpenTransaction } = this.#effectiveState(producerId);
+    const bumpsEpoch = transactionVersion >= FIRST_EPOCH_BUMP_VERSION;
+    const isFenced = bumpsEpoch && hasOpenTransaction ? epoch <= knownEpoch : epoch < knownEpoch;
     if (isFenced) {
-      return refused(
+      return rejected(
         ErrorCode.INVALID_PRODUCER_EPOCH,
         `Marker for producer ${producerId} has stale epoch ${epoch}; the last seen epoch is ${knownEpoch}`,
       );
     }
     if (marker.coordinatorEpoch >= coordinatorEpoch) return ACCEPTED;
-    return refused(
+    return rejected(
       ErrorCode.TRANSACTION_COORDINATOR_FENCED,
       `Marker for producer ${producerId} has stale coordinator epoch ${marker.coordinatorEpoch}; the ` +
         `last seen coordinator epoch is ${coordinatorEpoch}`,
@@ -193,24 +197,26 @@ export class ProducerState<Ticket> {
   }
 
   /** Returns the producer's state including its reserved batches. */
-  #outlook(producerId: number): ProducerOutlook {
-    return this.#pending.get(producerId)?.at(-1) ?? this.#entries.get(producerId) ?? UNKNOWN;
+  #effectiveState(producerId: number): EffectiveState {
+    return this.#pending.get(producerId)?.at(-1) ?? this.#entries.get(producerId) ?? UNKNOWN_PRODUCER;
   }
 
   /** Looks for a pending or published batch that this one duplicates. Returns null if there is none. */
-  #findEarlier(batch: BatchView): SequenceVerdict<Ticket> | null {
+  #findDuplicate(batch: BatchView): ProducerCheckResult<Ticket> | null {
     const { producerId, producerEpoch: epoch, baseSequence, lastSequence } = batch;
-    const twin = this.#pending
+    const original = this.#pending
       .get(producerId)
-      ?.find((p) => p.epoch === epoch && isRange(p, baseSequence, lastSequence));
-    if (twin !== undefined) return { kind: 'pending', ticket: twin.ticket };
-    const known = this.#entries.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
-    return known === null ? null : { kind: 'duplicate', batch: known };
+      ?.find(
+        (candidate) => candidate.epoch === epoch && hasSequenceRange(candidate, baseSequence, lastSequence),
+      );
+    if (original !== undefined) return { kind: 'pending', ticket: original.ticket };
+    const published = this.#entries.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
+    return published === null ? null : { kind: 'duplicate', batch: published };
   }
 
-  #checkSequence(batch: BatchView, outlook: ProducerOutlook): SequenceVerdict<Ticket> {
+  #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
     const { producerId, producerEpoch: epoch, baseSequence } = batch;
-    if (outlook.epoch !== NONE) return judgeSequence(batch, outlook.epoch, outlook.lastSequence);
+    if (state.epoch !== NONE) return checkNextSequence(batch, state.epoch, state.lastSequence);
     const expected = this.#expected.get(producerId);
     // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
     // leader.
@@ -225,7 +231,7 @@ export class ProducerState<Ticket> {
       'a control batch with a producer ID must be a transaction marker',
     );
     const { producerId, producerEpoch: epoch } = batch;
-    const before = this.#outlook(producerId);
+    const previous = this.#effectiveState(producerId);
     if (marker === null) this.#expected.delete(producerId);
     this.#failedWrites?.delete(producerId);
     const pending =
@@ -234,17 +240,17 @@ export class ProducerState<Ticket> {
             epoch,
             firstSequence: batch.baseSequence,
             lastSequence: batch.lastSequence,
-            coordinatorEpoch: before.coordinatorEpoch,
-            isOpen: before.isOpen || batch.isTransactional,
-            lastMarkerOffset: before.lastMarkerOffset,
+            coordinatorEpoch: previous.coordinatorEpoch,
+            hasOpenTransaction: previous.hasOpenTransaction || batch.isTransactional,
+            lastMarkerOffset: previous.lastMarkerOffset,
             ticket,
           }
         : {
             epoch,
             firstSequence: NONE,
-            lastSequence: epoch === before.epoch ? before.lastSequence : NONE,
+            lastSequence: epoch === previous.epoch ? previous.lastSequence : NONE,
             coordinatorEpoch: marker.coordinatorEpoch,
-            isOpen: false,
+            hasOpenTransaction: false,
             lastMarkerOffset: batch.baseOffset,
             ticket,
           };
@@ -275,7 +281,7 @@ export class ProducerState<Ticket> {
     for (const [producerId, pending] of this.#pending) {
       const first = pending.find(({ firstSequence }) => firstSequence !== NONE);
       if (first === undefined) continue;
-      this.#expect(producerId, first.epoch, first.firstSequence);
+      this.#expectSequence(producerId, first.epoch, first.firstSequence);
       (this.#failedWrites ??= new FailedWrites()).add(producerId, first.epoch);
     }
     this.#pending.clear();
@@ -285,27 +291,28 @@ export class ProducerState<Ticket> {
    * Records a batch that was rejected before validation, so that the producer's later batches cannot overtake
    * it.
    */
-  appendRefused(batch: BatchView): void {
+  onAppendRejected(batch: BatchView): void {
     const { producerId, producerEpoch: epoch } = batch;
     const expected = this.#expected.get(producerId);
     const isFirst = expected?.epoch !== epoch || isLaterSequence(expected.sequence, batch.baseSequence);
-    if (isFirst && !this.#pending.has(producerId)) this.#expect(producerId, epoch, batch.baseSequence);
+    if (isFirst && !this.#pending.has(producerId))
+      this.#expectSequence(producerId, epoch, batch.baseSequence);
   }
 
   /** Like `onAppendRejected`, for a batch that failed with KAFKA_STORAGE_ERROR. */
-  appendFailed(batch: BatchView): void {
-    this.appendRefused(batch);
+  onAppendFailed(batch: BatchView): void {
+    this.onAppendRejected(batch);
     (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
   }
 
   /** Skips producers that have an entry, because their last sequence already enforces the order. */
-  #expect(producerId: number, epoch: number, sequence: number): void {
+  #expectSequence(producerId: number, epoch: number, sequence: number): void {
     if (this.#entries.has(producerId)) return;
     if (this.#expected === NO_ENTRIES || this.#expected.size >= MAX_EXPECTED) this.#expected = new Map();
     this.#expected.set(producerId, { epoch, sequence });
   }
 
-  get isSettled(): boolean {
+  get hasNoPendingBatches(): boolean {
     return this.#pending.size === 0;
   }
 
@@ -316,7 +323,7 @@ export class ProducerState<Ticket> {
   apply(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
     if (!batch.hasProducerId || (marker === null && batch.isControl)) return null;
     const { producerId, baseOffset, lastOffset } = batch;
-    const entry = this.#entryOf(producerId);
+    const entry = this.#mutableEntry(producerId);
     if (marker !== null) return this.#endTransaction(entry, batch, marker);
     entry.addBatch(batch.producerEpoch, {
       lastSequence: batch.lastSequence,
@@ -324,21 +331,21 @@ export class ProducerState<Ticket> {
       offsetDelta: lastOffset - baseOffset,
       timestampMs: batch.maxTimestamp,
     });
-    if (batch.isTransactional && !entry.isOpen) {
+    if (batch.isTransactional && !entry.hasOpenTransaction) {
       entry.currentTxnFirstOffset = baseOffset;
       this.transactions.begin(producerId, baseOffset);
     }
     return null;
   }
 
-  #entryOf(producerId: number): ProducerEntry {
+  #mutableEntry(producerId: number): ProducerEntry {
     let entry = this.#entries.get(producerId);
     if (entry === undefined) {
       entry = new ProducerEntry(producerId, this.#generation);
       this.#expected.delete(producerId);
       if (this.#entries === NO_ENTRIES) this.#entries = new Map();
       this.#entries.set(producerId, entry);
-    } else if (this.#frozen > 0 && entry.generation < this.#generation) {
+    } else if (this.#activeFreezes > 0 && entry.generation < this.#generation) {
       entry = entry.copy(this.#generation);
       this.#entries.set(producerId, entry);
     }
@@ -369,7 +376,7 @@ export class ProducerState<Ticket> {
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i] as ProducerEntry;
       if (!this.#isExpired(entry, nowMs)) this.#entries.set(entry.producerId, entry);
-      if (entry.isOpen) open.push(entry);
+      if (entry.hasOpenTransaction) open.push(entry);
       if (i % LOADED_PER_STEP === LOADED_PER_STEP - 1) yield;
     }
     open.sort((a, b) => a.currentTxnFirstOffset - b.currentTxnFirstOffset);
@@ -378,14 +385,14 @@ export class ProducerState<Ticket> {
   }
 
   /** Takes over the published state of `other`, which must not be used afterwards. */
-  replaceBy(other: ProducerState<never>): void {
-    assert(this.isSettled, 'no batch may be reserved when the producer state is replaced');
+  replaceWith(other: ProducerStateManager<never>): void {
+    assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
     this.#entries = other.#entries;
-    this.transactions.replaceBy(other.transactions);
+    this.transactions.replaceWith(other.transactions);
   }
 
   clear(): void {
-    assert(this.isSettled, 'no batch may be reserved when the producer state is cleared');
+    assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is cleared');
     this.#entries.clear();
     this.transactions.clear();
   }
@@ -396,11 +403,11 @@ export class ProducerState<Ticket> {
    */
   *expire(nowMs: number): Steps<void> {
     const entries = this.#entries;
-    let looked = 0;
+    let checked = 0;
     for (const entry of entries.values()) {
       if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId))
         entries.delete(entry.producerId);
-      if (++looked % EXPIRED_PER_STEP > 0) continue;
+      if (++checked % EXPIRED_PER_STEP > 0) continue;
       yield;
       // The state was reloaded, which already dropped the expired producers.
       if (this.#entries !== entries) return;
@@ -408,7 +415,7 @@ export class ProducerState<Ticket> {
   }
 
   #isExpired(entry: ProducerEntry, nowMs: number): boolean {
-    return !entry.isOpen && nowMs - entry.lastTimestampMs >= this.#expiration.afterMs;
+    return !entry.hasOpenTransaction && nowMs - entry.lastTimestampMs >= this.#expiration.afterMs;
   }
 
   /**
@@ -427,58 +434,66 @@ export class ProducerState<Ticket> {
   checkInvariants(logEndOffset: number): void {
     let open = 0;
     for (const entry of this.#entries.values()) {
-      let former: ProducerBatch | null = null;
+      let previous: ProducerBatch | null = null;
       for (const batch of entry.batches) {
         assert(batch.lastOffset < logEndOffset, 'retained batches must be below the log end offset');
         assert(
-          former === null || batch.lastOffset > former.lastOffset,
+          previous === null || batch.lastOffset > previous.lastOffset,
           'retained batches must be in offset order',
         );
         assert(
           batch.offsetDelta >= 0 && firstSequenceOf(batch) >= 0,
           'retained batches must have valid sequences',
         );
-        former = batch;
+        previous = batch;
       }
       assert(
         entry.currentTxnFirstOffset < logEndOffset,
         'an open transaction must start below the log end offset',
       );
-      if (entry.isOpen) open++;
+      if (entry.hasOpenTransaction) open++;
     }
     assert(open === this.transactions.openCount, 'the open transactions must match the producer entries');
     this.transactions.checkInvariants(logEndOffset);
   }
 }
 
-function isRange(batch: PendingBatch<unknown>, firstSequence: number, lastSequence: number): boolean {
+function hasSequenceRange(
+  batch: PendingBatch<unknown>,
+  firstSequence: number,
+  lastSequence: number,
+): boolean {
   return batch.firstSequence === firstSequence && batch.lastSequence === lastSequence;
 }
 
-function refused(errorCode: ErrorCode, message: string): SequenceVerdict<never> {
+function rejected(errorCode: ErrorCode, message: string): ProducerCheckResult<never> {
   return { kind: 'refused', errorCode, message };
 }
 
 function checkGuard(
   batch: BatchView,
-  outlook: ProducerOutlook,
+  state: EffectiveState,
   guard: VerificationGuard,
-): SequenceVerdict<never> {
-  if (!isVerified(guard, outlook, batch.producerEpoch))
-    return refused(
+): ProducerCheckResult<never> {
+  if (!isVerified(guard, state, batch.producerEpoch))
+    return rejected(
       ErrorCode.INVALID_TXN_STATE,
       `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
     );
-  if (guard.bumpsEpoch && outlook.epoch === NONE && batch.baseSequence !== 0)
+  if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
     return outOfOrder(batch, 'no producer state (expected 0)');
   return ACCEPTED;
 }
 
-function judgeSequence(batch: BatchView, knownEpoch: number, lastKnown: number): SequenceVerdict<never> {
+function checkNextSequence(
+  batch: BatchView,
+  knownEpoch: number,
+  lastKnown: number,
+): ProducerCheckResult<never> {
   const { producerId, producerEpoch, baseSequence } = batch;
   if (producerEpoch !== knownEpoch) {
     if (baseSequence === 0) return ACCEPTED;
-    return refused(
+    return rejected(
       ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
       `Invalid sequence number for new epoch ${producerEpoch} of producer ${producerId}: ` +
         `${baseSequence} instead of 0`,
@@ -488,8 +503,8 @@ function judgeSequence(batch: BatchView, knownEpoch: number, lastKnown: number):
   return outOfOrder(batch, `${lastKnown} (last)`);
 }
 
-function outOfOrder(batch: BatchView, after: string): SequenceVerdict<never> {
-  return refused(
+function outOfOrder(batch: BatchView, after: string): ProducerCheckResult<never> {
+  return rejected(
     ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
     `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming) after ${after}`,
   );

@@ -1,12 +1,12 @@
 import type { Uuid } from '../base/uuid.ts';
 import type { ColdRead, FileRange } from '../io/disk.ts';
-import { findAborted } from './aborted-transactions.ts';
+import { findAbortedTransactions } from './aborted-transactions.ts';
 import { checkedRead } from './checked-read.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogCore } from './log-core.ts';
 import type { LogDirectory } from './log-directory.ts';
 import type { LogOffsets } from './log-offsets.ts';
-import type { EpochEnd, LogRead, ReadOptions } from './log-read.ts';
+import type { EpochEnd, ReadResult, ReadOptions } from './log-read.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 import type { Segment } from './segment.ts';
 import { type LookupCallback, lookUpMaxTimestamp, lookUpTimestamp } from './timestamp-lookup.ts';
@@ -45,7 +45,7 @@ export abstract class ReadableLog {
 
   /** Absolute path of the partition directory. Changes when the directory is renamed. */
   get path(): string {
-    return this.#core.place.path;
+    return this.#core.location.path;
   }
 
   get config(): LogConfig {
@@ -103,7 +103,7 @@ export abstract class ReadableLog {
   }
 
   /** Reads one byte range at `fetchOffset`. The caller must release its lease. */
-  read(fetchOffset: number, options: ReadOptions): LogRead {
+  read(fetchOffset: number, options: ReadOptions): ReadResult {
     return checkedRead(this.#core, fetchOffset, options);
   }
 
@@ -116,9 +116,9 @@ export abstract class ReadableLog {
     fetchOffset: number,
     range: FileRange,
     upperBoundOffset: number,
-    withoutWaiting = false,
+    nonBlocking = false,
   ): AbortedTransaction[] | ColdRead | null {
-    return findAborted(this.#core, { fetchOffset, range, upperBoundOffset, withoutWaiting });
+    return findAbortedTransactions(this.#core, { fetchOffset, range, upperBoundOffset, nonBlocking });
   }
 
   /**

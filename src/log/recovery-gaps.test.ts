@@ -15,18 +15,18 @@ const CHECKPOINTS = [
 
 type Policy = LogConfig['cleanupPolicy'];
 
-interface Gapped {
+interface LogWithGap {
   readonly harness: LogHarness;
   /** The records before and after the gap. */
   readonly before: ReadRecord[];
-  readonly behind: ReadRecord[];
+  readonly after: ReadRecord[];
 }
 
 /**
  * Builds a crashed log without checkpoints whose second segment lacks its last batch, as Apache Kafka's
  * cleaner may leave it.
  */
-function gappedLog(cleanupPolicy: Policy): Gapped {
+function logWithGap(cleanupPolicy: Policy): LogWithGap {
   const harness = new LogHarness({ config: { segmentBytes: 900, indexIntervalBytes: 200 } }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(BATCH_RECORDS), { leaderEpoch: i >> 3 });
@@ -39,33 +39,34 @@ function gappedLog(cleanupPolicy: Policy): Gapped {
   const end = third.baseOffset - BATCH_RECORDS;
   harness.crash('process');
   const content = harness.disk.readFile(path);
-  put(harness, path, content.subarray(0, content.length - batchBytes));
+  writeFile(harness, path, content.subarray(0, content.length - batchBytes));
   // A cleaned segment has no index entries for removed batches.
-  for (const suffix of ['.index', '.timeindex']) put(harness, path.replace('.log', suffix), Buffer.alloc(0));
+  for (const suffix of ['.index', '.timeindex'])
+    writeFile(harness, path.replace('.log', suffix), Buffer.alloc(0));
   for (const name of CHECKPOINTS)
     if (harness.disk.exists(`/data/${name}`)) harness.disk.remove(`/data/${name}`);
   harness.config = { ...harness.config, cleanupPolicy };
   return {
     harness,
     before: records.filter(({ offset }) => offset < end),
-    behind: records.filter(({ offset }) => offset >= third.baseOffset),
+    after: records.filter(({ offset }) => offset >= third.baseOffset),
   };
 }
 
-function put(harness: LogHarness, path: string, content: Buffer): void {
+function writeFile(harness: LogHarness, path: string, content: Buffer): void {
   harness.disk.replaceFile(path, Buffer.from(content), (error) => assert.equal(error, null));
 }
 
 suite('segments after an offset gap', () => {
   for (const policy of [['delete'], ['compact'], ['compact', 'delete']] as const) {
     test(`are kept after a process crash, cleanup.policy=${policy.join()}`, () => {
-      const { harness, before, behind } = gappedLog(policy);
+      const { harness, before, after } = logWithGap(policy);
       harness.open();
       const log = harness.log();
-      assert.deepEqual(readAll(log), [...before, ...behind]);
+      assert.deepEqual(readAll(log), [...before, ...after]);
       log.checkInvariants();
       const { baseOffset } = harness.produce(log, harness.batch(1), { leaderEpoch: 9 });
-      assert.equal(baseOffset, (behind.at(-1)?.offset ?? 0) + 1);
+      assert.equal(baseOffset, (after.at(-1)?.offset ?? 0) + 1);
       const all = readAll(log);
       harness.crash('process');
       assert.deepEqual(readAll(harness.open().log()), all);
@@ -74,25 +75,25 @@ suite('segments after an offset gap', () => {
     });
 
     test(`are kept in a directory written by another broker, cleanup.policy=${policy.join()}`, () => {
-      const { harness, before, behind } = gappedLog(policy);
+      const { harness, before, after } = logWithGap(policy);
       harness.disk.remove('/data/boot-id');
       harness.disk.crash('power');
-      assert.deepEqual(readAll(harness.open().log()), [...before, ...behind]);
+      assert.deepEqual(readAll(harness.open().log()), [...before, ...after]);
     });
 
     test(`are kept on a power loss that follows a successful recovery, cleanup.policy=${policy.join()}`, () => {
-      const { harness, before, behind } = gappedLog(policy);
+      const { harness, before, after } = logWithGap(policy);
       harness.open();
       harness.clock.runFor(1);
       for (let i = 0; i < 5; i++) {
         harness.crash('power');
-        assert.deepEqual(readAll(harness.open().log()), [...before, ...behind]);
+        assert.deepEqual(readAll(harness.open().log()), [...before, ...after]);
       }
     });
   }
 
   test('are deleted after a power loss if there is no sign of compaction, because the gap means lost writes', () => {
-    const { harness, before } = gappedLog(['delete']);
+    const { harness, before } = logWithGap(['delete']);
     harness.disk.crash('power');
     const log = harness.open().log();
     assert.deepEqual(readAll(log), before);
@@ -100,7 +101,7 @@ suite('segments after an offset gap', () => {
   });
 
   test('are deleted after a power loss even if the first startup crashes before recovery', () => {
-    const { harness, before } = gappedLog(['delete']);
+    const { harness, before } = logWithGap(['delete']);
     harness.disk.crash('power');
     const { clock, disk, compute, random } = harness;
     const environment = { clock: clock.forHost(), disk, compute, random, logger: nullLogger };

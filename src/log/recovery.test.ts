@@ -12,17 +12,21 @@ const DIRECTORY = '/data/t-0';
 const START_MS = new LogHarness().clock.wallMs();
 const CONFIG = { segmentBytes: 900, indexIntervalBytes: 200 };
 
-function fileOf(base: number, suffix: string): string {
+function pathOf(base: number, suffix: string): string {
   return `${DIRECTORY}/${String(base).padStart(20, '0')}${suffix}`;
 }
 
 /** Overwrites a file directly on disk, bypassing the broker. */
-function put(harness: LogHarness, path: string, content: Buffer | string): void {
+function writeFile(harness: LogHarness, path: string, content: Buffer | string): void {
   harness.disk.replaceFile(path, Buffer.from(content), (error) => assert.equal(error, null));
 }
 
 /** Builds a log with several segments and shuts down cleanly. */
-function closedLog(seed = 1): { harness: LogHarness; records: ReturnType<typeof readAll>; bases: number[] } {
+function closedLog(seed = 1): {
+  harness: LogHarness;
+  records: ReturnType<typeof readAll>;
+  baseOffsets: number[];
+} {
   const harness = new LogHarness({ seed, config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 32; i++) {
@@ -30,11 +34,11 @@ function closedLog(seed = 1): { harness: LogHarness; records: ReturnType<typeof 
     harness.produce(log, harness.batch(2), { leaderEpoch: Math.floor(i / 8) });
   }
   const records = readAll(log);
-  const bases = log.segments.map((segment) => segment.baseOffset);
-  assert.ok(bases.length >= 4);
+  const baseOffsets = log.segments.map((segment) => segment.baseOffset);
+  assert.ok(baseOffsets.length >= 4);
   log.highWatermark = log.logEndOffset;
   harness.close();
-  return { harness, records, bases };
+  return { harness, records, baseOffsets };
 }
 
 /** Returns the index entries of all segments. */
@@ -60,20 +64,23 @@ suite('crash recovery', () => {
     const before = readAll(log);
     const keptBytes = log.sizeBytes;
     harness.produce(log, harness.batch(3));
-    const whole = harness.disk.readFile(fileOf(0, '.log'));
-    for (let size = keptBytes; size < whole.length; size++) {
-      for (const tail of [Buffer.alloc(0), Buffer.alloc(whole.length - size), Buffer.alloc(50, 0xff)]) {
+    const original = harness.disk.readFile(pathOf(0, '.log'));
+    for (let size = keptBytes; size < original.length; size++) {
+      for (const tail of [Buffer.alloc(0), Buffer.alloc(original.length - size), Buffer.alloc(50, 0xff)]) {
         harness.crash('process');
-        put(harness, fileOf(0, '.log'), Buffer.concat([whole.subarray(0, size), tail]));
+        writeFile(harness, pathOf(0, '.log'), Buffer.concat([original.subarray(0, size), tail]));
         harness.open();
-        const again = harness.log();
+        const reopened = harness.log();
         // The padding may happen to equal the original bytes of the batch.
-        const isWhole = Buffer.concat([whole.subarray(0, size), tail])
-          .subarray(0, whole.length)
-          .equals(whole);
-        assert.equal(again.logEndOffset, isWhole ? 9 : 6, `torn at byte ${size}`);
-        assert.equal(harness.disk.readFile(fileOf(0, '.log')).length, isWhole ? whole.length : keptBytes);
-        assert.deepEqual(readAll(again, 0, 6), before);
+        const isComplete = Buffer.concat([original.subarray(0, size), tail])
+          .subarray(0, original.length)
+          .equals(original);
+        assert.equal(reopened.logEndOffset, isComplete ? 9 : 6, `torn at byte ${size}`);
+        assert.equal(
+          harness.disk.readFile(pathOf(0, '.log')).length,
+          isComplete ? original.length : keptBytes,
+        );
+        assert.deepEqual(readAll(reopened, 0, 6), before);
       }
     }
   });
@@ -107,19 +114,19 @@ suite('crash recovery', () => {
         ends.push(log.sizeBytes);
       }
       harness.crash('process');
-      const bytes = harness.disk.readFile(fileOf(0, '.log'));
+      const bytes = harness.disk.readFile(pathOf(0, '.log'));
       const at = random.below(bytes.length);
       bytes[at] = (bytes[at] as number) ^ (1 << random.below(8));
-      put(harness, fileOf(0, '.log'), bytes);
+      writeFile(harness, pathOf(0, '.log'), bytes);
       harness.open();
-      const broken = ends.findIndex((end) => at < end);
+      const corruptBatch = ends.findIndex((end) => at < end);
       const end = harness.log().logEndOffset / 2;
       // The CRC does not cover the base offset or the epoch, so corruption there is detected only if it
       // breaks their order.
-      const start = broken === 0 ? 0 : (ends[broken - 1] as number);
+      const start = corruptBatch === 0 ? 0 : (ends[corruptBatch - 1] as number);
       const isCovered = at - start >= 16 || (at - start >= 8 && at - start < 12);
-      if (isCovered) assert.equal(end, broken, `byte ${at}`);
-      else assert.ok(end >= broken);
+      if (isCovered) assert.equal(end, corruptBatch, `byte ${at}`);
+      else assert.ok(end >= corruptBatch);
     }
   });
 
@@ -139,15 +146,15 @@ suite('crash recovery', () => {
       if (/index$|snapshot$|checkpoint$/.test(entry.name)) harness.disk.remove(`${DIRECTORY}/${entry.name}`);
     }
     harness.open();
-    const again = harness.log();
-    again.checkInvariants();
-    assert.deepEqual(indexesOf(again), indexes);
+    const reopened = harness.log();
+    reopened.checkInvariants();
+    assert.deepEqual(indexesOf(reopened), indexes);
     assert.deepEqual(
-      epochs.map((_, offset) => again.epochOfOffset(offset)),
+      epochs.map((_, offset) => reopened.epochOfOffset(offset)),
       epochs,
     );
     const batch = harness.batch(2, { producerId: 4, producerEpoch: 0, baseSequence: 28 });
-    const retry = harness.produce(again, batch, { leaderEpoch: 4 });
+    const retry = harness.produce(reopened, batch, { leaderEpoch: 4 });
     assert.deepEqual([retry.duplicate, retry.baseOffset], [true, 56]);
   });
 
@@ -163,7 +170,7 @@ suite('crash recovery', () => {
     harness.crash('process');
     const snapshots = harness.disk.list(DIRECTORY).filter((entry) => entry.name.endsWith('.snapshot'));
     assert.ok(snapshots.length > 3);
-    for (const { name } of snapshots.slice(-2)) put(harness, `${DIRECTORY}/${name}`, Buffer.alloc(7));
+    for (const { name } of snapshots.slice(-2)) writeFile(harness, `${DIRECTORY}/${name}`, Buffer.alloc(7));
     harness.open();
     assert.equal(harness.produce(harness.log(), idempotent, epoch).duplicate, true);
   });
@@ -176,9 +183,9 @@ suite('crash recovery', () => {
     harness.produce(log, harness.batch(2), { leaderEpoch: 3 });
     harness.flush(log);
     harness.crash('power');
-    const bytes = harness.disk.readFile(fileOf(0, '.log'));
+    const bytes = harness.disk.readFile(pathOf(0, '.log'));
     bytes.writeInt32BE(2, at + 12);
-    put(harness, fileOf(0, '.log'), bytes);
+    writeFile(harness, pathOf(0, '.log'), bytes);
     harness.open();
     assert.equal(harness.log().logEndOffset, 6);
   });
@@ -187,36 +194,36 @@ suite('crash recovery', () => {
     const harness = new LogHarness().open();
     for (let i = 0; i < 5; i++) harness.produce(harness.log(), harness.batch(2), { leaderEpoch: 1 });
     harness.crash('process');
-    put(harness, `${DIRECTORY}/leader-epoch-checkpoint`, '0\n2\n1 0\n8 4\n');
+    writeFile(harness, `${DIRECTORY}/leader-epoch-checkpoint`, '0\n2\n1 0\n8 4\n');
     harness.open();
     assert.deepEqual([harness.log().epochOfOffset(6), harness.log().latestEpoch], [1, 1]);
   });
 
   test('the indexes of a segment that ends at the recovery point are not trusted', () => {
-    const { harness, bases, records } = closedLog();
+    const { harness, baseOffsets, records } = closedLog();
     harness.open();
     harness.crash('process');
-    put(harness, '/data/recovery-point-offset-checkpoint', `0\n1\nt 0 ${bases[2]}\n`);
-    const path = fileOf(bases[1] as number, '.index');
+    writeFile(harness, '/data/recovery-point-offset-checkpoint', `0\n1\nt 0 ${baseOffsets[2]}\n`);
+    const path = pathOf(baseOffsets[1] as number, '.index');
     const index = harness.disk.readFile(path);
     for (let at = 4; at < index.length; at += 8) index.writeInt32BE(index.readInt32BE(at) + 7, at);
-    put(harness, path, index);
+    writeFile(harness, path, index);
     harness.open();
     for (const { offset } of records) assert.equal(readAll(harness.log(), offset)[0]?.offset, offset);
   });
 
   test('segments after the truncation point are deleted', () => {
     expectErrors('log.records_missing_at_end');
-    const { harness, bases } = closedLog();
+    const { harness, baseOffsets } = closedLog();
     harness.open();
     harness.crash('process');
     harness.disk.remove('/data/recovery-point-offset-checkpoint');
-    const second = harness.disk.readFile(fileOf(bases[1] as number, '.log'));
-    put(harness, fileOf(bases[1] as number, '.log'), second.subarray(0, second.length - 1));
+    const second = harness.disk.readFile(pathOf(baseOffsets[1] as number, '.log'));
+    writeFile(harness, pathOf(baseOffsets[1] as number, '.log'), second.subarray(0, second.length - 1));
     harness.open();
     const log = harness.log();
     assert.equal(log.segmentCount, 2);
-    assert.equal(log.logEndOffset, (bases[2] as number) - 2);
+    assert.equal(log.logEndOffset, (baseOffsets[2] as number) - 2);
     assert.deepEqual(harness.disk.list(DIRECTORY).filter((entry) => entry.name.endsWith('.log')).length, 2);
     harness.produce(log, harness.batch(1), { leaderEpoch: 9 });
   });
@@ -232,9 +239,9 @@ suite('startup after a clean shutdown', () => {
       if (!path.endsWith('.log')) return file;
       const read = file.read.bind(file);
       file.read = (position, target, start, length) => {
-        const got = read(position, target, start, length);
-        bytesRead += got;
-        return got;
+        const readBytes = read(position, target, start, length);
+        bytesRead += readBytes;
+        return readBytes;
       };
       return file;
     };
@@ -244,20 +251,20 @@ suite('startup after a clean shutdown', () => {
   });
 
   for (const suffix of ['.index', '.timeindex']) {
-    for (const [what, damage] of [
+    for (const [condition, replacement] of [
       ['missing', null],
       ['empty', Buffer.alloc(0)],
       ['of an invalid size', Buffer.alloc(13)],
       ['filled with garbage', Buffer.alloc(24, 0xee)],
     ] as const) {
-      test(`a ${suffix} that is ${what} is rebuilt`, () => {
+      test(`a ${suffix} that is ${condition} is rebuilt`, () => {
         const { harness, records } = closedLog();
         harness.open();
-        const whole = indexesOf(harness.log());
+        const original = indexesOf(harness.log());
         harness.close();
-        for (const entry of harness.disk.list(DIRECTORY).filter((one) => one.name.endsWith(suffix))) {
-          if (damage === null) harness.disk.remove(`${DIRECTORY}/${entry.name}`);
-          else put(harness, `${DIRECTORY}/${entry.name}`, damage);
+        for (const entry of harness.disk.list(DIRECTORY).filter((file) => file.name.endsWith(suffix))) {
+          if (replacement === null) harness.disk.remove(`${DIRECTORY}/${entry.name}`);
+          else writeFile(harness, `${DIRECTORY}/${entry.name}`, replacement);
         }
         harness.open();
         const log = harness.log();
@@ -268,28 +275,29 @@ suite('startup after a clean shutdown', () => {
         harness.open();
         // An emptied offset index looks like one that has no entries yet, so it is not rebuilt. Lookups scan
         // the segment instead.
-        if (suffix === '.timeindex' || what !== 'empty') assert.deepEqual(indexesOf(harness.log()), whole);
+        if (suffix === '.timeindex' || condition !== 'empty')
+          assert.deepEqual(indexesOf(harness.log()), original);
         assert.deepEqual(readAll(harness.log()), records);
       });
     }
   }
 
   test('a log with trailing garbage is recovered despite the clean shutdown marker', () => {
-    const { harness, bases, records } = closedLog();
-    const last = bases.at(-1) as number;
-    const bytes = harness.disk.readFile(fileOf(last, '.log'));
-    put(harness, fileOf(last, '.log'), Buffer.concat([bytes, Buffer.alloc(100)]));
+    const { harness, baseOffsets, records } = closedLog();
+    const last = baseOffsets.at(-1) as number;
+    const bytes = harness.disk.readFile(pathOf(last, '.log'));
+    writeFile(harness, pathOf(last, '.log'), Buffer.concat([bytes, Buffer.alloc(100)]));
     harness.open();
     assert.deepEqual(readAll(harness.log()), records);
-    assert.equal(harness.disk.readFile(fileOf(last, '.log')).length, bytes.length);
+    assert.equal(harness.disk.readFile(pathOf(last, '.log')).length, bytes.length);
     harness.produce(harness.log(), harness.batch(2), { leaderEpoch: 5 });
   });
 
   test('untrimmed index files preallocated by Apache Kafka are rebuilt', () => {
-    const { harness, bases, records } = closedLog();
+    const { harness, baseOffsets, records } = closedLog();
     for (const suffix of ['.index', '.timeindex']) {
-      const path = fileOf(bases.at(-1) as number, suffix);
-      put(harness, path, Buffer.concat([harness.disk.readFile(path), Buffer.alloc(120)]));
+      const path = pathOf(baseOffsets.at(-1) as number, suffix);
+      writeFile(harness, path, Buffer.concat([harness.disk.readFile(path), Buffer.alloc(120)]));
     }
     harness.open();
     harness.crash('process');
@@ -317,12 +325,12 @@ suite('corruption after a clean shutdown', () => {
 
   test('a corrupt offset index entry does not affect reads, and the index is rebuilt', () => {
     const { harness, indexes, records } = indexedLog();
-    const whole = harness.disk.readFile(fileOf(0, '.index'));
-    assert.ok(whole.length >= 64);
-    for (let at = 0; at < whole.length; at++) {
-      const wrong = Buffer.from(whole);
-      wrong[at] = (wrong[at] as number) ^ 0x10;
-      put(harness, fileOf(0, '.index'), wrong);
+    const original = harness.disk.readFile(pathOf(0, '.index'));
+    assert.ok(original.length >= 64);
+    for (let at = 0; at < original.length; at++) {
+      const corrupt = Buffer.from(original);
+      corrupt[at] = (corrupt[at] as number) ^ 0x10;
+      writeFile(harness, pathOf(0, '.index'), corrupt);
       harness.open();
       const log = harness.log();
       const options = { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true };
@@ -331,35 +339,36 @@ suite('corruption after a clean shutdown', () => {
         assert.equal(new BatchView().at(batch as Buffer, 0).baseOffset, offset - (offset % 2));
       }
       harness.whenIdle(log);
-      assert.equal(log.segments[0]?.isSuspect, false, `byte ${at}`);
-      if (harness.disk.readFile(fileOf(0, '.index')).equals(whole)) assert.deepEqual(indexesOf(log), indexes);
+      assert.equal(log.segments[0]?.hasCorruptIndex, false, `byte ${at}`);
+      if (harness.disk.readFile(pathOf(0, '.index')).equals(original))
+        assert.deepEqual(indexesOf(log), indexes);
       harness.close();
     }
   });
 
   test('a corrupt or truncated time index does not affect timestamp lookups', () => {
     const { harness, records } = indexedLog();
-    const whole = harness.disk.readFile(fileOf(0, '.timeindex'));
-    const flipped = Array.from({ length: whole.length }, (_, at) => {
-      const wrong = Buffer.from(whole);
-      wrong[at] = (wrong[at] as number) ^ 0x08;
-      return wrong;
+    const original = harness.disk.readFile(pathOf(0, '.timeindex'));
+    const flipped = Array.from({ length: original.length }, (_, at) => {
+      const corrupt = Buffer.from(original);
+      corrupt[at] = (corrupt[at] as number) ^ 0x08;
+      return corrupt;
     });
-    const cut = [12, 24, 36].map((sizeBytes) => whole.subarray(0, sizeBytes));
+    const truncated = [12, 24, 36].map((sizeBytes) => original.subarray(0, sizeBytes));
     harness.open();
-    const times = timesOf(harness, records.length);
+    const times = offsetsByTimestamp(harness, records.length);
     harness.close();
-    for (const wrong of [...flipped, ...cut]) {
-      put(harness, fileOf(0, '.timeindex'), wrong);
+    for (const corrupt of [...flipped, ...truncated]) {
+      writeFile(harness, pathOf(0, '.timeindex'), corrupt);
       harness.open();
-      assert.deepEqual(timesOf(harness, records.length), times);
+      assert.deepEqual(offsetsByTimestamp(harness, records.length), times);
       harness.whenIdle(harness.log());
       harness.close();
     }
   });
 
   /** Looks up the offset for each millisecond of the period in which the log was written. */
-  function timesOf(harness: LogHarness, count: number): (number | undefined)[] {
+  function offsetsByTimestamp(harness: LogHarness, count: number): (number | undefined)[] {
     const found: (number | undefined)[] = [];
     for (let i = 0; i <= count * 2; i++)
       harness.log().offsetForTimestamp(START_MS + i, (_code, record) => found.push(record?.offset));
@@ -369,7 +378,7 @@ suite('corruption after a clean shutdown', () => {
   test('an emptied segment is reported, and later segments remain readable', () => {
     expectErrors('log.records_missing_between_segments', 'log.records_missing_in_segment');
     const { harness, records } = indexedLog();
-    put(harness, fileOf(0, '.log'), '');
+    writeFile(harness, pathOf(0, '.log'), '');
     harness.open();
     const next = harness.log().segments[1]?.baseOffset as number;
     assert.deepEqual(
@@ -385,7 +394,7 @@ suite('leftovers', () => {
     const hex = 'a'.repeat(32);
     for (const name of [`u-0.${hex}-stray`, `u-0.${hex}-future`]) {
       harness.disk.makeDirectory(`/data/${name}`);
-      put(harness, `/data/${name}/00000000000000000000.log`, 'x');
+      writeFile(harness, `/data/${name}/00000000000000000000.log`, 'x');
     }
     harness.open();
     assert.deepEqual(readAll(harness.log()), records);
@@ -395,23 +404,23 @@ suite('leftovers', () => {
   });
 
   test('files from interrupted deletions are removed, and complete swap files replace their segments', () => {
-    const { harness, bases, records } = closedLog();
-    const [first, second, third] = bases as [number, number, number];
+    const { harness, baseOffsets, records } = closedLog();
+    const [first, second, third] = baseOffsets as [number, number, number];
     const merged = Buffer.concat([
-      harness.disk.readFile(fileOf(first, '.log')),
-      harness.disk.readFile(fileOf(second, '.log')),
+      harness.disk.readFile(pathOf(first, '.log')),
+      harness.disk.readFile(pathOf(second, '.log')),
     ]);
-    put(harness, fileOf(first, '.log.swap'), merged);
-    put(harness, fileOf(third, '.log.deleted'), 'x');
-    put(harness, fileOf(999, '.index'), 'x');
-    put(harness, `${DIRECTORY}/leader-epoch-checkpoint.tmp`, 'x');
-    put(harness, `${DIRECTORY}/00000000000000000005-0000000001.checkpoint.deleted`, 'x');
+    writeFile(harness, pathOf(first, '.log.swap'), merged);
+    writeFile(harness, pathOf(third, '.log.deleted'), 'x');
+    writeFile(harness, pathOf(999, '.index'), 'x');
+    writeFile(harness, `${DIRECTORY}/leader-epoch-checkpoint.tmp`, 'x');
+    writeFile(harness, `${DIRECTORY}/00000000000000000005-0000000001.checkpoint.deleted`, 'x');
     harness.open();
     const log = harness.log();
     assert.deepEqual(readAll(log), records);
     assert.deepEqual(
       log.segments.map((segment) => segment.baseOffset),
-      bases.filter((base) => base !== second),
+      baseOffsets.filter((base) => base !== second),
     );
     const names = harness.disk.list(DIRECTORY).map((entry) => entry.name);
     assert.ok(!names.some((name) => /swap$|log\.deleted$|tmp$/.test(name) || name.includes('999')));
@@ -419,26 +428,26 @@ suite('leftovers', () => {
   });
 
   test('a corrupt swap file is deleted if the original segments are intact', () => {
-    const { harness, bases, records } = closedLog();
-    const [first] = bases as [number];
-    const sound = harness.disk.readFile(fileOf(first, '.log'));
+    const { harness, baseOffsets, records } = closedLog();
+    const [first] = baseOffsets as [number];
+    const original = harness.disk.readFile(pathOf(first, '.log'));
     // Corrupt the last offset, so that the swap file appears to cover later segments too.
     for (const position of [BatchField.lastOffsetDelta, BatchField.lastOffsetDelta + 1, 7]) {
-      const damaged = Buffer.from(sound);
-      damaged[position] = (damaged[position] as number) ^ 0x40;
-      put(harness, fileOf(first, '.log.swap'), damaged);
+      const corrupt = Buffer.from(original);
+      corrupt[position] = (corrupt[position] as number) ^ 0x40;
+      writeFile(harness, pathOf(first, '.log.swap'), corrupt);
       harness.open();
       assert.deepEqual(readAll(harness.log()), records, `byte ${position}`);
-      assert.ok(!harness.disk.exists(fileOf(first, '.log.swap')));
+      assert.ok(!harness.disk.exists(pathOf(first, '.log.swap')));
       harness.close();
     }
   });
 
   test('a swap file above an incomplete cleaned file is deleted with it', () => {
-    const { harness, bases, records } = closedLog();
-    const [, second, third] = bases as [number, number, number];
-    put(harness, fileOf(second, '.log.cleaned'), 'half');
-    put(harness, fileOf(third, '.log.swap'), 'not to be used');
+    const { harness, baseOffsets, records } = closedLog();
+    const [, second, third] = baseOffsets as [number, number, number];
+    writeFile(harness, pathOf(second, '.log.cleaned'), 'half');
+    writeFile(harness, pathOf(third, '.log.swap'), 'not to be used');
     harness.open();
     assert.deepEqual(readAll(harness.log()), records);
   });
@@ -456,10 +465,10 @@ suite('checkpoints', () => {
     harness.produce(log, harness.batch(2));
     harness.crash('power');
     harness.open();
-    const again = harness.manager?.get('t', 0);
-    assert.ok((again?.logEndOffset ?? 0) <= 2);
-    assert.ok((again?.highWatermark ?? 0) <= 2);
-    assert.ok(again === null || again === undefined || again.flushedEndOffset <= 2);
+    const reopened = harness.manager?.get('t', 0);
+    assert.ok((reopened?.logEndOffset ?? 0) <= 2);
+    assert.ok((reopened?.highWatermark ?? 0) <= 2);
+    assert.ok(reopened === null || reopened === undefined || reopened.flushedEndOffset <= 2);
   });
 
   test('recovery points, log start offsets and high watermarks are checkpointed periodically', () => {
@@ -505,7 +514,7 @@ suite('checkpoints', () => {
       harness.close();
       const path = '/data/log-start-offset-checkpoint';
       const text = harness.disk.readFile(path).toString();
-      put(
+      writeFile(
         harness,
         path,
         Buffer.from(text === '0\n0\n' ? `0\n1\nt 0 ${claimed}\n` : text.replace(' 5\n', ` ${claimed}\n`)),
@@ -524,7 +533,7 @@ suite('checkpoints', () => {
     const { harness } = closedLog();
     const { logEndOffset } = harness.open().log();
     harness.crash('process');
-    put(harness, '/data/log-start-offset-checkpoint', Buffer.from('0\n1\nt 0 1000\n'));
+    writeFile(harness, '/data/log-start-offset-checkpoint', Buffer.from('0\n1\nt 0 1000\n'));
     harness.open();
     const log = harness.log();
     assert.ok(logEndOffset < 1000);
@@ -542,7 +551,7 @@ suite('checkpoints', () => {
       const { harness } = closedLog(seed);
       harness.open();
       harness.crash('process');
-      put(harness, '/data/log-start-offset-checkpoint', Buffer.from('0\n1\nt 0 1000\n'));
+      writeFile(harness, '/data/log-start-offset-checkpoint', Buffer.from('0\n1\nt 0 1000\n'));
       harness.managerOptions = { initialTaskDelayMs: 500, logStartIntervalMs: 1000 };
       harness.open();
       harness.clock.runFor(600);

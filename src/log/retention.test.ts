@@ -4,12 +4,12 @@ import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { DEFAULT_LOG_CONFIG, type LogConfig } from './log-config.ts';
 import { LogHarness, readAll } from './log-harness.test.ts';
-import { countDeletable, type RetainedLog } from './retention.ts';
+import { countDeletable, type RetentionLog } from './retention.ts';
 
 const HOUR_MS = 3_600_000;
 
 /** Builds segments of 10 records and 100 bytes each with the given max timestamps. The last one is active. */
-function logOf(timestampsMs: readonly number[], rest: Partial<RetainedLog> = {}): RetainedLog {
+function logOf(timestampsMs: readonly number[], overrides: Partial<RetentionLog> = {}): RetentionLog {
   const segments = timestampsMs.map((maxTimestampMs, i) => ({
     baseOffset: i * 10,
     sizeBytes: 100,
@@ -24,11 +24,15 @@ function logOf(timestampsMs: readonly number[], rest: Partial<RetainedLog> = {})
     sizeBytes: segments.length * 100,
     lastModifiedMs: () =>
       assert.fail('the file modification time must not be read if the records have timestamps'),
-    ...rest,
+    ...overrides,
   };
 }
 
-const config = (rest: Partial<LogConfig>): LogConfig => ({ ...DEFAULT_LOG_CONFIG, retentionMs: -1, ...rest });
+const config = (overrides: Partial<LogConfig>): LogConfig => ({
+  ...DEFAULT_LOG_CONFIG,
+  retentionMs: -1,
+  ...overrides,
+});
 
 suite('retention rules', () => {
   test('retention.ms deletes expired segments up to the first unexpired one', () => {
@@ -93,8 +97,8 @@ suite('retention rules', () => {
 });
 
 /** Builds a log of `count` committed batches whose timestamps are an hour apart. */
-function filled(count: number, rest: Partial<LogConfig> = {}): LogHarness {
-  const harness = new LogHarness({ config: { segmentBytes: 400, fileDeleteDelayMs: 60_000, ...rest } });
+function hourlyLog(count: number, overrides: Partial<LogConfig> = {}): LogHarness {
+  const harness = new LogHarness({ config: { segmentBytes: 400, fileDeleteDelayMs: 60_000, ...overrides } });
   harness.open();
   const log = harness.log();
   for (let i = 0; i < count; i++) {
@@ -105,23 +109,23 @@ function filled(count: number, rest: Partial<LogConfig> = {}): LogHarness {
   return harness;
 }
 
-const names = (harness: LogHarness) => harness.disk.list('/data/t-0').map(({ name }) => name);
+const fileNames = (harness: LogHarness) => harness.disk.list('/data/t-0').map(({ name }) => name);
 
 suite('applying retention', () => {
   test('expired segments are deleted at the next check and their files after the delay; the rest survive a restart', () => {
-    const harness = filled(10, { retentionMs: 4.5 * HOUR_MS });
+    const harness = hourlyLog(10, { retentionMs: 4.5 * HOUR_MS });
     const log = harness.log();
     harness.clock.runFor(300_001 - ((harness.clock.monotonicMs() - 30_000) % 300_000));
     const start = log.logStartOffset;
     assert.ok(start >= 15 && start <= 18, `${start}`);
     assert.equal(log.segments[0]?.baseOffset, start);
-    assert.ok(names(harness).some((name) => name.endsWith('.log.deleted')));
+    assert.ok(fileNames(harness).some((name) => name.endsWith('.log.deleted')));
     assert.equal(
       log.read(start - 1, { maxBytes: 1000, upperBoundOffset: Infinity, minOneBatch: true }).errorCode,
       ErrorCode.OFFSET_OUT_OF_RANGE,
     );
     harness.clock.runFor(61_000);
-    assert.ok(!names(harness).some((name) => name.endsWith('.deleted')));
+    assert.ok(!fileNames(harness).some((name) => name.endsWith('.deleted')));
     const records = readAll(log);
     harness.close();
     harness.open();
@@ -141,13 +145,13 @@ suite('applying retention', () => {
     harness.open();
     harness.disk.evict();
     harness.clock.runFor(31_000);
-    assert.equal(harness.disk.readsWaitedFor, 0);
+    assert.equal(harness.disk.blockingReads, 0);
     assert.equal(harness.log().logStartOffset, harness.log().logEndOffset);
     harness.close();
   });
 
   test('a fully expired log is emptied and continues at its log end offset', () => {
-    const harness = filled(4, { retentionMs: HOUR_MS });
+    const harness = hourlyLog(4, { retentionMs: HOUR_MS });
     const log = harness.log();
     const end = log.logEndOffset;
     harness.clock.runFor(2 * HOUR_MS);
@@ -170,22 +174,22 @@ suite('applying retention', () => {
     const count = 600;
     while (log.segmentCount <= count) harness.append(log, harness.batch(1));
     log.highWatermark = log.logEndOffset;
-    const ending = (suffix: string) => names(harness).filter((name) => name.endsWith(suffix)).length;
+    const countFiles = (suffix: string) => fileNames(harness).filter((name) => name.endsWith(suffix)).length;
     log.advanceLogStart(log.logEndOffset - 1);
-    assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') > 0));
-    assert.ok(ending('.log.deleted') < count, 'renaming takes several event loop iterations');
+    assert.ok(harness.clock.runUntilTrue(() => countFiles('.log.deleted') > 0));
+    assert.ok(countFiles('.log.deleted') < count, 'renaming takes several event loop iterations');
     harness.append(log, harness.batch(1));
-    assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') === count));
-    assert.ok(harness.clock.runUntilTrue(() => ending('.log.deleted') < count));
-    assert.ok(ending('.log.deleted') > 0, 'unlinking takes several event loop iterations');
-    assert.ok(harness.clock.runUntilTrue(() => ending('.deleted') === 0));
-    assert.equal(ending('.log'), log.segmentCount);
-    assert.equal(ending('.snapshot'), log.segmentCount, 'each remaining segment keeps its snapshot');
+    assert.ok(harness.clock.runUntilTrue(() => countFiles('.log.deleted') === count));
+    assert.ok(harness.clock.runUntilTrue(() => countFiles('.log.deleted') < count));
+    assert.ok(countFiles('.log.deleted') > 0, 'unlinking takes several event loop iterations');
+    assert.ok(harness.clock.runUntilTrue(() => countFiles('.deleted') === 0));
+    assert.equal(countFiles('.log'), log.segmentCount);
+    assert.equal(countFiles('.snapshot'), log.segmentCount, 'each remaining segment keeps its snapshot');
     harness.close();
   });
 
   test('a config change takes effect without a restart', () => {
-    const harness = filled(6, { retentionMs: -1 });
+    const harness = hourlyLog(6, { retentionMs: -1 });
     const log = harness.log();
     harness.clock.runFor(400_000);
     assert.equal(log.logStartOffset, 0);
@@ -202,7 +206,7 @@ suite('applying retention', () => {
         config: { segmentBytes: 400, retentionMs: -1, flushMessages: 1 },
       });
       harness.open();
-      for (let life = 0; life < 4; life++) {
+      for (let restart = 0; restart < 4; restart++) {
         const log = harness.log();
         for (let i = harness.random.below(12); i > 0; i--)
           harness.append(log, harness.batch(harness.random.between(1, 4)));
@@ -222,21 +226,21 @@ suite('applying retention', () => {
         const start = log.logStartOffset;
         harness.crash(harness.random.chance(0.7) ? 'power' : 'process');
         harness.open();
-        const again = harness.log();
-        again.checkInvariants();
+        const reopened = harness.log();
+        reopened.checkInvariants();
         assert.ok(
-          again.logStartOffset >= durableStart,
-          `seed ${seed}: ${again.logStartOffset} < ${durableStart}`,
+          reopened.logStartOffset >= durableStart,
+          `seed ${seed}: ${reopened.logStartOffset} < ${durableStart}`,
         );
-        assert.ok(again.logStartOffset <= start, `seed ${seed}`);
+        assert.ok(reopened.logStartOffset <= start, `seed ${seed}`);
         assert.ok(
-          again.logEndOffset >= durableEnd,
-          `seed ${seed}: log end offset ${again.logEndOffset} < ${durableEnd}`,
+          reopened.logEndOffset >= durableEnd,
+          `seed ${seed}: log end offset ${reopened.logEndOffset} < ${durableEnd}`,
         );
-        let next = again.logStartOffset;
-        for (const { offset } of readAll(again))
+        let next = reopened.logStartOffset;
+        for (const { offset } of readAll(reopened))
           if (offset >= next) assert.equal(offset, next++, `seed ${seed}: offset gap`);
-        assert.equal(next, again.logEndOffset);
+        assert.equal(next, reopened.logEndOffset);
       }
     }
   });

@@ -3,11 +3,11 @@ import { LOG_SUFFIX, offsetFileName } from './file-names.ts';
 import type { LogConfig } from './log-config.ts';
 import type { LogCore } from './log-core.ts';
 import type { Segment } from './segment.ts';
-import { whenWarm } from '../io/disk-steps.ts';
+import { retryOnColdRead } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
 
 /** The properties of a segment that retention depends on. */
-export interface RetainedSegment {
+export interface RetentionSegment {
   readonly baseOffset: number;
   readonly sizeBytes: number;
   /** Negative if no record has a timestamp. */
@@ -15,9 +15,9 @@ export interface RetainedSegment {
 }
 
 /** The properties of a log that retention depends on. */
-export interface RetainedLog {
+export interface RetentionLog {
   /** In offset order, with the active segment last. */
-  readonly segments: readonly RetainedSegment[];
+  readonly segments: readonly RetentionSegment[];
   readonly logStartOffset: number;
   readonly logEndOffset: number;
   readonly highWatermark: number;
@@ -31,11 +31,11 @@ export interface RetainedLog {
  * time index cannot cause a deletion.
  * @throws DiskError
  */
-export function countDeletableOf(core: LogCore, nowMs: number): number {
+export function countDeletableSegments(core: LogCore, nowMs: number): number {
   for (;;) {
-    const { count, unchecked } = look(core, nowMs);
-    if (unchecked.length === 0) return count;
-    for (const segment of unchecked) while (!segment.checkTimes(core.scanner));
+    const { count, unverified } = findDeletable(core, nowMs);
+    if (unverified.length === 0) return count;
+    for (const segment of unverified) while (!segment.verifyMaxTimestamp(core.scanner));
   }
 }
 
@@ -46,16 +46,20 @@ export function countDeletableOf(core: LogCore, nowMs: number): number {
  * @returns false if it gave up
  * @throws DiskError
  */
-export function* checkDeletable(core: LogCore, nowMs: number): Steps<boolean> {
+export function* verifyDeletableSegments(core: LogCore, nowMs: number): Steps<boolean> {
   const { disk } = core.resources.environment;
-  const isWanted = (): boolean => !core.offline && !core.background.isAwaited;
+  const shouldContinue = (): boolean => !core.offline && !core.background.hasWaiters;
   core.background.begin();
   try {
-    while (isWanted()) {
-      const { unchecked } = look(core, nowMs);
-      if (unchecked.length === 0) return true;
-      for (const segment of unchecked) {
-        while (isWanted() && !(yield* whenWarm(disk, () => segment.checkTimes(core.scanner)))) yield;
+    while (shouldContinue()) {
+      const { unverified } = findDeletable(core, nowMs);
+      if (unverified.length === 0) return true;
+      for (const segment of unverified) {
+        while (
+          shouldContinue() &&
+          !(yield* retryOnColdRead(disk, () => segment.verifyMaxTimestamp(core.scanner)))
+        )
+          yield;
         yield;
       }
     }
@@ -69,16 +73,16 @@ export function* checkDeletable(core: LogCore, nowMs: number): Steps<boolean> {
  * Returns the number of deletable segments, and those among them with unverified timestamps. Verifying them
  * may change the number.
  */
-function look(
+function findDeletable(
   core: LogCore,
   nowMs: number,
-): { readonly count: number; readonly unchecked: readonly Segment[] } {
-  const count = countDeletable(retained(core), core.config, nowMs);
+): { readonly count: number; readonly unverified: readonly Segment[] } {
+  const count = countDeletable(retentionView(core), core.config, nowMs);
   const deletable = core.segments.all().slice(0, count);
-  return { count, unchecked: deletable.filter((segment) => !segment.areTimesChecked) };
+  return { count, unverified: deletable.filter((segment) => !segment.isMaxTimestampVerified) };
 }
 
-function retained({ segments, offsets, resources, place }: LogCore): RetainedLog {
+function retentionView({ segments, offsets, resources, location }: LogCore): RetentionLog {
   let entries: readonly DirectoryEntry[] | null = null;
   return {
     segments: segments.all(),
@@ -88,8 +92,8 @@ function retained({ segments, offsets, resources, place }: LogCore): RetainedLog
     sizeBytes: segments.sizeBytes,
     lastModifiedMs: (i) => {
       const name = offsetFileName((segments.at(i) as Segment).baseOffset, LOG_SUFFIX);
-      entries ??= resources.environment.disk.list(place.path);
-      const entry = entries.find((one) => one.name === name);
+      entries ??= resources.environment.disk.list(location.path);
+      const entry = entries.find((candidate) => candidate.name === name);
       return entry?.modifiedMs ?? Number.POSITIVE_INFINITY;
     },
   };
@@ -103,41 +107,44 @@ function retained({ segments, offsets, resources, place }: LogCore): RetainedLog
  * Segments above the high watermark and an empty active segment are never deleted. If all segments are
  * deletable, the caller must roll first.
  */
-export function countDeletable(log: RetainedLog, config: LogConfig, nowMs: number): number {
-  const count = countWhile(log, (i) => endOf(log, i) <= log.logStartOffset && i < log.segments.length - 1);
+export function countDeletable(log: RetentionLog, config: LogConfig, nowMs: number): number {
+  const count = countWhile(
+    log,
+    (i) => segmentEndOffset(log, i) <= log.logStartOffset && i < log.segments.length - 1,
+  );
   if (!config.cleanupPolicy.includes('delete')) return count;
-  return Math.max(count, countTooMany(log, config), countTooOld(log, config, nowMs));
+  return Math.max(count, countSizeBreached(log, config), countTimeBreached(log, config, nowMs));
 }
 
-function countTooMany(log: RetainedLog, { retentionBytes }: LogConfig): number {
+function countSizeBreached(log: RetentionLog, { retentionBytes }: LogConfig): number {
   if (retentionBytes < 0) return 0;
   let excessBytes = log.sizeBytes - retentionBytes;
   return countWhile(log, (i) => {
-    const { sizeBytes } = log.segments[i] as RetainedSegment;
+    const { sizeBytes } = log.segments[i] as RetentionSegment;
     if (excessBytes < sizeBytes) return false;
     excessBytes -= sizeBytes;
     return true;
   });
 }
 
-function countTooOld(log: RetainedLog, { retentionMs }: LogConfig, nowMs: number): number {
+function countTimeBreached(log: RetentionLog, { retentionMs }: LogConfig, nowMs: number): number {
   if (retentionMs < 0) return 0;
   return countWhile(log, (i) => {
-    const { maxTimestampMs } = log.segments[i] as RetainedSegment;
+    const { maxTimestampMs } = log.segments[i] as RetentionSegment;
     return nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : log.lastModifiedMs(i)) > retentionMs;
   });
 }
 
-function countWhile(log: RetainedLog, isDeletable: (i: number) => boolean): number {
+function countWhile(log: RetentionLog, isDeletable: (i: number) => boolean): number {
   const { segments } = log;
   for (let i = 0; i < segments.length; i++) {
-    const isEmptyActive = i === segments.length - 1 && (segments[i] as RetainedSegment).sizeBytes === 0;
-    if (isEmptyActive || endOf(log, i) > log.highWatermark || !isDeletable(i)) return i;
+    const isEmptyActive = i === segments.length - 1 && (segments[i] as RetentionSegment).sizeBytes === 0;
+    if (isEmptyActive || segmentEndOffset(log, i) > log.highWatermark || !isDeletable(i)) return i;
   }
   return segments.length;
 }
 
 /** Returns the exclusive upper bound of the offsets in segment `i`. */
-function endOf(log: RetainedLog, i: number): number {
+function segmentEndOffset(log: RetentionLog, i: number): number {
   return log.segments[i + 1]?.baseOffset ?? log.logEndOffset;
 }

@@ -6,7 +6,7 @@ import type { Segment } from './segment.ts';
 export const MAX_RELATIVE = 0x7fffffff;
 
 /** Describes the append that is about to be written. */
-export interface Incoming {
+export interface RollParams {
   readonly sizeBytes: number;
   readonly lastOffset: number;
   readonly maxTimestampMs: number;
@@ -17,19 +17,19 @@ export interface Incoming {
  * Whether the append must go to a new segment (docs/formats.md §10). An empty segment accepts any append
  * whose offsets fit into its indexes. @throws DiskError
  */
-export function mustRoll(
+export function shouldRoll(
   segment: Segment,
-  incoming: Incoming,
+  params: RollParams,
   config: LogConfig,
   scanner: BatchScanner,
 ): boolean {
-  if (incoming.lastOffset - segment.baseOffset > MAX_RELATIVE) return true;
+  if (params.lastOffset - segment.baseOffset > MAX_RELATIVE) return true;
   if (segment.sizeBytes === 0) return false;
   const limitBytes = Math.min(config.segmentBytes, MAX_RELATIVE);
   return (
-    segment.sizeBytes > limitBytes - incoming.sizeBytes ||
+    segment.sizeBytes > limitBytes - params.sizeBytes ||
     segment.isIndexFull(config.indexSizeMaxBytes) ||
-    waitedMs(segment, incoming, scanner) > rollAfterMs(segment, config)
+    segmentAgeMs(segment, params, scanner) > rollAfterMs(segment, config)
   );
 }
 
@@ -45,7 +45,7 @@ function rollAfterMs({ rollJitterMs }: Segment, config: LogConfig): number {
 }
 
 /** Returns the segment's age by record timestamps, or by the wall clock if its first batch has none. */
-function waitedMs(segment: Segment, incoming: Incoming, scanner: BatchScanner): number {
-  const first = segment.firstBatchTimestamp(scanner);
-  return first >= 0 ? incoming.maxTimestampMs - first : incoming.nowMs - segment.createdMs;
+function segmentAgeMs(segment: Segment, params: RollParams, scanner: BatchScanner): number {
+  const firstTimestampMs = segment.firstBatchTimestamp(scanner);
+  return firstTimestampMs >= 0 ? params.maxTimestampMs - firstTimestampMs : params.nowMs - segment.createdMs;
 }

@@ -5,10 +5,10 @@ import type { LogEnvironment } from './log-environment.ts';
 import type { Segment } from './segment.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
-interface Grave {
+interface RenamedSegment {
   readonly file: DiskFile;
   /** The renamed index files. */
-  readonly paths: readonly string[];
+  readonly indexPaths: readonly string[];
 }
 
 /**
@@ -18,9 +18,9 @@ interface Grave {
 export class SegmentDeleter {
   readonly #environment: LogEnvironment;
   readonly #delayMs: () => number;
-  #waiting: Segment[] = [];
+  #queued: Segment[] = [];
   /** Segments that are renamed but not yet unlinked. Created lazily. */
-  #graves: Set<Grave> | null = null;
+  #renamed: Set<RenamedSegment> | null = null;
   #timers: Set<TimerHandle> | null = null;
 
   constructor(environment: LogEnvironment, delayMs: () => number) {
@@ -30,110 +30,110 @@ export class SegmentDeleter {
 
   /** Whether no segment is waiting for `renameQueued`. */
   get isEmpty(): boolean {
-    return this.#waiting.length === 0;
+    return this.#queued.length === 0;
   }
 
   /** Queues segments that have been removed from the log. Their files are untouched until `renameQueued`. */
-  bury(segments: readonly Segment[]): void {
+  enqueue(segments: readonly Segment[]): void {
     for (const segment of segments) segment.indexes.detach();
-    this.#waiting.push(...segments);
+    this.#queued.push(...segments);
   }
 
-  moved(directory: string): void {
-    for (const segment of this.#waiting) segment.moved(directory);
+  onDirectoryRenamed(directory: string): void {
+    for (const segment of this.#queued) segment.onDirectoryRenamed(directory);
   }
 
   /**
    * Renames the files of the queued segments, one segment per step. Waits for in-flight flushes; no other I/O
    * may be in flight. Files that cannot be renamed are left for the next startup.
    */
-  *work(): Steps<void> {
-    const graves: Grave[] = [];
-    this.#graves ??= new Set();
+  *renameQueued(): Steps<void> {
+    const renamedSegments: RenamedSegment[] = [];
+    this.#renamed ??= new Set();
     for (;;) {
-      const segment = this.#waiting[0];
+      const segment = this.#queued[0];
       if (segment === undefined) break;
       if (segment.isFlushing) {
         yield (resume) => segment.whenFlushed(resume);
         continue;
       }
-      this.#waiting.shift();
-      const grave = this.#rename(segment);
-      graves.push(grave);
-      this.#graves.add(grave);
+      this.#queued.shift();
+      const renamed = this.#rename(segment);
+      renamedSegments.push(renamed);
+      this.#renamed.add(renamed);
       yield;
     }
-    if (graves.length > 0) this.#unlinkLater(graves);
+    if (renamedSegments.length > 0) this.#unlinkLater(renamedSegments);
   }
 
   /** Unlinks the oldest queued segment without the usual delay. */
   *unlinkOldest(): Steps<void> {
-    const [segment] = this.#waiting;
+    const [segment] = this.#queued;
     while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
-    if (segment === undefined || this.#waiting[0] !== segment) return;
-    this.#waiting.shift();
+    if (segment === undefined || this.#queued[0] !== segment) return;
+    this.#queued.shift();
     this.#unlink(this.#rename(segment));
   }
 
   /** Closes all files. Those not yet unlinked are left for the next startup. */
   close(): void {
-    for (const segment of this.#waiting.splice(0)) segment.close();
+    for (const segment of this.#queued.splice(0)) segment.close();
     for (const timer of this.#timers ?? []) this.#environment.clock.cancel(timer);
-    for (const grave of this.#graves ?? []) grave.file.close();
+    for (const renamed of this.#renamed ?? []) renamed.file.close();
     this.#timers = null;
-    this.#graves = null;
+    this.#renamed = null;
   }
 
-  #unlinkLater(graves: readonly Grave[]): void {
+  #unlinkLater(renamedSegments: readonly RenamedSegment[]): void {
     const { clock } = this.#environment;
     const timers = (this.#timers ??= new Set());
     const timer = clock.schedule(clock.monotonicMs() + this.#delayMs(), () => {
       timers.delete(timer);
-      runSteps(clock, this.#unlinkAll(graves), (error) => {
+      runSteps(clock, this.#unlinkAll(renamedSegments), (error) => {
         if (error !== null) throw error;
       });
     });
     timers.add(timer);
   }
 
-  *#unlinkAll(graves: readonly Grave[]): Steps<void> {
-    for (const grave of graves) {
+  *#unlinkAll(renamedSegments: readonly RenamedSegment[]): Steps<void> {
+    for (const renamed of renamedSegments) {
       // Stop if the deleter has been closed.
-      if (this.#graves?.delete(grave) !== true) return;
-      this.#unlink(grave);
+      if (this.#renamed?.delete(renamed) !== true) return;
+      this.#unlink(renamed);
       yield;
     }
   }
 
-  #rename(segment: Segment): Grave {
+  #rename(segment: Segment): RenamedSegment {
     const { disk } = this.#environment;
     const { file, offsetIndex, timeIndex, txnIndex } = segment;
-    const paths: string[] = [];
+    const indexPaths: string[] = [];
     segment.indexes.close();
-    this.#attempt(() => file.renameTo(file.path + DELETED_SUFFIX));
+    this.#tryFileOperation(() => file.renameTo(file.path + DELETED_SUFFIX));
     for (const index of [offsetIndex.table, timeIndex.table, txnIndex]) {
-      this.#attempt(() => {
+      this.#tryFileOperation(() => {
         const { path } = index;
         // Update the path even if the file does not exist, so that late I/O cannot hit a new segment with the
         // same name.
         index.path = path + DELETED_SUFFIX;
         if (!disk.exists(path)) return;
         disk.rename(path, index.path);
-        paths.push(index.path);
+        indexPaths.push(index.path);
       });
     }
-    return { file, paths };
+    return { file, indexPaths };
   }
 
-  #unlink(grave: Grave): void {
+  #unlink(renamed: RenamedSegment): void {
     const { disk } = this.#environment;
-    this.#attempt(() => grave.file.unlink());
-    for (const path of grave.paths) this.#attempt(() => disk.remove(path));
+    this.#tryFileOperation(() => renamed.file.unlink());
+    for (const path of renamed.indexPaths) this.#tryFileOperation(() => disk.remove(path));
   }
 
-  #attempt(act: () => void): void {
+  #tryFileOperation(action: () => void): void {
     try {
-      act();
+      action();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the

@@ -7,7 +7,7 @@ export interface SegmentEnd {
   /** Offset after the last valid batch. */
   readonly endOffset: number;
   /** Whether the segment's tail is inconsistent with a clean shutdown. */
-  readonly torn: boolean;
+  readonly isTorn: boolean;
 }
 
 /**
@@ -24,21 +24,21 @@ export function findSegmentEnd(
   const { baseOffset, offsetIndex, timeIndex } = segment;
   segment.rescanTail(scanner);
   const last = offsetIndex.count - 1;
-  const indexed = Math.max(
+  const indexedOffset = Math.max(
     last < 0 ? -1 : offsetIndex.offsetAt(last),
     timeIndex.count === 0 ? -1 : timeIndex.offsetAt(timeIndex.count - 1),
   );
   scanner.over(segment.file, last < 0 ? 0 : offsetIndex.positionAt(last), segment.sizeBytes);
   let endOffset = baseOffset;
   for (let isFirst = last >= 0; scanner.next(); isFirst = false) {
-    const isBehind = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
-    const isFar = scanner.lastOffset - baseOffset > MAX_RELATIVE;
-    const isApart = scanner.baseOffset > endOffset && scanner.magic === CURRENT_MAGIC;
-    const isNext = isFirst
+    const isOutOfOrder = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
+    const overflowsIndex = scanner.lastOffset - baseOffset > MAX_RELATIVE;
+    const followsGap = scanner.baseOffset > endOffset && scanner.magic === CURRENT_MAGIC;
+    const isPlausible = isFirst
       ? scanner.lastOffset <= offsetIndex.offsetAt(last)
-      : !isApart || scanner.lastOffset < trustedEndOffset;
-    if (isBehind || isFar || !isNext) return { endOffset, torn: true };
+      : !followsGap || scanner.lastOffset < trustedEndOffset;
+    if (isOutOfOrder || overflowsIndex || !isPlausible) return { endOffset, isTorn: true };
     endOffset = scanner.lastOffset + 1;
   }
-  return { endOffset, torn: scanner.stopped !== 'end' || indexed >= endOffset };
+  return { endOffset, isTorn: scanner.stopReason !== 'end' || indexedOffset >= endOffset };
 }

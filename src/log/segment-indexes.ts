@@ -54,10 +54,10 @@ export class SegmentIndexes {
   }
 
   /** Loads the last entry of each index, in preparation for appends. @throws DiskError */
-  holdLast(): void {
-    this.#offsets.table.holdLast();
-    this.#times.table.holdLast();
-    this.#transactions.holdLast();
+  loadLastEntries(): void {
+    this.#offsets.table.loadLastEntry();
+    this.#times.table.loadLastEntry();
+    this.#transactions.loadLastEntry();
   }
 
   /** Drops the entries at or above `offset`. @throws DiskError */
@@ -69,30 +69,34 @@ export class SegmentIndexes {
 
   /** Writes the unpersisted entries, and frees their memory if the segment is sealed. */
   persist(sealed: boolean, done: DiskCallback): void {
-    this.#each((index, one) => index.persist(one), sealed, done);
+    this.#forEachFile((index, onFileDone) => index.persist(onFileDone), sealed, done);
   }
 
   /** Flushes the indexes of a sealed segment and frees their memory. */
   flush(done: DiskCallback): void {
-    this.#each((index, one) => index.flush(one), true, done);
+    this.#forEachFile((index, onFileDone) => index.flush(onFileDone), true, done);
   }
 
   /** Durably replaces the files of a sealed segment with its rebuilt indexes, and frees their memory. */
   replace(done: DiskCallback): void {
-    this.#each((index, one) => index.replace(one), true, done);
+    this.#forEachFile((index, onFileDone) => index.replace(onFileDone), true, done);
   }
 
-  #each(act: (index: IndexFile, done: DiskCallback) => void, release: boolean, done: DiskCallback): void {
+  #forEachFile(
+    action: (index: IndexFile, done: DiskCallback) => void,
+    release: boolean,
+    done: DiskCallback,
+  ): void {
     const files = this.#files();
-    let waiting = files.length;
-    let failed: DiskError | null = null;
-    const one: DiskCallback = (error) => {
-      failed ??= error;
-      if (--waiting > 0) return;
-      if (release && failed === null) for (const index of files) index.release();
-      done(failed);
+    let remaining = files.length;
+    let firstError: DiskError | null = null;
+    const onFileDone: DiskCallback = (error) => {
+      firstError ??= error;
+      if (--remaining > 0) return;
+      if (release && firstError === null) for (const index of files) index.release();
+      done(firstError);
     };
-    for (const index of files) act(index, one);
+    for (const index of files) action(index, onFileDone);
   }
 
   /** Updates the paths after the directory has been renamed. */
@@ -104,8 +108,8 @@ export class SegmentIndexes {
 
   /** Replaces the suffix of the file names. No I/O may be in flight. @throws DiskError */
   rename(from: string, to: string): void {
-    for (const index of this.#files()) index.renameTo(exchangeEnd(index.path, from, to));
-    this.#transactions.path = exchangeEnd(this.#transactions.path, from, to);
+    for (const index of this.#files()) index.renameTo(replaceSuffix(index.path, from, to));
+    this.#transactions.path = replaceSuffix(this.#transactions.path, from, to);
   }
 
   /** Deletes the files. No I/O may be in flight. @throws DiskError */
@@ -120,6 +124,6 @@ export class SegmentIndexes {
 }
 
 /** Returns `path` unchanged if it does not end with `from`. */
-export function exchangeEnd(path: string, from: string, to: string): string {
+export function replaceSuffix(path: string, from: string, to: string): string {
   return path.endsWith(from) ? path.slice(0, path.length - from.length) + to : path;
 }

@@ -66,14 +66,14 @@ export class SegmentList {
   }
 
   /** Replaces a run of adjacent sealed segments with `segment`. */
-  replace(neighbours: readonly Segment[], segment: Segment): void {
-    const first = this.#segments.indexOf(neighbours[0] as Segment);
-    const isThere = neighbours.every((one, i) => this.#segments[first + i] === one);
+  replace(oldSegments: readonly Segment[], segment: Segment): void {
+    const first = this.#segments.indexOf(oldSegments[0] as Segment);
+    const areAdjacent = oldSegments.every((old, i) => this.#segments[first + i] === old);
     assert(
-      isThere && first + neighbours.length < this.#segments.length,
+      areAdjacent && first + oldSegments.length < this.#segments.length,
       'only adjacent sealed segments can be replaced',
     );
-    this.#segments.splice(first, neighbours.length, segment);
+    this.#segments.splice(first, oldSegments.length, segment);
     this.checkInvariants();
   }
 
@@ -91,20 +91,23 @@ export class SegmentList {
   /** Asserts that the file sizes match the published batches. */
   checkFiles(): void {
     for (const segment of this.all()) {
-      const isWhole = segment.file.sizeBytes === segment.sizeBytes;
+      const isExactSize = segment.file.sizeBytes === segment.sizeBytes;
       assert(
         segment.file.sizeBytes >= segment.sizeBytes,
         'the segment file must contain all published batches',
       );
-      assert(segment === this.active || isWhole, 'a sealed segment file must contain only published batches');
+      assert(
+        segment === this.active || isExactSize,
+        'a sealed segment file must contain only published batches',
+      );
     }
   }
 
   checkInvariants(): void {
     for (let i = 1; i < this.#segments.length; i++) {
-      const former = this.#segments[i - 1] as Segment;
+      const previous = this.#segments[i - 1] as Segment;
       assert(
-        former.baseOffset < (this.#segments[i] as Segment).baseOffset,
+        previous.baseOffset < (this.#segments[i] as Segment).baseOffset,
         'segments must be in offset order',
       );
     }

@@ -2,8 +2,8 @@ import type { Compute } from '../io/compute.ts';
 import { CURRENT_MAGIC } from '../records/batch.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import type { LeaderEpochCache } from './leader-epoch-cache.ts';
-import { applyScanned } from './producer-replay.ts';
-import type { ProducerState } from './producer-state.ts';
+import { applyCurrentBatch } from './producer-replay.ts';
+import type { ProducerStateManager } from './producer-state.ts';
 import { MAX_RELATIVE } from './roll.ts';
 import type { Segment } from './segment.ts';
 import type { Steps } from '../base/steps.ts';
@@ -11,7 +11,7 @@ import type { Steps } from '../base/steps.ts';
 /** The epoch of a batch that was never appended by a leader. */
 const NO_EPOCH = -1;
 
-export interface RecoveryContext {
+export interface RecoveryOptions {
   readonly compute: Compute;
   readonly scanner: BatchScanner;
   readonly indexIntervalBytes: number;
@@ -21,7 +21,7 @@ export interface RecoveryContext {
   /** End offset of the last batch before the segment. */
   readonly previousEndOffset: number;
   /** The producer state to apply the batches to, or null if it needs no update. */
-  readonly producers: ProducerState<unknown> | null;
+  readonly producers: ProducerStateManager<unknown> | null;
   /** Batches that end at or below this offset were flushed, so only their headers are checked. */
   readonly durableOffset: number;
   /** Base offset of the next segment, or -1 if there is none. */
@@ -47,7 +47,7 @@ export interface RecoveredSegment {
   /**
    * Offset of a flushed transactional batch that is corrupt and was not applied to the producer state, or -1.
    */
-  readonly damagedOffset: number;
+  readonly corruptOffset: number;
 }
 
 /**
@@ -55,63 +55,64 @@ export interface RecoveredSegment {
  * `producers` is set, also updates the producer state and the transaction index. Does not modify the file.
  * @throws DiskError
  */
-export function* recoverSegment(segment: Segment, context: RecoveryContext): Steps<RecoveredSegment> {
-  const { scanner, epochs, checkpointedEpochs, producers } = context;
+export function* recoverSegment(segment: Segment, options: RecoveryOptions): Steps<RecoveredSegment> {
+  const { scanner, epochs, checkpointedEpochs, producers } = options;
   const fileBytes = segment.file.sizeBytes;
   let endOffset = segment.baseOffset;
-  let { previousEndOffset } = context;
+  let { previousEndOffset } = options;
   let hasGaps = false;
-  let damagedOffset = -1;
+  let corruptOffset = -1;
   let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
   scanner.over(segment.file, 0, fileBytes);
-  while (scanner.next() && isGood(segment, context, { endOffset, lastEpoch, hasGaps })) {
-    segment.add(scanner, context.indexIntervalBytes);
+  while (scanner.next() && isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps })) {
+    segment.add(scanner, options.indexIntervalBytes);
     epochs.recover(scanner.leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
-    if (producers !== null && !takeProducer(segment, producers, context)) damagedOffset = scanner.baseOffset;
+    if (producers !== null && !applyToProducerState(segment, producers, options))
+      corruptOffset = scanner.baseOffset;
     if (scanner.baseOffset > endOffset) hasGaps = true;
     if (scanner.leaderEpoch !== NO_EPOCH) lastEpoch = scanner.leaderEpoch;
     endOffset = scanner.lastOffset + 1;
     previousEndOffset = endOffset;
     yield;
   }
-  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, hasGaps, damagedOffset };
+  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, hasGaps, corruptOffset };
 }
 
 /**
  * Returns false for a corrupt transactional batch, which is skipped because it could leave a transaction open
  * forever.
  */
-function takeProducer(
+function applyToProducerState(
   segment: Segment,
-  producers: ProducerState<unknown>,
-  { scanner, durableOffset, compute }: RecoveryContext,
+  producers: ProducerStateManager<unknown>,
+  { scanner, durableOffset, compute }: RecoveryOptions,
 ): boolean {
   const isUnchecked = scanner.lastOffset < durableOffset && scanner.magic === CURRENT_MAGIC;
   if (isUnchecked && scanner.view.isTransactional && !scanner.isValid(compute)) return false;
-  const aborted = applyScanned(producers, scanner);
+  const aborted = applyCurrentBatch(producers, scanner);
   if (aborted !== null && aborted.lastOffset > segment.txnIndex.lastOffset) segment.addAborted(aborted);
   return true;
 }
 
 /** Whether the scanner's current batch is valid and may follow the previous ones. */
-function isGood(
+function isValidNextBatch(
   segment: Segment,
-  context: RecoveryContext,
+  options: RecoveryOptions,
   { endOffset, lastEpoch, hasGaps }: { endOffset: number; lastEpoch: number; hasGaps: boolean },
 ): boolean {
-  const { scanner } = context;
+  const { scanner } = options;
   const { baseOffset, lastOffset, leaderEpoch } = scanner;
   if (baseOffset < endOffset || lastOffset < baseOffset) return false;
   if (lastOffset - segment.baseOffset > MAX_RELATIVE) return false;
-  if (baseOffset > endOffset && !isGapRight(context, hasGaps)) return false;
-  const isLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
-  if (isLower && baseOffset >= context.staleFromOffset) return false;
+  if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
+  const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
+  if (isEpochLower && baseOffset >= options.staleFromOffset) return false;
   // No CRC covers the epoch. A corrupt epoch that is too high is detected by comparing it with the next
   // batch.
-  const isChecked = context.hasOrderedEpochs && leaderEpoch > lastEpoch;
-  const nextEpoch = isChecked ? (scanner.following()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
+  const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
+  const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
   if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
-  return lastOffset < context.durableOffset || scanner.isValid(context.compute);
+  return lastOffset < options.durableOffset || scanner.isValid(options.compute);
 }
 
 /**
@@ -119,12 +120,12 @@ function isGood(
  * one that is too high makes the batch overlap the next. Legacy entries only record their last offset and
  * always pass.
  */
-function isGapRight(
-  { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryContext,
+function isGapLegal(
+  { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryOptions,
   hasGaps: boolean,
 ): boolean {
   if (scanner.magic !== CURRENT_MAGIC) return true;
   const { lastOffset } = scanner;
-  const following = scanner.following()?.baseOffset ?? nextSegmentOffset;
-  return following < 0 ? hasGaps || lastOffset < trustedEndOffset : lastOffset < following;
+  const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
+  return nextBaseOffset < 0 ? hasGaps || lastOffset < trustedEndOffset : lastOffset < nextBaseOffset;
 }

@@ -6,11 +6,11 @@ import { newScanner } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
-function names(harness: LogHarness): string[] {
+function fileNames(harness: LogHarness): string[] {
   return harness.disk.list('/data/t-0').map((entry) => entry.name.replace(/^0{17}/, ''));
 }
 
-function at(harness: LogHarness, log: PartitionLog, timestampMs: number): void {
+function produceAt(harness: LogHarness, log: PartitionLog, timestampMs: number): void {
   harness.produce(log, harness.batch([{ key: Buffer.from('k'), value: Buffer.from('v'), timestampMs }]));
 }
 
@@ -41,13 +41,13 @@ suite('rolling', () => {
     const harness = new LogHarness({ config: { segmentMs: 1000 } }).open();
     const log = harness.log();
     const now = harness.clock.wallMs();
-    at(harness, log, now - 5000);
-    at(harness, log, now - 4000);
+    produceAt(harness, log, now - 5000);
+    produceAt(harness, log, now - 4000);
     assert.equal(log.segmentCount, 1);
-    at(harness, log, now - 3999);
+    produceAt(harness, log, now - 3999);
     assert.equal(log.segmentCount, 2);
     harness.clock.runFor(10_000);
-    at(harness, log, now - 3500);
+    produceAt(harness, log, now - 3500);
     assert.equal(log.segmentCount, 2);
   });
 
@@ -65,7 +65,7 @@ suite('rolling', () => {
       }).open();
       const log = harness.log();
       const now = harness.clock.wallMs();
-      for (const passedMs of [0, 600, 1200, 1900, 2500]) at(harness, log, now + passedMs);
+      for (const elapsedMs of [0, 600, 1200, 1900, 2500]) produceAt(harness, log, now + elapsedMs);
       assert.equal(log.segmentCount, expected, JSON.stringify(config));
     }
   });
@@ -82,7 +82,7 @@ suite('rolling', () => {
     const counts = Array.from({ length: 40 }, (_, i) => {
       const log = harness.log(`t${i}`);
       const now = harness.clock.wallMs();
-      for (let passedMs = 0; passedMs < 2000; passedMs += 20) at(harness, log, now + passedMs);
+      for (let elapsedMs = 0; elapsedMs < 2000; elapsedMs += 20) produceAt(harness, log, now + elapsedMs);
       return log.segmentCount;
     });
     assert.ok(Math.min(...counts) >= 2);
@@ -93,12 +93,12 @@ suite('rolling', () => {
   test('the wall clock determines the segment age if records have no timestamps', () => {
     const harness = new LogHarness({ config: { segmentMs: 1000 } }).open();
     const log = harness.log();
-    at(harness, log, -1);
+    produceAt(harness, log, -1);
     harness.clock.runFor(1000);
-    at(harness, log, -1);
+    produceAt(harness, log, -1);
     assert.equal(log.segmentCount, 1);
     harness.clock.runFor(1);
-    at(harness, log, -1);
+    produceAt(harness, log, -1);
     assert.equal(log.segmentCount, 2);
   });
 
@@ -149,13 +149,13 @@ suite('rolling', () => {
     const harness = new LogHarness().open();
     const log = harness.log();
     harness.produce(log, harness.batch(1, { partitionLeaderEpoch: 0 }), { origin: 'replica' });
-    const far = 0x7fffffff;
-    for (const baseOffset of [far, far + 1, 3 * far]) {
+    const maxRelativeOffset = 0x7fffffff;
+    for (const baseOffset of [maxRelativeOffset, maxRelativeOffset + 1, 3 * maxRelativeOffset]) {
       harness.produce(log, harness.batch(1, { baseOffset, partitionLeaderEpoch: 0 }), { origin: 'replica' });
     }
     assert.deepEqual(
       log.segments.map((segment) => segment.baseOffset),
-      [0, far + 1, 3 * far],
+      [0, maxRelativeOffset + 1, 3 * maxRelativeOffset],
     );
   });
 
@@ -170,7 +170,7 @@ suite('rolling', () => {
       );
     }
     const base = log.segments[1]?.baseOffset ?? 0;
-    assert.ok(names(harness).includes(`${String(base).padStart(3, '0')}.snapshot`));
+    assert.ok(fileNames(harness).includes(`${String(base).padStart(3, '0')}.snapshot`));
     const [sealed] = log.segments;
     assert.ok(sealed);
     const timeIndex = harness.disk.readFile('/data/t-0/00000000000000000000.timeindex');
@@ -185,7 +185,7 @@ suite('rolling', () => {
     const expectedOffsets: number[][] = [];
     const expectedTimes: number[][] = [];
     let position = 0;
-    let since = 0;
+    let bytesSinceEntry = 0;
     let max = { timestamp: -1, offset: 0 };
     for (let i = 0; i < 60; i++) {
       harness.clock.runFor(harness.random.below(3));
@@ -193,14 +193,14 @@ suite('rolling', () => {
       const { endOffset } = harness.produce(log, batch);
       if (harness.clock.wallMs() > max.timestamp)
         max = { timestamp: harness.clock.wallMs(), offset: endOffset - 1 };
-      if (since > 300) {
+      if (bytesSinceEntry > 300) {
         expectedOffsets.push([endOffset - 1, position]);
         if (max.timestamp > (expectedTimes.at(-1)?.[0] ?? -1))
           expectedTimes.push([max.timestamp, max.offset]);
-        since = 0;
+        bytesSinceEntry = 0;
       }
       position += batch.length;
-      since += batch.length;
+      bytesSinceEntry += batch.length;
     }
     const { offsetIndex, timeIndex } = log.segments[0] ?? assert.fail();
     assert.ok(expectedOffsets.length > 10);
@@ -221,12 +221,12 @@ suite('rolling', () => {
     const log = harness.log();
     harness.produce(log, harness.batch(harness.records(1, 200)));
     for (const times of [1, 2, 3]) {
-      const skip = harness.disk.faults.add({ operation: 'open', code: 'ENOSPC', times });
+      const clearFault = harness.disk.faults.add({ operation: 'open', code: 'ENOSPC', times });
       assert.equal(harness.append(log, harness.batch(harness.records(1, 200))).errorCode, 56);
-      skip();
+      clearFault();
       assert.equal(log.segmentCount, 1);
     }
-    assert.equal(names(harness).filter((name) => name.endsWith('.log')).length, 1);
+    assert.equal(fileNames(harness).filter((name) => name.endsWith('.log')).length, 1);
     harness.produce(log, harness.batch(harness.records(1, 200)));
     assert.equal(log.segmentCount, 2);
   });
@@ -296,23 +296,26 @@ suite('reading', () => {
       );
     }
     const offset = starts[20] as number;
-    assert.equal(readsOf(log, offset), 0);
+    assert.equal(countFileReads(log, offset), 0);
     harness.close();
     harness.open();
     // After a restart, the first read locates the batch and the second checks for trailing zeros. Both
     // results are cached.
-    const again = harness.log();
-    assert.deepEqual([readsOf(again, offset), readsOf(again, offset), readsOf(again, offset)], [1, 1, 0]);
+    const reopened = harness.log();
+    assert.deepEqual(
+      [countFileReads(reopened, offset), countFileReads(reopened, offset), countFileReads(reopened, offset)],
+      [1, 1, 0],
+    );
   });
 
   /** Counts the file reads needed to read the batch at `offset`. */
-  function readsOf(log: PartitionLog, offset: number): number {
+  function countFileReads(log: PartitionLog, offset: number): number {
     const file = log.segments[0]?.file ?? assert.fail();
     let reads = 0;
     const read = file.read.bind(file);
-    file.read = (...wanted) => {
+    file.read = (...args) => {
       reads++;
-      return read(...wanted);
+      return read(...args);
     };
     const options = { maxBytes: 1, upperBoundOffset: log.logEndOffset, minOneBatch: true };
     log.read(offset, options).range?.release();
@@ -334,7 +337,7 @@ suite('reading', () => {
             upperBoundOffset: log.logEndOffset,
             minOneBatch: true,
           });
-          const trailer = Buffer.alloc(range?.zerosBehind ?? 0, 1);
+          const trailer = Buffer.alloc(range?.trailingZeroBytes ?? 0, 1);
           const end = (range?.position ?? 0) + (range?.lengthBytes ?? 0);
           assert.equal(file.read(end, trailer, 0, trailer.length), trailer.length);
           assert.ok(trailer.every((byte) => byte === 0));
@@ -387,11 +390,11 @@ suite('reading', () => {
     const before = Buffer.alloc(read.lengthBytes);
     read.range?.read(before, 0, 0, before.length);
     log.advanceLogStart(3);
-    const deleted = () => names(harness).filter((name) => name.endsWith('.log.deleted')).length;
+    const deleted = () => fileNames(harness).filter((name) => name.endsWith('.log.deleted')).length;
     assert.equal(deleted(), 0, 'segments are not deleted until the log start offset is checkpointed');
     assert.ok(harness.clock.runUntilTrue(() => deleted() === 3));
     harness.clock.runFor(20);
-    assert.equal(names(harness).filter((name) => name.endsWith('.deleted')).length, 0);
+    assert.equal(fileNames(harness).filter((name) => name.endsWith('.deleted')).length, 0);
     harness.manager?.delete('t', 0);
     harness.clock.runFor(20);
     const after = Buffer.alloc(read.lengthBytes);
@@ -406,10 +409,10 @@ suite('max timestamp of a loaded segment', () => {
    * Reloads a segment whose first record is the newest, keeps `entries` time index entries, and verifies its
    * max timestamp.
    */
-  function loaded(entries: number) {
+  function loadAndVerify(entries: number) {
     const harness = new LogHarness().open();
     const newest = harness.clock.wallMs();
-    at(harness, harness.log(), newest);
+    produceAt(harness, harness.log(), newest);
     const older = { key: null, value: Buffer.alloc(10_000), timestampMs: newest - 1000 };
     for (let i = 0; i < 100; i++) harness.produce(harness.log(), harness.batch([older]));
     harness.close();
@@ -417,21 +420,21 @@ suite('max timestamp of a loaded segment', () => {
     const segment = harness.log().segments[0];
     assert.ok(segment);
     assert.equal(segment.timeIndex.count, 1);
-    segment.timeIndex.table.cut(entries);
+    segment.timeIndex.table.truncate(entries);
     segment.restore(segment.sizeBytes);
-    let pieces = 1;
+    let steps = 1;
     const scanner = newScanner();
-    while (!segment.checkTimes(scanner)) pieces++;
-    assert.ok(pieces > 3, `the scan should be incremental, but took ${pieces} steps`);
+    while (!segment.verifyMaxTimestamp(scanner)) steps++;
+    assert.ok(steps > 3, `the scan should be incremental, but took ${steps} steps`);
     assert.deepEqual([segment.maxTimestampMs, segment.offsetOfMaxTimestamp], [newest, 0]);
     return segment;
   }
 
   test('matches the time index if no later batch is newer', () => {
-    assert.equal(loaded(1).isSuspect, false);
+    assert.equal(loadAndVerify(1).hasCorruptIndex, false);
   });
 
   test('is found by scanning if the time index is empty', () => {
-    loaded(0);
+    loadAndVerify(0);
   });
 });

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { Disk, DiskCallback, DiskFile } from '../io/disk.ts';
-import { compareHalves, numberOfHalves } from '../records/int64.ts';
+import { compareHalves, fromHalves } from '../records/int64.ts';
 import type { BatchScanner } from './batch-scanner.ts';
 import {
   LOG_SUFFIX,
@@ -10,18 +10,18 @@ import {
   TXN_INDEX_SUFFIX,
 } from './file-names.ts';
 import { OffsetIndex } from './offset-index.ts';
-import { isTimeEntryRight, LOOKUP_READ_BYTES } from './offset-lookup.ts';
-import { exchangeEnd, SegmentIndexes } from './segment-indexes.ts';
+import { verifyTimeIndexEntry, LOOKUP_READ_BYTES } from './offset-lookup.ts';
+import { replaceSuffix, SegmentIndexes } from './segment-indexes.ts';
 import { asFatalFlushError } from './shortage.ts';
 import { TimeIndex } from './time-index.ts';
 import { type AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
 /** Bytes scanned per `verifyMaxTimestamp` call, and the size of each read. */
-const TIMES_PIECE_BYTES = 256 * 1024;
-const TIMES_READ_BYTES = 64 * 1024;
+const TIMESTAMP_SCAN_STEP_BYTES = 256 * 1024;
+const TIMESTAMP_SCAN_READ_BYTES = 64 * 1024;
 
 /** The batch header fields that a segment needs for indexing. */
-export interface BatchFacts {
+export interface BatchMetadata {
   readonly lastOffset: number;
   readonly position: number;
   readonly sizeBytes: number;
@@ -39,7 +39,7 @@ export interface SegmentParts {
 }
 
 /** The progress of a scan for the max timestamp. */
-interface TimesCheck {
+interface TimestampScan {
   position: number;
   maxTimestampHigh: number;
   maxTimestampLow: number;
@@ -64,7 +64,7 @@ export class Segment {
   /** Size of the published batches. */
   sizeBytes = 0;
   /** See `CachedSegment`. */
-  placesId = 0;
+  positionCacheId = 0;
   /** Subtracted from `segment.ms`. */
   rollJitterMs = 0;
   /** The max timestamp as two 32-bit halves, and the last offset of the batch that has it. */
@@ -75,14 +75,14 @@ export class Segment {
   firstTimestamp = Number.NaN;
   #isPreallocated = false;
   /** Set when an index entry is found not to match the file. */
-  isSuspect = false;
+  hasCorruptIndex = false;
   /** Set when a gap after the last batch is known to be legal. Overrides `hasLostTail`. */
-  mayEndEarly = false;
+  hasLegalTailGap = false;
   /** Set when records after the last batch are known to have been lost. */
-  isTruncated = false;
+  hasLostTail = false;
   isGapLogged = false;
-  #timesUnchecked = false;
-  #timesCheck: TimesCheck | null = null;
+  #isMaxTimestampUnverified = false;
+  #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */
   #bytesSinceEntry = 0;
   /** Change counters for the file and the indexes, and their values at the last successful flush. */
@@ -90,7 +90,7 @@ export class Segment {
   #fileFlushed = 0;
   #indexChanges = 1;
   #indexFlushed = 0;
-  #flushes = 0;
+  #flushesInFlight = 0;
   readonly #flushWaiters: (() => void)[] = [];
 
   constructor(parts: SegmentParts) {
@@ -106,21 +106,21 @@ export class Segment {
 
   /** Rounded to the nearest double. -1 if no record has a timestamp. */
   get maxTimestampMs(): number {
-    return numberOfHalves(this.maxTimestampHigh, this.maxTimestampLow);
+    return fromHalves(this.maxTimestampHigh, this.maxTimestampLow);
   }
 
   /**
    * Accounts for the next batch in the file, and indexes it if the index interval has passed. Used by both
    * publish and recovery.
    */
-  add(batch: BatchFacts, indexIntervalBytes: number): void {
+  add(batch: BatchMetadata, indexIntervalBytes: number): void {
     assert(batch.position === this.sizeBytes, 'a batch must start where the previous one ends');
     this.#fileChanges++;
     this.#indexChanges++;
     if (this.sizeBytes === 0) {
-      this.firstTimestamp = numberOfHalves(batch.maxTimestampHigh, batch.maxTimestampLow);
+      this.firstTimestamp = fromHalves(batch.maxTimestampHigh, batch.maxTimestampLow);
     }
-    takeLater(this, batch);
+    updateMaxTimestamp(this, batch);
     if (this.#bytesSinceEntry > indexIntervalBytes) {
       this.offsetIndex.append(batch.lastOffset, batch.position);
       this.timeIndex.maybeAppend(this.maxTimestampHigh, this.maxTimestampLow, this.offsetOfMaxTimestamp);
@@ -142,13 +142,13 @@ export class Segment {
    */
   restore(sizeBytes: number): void {
     this.sizeBytes = sizeBytes;
-    this.#timesUnchecked = true;
-    this.#timesCheck = null;
-    const lastTime = this.timeIndex.count - 1;
-    if (lastTime >= 0) {
-      this.maxTimestampHigh = this.timeIndex.highAt(lastTime);
-      this.maxTimestampLow = this.timeIndex.lowAt(lastTime);
-      this.offsetOfMaxTimestamp = this.timeIndex.offsetAt(lastTime);
+    this.#isMaxTimestampUnverified = true;
+    this.#timestampScan = null;
+    const lastTimeEntry = this.timeIndex.count - 1;
+    if (lastTimeEntry >= 0) {
+      this.maxTimestampHigh = this.timeIndex.highAt(lastTimeEntry);
+      this.maxTimestampLow = this.timeIndex.lowAt(lastTimeEntry);
+      this.offsetOfMaxTimestamp = this.timeIndex.offsetAt(lastTimeEntry);
     } else {
       this.maxTimestampHigh = -1;
       this.maxTimestampLow = 0xffffffff;
@@ -164,11 +164,11 @@ export class Segment {
    */
   rescanTail(scanner: BatchScanner): void {
     const last = this.offsetIndex.count - 1;
-    const known = this.timeIndex.count === 0 ? -1 : this.offsetOfMaxTimestamp;
+    const indexedOffset = this.timeIndex.count === 0 ? -1 : this.offsetOfMaxTimestamp;
     scanner.over(this.file, last < 0 ? 0 : this.offsetIndex.positionAt(last), this.sizeBytes);
     while (scanner.next()) {
       // Up to the last time index entry, trust the index rather than a possibly corrupt batch.
-      if (scanner.lastOffset > known) takeLater(this, scanner);
+      if (scanner.lastOffset > indexedOffset) updateMaxTimestamp(this, scanner);
     }
   }
 
@@ -209,7 +209,7 @@ export class Segment {
     if (Number.isNaN(this.firstTimestamp)) {
       scanner.over(this.file, 0, this.sizeBytes, LOOKUP_READ_BYTES);
       this.firstTimestamp = scanner.next()
-        ? numberOfHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow)
+        ? fromHalves(scanner.maxTimestampHigh, scanner.maxTimestampLow)
         : -1;
     }
     return this.firstTimestamp;
@@ -219,8 +219,8 @@ export class Segment {
    * False while the max timestamp comes only from the time index and has not been verified against the
    * batches.
    */
-  get areTimesChecked(): boolean {
-    return !this.#timesUnchecked;
+  get isMaxTimestampVerified(): boolean {
+    return !this.#isMaxTimestampUnverified;
   }
 
   /**
@@ -230,24 +230,24 @@ export class Segment {
    * @returns true once the verification is complete
    * @throws DiskError
    */
-  checkTimes(scanner: BatchScanner): boolean {
-    if (!this.#timesUnchecked) return true;
-    const check = (this.#timesCheck ??= this.#beginTimesCheck(scanner));
-    const end = check.position + TIMES_PIECE_BYTES;
-    scanner.over(this.file, check.position, this.sizeBytes, TIMES_READ_BYTES);
+  verifyMaxTimestamp(scanner: BatchScanner): boolean {
+    if (!this.#isMaxTimestampUnverified) return true;
+    const scan = (this.#timestampScan ??= this.#startTimestampScan(scanner));
+    const end = scan.position + TIMESTAMP_SCAN_STEP_BYTES;
+    scanner.over(this.file, scan.position, this.sizeBytes, TIMESTAMP_SCAN_READ_BYTES);
     while (scanner.next()) {
-      takeLater(check, scanner);
+      updateMaxTimestamp(scan, scanner);
       // Save progress after each batch, because a `ColdRead` aborts the call and it is then retried.
-      check.position = scanner.endPosition;
-      if (check.position >= end) return false;
+      scan.position = scanner.endPosition;
+      if (scan.position >= end) return false;
     }
     // The time index is missing its final entry, or that entry is wrong.
-    if (check.offsetOfMaxTimestamp !== this.offsetOfMaxTimestamp) this.isSuspect = true;
-    this.maxTimestampHigh = check.maxTimestampHigh;
-    this.maxTimestampLow = check.maxTimestampLow;
-    this.offsetOfMaxTimestamp = check.offsetOfMaxTimestamp;
-    this.#timesUnchecked = false;
-    this.#timesCheck = null;
+    if (scan.offsetOfMaxTimestamp !== this.offsetOfMaxTimestamp) this.hasCorruptIndex = true;
+    this.maxTimestampHigh = scan.maxTimestampHigh;
+    this.maxTimestampLow = scan.maxTimestampLow;
+    this.offsetOfMaxTimestamp = scan.offsetOfMaxTimestamp;
+    this.#isMaxTimestampUnverified = false;
+    this.#timestampScan = null;
     return true;
   }
 
@@ -255,9 +255,9 @@ export class Segment {
    * Starts after the batch of the last time index entry if that entry is valid, and otherwise at position 0.
    * @throws DiskError
    */
-  #beginTimesCheck(scanner: BatchScanner): TimesCheck {
+  #startTimestampScan(scanner: BatchScanner): TimestampScan {
     const last = this.timeIndex.count - 1;
-    if (last >= 0 && isTimeEntryRight(this, scanner, last)) {
+    if (last >= 0 && verifyTimeIndexEntry(this, scanner, last)) {
       return {
         position: scanner.endPosition,
         maxTimestampHigh: this.timeIndex.highAt(last),
@@ -273,15 +273,15 @@ export class Segment {
     };
   }
 
-  indexesRebuilt(bytesSinceEntry: number): void {
-    this.isSuspect = false;
-    this.placesId = 0;
-    this.#timesUnchecked = false;
+  onIndexesRebuilt(bytesSinceEntry: number): void {
+    this.hasCorruptIndex = false;
+    this.positionCacheId = 0;
+    this.#isMaxTimestampUnverified = false;
     this.#bytesSinceEntry = bytesSinceEntry;
     this.#indexChanges++;
   }
 
-  moved(directory: string): void {
+  onDirectoryRenamed(directory: string): void {
     this.indexes.moveTo(directory);
   }
 
@@ -291,7 +291,7 @@ export class Segment {
    */
   truncate(position: number, offset: number, scanner: BatchScanner): void {
     this.indexes.truncateTo(offset);
-    this.placesId = 0;
+    this.positionCacheId = 0;
     this.file.truncate(position);
     this.restore(position);
     this.rescanTail(scanner);
@@ -315,7 +315,7 @@ export class Segment {
   }
 
   /** Marks the file as dirty after the caller has truncated it directly. */
-  markChanged(): void {
+  markDirty(): void {
     this.#fileChanges++;
   }
 
@@ -326,7 +326,7 @@ export class Segment {
   }
 
   get isFlushing(): boolean {
-    return this.#flushes > 0;
+    return this.#flushesInFlight > 0;
   }
 
   /** Calls `callback`, possibly synchronously, once no flush is in flight. */
@@ -340,9 +340,9 @@ export class Segment {
    * without an fsync and errors are ignored, since recovery rebuilds them.
    */
   flush(sealed: boolean, done: DiskCallback): void {
-    this.#flushes++;
+    this.#flushesInFlight++;
     this.#flush(sealed, (error) => {
-      this.#flushes--;
+      this.#flushesInFlight--;
       done(error);
       while (!this.isFlushing && this.#flushWaiters.length > 0) this.#flushWaiters.shift()?.();
     });
@@ -389,7 +389,7 @@ export class Segment {
 
   /** Replaces the suffix of the batch file's name. @throws DiskError */
   renameLog(from: string, to: string): void {
-    this.file.renameTo(exchangeEnd(this.file.path, from, to));
+    this.file.renameTo(replaceSuffix(this.file.path, from, to));
   }
 
   /** Closes the files. No I/O may be in flight. */
@@ -399,9 +399,9 @@ export class Segment {
   }
 }
 
-function takeLater(
-  largest: Omit<TimesCheck, 'position'>,
-  batch: Omit<BatchFacts, 'position' | 'sizeBytes'>,
+function updateMaxTimestamp(
+  largest: Omit<TimestampScan, 'position'>,
+  batch: Omit<BatchMetadata, 'position' | 'sizeBytes'>,
 ): void {
   const { maxTimestampHigh: high, maxTimestampLow: low } = batch;
   if (compareHalves(high, low, largest.maxTimestampHigh, largest.maxTimestampLow) <= 0) return;
@@ -421,7 +421,7 @@ export function createSegment(disk: Disk, directory: string, baseOffset: number,
   let timeIndex: TimeIndex | null = null;
   try {
     timeIndex = TimeIndex.create(disk, pathOf(TIME_INDEX_SUFFIX), baseOffset);
-    const txnIndex = TransactionIndex.none(disk, pathOf(TXN_INDEX_SUFFIX));
+    const txnIndex = TransactionIndex.empty(disk, pathOf(TXN_INDEX_SUFFIX));
     if (disk.exists(txnIndex.path)) disk.remove(txnIndex.path);
     const file = disk.open(pathOf(LOG_SUFFIX), 'open-or-create');
     const segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs: nowMs });

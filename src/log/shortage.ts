@@ -1,8 +1,8 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { DiskError } from '../io/disk.ts';
 
-const NO_ROOM: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
-const NO_DESCRIPTORS: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
+const OUT_OF_SPACE_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT']);
+const OUT_OF_DESCRIPTORS_CODES: ReadonlySet<string> = new Set(['EMFILE', 'ENFILE']);
 
 /**
  * Whether the file system is read-only. Most file systems remount that way when they detect device errors or
@@ -16,8 +16,8 @@ export function isReadOnly(error: DiskError): boolean {
  * Whether disk space or file descriptors ran out. Such errors are transient and affect only the failed
  * operation.
  */
-export function isShortage(error: DiskError): boolean {
-  return NO_ROOM.has(error.code) || lacksDescriptors(error);
+export function isResourceExhausted(error: DiskError): boolean {
+  return OUT_OF_SPACE_CODES.has(error.code) || isOutOfDescriptors(error);
 }
 
 /**
@@ -25,17 +25,17 @@ export function isShortage(error: DiskError): boolean {
  * unlike a failed write it must not be retried.
  */
 export function asFatalFlushError(error: DiskError): DiskError {
-  if (!NO_ROOM.has(error.code)) return error;
+  if (!OUT_OF_SPACE_CODES.has(error.code)) return error;
   return new DiskError('EIO', error.path, 'flush', { cause: error, detail: error.code });
 }
 
 /** Whether the process or system is out of file descriptors, which is not the fault of any one directory. */
-export function lacksDescriptors(error: DiskError): boolean {
-  return NO_DESCRIPTORS.has(error.code);
+export function isOutOfDescriptors(error: DiskError): boolean {
+  return OUT_OF_DESCRIPTORS_CODES.has(error.code);
 }
 
 /** Returns the error for a startup that ran out of file descriptors. */
-export function tooManyFiles(cause: DiskError): BrokerError {
+export function tooManyFilesError(cause: DiskError): BrokerError {
   const advice = 'too many open files; raise the limit (ulimit -n, LimitNOFILE)';
   return new BrokerError('TOO_MANY_FILES', `${cause.message}: ${advice}`, { cause });
 }

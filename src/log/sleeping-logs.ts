@@ -8,7 +8,7 @@ import { loadLog } from './log-loader.ts';
 import type { LoadRequest } from './log-loading.ts';
 import { type LogResources, newScanner } from './log-resources.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { isShortage } from './shortage.ts';
+import { isResourceExhausted } from './shortage.ts';
 import { runSteps } from '../base/steps.ts';
 
 /** Maximum logs loaded concurrently. Each needs a buffer, and only logs that need recovery take long. */
@@ -17,25 +17,25 @@ const MAX_LOADING = 8;
 /**
  * The `firstSliceFactor` for `runSteps`. A caller is waiting for the log, and most loads finish quickly.
  */
-const PATIENCE = 16;
+const FIRST_SLICE_FACTOR = 16;
 /** Delay before retrying a load that ran out of file descriptors or disk space. */
 const RETRY_MS = 1000;
 
 /** A log that has been discovered but not loaded. */
-export type SleepingLog = Omit<LoadRequest, 'config'>;
+export type LazyLog = Omit<LoadRequest, 'config'>;
 
 /**
  * Cleanly closed logs that have not been used since startup and are loaded on demand. Until then they have no
  * open files, their directories are not modified, and their checkpoint entries are preserved.
  */
-export class SleepingLogs {
+export class LazyLogs {
   readonly #resources: LogResources;
   readonly #configOf: (topic: string) => LogConfig;
-  readonly #onAwake: (log: PartitionLog) => void;
-  readonly #byName = new Map<string, SleepingLog>();
+  readonly #onLoaded: (log: PartitionLog) => void;
+  readonly #byName = new Map<string, LazyLog>();
   readonly #counts = new Map<LogDirectory, number>();
   /** Callbacks for the logs being loaded, by partition directory name. */
-  readonly #waking = new Map<string, (() => void)[]>();
+  readonly #loadWaiters = new Map<string, (() => void)[]>();
   /** Names of the logs waiting for a free load slot. */
   readonly #queue: string[] = [];
   #closed = false;
@@ -46,25 +46,25 @@ export class SleepingLogs {
   constructor(
     resources: LogResources,
     configOf: (topic: string) => LogConfig,
-    onAwake: (log: PartitionLog) => void,
+    onLoaded: (log: PartitionLog) => void,
   ) {
     this.#resources = resources;
     this.#configOf = configOf;
-    this.#onAwake = onAwake;
+    this.#onLoaded = onLoaded;
   }
 
-  add(log: SleepingLog): void {
+  add(log: LazyLog): void {
     this.#byName.set(partitionDirectoryName(log.topic, log.partition), log);
     this.#counts.set(log.directory, this.countIn(log.directory) + 1);
   }
 
   /** Returns the log unless it is unknown or has finished loading. */
-  get(name: string): SleepingLog | undefined {
+  get(name: string): LazyLog | undefined {
     return this.#byName.get(name);
   }
 
   /** Includes logs that are being loaded. */
-  all(): IterableIterator<SleepingLog> {
+  all(): IterableIterator<LazyLog> {
     return this.#byName.values();
   }
 
@@ -77,18 +77,18 @@ export class SleepingLogs {
    * descriptors or disk space are exhausted. If its directory fails, the log is dropped and `done` is still
    * called.
    */
-  wake(name: string, done: () => void): void {
-    const others = this.#waking.get(name);
-    if (others !== undefined) return void others.push(done);
-    const sleeping = this.#byName.get(name);
-    assert(sleeping !== undefined, 'only a lazy log can be loaded');
-    const { directory } = sleeping;
+  load(name: string, done: () => void): void {
+    const waiters = this.#loadWaiters.get(name);
+    if (waiters !== undefined) return void waiters.push(done);
+    const lazyLog = this.#byName.get(name);
+    assert(lazyLog !== undefined, 'only a lazy log can be loaded');
+    const { directory } = lazyLog;
     if (directory.offline) {
-      this.#forget(name, directory);
+      this.#remove(name, directory);
       return done();
     }
-    this.#waking.set(name, [done]);
-    if (this.#waking.size <= MAX_LOADING) this.#load(name, sleeping);
+    this.#loadWaiters.set(name, [done]);
+    if (this.#loadWaiters.size <= MAX_LOADING) this.#startLoad(name, lazyLog);
     else this.#queue.push(name);
     return undefined;
   }
@@ -99,51 +99,51 @@ export class SleepingLogs {
    */
   close(): LogDirectory[] {
     this.#closed = true;
-    return [...this.#waking.keys()].flatMap((name) => this.#byName.get(name)?.directory ?? []);
+    return [...this.#loadWaiters.keys()].flatMap((name) => this.#byName.get(name)?.directory ?? []);
   }
 
-  #load(name: string, sleeping: SleepingLog): void {
-    const { directory, topic } = sleeping;
+  #startLoad(name: string, lazyLog: LazyLog): void {
+    const { directory, topic } = lazyLog;
     const scanner = this.#scanners.pop() ?? newScanner();
-    const steps = loadLog(this.#resources, scanner, { ...sleeping, config: this.#configOf(topic) });
+    const steps = loadLog(this.#resources, scanner, { ...lazyLog, config: this.#configOf(topic) });
     const done = (error: unknown, log: PartitionLog | undefined): void => {
       if (this.#closed) return log?.abandon(() => undefined);
       this.#scanners.push(scanner);
-      if (error instanceof DiskError && isShortage(error) && !directory.offline)
-        return this.#loadLater(name, sleeping, error);
-      const waiting = this.#waking.get(name) ?? [];
-      this.#waking.delete(name);
-      this.#forget(name, directory);
-      if (log !== undefined) this.#onAwake(log);
+      if (error instanceof DiskError && isResourceExhausted(error) && !directory.offline)
+        return this.#scheduleRetry(name, lazyLog, error);
+      const waiting = this.#loadWaiters.get(name) ?? [];
+      this.#loadWaiters.delete(name);
+      this.#remove(name, directory);
+      if (log !== undefined) this.#onLoaded(log);
       else if (error instanceof DiskError) directory.fail(error);
       else throw error;
-      for (const one of waiting) one();
+      for (const callback of waiting) callback();
       const next = this.#queue.shift();
-      if (next !== undefined) this.#load(next, this.#byName.get(next) as SleepingLog);
+      if (next !== undefined) this.#startLoad(next, this.#byName.get(next) as LazyLog);
       return undefined;
     };
-    runSteps(this.#resources.environment.clock, steps, done, PATIENCE);
+    runSteps(this.#resources.environment.clock, steps, done, FIRST_SLICE_FACTOR);
   }
 
-  #loadLater(name: string, sleeping: SleepingLog, error: DiskError): void {
-    const { environment, failures, logFailure } = this.#resources;
+  #scheduleRetry(name: string, lazyLog: LazyLog, error: DiskError): void {
+    const { environment, failureLimiter, logFailure } = this.#resources;
     const { clock, disk } = environment;
-    const { topic, partition, place } = sleeping;
-    const { path } = place;
-    failures.logger.warn('Failed to load log: out of disk space or file descriptors; retrying', {
+    const { topic, partition, location } = lazyLog;
+    const { path } = location;
+    failureLimiter.logger.warn('Failed to load log: out of disk space or file descriptors; retrying', {
       event: 'log.load_postponed',
       path,
       error,
     });
     logFailure.listener?.({ topic, partition, path, error });
     // The failed attempt may have changed the directory, so the prefetched listing is stale.
-    const again = { ...sleeping, entries: () => disk.list(path) };
+    const refreshed = { ...lazyLog, entries: () => disk.list(path) };
     clock.schedule(clock.monotonicMs() + RETRY_MS, () => {
-      if (!this.#closed) this.#load(name, again);
+      if (!this.#closed) this.#startLoad(name, refreshed);
     });
   }
 
-  #forget(name: string, directory: LogDirectory): void {
+  #remove(name: string, directory: LogDirectory): void {
     this.#byName.delete(name);
     this.#counts.set(directory, this.countIn(directory) - 1);
     // Free the scanner buffers after the last log.

@@ -12,7 +12,7 @@ export class SmallFileWriter {
   #writing = false;
   #dirty = false;
   #closed = false;
-  #held = false;
+  #paused = false;
   #waiting: ((error: DiskError | null) => void)[] = [];
 
   /** `path` and `content` are evaluated at the start of each write. */
@@ -29,13 +29,13 @@ export class SmallFileWriter {
   }
 
   /** Defers writes until `resume`. No write may be in flight. */
-  hold(): void {
+  pause(): void {
     assert(!this.#writing, 'a file must not be paused during a write');
-    this.#held = true;
+    this.#paused = true;
   }
 
-  letGo(): void {
-    this.#held = false;
+  resume(): void {
+    this.#paused = false;
     this.#write();
   }
 
@@ -44,7 +44,7 @@ export class SmallFileWriter {
    * to date or paused.
    */
   whenSaved(done: (error: DiskError | null) => void): void {
-    if (this.#held || (!this.#dirty && !this.#writing)) return done(null);
+    if (this.#paused || (!this.#dirty && !this.#writing)) return done(null);
     this.#waiting.push(done);
     return this.#write();
   }
@@ -56,17 +56,17 @@ export class SmallFileWriter {
   }
 
   #write(): void {
-    if (this.#writing || !this.#dirty || this.#closed || this.#held) return;
+    if (this.#writing || !this.#dirty || this.#closed || this.#paused) return;
     this.#writing = true;
     this.#dirty = false;
-    const served = this.#waiting;
+    const waiters = this.#waiting;
     this.#waiting = [];
     this.#disk.replaceFile(this.#path(), Buffer.from(this.#content()), (error) => {
       this.#writing = false;
       if (error !== null && !this.#closed) this.#dirty = true;
       // Callers that arrived during the write wait for the next one if the content has changed since.
-      const answered = this.#dirty && error === null ? served : [...served, ...this.#waiting.splice(0)];
-      for (const done of answered) done(error);
+      const completed = this.#dirty && error === null ? waiters : [...waiters, ...this.#waiting.splice(0)];
+      for (const done of completed) done(error);
       if (error === null) this.#write();
     });
   }

@@ -4,7 +4,7 @@ import { suite, test } from 'node:test';
 import { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { Random } from '../base/random.ts';
 import { formatProperties } from '../config/properties.ts';
-import { HeldCompute } from '../records/held-compute.test.ts';
+import { PausableCompute } from '../records/held-compute.test.ts';
 import {
   formatEpochCheckpoint,
   formatOffsetCheckpoint,
@@ -38,7 +38,7 @@ const vectors = new Map(
     .map((line) => JSON.parse(line) as FileVector)
     .map((vector) => [vector.case, vector]),
 );
-const compute = new HeldCompute();
+const compute = new PausableCompute();
 
 function textOf(name: string): string {
   return vectors.get(name)?.text ?? assert.fail(`missing test vector ${name}`);
@@ -120,9 +120,9 @@ suite('files written by Kafka', () => {
   test('a producer snapshot is rejected if it is corrupt, truncated or has trailing bytes', () => {
     const bytes = bytesOf('producer-snapshot');
     for (let i = 0; i < bytes.length; i++) {
-      const wrong = Buffer.from(bytes);
-      wrong[i] = (wrong[i] as number) ^ 0x40;
-      assert.throws(() => decodeProducerSnapshot(wrong, compute), { name: 'CheckpointFormatError' });
+      const corrupt = Buffer.from(bytes);
+      corrupt[i] = (corrupt[i] as number) ^ 0x40;
+      assert.throws(() => decodeProducerSnapshot(corrupt, compute), { name: 'CheckpointFormatError' });
       assert.throws(() => decodeProducerSnapshot(bytes.subarray(0, i), compute), {
         name: 'CheckpointFormatError',
       });

@@ -3,23 +3,23 @@ import type { Clock } from '../io/clock.ts';
 import type { Compute } from '../io/compute.ts';
 import { CheckpointFormatError } from './checkpoint-file.ts';
 import { offsetFileName, SNAPSHOT_SUFFIX } from './file-names.ts';
-import type { LogPlace } from './log-place.ts';
+import type { LogLocation } from './log-place.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
-import type { ProducerState } from './producer-state.ts';
+import type { ProducerStateManager } from './producer-state.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 
 /** Lists, writes and deletes the producer snapshot files of one log. */
 export class SnapshotStore {
   readonly #disk: Disk;
   readonly #compute: Compute;
-  readonly #place: LogPlace;
+  readonly #place: LogLocation;
   /** Offsets of the existing snapshots, ascending. */
   #offsets: number[];
   /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
   #writing: Map<number, boolean> | null = null;
 
-  constructor(disk: Disk, compute: Compute, place: LogPlace, offsets: readonly number[]) {
+  constructor(disk: Disk, compute: Compute, place: LogLocation, offsets: readonly number[]) {
     this.#disk = disk;
     this.#compute = compute;
     this.#place = place;
@@ -33,7 +33,7 @@ export class SnapshotStore {
   /** Durably writes the current producer state as the snapshot for `offset`, encoding it incrementally. */
   write(
     offset: number,
-    producers: ProducerState<unknown>,
+    producers: ProducerStateManager<unknown>,
     clock: Clock,
     done: (error: DiskError | null) => void,
   ): void {
@@ -41,7 +41,7 @@ export class SnapshotStore {
     if (writing.has(offset)) return done(null);
     writing.set(offset, true);
     return runSteps(clock, encodeInSteps(producers.freeze(), this.#compute), (error, bytes) => {
-      producers.thaw();
+      producers.unfreeze();
       if (bytes === undefined) throw error;
       this.#replace(offset, bytes, writing, done);
     });
@@ -53,10 +53,10 @@ export class SnapshotStore {
     writing: Map<number, boolean>,
     done: (error: DiskError | null) => void,
   ): void {
-    this.#disk.replaceFile(this.#fileOf(offset), bytes, (error) => {
-      const wanted = writing.get(offset);
+    this.#disk.replaceFile(this.#pathOf(offset), bytes, (error) => {
+      const isStillNeeded = writing.get(offset);
       writing.delete(offset);
-      if (error === null && wanted === false) this.#remove(offset);
+      if (error === null && isStillNeeded === false) this.#removeFile(offset);
       else if (error === null) this.#insert(offset);
       done(error);
     });
@@ -71,11 +71,11 @@ export class SnapshotStore {
     for (const candidate of this.#offsets.toReversed()) {
       if (candidate > offset) continue;
       try {
-        const bytes = this.#disk.readFile(this.#fileOf(candidate));
+        const bytes = this.#disk.readFile(this.#pathOf(candidate));
         return { offset: candidate, entries: yield* decodeInSteps(bytes, this.#compute) };
       } catch (error) {
         if (!(error instanceof CheckpointFormatError)) throw error;
-        this.#forget(candidate);
+        this.#delete(candidate);
       }
     }
     return null;
@@ -83,15 +83,16 @@ export class SnapshotStore {
 
   /** Removes the snapshots above `offset`. @throws DiskError */
   removeAbove(offset: number): void {
-    this.#cancel((one) => one > offset);
-    for (const found of this.#offsets.filter((one) => one > offset)) this.#forget(found);
+    this.#cancel((snapshotOffset) => snapshotOffset > offset);
+    for (const obsolete of this.#offsets.filter((snapshotOffset) => snapshotOffset > offset))
+      this.#delete(obsolete);
   }
 
   /** Removes the snapshots below `offset`, one per step. @throws DiskError */
   *removeBelow(offset: number): Steps<void> {
-    this.#cancel((one) => one < offset);
+    this.#cancel((snapshotOffset) => snapshotOffset < offset);
     for (let first = this.#offsets[0]; first !== undefined && first < offset; first = this.#offsets[0]) {
-      this.#forget(first);
+      this.#delete(first);
       yield;
     }
   }
@@ -102,24 +103,26 @@ export class SnapshotStore {
    */
   removeStrays(segmentBaseOffsets: ReadonlySet<number>): void {
     const newest = this.#offsets.at(-1);
-    for (const found of this.#offsets.filter((one) => one !== newest && !segmentBaseOffsets.has(one))) {
-      this.#forget(found);
+    for (const obsolete of this.#offsets.filter(
+      (snapshotOffset) => snapshotOffset !== newest && !segmentBaseOffsets.has(snapshotOffset),
+    )) {
+      this.#delete(obsolete);
     }
   }
 
   /** Marks matching in-flight snapshots for deletion once they are written. */
-  #cancel(isUnwanted: (offset: number) => boolean): void {
+  #cancel(isObsolete: (offset: number) => boolean): void {
     if (this.#writing === null) return;
-    for (const offset of this.#writing.keys()) if (isUnwanted(offset)) this.#writing.set(offset, false);
+    for (const offset of this.#writing.keys()) if (isObsolete(offset)) this.#writing.set(offset, false);
   }
 
-  #forget(offset: number): void {
-    this.#offsets = this.#offsets.filter((one) => one !== offset);
-    this.#remove(offset);
+  #delete(offset: number): void {
+    this.#offsets = this.#offsets.filter((snapshotOffset) => snapshotOffset !== offset);
+    this.#removeFile(offset);
   }
 
-  #remove(offset: number): void {
-    const path = this.#fileOf(offset);
+  #removeFile(offset: number): void {
+    const path = this.#pathOf(offset);
     if (this.#disk.exists(path)) this.#disk.remove(path);
   }
 
@@ -128,7 +131,7 @@ export class SnapshotStore {
     this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b);
   }
 
-  #fileOf(offset: number): string {
+  #pathOf(offset: number): string {
     return `${this.#place.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
   }
 }

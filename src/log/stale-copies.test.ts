@@ -5,13 +5,13 @@ import { LogHarness, TOPIC_ID } from './log-harness.test.ts';
 
 const OLD_TOPIC_ID = 'EA8ODQwLCgkIBwYFBAMCAQ';
 
-interface CopyPlan {
+interface LogSpec {
   readonly topicId: Uuid;
   readonly records: number;
 }
 
 /** Opens /a and /b, each with a log t-0 that was written while the other directory was not configured. */
-function openBoth(a: CopyPlan, b: CopyPlan, current: Uuid | undefined): LogHarness {
+function openBoth(a: LogSpec, b: LogSpec, current: Uuid | undefined): LogHarness {
   const paths = ['/a', '/b'];
   const harness = new LogHarness({ paths }).open();
   harness.close();

@@ -11,10 +11,10 @@ import {
 import type { LogDirectory } from './log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import { parsePartitionMetadata } from './partition-metadata.ts';
-import { isShortage } from './shortage.ts';
+import { isResourceExhausted } from './shortage.ts';
 
 /** One of several partition directories with the same name. */
-interface Copy {
+interface Duplicate {
   readonly topic: string;
   readonly partition: number;
   readonly directory: LogDirectory;
@@ -27,55 +27,59 @@ interface Copy {
  * may both hold records of the current topic are left for the caller to reject.
  * @param topicIdOf returns the current ID of a topic, or undefined if it does not exist
  */
-export function* setAsideStaleCopies(
+export function* renameStaleDuplicates(
   environment: LogEnvironment,
   directories: readonly LogDirectory[],
   topicIdOf: (topic: string) => Uuid | undefined,
 ): Steps<void> {
   if (directories.length === 1) return;
-  const byName = new Map<string, Copy[]>();
+  const byName = new Map<string, Duplicate[]>();
   for (const directory of directories) {
     if (directory.listing !== null) yield* directory.listing.ready();
-    guarded(directory, () => {
+    tryFileOperation(directory, () => {
       for (const { kind, name } of directory.listing?.entries() ?? environment.disk.list(directory.path)) {
         const parsed = kind === 'directory' ? parsePartitionDirectory(name) : null;
         if (parsed?.state !== 'live') continue;
-        const copy = { ...parsed, directory, path: `${directory.path}/${name}` };
-        byName.set(name, [...(byName.get(name) ?? []), copy]);
+        const duplicate = { ...parsed, directory, path: `${directory.path}/${name}` };
+        byName.set(name, [...(byName.get(name) ?? []), duplicate]);
       }
     });
   }
-  for (const copies of byName.values()) {
-    if (copies.length === 1) continue;
-    resolve(environment, copies, topicIdOf((copies[0] as Copy).topic));
+  for (const duplicates of byName.values()) {
+    if (duplicates.length === 1) continue;
+    resolve(environment, duplicates, topicIdOf((duplicates[0] as Duplicate).topic));
     yield;
   }
 }
 
-function resolve(environment: LogEnvironment, copies: readonly Copy[], topicId: Uuid | undefined): void {
+function resolve(
+  environment: LogEnvironment,
+  duplicates: readonly Duplicate[],
+  topicId: Uuid | undefined,
+): void {
   const { disk } = environment;
-  const remaining = new Set(copies);
-  const unused: Copy[] = [];
-  const setAside = (copy: Copy): void => {
-    guarded(copy.directory, () => rename(environment, copy));
-    remaining.delete(copy);
+  const remaining = new Set(duplicates);
+  const unused: Duplicate[] = [];
+  const markStray = (duplicate: Duplicate): void => {
+    tryFileOperation(duplicate.directory, () => rename(environment, duplicate));
+    remaining.delete(duplicate);
   };
-  for (const copy of copies) {
-    guarded(copy.directory, () => {
-      const id = readTopicId(environment, copy);
-      if (topicId === undefined || (id !== ZERO_UUID && id !== topicId)) return setAside(copy);
+  for (const duplicate of duplicates) {
+    tryFileOperation(duplicate.directory, () => {
+      const id = readTopicId(environment, duplicate);
+      if (topicId === undefined || (id !== ZERO_UUID && id !== topicId)) return markStray(duplicate);
       // partition.metadata is written with the first record, so an empty log may have none.
       const isEmpty = disk
-        .list(copy.path)
-        .every((one) => !one.name.endsWith(LOG_SUFFIX) || one.sizeBytes === 0);
-      if (id === ZERO_UUID && isEmpty) unused.push(copy);
+        .list(duplicate.path)
+        .every((entry) => !entry.name.endsWith(LOG_SUFFIX) || entry.sizeBytes === 0);
+      if (id === ZERO_UUID && isEmpty) unused.push(duplicate);
     });
   }
-  for (const copy of unused) if (remaining.size > 1) setAside(copy);
+  for (const duplicate of unused) if (remaining.size > 1) markStray(duplicate);
 }
 
 /** Returns `ZERO_UUID` if `partition.metadata` is missing or corrupt. @throws DiskError */
-function readTopicId({ disk }: LogEnvironment, { path }: Copy): Uuid {
+function readTopicId({ disk }: LogEnvironment, { path }: Duplicate): Uuid {
   const file = `${path}/${PARTITION_METADATA_FILE}`;
   try {
     return disk.exists(file) ? parsePartitionMetadata(disk.readFile(file).toString()) : ZERO_UUID;
@@ -86,10 +90,13 @@ function readTopicId({ disk }: LogEnvironment, { path }: Copy): Uuid {
 }
 
 /** @throws DiskError */
-function rename({ disk, logger, random }: LogEnvironment, { topic, partition, directory, path }: Copy): void {
+function rename(
+  { disk, logger, random }: LogEnvironment,
+  { topic, partition, directory, path }: Duplicate,
+): void {
   const newPath = `${directory.path}/${strayDirectoryName(topic, partition, random)}`;
   disk.rename(path, newPath);
-  directory.listing?.changed();
+  directory.listing?.invalidate();
   logger.warn('Renamed the duplicate log of a deleted topic', {
     event: 'log.duplicate_renamed',
     path,
@@ -98,11 +105,11 @@ function rename({ disk, logger, random }: LogEnvironment, { topic, partition, di
 }
 
 /** Runs `action` if the directory is online. Any disk error but resource exhaustion takes it offline. */
-function guarded(directory: LogDirectory, act: () => void): void {
+function tryFileOperation(directory: LogDirectory, action: () => void): void {
   try {
-    if (!directory.offline) act();
+    if (!directory.offline) action();
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    if (!isShortage(error)) directory.fail(error);
+    if (!isResourceExhausted(error)) directory.fail(error);
   }
 }

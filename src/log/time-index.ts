@@ -25,8 +25,8 @@ export class TimeIndex {
   }
 
   /** Creates an empty index for a rebuild, leaving the file untouched for now. */
-  static rebuilt(disk: Disk, path: string, baseOffset: number): TimeIndex {
-    return new TimeIndex(EntryTable.rebuilt(disk, path, TIME_ENTRY_BYTES), baseOffset);
+  static forRebuild(disk: Disk, path: string, baseOffset: number): TimeIndex {
+    return new TimeIndex(EntryTable.forRebuild(disk, path, TIME_ENTRY_BYTES), baseOffset);
   }
 
   /**
@@ -36,14 +36,14 @@ export class TimeIndex {
     if (sizeBytes % TIME_ENTRY_BYTES !== 0) return null;
     const index = new TimeIndex(EntryTable.existing(disk, path, TIME_ENTRY_BYTES, sizeBytes), baseOffset);
     const last = index.count - 1;
-    let isRight = last < 0;
+    let isValid = last < 0;
     try {
-      isRight ||=
+      isValid ||=
         index.offsetAt(last) >= baseOffset && index.compareAt(0, index.highAt(last), index.lowAt(last)) <= 0;
     } finally {
-      if (!isRight) index.table.close();
+      if (!isValid) index.table.close();
     }
-    return isRight ? index : null;
+    return isValid ? index : null;
   }
 
   get count(): number {
@@ -121,7 +121,7 @@ export class TimeIndex {
       if (this.offsetAt(middle) < offset) low = middle + 1;
       else high = middle;
     }
-    this.table.cut(low);
+    this.table.truncate(low);
   }
 
   /** Reserves one slot for the final entry that is added when the segment is sealed. */

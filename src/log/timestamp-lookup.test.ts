@@ -66,20 +66,20 @@ test('timestamp lookups match a linear scan, even if timestamps are out of order
       harness.close();
       harness.open();
     }
-    const now = harness.log();
-    const visible = all.filter((record) => record.offset >= now.logStartOffset);
+    const currentLog = harness.log();
+    const visible = all.filter((record) => record.offset >= currentLog.logStartOffset);
     for (let round = 0; round < 40; round++) {
       const target = base - 50 + random.below(2000);
       assert.deepEqual(
-        find(now, target),
+        find(currentLog, target),
         visible.find((r) => r.timestampMs >= target) ?? null,
         `seed ${seed}, ${target}`,
       );
     }
-    assert.equal(find(now, base + 1_000_000), null);
+    assert.equal(find(currentLog, base + 1_000_000), null);
     const max = Math.max(...visible.map((record) => record.timestampMs));
     const expected = visible.find((record) => record.timestampMs === max);
-    if (now.logStartOffset === 0) assert.deepEqual(findMax(now), expected);
+    if (currentLog.logStartOffset === 0) assert.deepEqual(findMax(currentLog), expected);
   }
 });
 
@@ -95,19 +95,19 @@ test('a lookup reads uncached data on a worker thread, even across many segments
   harness.close();
   harness.open();
   const { disk, clock } = harness;
-  for (const look of [
+  for (const lookup of [
     (done: LookupCallback) => harness.log().offsetForTimestamp(first + last, done),
     (done: LookupCallback) => harness.log().offsetForMaxTimestamp(done),
   ]) {
     disk.evict();
     let offset = -1;
-    look((_code, found) => {
+    lookup((_code, found) => {
       offset = found?.offset ?? -2;
     });
     assert.ok(clock.runUntilTrue(() => offset !== -1));
     assert.equal(offset, last);
   }
-  assert.equal(disk.readsWaitedFor, 0);
+  assert.equal(disk.blockingReads, 0);
 });
 
 test('on a LogAppendTime topic, every record has the timestamp of its batch', () => {
@@ -134,12 +134,12 @@ test('a lookup resumes after a batch is decompressed on a worker thread', () => 
   harness.produce(log, harness.compressedBatch(2));
   harness.clock.runFor(50);
   harness.produce(log, harness.compressedBatch(2));
-  harness.compute.hold = true;
+  harness.compute.paused = true;
   let found: TimestampAndOffset | null | undefined;
   log.offsetForTimestamp(harness.clock.wallMs(), (_code, result) => {
     found = result;
   });
   assert.equal(found, undefined);
-  harness.compute.release();
+  harness.compute.runPending();
   assert.equal((found as TimestampAndOffset | undefined)?.offset, 2);
 });

@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.ts';
 import { type Uuid, ZERO_UUID } from '../base/uuid.ts';
 import type { DiskError } from '../io/disk.ts';
-import type { AppendLane } from './append-lane.ts';
+import type { AppendPipeline } from './append-lane.ts';
 import type { LogCore } from './log-core.ts';
-import type { LogFlushing } from './log-flushing.ts';
-import { isShortage } from './shortage.ts';
+import type { LogFlusher } from './log-flushing.ts';
+import { isResourceExhausted } from './shortage.ts';
 
 /** Lowers stale checkpoint entries. Retries until it succeeds or the log is offline; reports each failure. */
-export type CheckpointReset = (done: () => void, failed: (error: DiskError) => void) => void;
+export type CheckpointReset = (done: () => void, onError: (error: DiskError) => void) => void;
 
 /**
  * Orders the first writes of a log: stale checkpoint entries are reset, then `partition.metadata` is written,
@@ -16,40 +16,40 @@ export type CheckpointReset = (done: () => void, failed: (error: DiskError) => v
  */
 export class TopicIdBarrier {
   readonly #core: LogCore;
-  readonly #flushing: LogFlushing;
-  readonly #lane: AppendLane;
+  readonly #flusher: LogFlusher;
+  readonly #pipeline: AppendPipeline;
   /** The write is deferred to the first append, so that creating many partitions needs no fsync for each. */
   #needsMetadataWrite: boolean;
   #isResettingCheckpoints = false;
 
-  constructor(core: LogCore, flushing: LogFlushing, lane: AppendLane, needsMetadataWrite: boolean) {
+  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline, needsMetadataWrite: boolean) {
     this.#core = core;
-    this.#flushing = flushing;
-    this.#lane = lane;
+    this.#flusher = flusher;
+    this.#pipeline = pipeline;
     this.#needsMetadataWrite = needsMetadataWrite;
   }
 
   assignTopicId(topicId: Uuid): void {
     assert(this.#core.topicId === ZERO_UUID, 'the topic ID of a log never changes');
     this.#core.topicId = topicId;
-    this.#flushing.metadataChanged();
+    this.#flusher.markMetadataDirty();
     this.#needsMetadataWrite = true;
   }
 
   /** Blocks appends and `partition.metadata` until `reset` succeeds. Each failure rejects waiting appends. */
   awaitCheckpointReset(reset: CheckpointReset): void {
     this.#isResettingCheckpoints = true;
-    this.#flushing.holdName();
-    this.#lane.hold();
+    this.#flusher.pauseMetadataWrites();
+    this.#pipeline.pause();
     const onReset = (): void => {
       this.#isResettingCheckpoints = false;
-      this.#flushing.letNameGo();
+      this.#flusher.resumeMetadataWrites();
       if (this.#needsMetadataWrite) this.#writeMetadata();
-      this.#lane.letGo();
+      this.#pipeline.resume();
     };
     reset(onReset, (error) => {
-      if (!this.#lane.isIdle) this.#core.reportFailure(error);
-      this.#lane.refuseHeld('Failed to write the checkpoint files of the log directory');
+      if (!this.#pipeline.isIdle) this.#core.reportFailure(error);
+      this.#pipeline.rejectIfPaused('Failed to write the checkpoint files of the log directory');
     });
   }
 
@@ -60,10 +60,10 @@ export class TopicIdBarrier {
 
   #writeMetadata(): void {
     this.#needsMetadataWrite = false;
-    this.#lane.hold();
-    this.#flushing.whenMetadataSaved((error) => {
+    this.#pipeline.pause();
+    this.#flusher.whenMetadataSaved((error) => {
       if (error !== null) this.#onWriteFailed(error);
-      this.#lane.letGo();
+      this.#pipeline.resume();
     });
   }
 
@@ -78,8 +78,8 @@ export class TopicIdBarrier {
     });
     if (this.#core.offline) return;
     this.#needsMetadataWrite = true;
-    this.#lane.refuseHeld('Failed to write the topic ID to partition.metadata');
-    if (isShortage(error)) this.#core.reportFailure(error);
+    this.#pipeline.rejectIfPaused('Failed to write the topic ID to partition.metadata');
+    if (isResourceExhausted(error)) this.#core.reportFailure(error);
     else this.#core.directory.fail(error);
   }
 }

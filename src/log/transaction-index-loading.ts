@@ -1,11 +1,11 @@
 import type { DirectoryEntry, Disk, DiskError } from '../io/disk.ts';
 import { offsetFileName, TXN_INDEX_SUFFIX } from './file-names.ts';
-import { applyScanned, type ReplaySource, replayProducers } from './producer-replay.ts';
-import { ProducerState } from './producer-state.ts';
+import { applyCurrentBatch, type ReplaySource, replayProducers } from './producer-replay.ts';
+import { ProducerStateManager } from './producer-state.ts';
 import type { Segment } from './segment.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
-import { type AbortedChecksum, TransactionIndex } from './transaction-index.ts';
+import { type TxnIndexChecksum, TransactionIndex } from './transaction-index.ts';
 
 export interface PartitionFiles {
   readonly disk: Disk;
@@ -22,17 +22,17 @@ export interface PartitionFiles {
 export function openTransactionIndex(
   { disk, path, files }: PartitionFiles,
   baseOffset: number,
-  expected: AbortedChecksum | undefined,
-  onLost: () => void,
+  expected: TxnIndexChecksum | undefined,
+  onCorrupt: () => void,
 ): TransactionIndex {
   const name = offsetFileName(baseOffset, TXN_INDEX_SUFFIX);
   const file = `${path}/${name}`;
   const entry = files.get(name);
-  if (entry === undefined && expected === undefined) return TransactionIndex.none(disk, file);
+  if (entry === undefined && expected === undefined) return TransactionIndex.empty(disk, file);
   const index = TransactionIndex.open(disk, file, baseOffset, entry?.sizeBytes ?? 0, expected);
   if (index !== null) return index;
-  onLost();
-  return TransactionIndex.rebuilt(disk, file);
+  onCorrupt();
+  return TransactionIndex.forRebuild(disk, file);
 }
 
 /**
@@ -41,22 +41,22 @@ export function openTransactionIndex(
  * would expose aborted records as committed. Otherwise the index is empty and the file is deleted. @throws
  * DiskError
  */
-export function recoveredTransactionIndex(
+export function openTransactionIndexForRecovery(
   { disk, path, files }: PartitionFiles,
   baseOffset: number,
-  expected: AbortedChecksum | undefined,
+  expected: TxnIndexChecksum | undefined,
   durableOffset: number,
 ): TransactionIndex {
   const name = offsetFileName(baseOffset, TXN_INDEX_SUFFIX);
   const file = `${path}/${name}`;
   if (expected !== undefined && baseOffset < durableOffset) {
-    const kept = TransactionIndex.open(disk, file, baseOffset, files.get(name)?.sizeBytes ?? 0, expected);
-    const index = TransactionIndex.rebuilt(disk, file);
-    if (kept !== null) copyBelow(kept, durableOffset, index);
+    const existing = TransactionIndex.open(disk, file, baseOffset, files.get(name)?.sizeBytes ?? 0, expected);
+    const index = TransactionIndex.forRebuild(disk, file);
+    if (existing !== null) copyBelow(existing, durableOffset, index);
     if (index.count > 0) return index;
   }
   if (files.has(name) && disk.exists(file)) disk.remove(file);
-  return TransactionIndex.none(disk, file);
+  return TransactionIndex.empty(disk, file);
 }
 
 /**
@@ -71,7 +71,7 @@ export function* rebuildTransactionIndex(
 ): Steps<DiskError | null> {
   const { scanner } = source;
   const segment = segments[i] as Segment;
-  const producers = new ProducerState<never>({ afterMs: Number.POSITIVE_INFINITY });
+  const producers = new ProducerStateManager<never>({ afterMs: Number.POSITIVE_INFINITY });
   yield* replayProducers(
     { ...source, producers, highWatermark: Number.POSITIVE_INFINITY },
     segments.slice(0, i),
@@ -79,7 +79,7 @@ export function* rebuildTransactionIndex(
   );
   scanner.over(segment.file, 0, segment.sizeBytes);
   while (scanner.next()) {
-    const aborted = applyScanned(producers, scanner);
+    const aborted = applyCurrentBatch(producers, scanner);
     if (aborted !== null) segment.addAborted(aborted);
     yield;
   }

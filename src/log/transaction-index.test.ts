@@ -11,7 +11,7 @@ import { type AbortedTransaction, TransactionIndex } from './transaction-index.t
 const CONFIG = { segmentBytes: 1000, indexIntervalBytes: 200 };
 const FIRST_INDEX = '/data/t-0/00000000000000000000.txnindex';
 
-function ok(error: Error | null): void {
+function assertNoError(error: Error | null): void {
   assert.equal(error, null);
 }
 
@@ -22,14 +22,14 @@ function collect(index: TransactionIndex, from: number, to: number): AbortedTran
 }
 
 /** Appends a single-record transaction and its marker. */
-function transaction(
+function appendTransaction(
   harness: LogHarness,
   log: PartitionLog,
   producerId: number,
   type: 'COMMIT' | 'ABORT',
 ): void {
-  const known = [...log.producers()].find((entry) => entry.producerId === producerId);
-  const baseSequence = (known?.lastSequence ?? -1) + 1;
+  const producer = [...log.producers()].find((entry) => entry.producerId === producerId);
+  const baseSequence = (producer?.lastSequence ?? -1) + 1;
   harness.produce(log, harness.batch(1, { producerId, producerEpoch: 0, baseSequence, transactional: true }));
   const marker = buildControlBatch(
     {
@@ -60,9 +60,9 @@ function txnIndexFiles(harness: LogHarness): string[] {
 /** Flips one bit of the second entry, which may still leave the entry plausible. */
 function withFlippedBit(at: number): (bytes: Buffer) => Buffer {
   return (bytes) => {
-    const damaged = Buffer.from(bytes);
-    damaged[34 + at] = (damaged[34 + at] as number) ^ 1;
-    return damaged;
+    const corrupt = Buffer.from(bytes);
+    corrupt[34 + at] = (corrupt[34 + at] as number) ^ 1;
+    return corrupt;
   };
 }
 
@@ -72,13 +72,14 @@ suite('transaction index', () => {
       '\n',
     );
     const line =
-      lines.find((one) => one.includes('"case":"txn-index"')) ?? assert.fail('missing test vector txn-index');
+      lines.find((candidate) => candidate.includes('"case":"txn-index"')) ??
+      assert.fail('missing test vector txn-index');
     const { hex } = JSON.parse(line) as { hex: string };
     const disk = new VirtualDisk();
-    const built = TransactionIndex.none(disk, '/built');
+    const built = TransactionIndex.empty(disk, '/built');
     built.append({ producerId: 4000, firstOffset: 1001, lastOffset: 1050, lastStableOffset: 1051 });
     assert.ok(!disk.exists('/built'));
-    built.persist(ok);
+    built.persist(assertNoError);
     assert.equal(disk.readFile('/built').toString('hex'), hex);
     const read = TransactionIndex.open(disk, '/built', 1000, hex.length / 2);
     assert.deepEqual(read?.at(0), {
@@ -92,10 +93,10 @@ suite('transaction index', () => {
   test('a file written by an Apache Kafka follower that appended several batches together is accepted', () => {
     const disk = new VirtualDisk();
     const open = (...entries: readonly (readonly [first: number, last: number, stable: number])[]) => {
-      const index = TransactionIndex.none(disk, '/follower');
+      const index = TransactionIndex.empty(disk, '/follower');
       for (const [firstOffset, lastOffset, lastStableOffset] of entries)
         index.append({ producerId: 1, firstOffset, lastOffset, lastStableOffset });
-      index.persist(ok);
+      index.persist(assertNoError);
       const read = TransactionIndex.open(disk, '/follower', 0, entries.length * 34);
       index.remove();
       return read;
@@ -110,45 +111,53 @@ suite('transaction index', () => {
       maxLength: 40,
     });
     fc.assert(
-      fc.property(steps, fc.nat(200), fc.nat(200), fc.nat(200), (made, from, length, cutAt) => {
-        const disk = new VirtualDisk();
-        const index = TransactionIndex.none(disk, '/i');
-        let lastOffset = 0;
-        let lastStableOffset = 0;
-        let entries: AbortedTransaction[] = made.map(([gap, reach], i) => {
-          lastOffset += gap;
-          lastStableOffset = Math.max(lastStableOffset, lastOffset + 1 - reach);
-          const firstOffset = Math.max(lastOffset - 1 - reach, 0);
-          return { producerId: i, firstOffset, lastOffset: lastOffset + 1, lastStableOffset };
-        });
-        for (const entry of entries) index.append(entry);
-        const expectRight = (): void => {
-          const wanted = entries.filter(
-            (entry) => entry.lastOffset >= from && entry.firstOffset < from + length,
-          );
-          const found = collect(index, from, from + length);
-          const stop = entries.find(
-            (entry) => entry.lastStableOffset >= from + length && entry.lastOffset >= from,
-          );
-          const seen = wanted.filter((entry) => stop === undefined || entry.lastOffset <= stop.lastOffset);
-          assert.deepEqual(found, seen);
-        };
-        expectRight();
-        index.truncateTo(cutAt);
-        entries = entries.filter((entry) => entry.lastOffset < cutAt);
-        assert.equal(index.count, entries.length);
-        expectRight();
-      }),
+      fc.property(
+        steps,
+        fc.nat(200),
+        fc.nat(200),
+        fc.nat(200),
+        (increments, from, length, truncationOffset) => {
+          const disk = new VirtualDisk();
+          const index = TransactionIndex.empty(disk, '/i');
+          let lastOffset = 0;
+          let lastStableOffset = 0;
+          let entries: AbortedTransaction[] = increments.map(([gap, reach], i) => {
+            lastOffset += gap;
+            lastStableOffset = Math.max(lastStableOffset, lastOffset + 1 - reach);
+            const firstOffset = Math.max(lastOffset - 1 - reach, 0);
+            return { producerId: i, firstOffset, lastOffset: lastOffset + 1, lastStableOffset };
+          });
+          for (const entry of entries) index.append(entry);
+          const checkLookup = (): void => {
+            const overlapping = entries.filter(
+              (entry) => entry.lastOffset >= from && entry.firstOffset < from + length,
+            );
+            const found = collect(index, from, from + length);
+            const stop = entries.find(
+              (entry) => entry.lastStableOffset >= from + length && entry.lastOffset >= from,
+            );
+            const expected = overlapping.filter(
+              (entry) => stop === undefined || entry.lastOffset <= stop.lastOffset,
+            );
+            assert.deepEqual(found, expected);
+          };
+          checkLookup();
+          index.truncateTo(truncationOffset);
+          entries = entries.filter((entry) => entry.lastOffset < truncationOffset);
+          assert.equal(index.count, entries.length);
+          checkLookup();
+        },
+      ),
     );
   });
 
   test('the file is created by the first abort and deleted with its segment', () => {
     const harness = new LogHarness({ config: { ...CONFIG, fileDeleteDelayMs: 1000 } }).open();
     const log = harness.log();
-    transaction(harness, log, 1, 'COMMIT');
+    appendTransaction(harness, log, 1, 'COMMIT');
     harness.flush(log);
     assert.deepEqual(txnIndexFiles(harness), []);
-    for (let i = 0; i < 12; i++) transaction(harness, log, 1, i % 3 === 0 ? 'ABORT' : 'COMMIT');
+    for (let i = 0; i < 12; i++) appendTransaction(harness, log, 1, i % 3 === 0 ? 'ABORT' : 'COMMIT');
     harness.flush(log);
     assert.ok(log.segmentCount > 2 && txnIndexFiles(harness).length > 1);
     log.highWatermark = log.logEndOffset;
@@ -162,7 +171,7 @@ suite('transaction index', () => {
   });
 
   test('a corrupt index is rebuilt from the log, even after a clean shutdown', () => {
-    const damages: readonly (readonly [name: string, (bytes: Buffer) => Buffer])[] = [
+    const corruptions: readonly (readonly [name: string, (bytes: Buffer) => Buffer])[] = [
       ['emptied', () => Buffer.alloc(0)],
       ['truncated within an entry', (bytes) => bytes.subarray(0, bytes.length - 1)],
       ['unknown version', (bytes) => Buffer.concat([Buffer.from([9]), bytes.subarray(1)])],
@@ -172,16 +181,17 @@ suite('transaction index', () => {
       ['last entry missing', (bytes) => bytes.subarray(0, -34)],
       ...Array.from({ length: 34 }, (_, at) => [`byte ${at} corrupt`, withFlippedBit(at)] as const),
     ];
-    for (const [name, damage] of damages) {
+    for (const [name, mutate] of corruptions) {
       const harness = new LogHarness({ config: CONFIG }).open();
       const log = harness.log();
-      for (let i = 0; i < 14; i++) transaction(harness, log, 1 + (i % 2), i % 2 === 0 ? 'ABORT' : 'COMMIT');
+      for (let i = 0; i < 14; i++)
+        appendTransaction(harness, log, 1 + (i % 2), i % 2 === 0 ? 'ABORT' : 'COMMIT');
       const before = abortedIn(log);
       assert.equal(before.length, 7);
       harness.close();
       const bytes = harness.disk.readFile(FIRST_INDEX);
       assert.ok(bytes.length >= 68);
-      harness.disk.replaceFile(FIRST_INDEX, damage(bytes), ok);
+      harness.disk.replaceFile(FIRST_INDEX, mutate(bytes), assertNoError);
       harness.clock.runFor(10);
       harness.open();
       assert.deepEqual(abortedIn(harness.log()), before, name);
@@ -193,7 +203,7 @@ suite('transaction index', () => {
   test('a missing index is rebuilt, and entries without a checksum are trusted', () => {
     const harness = new LogHarness({ config: CONFIG }).open();
     for (let i = 0; i < 14; i++)
-      transaction(harness, harness.log(), 1 + (i % 2), i % 2 === 0 ? 'ABORT' : 'COMMIT');
+      appendTransaction(harness, harness.log(), 1 + (i % 2), i % 2 === 0 ? 'ABORT' : 'COMMIT');
     const before = abortedIn(harness.log());
     harness.close();
     const bytes = harness.disk.readFile(FIRST_INDEX);
@@ -210,7 +220,7 @@ suite('transaction index', () => {
     harness.disk.replaceFile(
       checksums,
       Buffer.from([version, count, '0 0 2166136261', ...others].join('\n')),
-      ok,
+      assertNoError,
     );
     harness.clock.runFor(10);
     harness.open();

@@ -31,7 +31,7 @@ export interface AbortedTransaction {
 }
 
 /** The entry count and checksum of a transaction index when it was last saved. */
-export interface AbortedChecksum {
+export interface TxnIndexChecksum {
   readonly entries: number;
   readonly checksum: number;
 }
@@ -45,7 +45,7 @@ export class TransactionIndex {
   readonly #disk: Disk;
   #table: EntryTable | null;
   /** Whether the file's directory entry needs no separate fsync. */
-  #isNamed: boolean;
+  #isDirectoryEntryDurable: boolean;
   #memory: IndexMemory | null = null;
   #owner: IndexOwner | null = null;
   /** Checksum of all entries, or null if it must be recomputed. */
@@ -55,7 +55,7 @@ export class TransactionIndex {
     this.#disk = disk;
     this.#path = path;
     this.#table = table;
-    this.#isNamed = table !== null;
+    this.#isDirectoryEntryDurable = table !== null;
   }
 
   get path(): string {
@@ -68,13 +68,13 @@ export class TransactionIndex {
   }
 
   /** Creates an index with no entries and no file. */
-  static none(disk: Disk, path: string): TransactionIndex {
+  static empty(disk: Disk, path: string): TransactionIndex {
     return new TransactionIndex(disk, path, null);
   }
 
   /** Creates an empty index for a rebuild, leaving the existing file untouched for now. */
-  static rebuilt(disk: Disk, path: string): TransactionIndex {
-    return new TransactionIndex(disk, path, EntryTable.rebuilt(disk, path, TXN_ENTRY_BYTES));
+  static forRebuild(disk: Disk, path: string): TransactionIndex {
+    return new TransactionIndex(disk, path, EntryTable.forRebuild(disk, path, TXN_ENTRY_BYTES));
   }
 
   /**
@@ -88,7 +88,7 @@ export class TransactionIndex {
     path: string,
     baseOffset: number,
     sizeBytes: number,
-    expected?: AbortedChecksum,
+    expected?: TxnIndexChecksum,
   ): TransactionIndex | null {
     if (sizeBytes === 0 || sizeBytes % TXN_ENTRY_BYTES !== 0) return null;
     const index = new TransactionIndex(
@@ -96,14 +96,14 @@ export class TransactionIndex {
       path,
       EntryTable.existing(disk, path, TXN_ENTRY_BYTES, sizeBytes),
     );
-    let isRight = false;
+    let isValid = false;
     try {
       index.#checksum = index.#checksumOf(index.count);
-      isRight = index.#isSane(baseOffset) && (expected === undefined || index.#beginsWith(expected));
+      isValid = index.#isConsistent(baseOffset) && (expected === undefined || index.#beginsWith(expected));
     } finally {
-      if (!isRight) index.close();
+      if (!isValid) index.close();
     }
-    return isRight ? index : null;
+    return isValid ? index : null;
   }
 
   /** See `EntryTable`. */
@@ -163,8 +163,8 @@ export class TransactionIndex {
 
   /** Adds a transaction whose marker follows all others. The last entry must be in memory. */
   append(aborted: AbortedTransaction): void {
-    const table = (this.#table ??= this.#made());
-    const before = this.checksum;
+    const table = (this.#table ??= this.#createTable());
+    const previousChecksum = this.checksum;
     const last = table.count - 1;
     assert(
       last < 0 || this.#field(last, Field.lastOffset) < aborted.lastOffset,
@@ -177,7 +177,7 @@ export class TransactionIndex {
     writeInt64(bytes, at + Field.firstOffset, aborted.firstOffset);
     writeInt64(bytes, at + Field.lastOffset, aborted.lastOffset);
     writeInt64(bytes, at + Field.lastStableOffset, aborted.lastStableOffset);
-    this.#checksum = checksumOn(before, bytes, at);
+    this.#checksum = updateChecksum(previousChecksum, bytes, at);
   }
 
   /**
@@ -196,24 +196,24 @@ export class TransactionIndex {
 
   /** Drops the transactions whose markers are at or above `offset`. @throws DiskError */
   truncateTo(offset: number): void {
-    const left = this.#firstEndingAt(offset);
-    if (left < this.count) this.#checksum = null;
-    this.#table?.cut(left);
+    const remaining = this.#firstEndingAt(offset);
+    if (remaining < this.count) this.#checksum = null;
+    this.#table?.truncate(remaining);
     // If the index is now empty and was never written, avoid creating an empty file.
     if (this.count > 0 || this.#disk.exists(this.path)) return;
     this.#table?.close();
     this.#table = null;
   }
 
-  #made(): EntryTable {
-    const table = EntryTable.rebuilt(this.#disk, this.path, TXN_ENTRY_BYTES);
+  #createTable(): EntryTable {
+    const table = EntryTable.forRebuild(this.#disk, this.path, TXN_ENTRY_BYTES);
     if (this.#memory !== null && this.#owner !== null) table.attach(this.#memory, this.#owner);
     return table;
   }
 
   /** Loads the last entry into memory, in preparation for appends. @throws DiskError */
-  holdLast(): void {
-    this.#table?.holdLast();
+  loadLastEntry(): void {
+    this.#table?.loadLastEntry();
   }
 
   /** Frees the memory if all entries are persisted. */
@@ -231,10 +231,10 @@ export class TransactionIndex {
   flush(done: DiskCallback): void {
     if (this.#table === null) return done(null);
     return this.#table.flush((error) => {
-      if (error !== null || this.#isNamed) return done(error);
+      if (error !== null || this.#isDirectoryEntryDurable) return done(error);
       const directory = this.path.slice(0, this.path.lastIndexOf('/'));
       return this.#disk.flushDirectory(directory, (failure) => {
-        if (failure === null) this.#isNamed = true;
+        if (failure === null) this.#isDirectoryEntryDurable = true;
         done(failure);
       });
     });
@@ -247,7 +247,7 @@ export class TransactionIndex {
   replace(done: DiskCallback): void {
     if (this.#table === null || !this.#table.inMemory) return done(null);
     return this.#table.replace((error) => {
-      if (error === null) this.#isNamed = true;
+      if (error === null) this.#isDirectoryEntryDurable = true;
       done(error);
     });
   }
@@ -280,22 +280,22 @@ export class TransactionIndex {
    * previous entry's last stable offset. That offset may exceed the marker's, because Apache Kafka followers
    * append several batches at a time. @throws DiskError
    */
-  #isSane(baseOffset: number): boolean {
+  #isConsistent(baseOffset: number): boolean {
     let lastOffset = baseOffset - 1;
     let lastStableOffset = 0;
     for (let i = 0; i < this.count; i++) {
       const entry = this.at(i);
       const isOrdered = entry.lastOffset > lastOffset && entry.lastStableOffset >= lastStableOffset;
-      const isWhole = entry.producerId >= 0 && entry.firstOffset < entry.lastOffset;
+      const isWellFormed = entry.producerId >= 0 && entry.firstOffset < entry.lastOffset;
       const isUnstable = entry.firstOffset >= lastStableOffset;
-      if (this.#version(i) !== VERSION || !isOrdered || !isWhole || !isUnstable) return false;
+      if (this.#version(i) !== VERSION || !isOrdered || !isWellFormed || !isUnstable) return false;
       ({ lastOffset, lastStableOffset } = entry);
     }
     return true;
   }
 
   /** Whether the leading entries match the checksum. @throws DiskError */
-  #beginsWith({ entries, checksum }: AbortedChecksum): boolean {
+  #beginsWith({ entries, checksum }: TxnIndexChecksum): boolean {
     return entries <= this.count && this.#checksumOf(entries) === checksum;
   }
 
@@ -304,7 +304,7 @@ export class TransactionIndex {
     for (let i = 0; i < entries; i++) {
       const table = this.#table as EntryTable;
       const at = table.locate(i);
-      checksum = checksumOn(checksum, table.bytes(), at);
+      checksum = updateChecksum(checksum, table.bytes(), at);
     }
     return checksum;
   }
@@ -323,7 +323,7 @@ export class TransactionIndex {
 }
 
 /** Extends `checksum` with the entry at `start`. */
-function checksumOn(checksum: number, bytes: Buffer, start: number): number {
+function updateChecksum(checksum: number, bytes: Buffer, start: number): number {
   for (let i = start; i < start + TXN_ENTRY_BYTES; i++)
     checksum = Math.imul(checksum ^ (bytes[i] as number), CHECKSUM_PRIME) >>> 0;
   return checksum;

@@ -5,7 +5,7 @@ import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { errorName } from '../base/errors.ts';
 import type { BatchInput } from '../records/builder.ts';
 import { buildControlBatch } from '../records/control-records.ts';
-import type { AppendOutcome, AppendRequest } from './append-request.ts';
+import type { AppendResult, AppendRequest } from './append-request.ts';
 import { LogHarness } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
@@ -13,7 +13,7 @@ import { expectErrors } from '../../test/harness/error-guard.ts';
 const PRODUCER = 7;
 
 /** A log with shorthands for building and appending the batches of one producer. */
-class Bench {
+class Fixture {
   readonly harness: LogHarness;
   readonly log: PartitionLog;
 
@@ -23,8 +23,8 @@ class Bench {
     this.harness.flush(this.log);
   }
 
-  data(baseSequence: number, producerEpoch = 0, more: Partial<BatchInput> = {}): Buffer {
-    return this.harness.batch(2, { producerId: PRODUCER, producerEpoch, baseSequence, ...more });
+  data(baseSequence: number, producerEpoch = 0, overrides: Partial<BatchInput> = {}): Buffer {
+    return this.harness.batch(2, { producerId: PRODUCER, producerEpoch, baseSequence, ...overrides });
   }
 
   transactional(baseSequence: number, producerEpoch = 0): Buffer {
@@ -46,127 +46,130 @@ class Bench {
   /**
    * Appends and describes the result. Asserts that a rejected or duplicate batch leaves the log unchanged.
    */
-  append(bytes: Buffer, rest: Partial<AppendRequest> = {}): string {
+  append(bytes: Buffer, overrides: Partial<AppendRequest> = {}): string {
     const before = this.log.logEndOffset;
-    const outcome = this.harness.append(this.log, bytes, rest);
+    const outcome = this.harness.append(this.log, bytes, overrides);
     const name = errorName(outcome.errorCode);
     if (name !== 'NONE' || outcome.duplicate)
       assert.equal(this.log.logEndOffset, before, 'nothing is appended');
     return outcome.duplicate ? `duplicate of ${outcome.baseOffset}` : name;
   }
 
-  mark(bytes: Buffer, transactionVersion = 0): string {
+  appendMarker(bytes: Buffer, transactionVersion = 0): string {
     return this.append(bytes, { origin: 'coordinator', transactionVersion });
   }
 }
 
 suite('producer validation', () => {
   test('a retry of one of the last five batches is a duplicate, and an older one is out of order', () => {
-    const bench = new Bench();
-    for (let i = 0; i < 7; i++) assert.equal(bench.append(bench.data(2 * i)), 'NONE');
-    for (let i = 2; i < 7; i++) assert.equal(bench.append(bench.data(2 * i)), `duplicate of ${2 * i}`);
-    assert.equal(bench.append(bench.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    const fixture = new Fixture();
+    for (let i = 0; i < 7; i++) assert.equal(fixture.append(fixture.data(2 * i)), 'NONE');
+    for (let i = 2; i < 7; i++) assert.equal(fixture.append(fixture.data(2 * i)), `duplicate of ${2 * i}`);
+    assert.equal(fixture.append(fixture.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   });
 
   test('an older epoch is rejected, and a newer epoch must start at sequence 0', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.data(0, 4)), 'NONE');
-    assert.equal(bench.append(bench.data(2, 3)), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.append(bench.data(2, 5)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-    assert.equal(bench.append(bench.data(0, 5)), 'NONE');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.data(0, 4)), 'NONE');
+    assert.equal(fixture.append(fixture.data(2, 3)), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.append(fixture.data(2, 5)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.equal(fixture.append(fixture.data(0, 5)), 'NONE');
   });
 
   test('an unknown producer may start at any sequence, a gap is rejected, and sequences wrap to 0', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.data(2147483646)), 'NONE');
-    assert.equal(bench.append(bench.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
-    assert.equal(bench.append(bench.data(0)), 'NONE');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.data(2147483646)), 'NONE');
+    assert.equal(fixture.append(fixture.data(2)), 'OUT_OF_ORDER_SEQUENCE_NUMBER');
+    assert.equal(fixture.append(fixture.data(0)), 'NONE');
   });
 
   test('a non-transactional batch is rejected while a transaction is open', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.transactional(0)), 'NONE');
-    assert.equal(bench.append(bench.data(2)), 'INVALID_TXN_STATE');
-    assert.equal(bench.append(bench.transactional(2)), 'NONE');
-    assert.equal(bench.mark(bench.marker(0)), 'NONE');
-    assert.equal(bench.append(bench.data(4)), 'NONE');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.transactional(0)), 'NONE');
+    assert.equal(fixture.append(fixture.data(2)), 'INVALID_TXN_STATE');
+    assert.equal(fixture.append(fixture.transactional(2)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(0)), 'NONE');
+    assert.equal(fixture.append(fixture.data(4)), 'NONE');
   });
 
   test('a marker with an older epoch is rejected', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.transactional(0, 3)), 'NONE');
-    assert.equal(bench.mark(bench.marker(2)), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.mark(bench.marker(3)), 'NONE');
-    assert.equal(bench.mark(bench.marker(3)), 'NONE', 'a marker may be repeated');
-    assert.equal(bench.mark(bench.marker(5)), 'NONE');
-    assert.equal(bench.append(bench.transactional(0, 4)), 'INVALID_PRODUCER_EPOCH');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.transactional(0, 3)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(2)), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.appendMarker(fixture.marker(3)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(3)), 'NONE', 'a marker may be repeated');
+    assert.equal(fixture.appendMarker(fixture.marker(5)), 'NONE');
+    assert.equal(fixture.append(fixture.transactional(0, 4)), 'INVALID_PRODUCER_EPOCH');
   });
 
   test('with transaction version 2, a marker must bump the epoch of its transaction', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.transactional(0, 3)), 'NONE');
-    assert.equal(bench.mark(bench.marker(2), 2), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.mark(bench.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.mark(bench.marker(4), 2), 'NONE');
-    assert.equal(bench.mark(bench.marker(4), 2), 'NONE', 'a marker may be retried');
-    assert.equal(bench.mark(bench.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.append(bench.transactional(2, 3)), 'INVALID_PRODUCER_EPOCH');
-    assert.equal(bench.append(bench.transactional(0, 4)), 'NONE');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.transactional(0, 3)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(2), 2), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.appendMarker(fixture.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.appendMarker(fixture.marker(4), 2), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(4), 2), 'NONE', 'a marker may be retried');
+    assert.equal(fixture.appendMarker(fixture.marker(3), 2), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.append(fixture.transactional(2, 3)), 'INVALID_PRODUCER_EPOCH');
+    assert.equal(fixture.append(fixture.transactional(0, 4)), 'NONE');
   });
 
   test('a marker from a fenced coordinator is rejected', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.transactional(0)), 'NONE');
-    assert.equal(bench.mark(bench.marker(0, 5)), 'NONE');
-    assert.equal(bench.append(bench.transactional(2)), 'NONE');
-    assert.equal(bench.mark(bench.marker(0, 4)), 'TRANSACTION_COORDINATOR_FENCED');
-    assert.equal(bench.mark(bench.marker(0, 5)), 'NONE');
-    assert.equal(bench.mark(bench.marker(0, 6)), 'NONE');
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.transactional(0)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(0, 5)), 'NONE');
+    assert.equal(fixture.append(fixture.transactional(2)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(0, 4)), 'TRANSACTION_COORDINATOR_FENCED');
+    assert.equal(fixture.appendMarker(fixture.marker(0, 5)), 'NONE');
+    assert.equal(fixture.appendMarker(fixture.marker(0, 6)), 'NONE');
   });
 
   test('clients cannot write control batches', () => {
-    const bench = new Bench();
-    assert.equal(bench.append(bench.transactional(0)), 'NONE');
-    assert.equal(bench.append(bench.marker(0)), 'INVALID_RECORD');
-    assert.equal(bench.append(bench.data(2, 0, { control: true })), 'INVALID_RECORD');
-    assert.equal(bench.append(bench.data(2, 0, { control: true, transactional: true })), 'INVALID_RECORD');
-    assert.equal(bench.log.producers().next().value?.currentTxnFirstOffset, 0);
+    const fixture = new Fixture();
+    assert.equal(fixture.append(fixture.transactional(0)), 'NONE');
+    assert.equal(fixture.append(fixture.marker(0)), 'INVALID_RECORD');
+    assert.equal(fixture.append(fixture.data(2, 0, { control: true })), 'INVALID_RECORD');
+    assert.equal(
+      fixture.append(fixture.data(2, 0, { control: true, transactional: true })),
+      'INVALID_RECORD',
+    );
+    assert.equal(fixture.log.producers().next().value?.currentTxnFirstOffset, 0);
   });
 
   test('follower appends skip producer validation', () => {
-    const bench = new Bench();
-    const copy = (bytes: Buffer): string => {
-      bytes.writeBigInt64BE(BigInt(bench.log.logEndOffset), 0);
+    const fixture = new Fixture();
+    const replicate = (bytes: Buffer): string => {
+      bytes.writeBigInt64BE(BigInt(fixture.log.logEndOffset), 0);
       bytes.writeInt32BE(0, 12);
-      return bench.append(bytes, { origin: 'replica' });
+      return fixture.append(bytes, { origin: 'replica' });
     };
-    assert.equal(copy(bench.transactional(0, 3)), 'NONE');
-    assert.equal(copy(bench.transactional(40, 2)), 'NONE');
-    assert.equal(copy(bench.marker(1, 5)), 'NONE');
-    assert.equal(copy(bench.marker(0, 4)), 'NONE');
-    assert.equal(bench.log.segments[0]?.txnIndex.count, 1);
+    assert.equal(replicate(fixture.transactional(0, 3)), 'NONE');
+    assert.equal(replicate(fixture.transactional(40, 2)), 'NONE');
+    assert.equal(replicate(fixture.marker(1, 5)), 'NONE');
+    assert.equal(replicate(fixture.marker(0, 4)), 'NONE');
+    assert.equal(fixture.log.segments[0]?.txnIndex.count, 1);
   });
 
   test('an in-flight marker fences the producer until its write fails', () => {
     expectErrors('log.append_failed');
-    const bench = new Bench({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } });
-    const { harness, log } = bench;
-    assert.equal(bench.append(bench.transactional(0)), 'NONE');
-    const both = (): string[] => {
-      const outcomes: AppendOutcome[] = [];
+    const fixture = new Fixture({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } });
+    const { harness, log } = fixture;
+    assert.equal(fixture.append(fixture.transactional(0)), 'NONE');
+    const appendMarkerAndBatch = (): string[] => {
+      const outcomes: AppendResult[] = [];
       const marker = { origin: 'coordinator', transactionVersion: 2 } as const;
-      log.append(harness.request(bench.marker(1), marker), (outcome) => outcomes.push(outcome));
-      log.append(harness.request(bench.transactional(2)), (outcome) => outcomes.push(outcome));
+      log.append(harness.request(fixture.marker(1), marker), (outcome) => outcomes.push(outcome));
+      log.append(harness.request(fixture.transactional(2)), (outcome) => outcomes.push(outcome));
       harness.whenIdle(log);
       return outcomes.map(({ errorCode }) => errorName(errorCode)).sort();
     };
     const pathPrefix = '/data/t-0/00000000000000000000.log';
-    const lift = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
+    const clearFault = harness.disk.faults.add({ operation: 'append', pathPrefix, code: 'ENOSPC', times: 1 });
     // A late batch after the marker would start a transaction that never ends.
-    assert.deepEqual(both(), ['INVALID_PRODUCER_EPOCH', 'KAFKA_STORAGE_ERROR']);
-    lift();
+    assert.deepEqual(appendMarkerAndBatch(), ['INVALID_PRODUCER_EPOCH', 'KAFKA_STORAGE_ERROR']);
+    clearFault();
     assert.equal(log.logEndOffset, 2);
-    assert.deepEqual(both(), ['INVALID_PRODUCER_EPOCH', 'NONE']);
+    assert.deepEqual(appendMarkerAndBatch(), ['INVALID_PRODUCER_EPOCH', 'NONE']);
     assert.equal(log.logEndOffset, 3);
     log.highWatermark = 3;
     assert.equal(log.lastStableOffset, 3);

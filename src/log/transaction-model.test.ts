@@ -6,14 +6,14 @@ import { Random } from '../base/random.ts';
 import { BatchView } from '../records/batch.ts';
 import { buildControlBatch } from '../records/control-records.ts';
 import { readRecords } from '../records/reader.ts';
-import { markerOf } from '../records/transaction-marker.ts';
+import { readTransactionMarker } from '../records/transaction-marker.ts';
 import { LogHarness } from './log-harness.test.ts';
 import type { PartitionLog } from './partition-log.ts';
 
-type Fate = 'plain' | 'open' | 'COMMIT' | 'ABORT';
+type Outcome = 'plain' | 'open' | 'COMMIT' | 'ABORT';
 
 /** A data batch or marker in the model. */
-interface Written {
+interface ModelBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly producerId: number;
@@ -29,81 +29,86 @@ interface Transaction {
   readonly firstOffset: number;
   /** The offset of the marker, or Infinity while the transaction is open. */
   lastOffset: number;
-  fate: Fate;
+  outcome: Outcome;
 }
 
-interface Known {
+interface ModelProducer {
   epoch: number;
   lastSequence: number;
   coordinatorEpoch: number;
   firstOffset: number;
 }
 
-const UNKNOWN: Known = { epoch: -1, lastSequence: -1, coordinatorEpoch: -1, firstOffset: -1 };
+const UNKNOWN_PRODUCER: ModelProducer = {
+  epoch: -1,
+  lastSequence: -1,
+  coordinatorEpoch: -1,
+  firstOffset: -1,
+};
 
 /** Every batch ever written to the log, including those below the log start offset. */
 class Model {
-  written: Written[] = [];
+  written: ModelBatch[] = [];
 
   get endOffset(): number {
     return this.written.at(-1)?.endOffset ?? 0;
   }
 
-  cut(offset: number): void {
+  truncateTo(offset: number): void {
     this.written = this.written.filter(({ endOffset }) => endOffset <= offset);
   }
 
-  producers(): Map<number, Known> {
-    const known = new Map<number, Known>();
-    for (const one of this.written) {
-      const { producerId, epoch, kind } = one;
-      const before = known.get(producerId) ?? UNKNOWN;
+  producers(): Map<number, ModelProducer> {
+    const states = new Map<number, ModelProducer>();
+    for (const modelBatch of this.written) {
+      const { producerId, epoch, kind } = modelBatch;
+      const before = states.get(producerId) ?? UNKNOWN_PRODUCER;
       const isMarker = kind === 'COMMIT' || kind === 'ABORT';
       const kept = before.epoch === epoch ? before.lastSequence : -1;
       const begins = kind === 'transactional' && before.firstOffset < 0;
-      known.set(producerId, {
+      states.set(producerId, {
         epoch,
-        lastSequence: isMarker ? kept : one.lastSequence,
-        coordinatorEpoch: isMarker ? one.coordinatorEpoch : before.coordinatorEpoch,
-        firstOffset: isMarker ? -1 : begins ? one.baseOffset : before.firstOffset,
+        lastSequence: isMarker ? kept : modelBatch.lastSequence,
+        coordinatorEpoch: isMarker ? modelBatch.coordinatorEpoch : before.coordinatorEpoch,
+        firstOffset: isMarker ? -1 : begins ? modelBatch.baseOffset : before.firstOffset,
       });
     }
-    return known;
+    return states;
   }
 
   /** Returns the transactions in start order, and the outcome of each data batch. */
-  transactions(): { readonly all: Transaction[]; readonly fates: Map<Written, Fate> } {
+  transactions(): { readonly all: Transaction[]; readonly outcomes: Map<ModelBatch, Outcome> } {
     const all: Transaction[] = [];
-    const open = new Map<number, { readonly transaction: Transaction; readonly batches: Written[] }>();
-    const fates = new Map<Written, Fate>();
-    for (const one of this.written) {
-      const { kind, producerId } = one;
-      if (kind === 'plain') fates.set(one, 'plain');
+    const open = new Map<number, { readonly transaction: Transaction; readonly batches: ModelBatch[] }>();
+    const outcomes = new Map<ModelBatch, Outcome>();
+    for (const modelBatch of this.written) {
+      const { kind, producerId } = modelBatch;
+      if (kind === 'plain') outcomes.set(modelBatch, 'plain');
       if (kind === 'transactional') {
         let entry = open.get(producerId);
         if (entry === undefined) {
           const transaction: Transaction = {
-            firstOffset: one.baseOffset,
+            firstOffset: modelBatch.baseOffset,
             lastOffset: Infinity,
-            fate: 'open',
+            outcome: 'open',
           };
           entry = { transaction, batches: [] };
           open.set(producerId, entry);
           all.push(transaction);
         }
-        entry.batches.push(one);
-        fates.set(one, 'open');
+        entry.batches.push(modelBatch);
+        outcomes.set(modelBatch, 'open');
       }
       if (kind === 'COMMIT' || kind === 'ABORT') {
         const entry = open.get(producerId);
         if (entry === undefined) continue;
         open.delete(producerId);
-        entry.transaction.lastOffset = one.baseOffset;
-        entry.transaction.fate = kind;
-        for (const batch of entry.batches) fates.set(batch, kind);
+        entry.transaction.lastOffset = modelBatch.baseOffset;
+        entry.transaction.outcome = kind;
+        for (const batch of entry.batches) outcomes.set(batch, kind);
       }
     }
-    return { all, fates };
+    return { all, outcomes };
   }
 
   lastStableOffset(highWatermark: number, logStartOffset: number): number {
@@ -114,12 +119,12 @@ class Model {
 
   /** Values that a READ_COMMITTED reader sees in `[from, to)`. */
   committed(from: number, to: number): string[] {
-    const { fates } = this.transactions();
+    const { outcomes } = this.transactions();
     const seen: string[] = [];
-    for (const [one, fate] of fates) {
-      if (fate === 'open' || fate === 'ABORT') continue;
-      one.values.forEach((value, i) => {
-        if (one.baseOffset + i >= from && one.baseOffset + i < to) seen.push(value);
+    for (const [modelBatch, outcome] of outcomes) {
+      if (outcome === 'open' || outcome === 'ABORT') continue;
+      modelBatch.values.forEach((value, i) => {
+        if (modelBatch.baseOffset + i >= from && modelBatch.baseOffset + i < to) seen.push(value);
       });
     }
     return seen;
@@ -142,17 +147,17 @@ function readCommitted(log: PartitionLog, from: number, maxBytes: number): strin
     const aborted = log.abortedTransactions(next, range, upperBoundOffset);
     range.release();
     assert.ok(Array.isArray(aborted));
-    const left = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
+    const pendingAborts = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
     const aborting = new Set<number>();
     const view = new BatchView();
     for (let at = 0; at + 61 <= bytes.length; at += view.sizeBytes) {
       view.at(bytes, at);
       if (at + view.sizeBytes > bytes.length) break;
-      while (left[0] !== undefined && left[0].firstOffset <= view.lastOffset)
-        aborting.add(left.shift()?.producerId as number);
-      const isLeftOut = view.isControl || (view.isTransactional && aborting.has(view.producerId));
-      if (markerOf(view)?.type === 'ABORT') aborting.delete(view.producerId);
-      if (!isLeftOut) {
+      while (pendingAborts[0] !== undefined && pendingAborts[0].firstOffset <= view.lastOffset)
+        aborting.add(pendingAborts.shift()?.producerId as number);
+      const isSkipped = view.isControl || (view.isTransactional && aborting.has(view.producerId));
+      if (readTransactionMarker(view)?.type === 'ABORT') aborting.delete(view.producerId);
+      if (!isSkipped) {
         for (const record of readRecords(bytes, at))
           if (record.offset >= next) values.push(record.value?.toString('hex') ?? '');
       }
@@ -163,7 +168,7 @@ function readCommitted(log: PartitionLog, from: number, maxBytes: number): strin
   return values;
 }
 
-class Run {
+class ModelRun {
   readonly #random: Random;
   readonly #harness: LogHarness;
   readonly #model = new Model();
@@ -182,7 +187,7 @@ class Run {
     return this.#harness.log();
   }
 
-  go(steps: number): void {
+  run(steps: number): void {
     this.#harness.flush(this.#log);
     for (let i = 0; i < steps; i++) {
       this.#step();
@@ -207,10 +212,10 @@ class Run {
   #writeRecords(): void {
     const producerId = 1 + this.#random.below(5);
     const transactional = producerId < 5;
-    const known = this.#model.producers().get(producerId) ?? UNKNOWN;
-    const epoch = Math.max(known.epoch, 0);
+    const producerState = this.#model.producers().get(producerId) ?? UNKNOWN_PRODUCER;
+    const epoch = Math.max(producerState.epoch, 0);
     const records = this.#harness.records(1 + this.#random.below(3), 12);
-    const baseSequence = known.lastSequence + 1;
+    const baseSequence = producerState.lastSequence + 1;
     const bytes = this.#harness.batch(records, {
       producerId,
       producerEpoch: epoch,
@@ -233,11 +238,11 @@ class Run {
   /** Ends a transaction or, like a retry, writes a marker when none is open. */
   #writeMarker(): void {
     const producerId = 1 + this.#random.below(4);
-    const known = this.#model.producers().get(producerId);
-    if (known === undefined) return;
+    const producerState = this.#model.producers().get(producerId);
+    if (producerState === undefined) return;
     const transactionVersion = this.#random.pick([0, 2]);
-    const bumps = transactionVersion === 2 && known.firstOffset >= 0;
-    const epoch = known.epoch + (bumps ? 1 : 0);
+    const bumpsEpoch = transactionVersion === 2 && producerState.firstOffset >= 0;
+    const epoch = producerState.epoch + (bumpsEpoch ? 1 : 0);
     if (this.#random.below(5) === 0) this.#coordinatorEpoch++;
     const coordinatorEpoch = this.#coordinatorEpoch;
     const kind = this.#random.pick(['COMMIT', 'ABORT'] as const);
@@ -284,7 +289,7 @@ class Run {
     });
     assert.ok(this.#harness.clock.runUntilTrue(() => result !== undefined));
     assert.equal(result, null);
-    this.#model.cut(offset);
+    this.#model.truncateTo(offset);
     // A crash can undo the truncation until it is flushed.
     this.#harness.flush(this.#log);
   }
@@ -305,7 +310,7 @@ class Run {
   #restart(stop: () => void): void {
     stop();
     this.#harness.open();
-    this.#model.cut(this.#log.logEndOffset);
+    this.#model.truncateTo(this.#log.logEndOffset);
     this.#harness.flush(this.#log);
   }
 
@@ -315,7 +320,7 @@ class Run {
     assert.equal(log.logEndOffset, this.#model.endOffset);
     const { highWatermark, logStartOffset, lastStableOffset } = log;
     assert.equal(lastStableOffset, this.#model.lastStableOffset(highWatermark, logStartOffset));
-    const known = new Map(
+    const producerState = new Map(
       [...log.producers()].map((entry) => [
         entry.producerId,
         {
@@ -326,7 +331,7 @@ class Run {
         },
       ]),
     );
-    assert.deepEqual(known, this.#model.producers());
+    assert.deepEqual(producerState, this.#model.producers());
     const from = logStartOffset + this.#random.below(Math.max(lastStableOffset - logStartOffset, 0) + 1);
     const maxBytes = this.#random.pick([100, 400, 2000, 100_000]);
     assert.deepEqual(readCommitted(log, from, maxBytes), this.#model.committed(from, lastStableOffset));
@@ -336,7 +341,7 @@ class Run {
 test('READ_COMMITTED reads and the last stable offset match the model across truncations, crashes and restarts', () => {
   for (let seed = 0; seed < rounds(60); seed++) {
     try {
-      new Run(seed).go(150);
+      new ModelRun(seed).run(150);
     } catch (error) {
       throw new Error(`seed ${seed}: ${(error as Error).message}`, { cause: error });
     }

@@ -7,7 +7,7 @@ import { runSteps, type Steps } from '../base/steps.ts';
  * Removes the directories of deleted logs after a delay. Those still present at shutdown are recognized by
  * their suffix at the next startup.
  */
-export class TreeRemover {
+export class DirectoryDeleter {
   readonly #environment: LogEnvironment;
   readonly #timers = new Set<TimerHandle>();
   #closed = false;
@@ -17,7 +17,7 @@ export class TreeRemover {
   }
 
   /** Removes the directory after `delayMs`, unless the broker shuts down first. */
-  later(path: string, delayMs: number): void {
+  schedule(path: string, delayMs: number): void {
     if (this.#closed) return;
     const { clock, logger } = this.#environment;
     const timer = clock.schedule(clock.monotonicMs() + delayMs, () => {

@@ -9,7 +9,12 @@ import type { PartitionLog } from './partition-log.ts';
 
 const CONFIG = { segmentBytes: 900, indexIntervalBytes: 200 };
 
-function cut(harness: LogHarness, log: PartitionLog, offset: number, fully = false): DiskError | null {
+function truncateLog(
+  harness: LogHarness,
+  log: PartitionLog,
+  offset: number,
+  fully = false,
+): DiskError | null {
   let result: DiskError | null | undefined;
   const done = (error: DiskError | null): void => {
     result = error;
@@ -34,7 +39,7 @@ test('truncation removes the segments, snapshots and leader epochs above the off
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2), { leaderEpoch: Math.floor(i / 8) });
   const before = readAll(log);
   assert.ok(snapshots(harness).some((offset) => offset > 20));
-  assert.equal(cut(harness, log, 20), null);
+  assert.equal(truncateLog(harness, log, 20), null);
   assert.deepEqual(readAll(log), before.slice(0, 20));
   assert.ok(snapshots(harness).every((offset) => offset <= 20));
   assert.deepEqual([log.logEndOffset, log.latestEpoch], [20, 1]);
@@ -52,10 +57,10 @@ test('truncating at or above the log end does nothing, and truncating inside a b
   const harness = new LogHarness({ config: CONFIG }).open();
   const log = harness.log();
   for (let i = 0; i < 4; i++) harness.produce(log, harness.batch(3));
-  assert.equal(cut(harness, log, 12), null);
-  assert.equal(cut(harness, log, 99), null);
+  assert.equal(truncateLog(harness, log, 12), null);
+  assert.equal(truncateLog(harness, log, 99), null);
   assert.equal(log.logEndOffset, 12);
-  assert.equal(cut(harness, log, 10), null);
+  assert.equal(truncateLog(harness, log, 10), null);
   assert.equal(log.logEndOffset, 10);
   assert.equal(readAll(log).length, 9);
   assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
@@ -70,7 +75,7 @@ test('reads after a truncation do not use stale cached batch positions', () => {
   // The batches are large enough for their positions to be cached.
   for (let i = 0; i < 40; i++) produce(10, 600);
   const before = readAll(log, 0, 400, 15_000);
-  assert.equal(cut(harness, log, 100), null);
+  assert.equal(truncateLog(harness, log, 100), null);
   for (let i = 0; i < 43; i++) produce(7, 900);
   const after = readAll(log, 0, 401, 15_000);
   assert.deepEqual(after.slice(0, 100), before.slice(0, 100));
@@ -86,19 +91,19 @@ test('truncation discards producer state above the offset and keeps the state be
       harness.batch(2, { producerId: 5, producerEpoch: 0, baseSequence: 2 * i }),
     );
     for (const batch of batches) harness.produce(log, batch);
-    assert.equal(cut(harness, log, 18), null);
+    assert.equal(truncateLog(harness, log, 18), null);
     if (restart) {
       harness.crash('process');
       harness.open();
     }
-    const now = harness.log();
-    const retry = harness.produce(now, batches[8] as Buffer);
+    const currentLog = harness.log();
+    const retry = harness.produce(currentLog, batches[8] as Buffer);
     assert.deepEqual([retry.duplicate, retry.baseOffset], [true, 16]);
     assert.equal(
-      errorName(harness.append(now, batches[10] as Buffer).errorCode),
+      errorName(harness.append(currentLog, batches[10] as Buffer).errorCode),
       'OUT_OF_ORDER_SEQUENCE_NUMBER',
     );
-    const next = harness.produce(now, batches[9] as Buffer);
+    const next = harness.produce(currentLog, batches[9] as Buffer);
     assert.deepEqual([next.duplicate, next.baseOffset], [false, 18]);
   }
 });
@@ -109,7 +114,7 @@ test('a fully truncated log starts at the given offset, whether lower or higher'
     const log = harness.log();
     for (let i = 0; i < 20; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 2 });
     harness.flush(log);
-    assert.equal(cut(harness, log, start, true), null);
+    assert.equal(truncateLog(harness, log, start, true), null);
     assert.deepEqual([log.logStartOffset, log.logEndOffset, log.flushedEndOffset], [start, start, start]);
     assert.equal(log.latestEpoch, -1);
     assert.equal(harness.produce(log, harness.batch(2), { leaderEpoch: 3 }).baseOffset, start);
@@ -148,7 +153,7 @@ test('checkpoints are lowered before the log is truncated', () => {
     assert.equal(harness.disk.readFile('/data/replication-offset-checkpoint').toString(), '0\n1\nt 0 6\n');
     truncate(sizeBytes);
   };
-  assert.equal(cut(harness, log, 6), null);
+  assert.equal(truncateLog(harness, log, 6), null);
   assert.equal(log.logEndOffset, 6);
 });
 
@@ -158,12 +163,16 @@ test('truncation fails without effect if the checkpoints cannot be lowered', () 
   harness.close();
   harness.open();
   const log = harness.log();
-  const lift = harness.disk.faults.add({ operation: 'append', pathPrefix: '/data/recovery', code: 'ENOSPC' });
-  assert.equal(cut(harness, log, 4)?.code, 'ENOSPC');
+  const clearFault = harness.disk.faults.add({
+    operation: 'append',
+    pathPrefix: '/data/recovery',
+    code: 'ENOSPC',
+  });
+  assert.equal(truncateLog(harness, log, 4)?.code, 'ENOSPC');
   assert.equal(log.logEndOffset, 10);
   harness.produce(log, harness.batch(1));
-  lift();
-  assert.equal(cut(harness, log, 4), null);
+  clearFault();
+  assert.equal(truncateLog(harness, log, 4), null);
   assert.equal(log.logEndOffset, 4);
 });
 
@@ -174,13 +183,13 @@ test('a truncation that fails halfway takes the log offline, and a restart recov
   for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2));
   const before = readAll(log);
   harness.disk.faults.add({ operation: 'truncate', pathPrefix: log.segments[1]?.file.path ?? '', times: 1 });
-  assert.equal(cut(harness, log, 4)?.code, 'EIO');
+  assert.equal(truncateLog(harness, log, 4)?.code, 'EIO');
   assert.equal(log.offline, true);
   harness.crash('process');
   harness.open();
-  const again = harness.log();
-  assert.deepEqual(readAll(again), before.slice(0, again.logEndOffset));
-  again.checkInvariants();
+  const reopened = harness.log();
+  assert.deepEqual(readAll(reopened), before.slice(0, reopened.logEndOffset));
+  reopened.checkInvariants();
 });
 
 test('truncation rebuilds the state of many producers incrementally, and concurrent appends wait for it', () => {
@@ -190,19 +199,19 @@ test('truncation rebuilds the state of many producers incrementally, and concurr
     harness.batch(1, { producerId, producerEpoch: 0, baseSequence: 0 }),
   );
   for (const batch of batches) harness.produce(log, batch);
-  const told: string[] = [];
+  const events: string[] = [];
   const before = harness.clock.eventsRun;
-  log.truncateTo(5_000, (error) => told.push(`truncated: ${error}, ${log.producerCount} producers`));
+  log.truncateTo(5_000, (error) => events.push(`truncated: ${error}, ${log.producerCount} producers`));
   log.append(harness.request(Buffer.from(batches[5_500] as Buffer)), ({ errorCode, baseOffset }) =>
-    told.push(`appended: ${errorCode} at ${baseOffset}`),
+    events.push(`appended: ${errorCode} at ${baseOffset}`),
   );
   log.applyRetention(harness.clock.wallMs());
   log.checkInvariants();
-  assert.ok(harness.clock.runUntilTrue(() => told.length === 2));
+  assert.ok(harness.clock.runUntilTrue(() => events.length === 2));
   assert.ok(
     harness.clock.eventsRun - before >= 10,
     `${harness.clock.eventsRun - before} event loop iterations`,
   );
-  assert.deepEqual(told, ['appended: 0 at 5000', 'truncated: null, 5001 producers']);
+  assert.deepEqual(events, ['appended: 0 at 5000', 'truncated: null, 5001 producers']);
   log.checkInvariants();
 });

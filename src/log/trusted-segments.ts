@@ -1,11 +1,11 @@
 import type { DirectoryEntry, Disk } from '../io/disk.ts';
 import { LOG_SUFFIX, OFFSET_INDEX_SUFFIX, offsetFileName, TIME_INDEX_SUFFIX } from './file-names.ts';
 import {
-  contextOf,
-  filesOf,
-  type Loading,
+  recoveryOptions,
+  partitionFiles,
+  type LoadContext,
   openUnindexed,
-  replaceIndexes,
+  writeRebuiltIndexes,
   trustedEndOffset,
 } from './log-loading.ts';
 import { isCompacted, lastIndexedOffset } from './offset-gaps.ts';
@@ -23,17 +23,17 @@ import type { TransactionIndex } from './transaction-index.ts';
  * @param indexedOffset the last offset in its index files before they were rebuilt
  */
 export function checkSealedEnd(
-  loading: Loading,
-  { segment, endOffset, torn }: WholeSegment,
+  context: LoadContext,
+  { segment, endOffset, isTorn }: ScannedSegment,
   indexedOffset: number,
   nextOffset: number,
 ): void {
-  const { request, logger, irregularities } = loading;
+  const { request, logger, irregularities } = context;
   const { config, checkpointed } = request;
   const { baseOffset, file } = segment;
   if (endOffset >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
   if (irregularities.has(`gap-after ${baseOffset}`)) return;
-  if (torn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
+  if (isTorn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
   if (irregularities.has(`lost-after ${baseOffset}`))
     logger.error('Records are missing before the next segment', {
       event: 'log.records_missing_between_segments',
@@ -43,8 +43,8 @@ export function checkSealedEnd(
 }
 
 /** Returns the last offset in a segment's index files. Call before rebuilding them. @throws DiskError */
-export function storedIndexedOffset(loading: Loading, baseOffset: number): number {
-  const { offsetIndex, timeIndex } = openIndexes(loading, baseOffset);
+export function lastOffsetInIndexFiles(context: LoadContext, baseOffset: number): number {
+  const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
   const offset = lastIndexedOffset(offsetIndex, timeIndex);
   offsetIndex?.table.close();
   timeIndex?.table.close();
@@ -53,7 +53,7 @@ export function storedIndexedOffset(loading: Loading, baseOffset: number): numbe
 
 /** Each index is null if its file is missing or invalid. @throws DiskError */
 function openIndexes(
-  { files, path, resources, opened }: Loading,
+  { files, path, resources, opened }: LoadContext,
   baseOffset: number,
 ): { offsetIndex: OffsetIndex | null; timeIndex: TimeIndex | null } {
   const { disk } = resources.environment;
@@ -74,7 +74,7 @@ function openIndexes(
 }
 
 /** Whether the indexes are plausible for a segment of this size. */
-function fit(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: number): boolean {
+function areIndexesPlausible(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: number): boolean {
   const last = offsetIndex.count - 1;
   const position = last < 0 ? 0 : offsetIndex.positionAt(last);
   if (position < 0 || (last >= 0 && position >= logSizeBytes)) return false;
@@ -86,13 +86,17 @@ function fit(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: numbe
  * Opens a segment with its existing indexes. Returns null if they are missing or implausible. @throws
  * DiskError
  */
-export function openSegment(loading: Loading, baseOffset: number): Segment | null {
-  const { files, path, resources, opened } = loading;
+export function openSegment(context: LoadContext, baseOffset: number): Segment | null {
+  const { files, path, resources, opened } = context;
   const { disk } = resources.environment;
   const logName = offsetFileName(baseOffset, LOG_SUFFIX);
   const logEntry = files.get(logName) as DirectoryEntry;
-  const { offsetIndex, timeIndex } = openIndexes(loading, baseOffset);
-  if (offsetIndex === null || timeIndex === null || !fit(offsetIndex, timeIndex, logEntry.sizeBytes)) {
+  const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
+  if (
+    offsetIndex === null ||
+    timeIndex === null ||
+    !areIndexesPlausible(offsetIndex, timeIndex, logEntry.sizeBytes)
+  ) {
     offsetIndex?.table.close();
     timeIndex?.table.close();
     return null;
@@ -101,7 +105,7 @@ export function openSegment(loading: Loading, baseOffset: number): Segment | nul
   const file = disk.open(`${path}/${logName}`, 'read-write', logEntry.kind === 'file' ? logEntry : undefined);
   opened.push(file);
   const createdMs = logEntry.modifiedMs;
-  const txnIndex = trustedTransactions(loading, baseOffset);
+  const txnIndex = openTrustedTransactionIndex(context, baseOffset);
   const segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs });
   opened.push(segment);
   segment.restore(file.sizeBytes);
@@ -112,7 +116,7 @@ export function openSegment(loading: Loading, baseOffset: number): Segment | nul
   return segment;
 }
 
-interface WholeSegment extends SegmentEnd {
+interface ScannedSegment extends SegmentEnd {
   readonly segment: Segment;
 }
 
@@ -120,37 +124,40 @@ interface WholeSegment extends SegmentEnd {
  * Scans a trusted segment to find its end, or to rebuild missing indexes or leader epochs. The preceding
  * batch ends at `previousEndOffset`.
  */
-export function* openWhole(
-  loading: Loading,
+export function* scanSegment(
+  context: LoadContext,
   i: number,
-  opened: Segment | null,
+  indexed: Segment | null,
   previousEndOffset: number,
-): Steps<WholeSegment> {
-  const baseOffset = loading.bases[i] as number;
-  if (opened !== null && !loading.epochsLost)
-    return { segment: opened, ...findSegmentEnd(opened, loading.scanner, trustedEndOffset(loading)) };
-  opened?.close();
-  const segment = openUnindexed(loading, baseOffset, trustedTransactions(loading, baseOffset));
+): Steps<ScannedSegment> {
+  const baseOffset = context.baseOffsets[i] as number;
+  if (indexed !== null && !context.needsEpochRebuild)
+    return { segment: indexed, ...findSegmentEnd(indexed, context.scanner, trustedEndOffset(context)) };
+  indexed?.close();
+  const segment = openUnindexed(context, baseOffset, openTrustedTransactionIndex(context, baseOffset));
   const { endOffset, tornBytes } = yield* recoverSegment(segment, {
-    ...contextOf(loading, i, previousEndOffset),
+    ...recoveryOptions(context, i, previousEndOffset),
     producers: null,
     durableOffset: Number.POSITIVE_INFINITY,
   });
-  if (i < loading.bases.length - 1) yield* replaceIndexes(loading, segment);
-  return { segment, endOffset, torn: tornBytes > 0 };
+  if (i < context.baseOffsets.length - 1) yield* writeRebuiltIndexes(context, segment);
+  return { segment, endOffset, isTorn: tornBytes > 0 };
 }
 
-function trustedTransactions(loading: Loading, baseOffset: number): TransactionIndex {
-  const expected = loading.abortedChecksums.get(baseOffset);
-  const lost = (): unknown => loading.lostTransactions.add(baseOffset);
-  return openTransactionIndex(filesOf(loading), baseOffset, expected, lost);
+function openTrustedTransactionIndex(context: LoadContext, baseOffset: number): TransactionIndex {
+  const expected = context.txnChecksums.get(baseOffset);
+  const onCorrupt = (): unknown => context.corruptTxnIndexes.add(baseOffset);
+  return openTransactionIndex(partitionFiles(context), baseOffset, expected, onCorrupt);
 }
 
 /** Rebuilds the transaction indexes that were found to be corrupt. */
-export function* rebuildTransactions(loading: Loading, segments: readonly Segment[]): Steps<void> {
-  const { lostTransactions, snapshots, scanner, logger, resources } = loading;
+export function* rebuildCorruptTransactionIndexes(
+  context: LoadContext,
+  segments: readonly Segment[],
+): Steps<void> {
+  const { corruptTxnIndexes, snapshots, scanner, logger, resources } = context;
   for (const [i, { baseOffset, txnIndex }] of segments.entries()) {
-    if (!lostTransactions.has(baseOffset)) continue;
+    if (!corruptTxnIndexes.has(baseOffset)) continue;
     logger.warn('Rebuilding corrupt transaction index', {
       event: 'index.transaction_index_corrupt',
       path: txnIndex.path,

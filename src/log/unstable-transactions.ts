@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { NONE } from '../records/batch.ts';
 
 /** A transaction whose marker has been written but is not yet below the high watermark. */
-interface Completed {
+interface CompletedTransaction {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
@@ -26,7 +26,7 @@ export class UnstableTransactions {
    */
   #open: Map<number, number> = NO_TRANSACTIONS;
   /** Sorted by marker offset. */
-  #unreplicated: Completed[] = [];
+  #unreplicated: CompletedTransaction[] = [];
   #firstUnreplicated = NONE;
   #highWatermark = 0;
 
@@ -76,7 +76,7 @@ export class UnstableTransactions {
     if (first === undefined || first.lastOffset >= offset) return;
     this.#unreplicated = this.#unreplicated.filter(({ lastOffset }) => lastOffset >= offset);
     this.#firstUnreplicated = this.#unreplicated.reduce(
-      (least, { firstOffset }) => (least === NONE || firstOffset < least ? firstOffset : least),
+      (min, { firstOffset }) => (min === NONE || firstOffset < min ? firstOffset : min),
       NONE,
     );
   }
@@ -87,7 +87,7 @@ export class UnstableTransactions {
   }
 
   /** Takes over the transactions of `other`, but keeps this instance's high watermark. */
-  replaceBy(other: UnstableTransactions): void {
+  replaceWith(other: UnstableTransactions): void {
     this.#open = other.#open;
     this.#unreplicated = other.#unreplicated;
     this.#firstUnreplicated = other.#firstUnreplicated;
@@ -102,22 +102,22 @@ export class UnstableTransactions {
   }
 
   checkInvariants(logEndOffset: number): void {
-    let former = NONE;
+    let previous = NONE;
     for (const firstOffset of this.#open.keys()) {
       assert(
-        firstOffset > former && firstOffset < logEndOffset,
+        firstOffset > previous && firstOffset < logEndOffset,
         'open transactions must be in order and below the log end offset',
       );
-      former = firstOffset;
+      previous = firstOffset;
     }
-    former = NONE;
+    previous = NONE;
     for (const { firstOffset, lastOffset } of this.#unreplicated) {
-      assert(firstOffset < lastOffset && lastOffset > former, 'markers must be in offset order');
+      assert(firstOffset < lastOffset && lastOffset > previous, 'markers must be in offset order');
       assert(
         lastOffset < logEndOffset && lastOffset >= this.#highWatermark,
         'an unreplicated marker must be between the high watermark and the log end offset',
       );
-      former = lastOffset;
+      previous = lastOffset;
     }
   }
 

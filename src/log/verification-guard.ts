@@ -15,14 +15,14 @@ export interface VerificationGuard {
 /** The state of a producer that a guard is checked against. */
 export interface GuardedProducer {
   readonly epoch: number;
-  readonly isOpen: boolean;
+  readonly hasOpenTransaction: boolean;
   /** -1 if no marker was appended since the log was loaded. */
   readonly lastMarkerOffset: number;
 }
 
 /** Whether a batch with this epoch continues an open transaction, and so needs no verification. */
 export function continuesTransaction(producer: GuardedProducer | null, epoch: number): boolean {
-  return producer !== null && producer.isOpen && producer.epoch === epoch;
+  return producer !== null && producer.hasOpenTransaction && producer.epoch === epoch;
 }
 
 /**

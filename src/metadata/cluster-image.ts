@@ -49,9 +49,9 @@ export class ClusterImage {
 
   *toRecords(metadataVersion: MetadataVersion): IterableIterator<MetadataRecord> {
     if (hasControllerRegistration(metadataVersion)) {
-      for (const controller of byId(this.controllers)) yield controllerToRecord(controller);
+      for (const controller of sortedById(this.controllers)) yield controllerToRecord(controller);
     }
-    for (const broker of byId(this.brokers)) yield brokerToRecord(broker, metadataVersion);
+    for (const broker of sortedById(this.brokers)) yield brokerToRecord(broker, metadataVersion);
   }
 }
 
@@ -79,7 +79,7 @@ export class ClusterDelta {
 
   /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayUnregister(record: { readonly brokerId: number; readonly brokerEpoch: number }): void {
-    this.#expect('UnregisterBrokerRecord', record.brokerId, record.brokerEpoch);
+    this.#getOrThrow('UnregisterBrokerRecord', record.brokerId, record.brokerEpoch);
     this.#brokers.delete(record.brokerId);
     this.changedBrokers.set(record.brokerId, null);
   }
@@ -87,12 +87,12 @@ export class ClusterDelta {
   /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayFence(record: { readonly id: number; readonly epoch: number }, fenced: boolean): void {
     const type = fenced ? 'FenceBrokerRecord' : 'UnfenceBrokerRecord';
-    this.#set({ ...this.#expect(type, record.id, record.epoch), fenced });
+    this.#set({ ...this.#getOrThrow(type, record.id, record.epoch), fenced });
   }
 
   /** @throws BrokerError if the broker is unknown or its epoch does not match */
   replayChange(record: Readonly<BrokerRegistrationChangeRecord>): void {
-    const broker = this.#expect('BrokerRegistrationChangeRecord', record.brokerId, record.brokerEpoch);
+    const broker = this.#getOrThrow('BrokerRegistrationChangeRecord', record.brokerId, record.brokerEpoch);
     this.#set(mergeBroker(broker, record));
   }
 
@@ -111,7 +111,7 @@ export class ClusterDelta {
     this.changedBrokers.set(broker.id, broker);
   }
 
-  #expect(type: string, id: number, epoch: number): BrokerRegistration {
+  #getOrThrow(type: string, id: number, epoch: number): BrokerRegistration {
     const broker = this.#brokers.get(id);
     if (broker === undefined || broker.epoch !== epoch) {
       throw new BrokerError(
@@ -143,6 +143,6 @@ function controllerToRecord(controller: ControllerRegistration): MetadataRecord 
   });
 }
 
-function byId<T extends { readonly id: number }>(map: PersistentMap<number, T>): T[] {
+function sortedById<T extends { readonly id: number }>(map: PersistentMap<number, T>): T[] {
   return [...map.values()].sort((a, b) => a.id - b.id);
 }

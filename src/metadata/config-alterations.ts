@@ -24,7 +24,7 @@ export interface ConfigAlteration {
   readonly operations: readonly ConfigOperation[];
 }
 
-export interface ConfigRefusal {
+export interface ConfigAlterationError {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string;
 }
@@ -32,20 +32,20 @@ export interface ConfigRefusal {
 /** Maximum size of a string in a metadata record. */
 const MAX_VALUE_BYTES = 32_767;
 /** Maximum length of a client-supplied config name when it is echoed in an error message. */
-const MAX_SHOWN_LENGTH = 200;
+const MAX_ECHOED_NAME_LENGTH = 200;
 
 /**
  * Converts an AlterConfigs request, which replaces all configs of a resource, into SET and DELETE operations.
  */
-export function replacement(
-  present: { keys(): Iterable<string> },
+export function replacementOperations(
+  currentConfigs: { keys(): Iterable<string> },
   configs: readonly { readonly name: string; readonly value: string | null }[],
 ): ConfigOperation[] {
   const names = new Set(configs.map(({ name }) => name));
-  const gone = [...present.keys()].filter((name) => !names.has(name)).sort();
+  const removed = [...currentConfigs.keys()].filter((name) => !names.has(name)).sort();
   return [
     ...configs.map(({ name, value }) => ({ name, configOperation: ConfigOperationType.SET, value })),
-    ...gone.map((name) => ({ name, configOperation: ConfigOperationType.DELETE, value: null })),
+    ...removed.map((name) => ({ name, configOperation: ConfigOperationType.DELETE, value: null })),
   ];
 }
 
@@ -53,7 +53,9 @@ export function replacement(
  * Checks a request for duplicate resources, duplicate configs, unknown operations and missing values. Returns
  * an error or null for each resource.
  */
-export function alterationRefusals(alterations: readonly ConfigAlteration[]): (ConfigRefusal | null)[] {
+export function validateAlterations(
+  alterations: readonly ConfigAlteration[],
+): (ConfigAlterationError | null)[] {
   const counts = new Map<string, number>();
   const keyOf = ({ resourceType, resourceName }: ConfigAlteration): string =>
     `${resourceType}:${resourceName}`;
@@ -62,22 +64,22 @@ export function alterationRefusals(alterations: readonly ConfigAlteration[]): (C
   }
   return alterations.map((alteration) =>
     counts.get(keyOf(alteration)) === 1
-      ? operationsRefusal(alteration.operations)
+      ? validateOperations(alteration.operations)
       : invalidRequest('Each resource must appear at most once.'),
   );
 }
 
-function operationsRefusal(operations: readonly ConfigOperation[]): ConfigRefusal | null {
+function validateOperations(operations: readonly ConfigOperation[]): ConfigAlterationError | null {
   if (new Set(operations.map(({ name }) => name)).size < operations.length) {
     return invalidRequest('Error due to duplicate config keys');
   }
   for (const { name, configOperation, value } of operations) {
-    const shown = printable(name, MAX_SHOWN_LENGTH);
+    const displayName = printable(name, MAX_ECHOED_NAME_LENGTH);
     if (configOperation < ConfigOperationType.SET || configOperation > ConfigOperationType.SUBTRACT) {
-      return invalidRequest(`Unknown config operation type ${configOperation} for ${shown}.`);
+      return invalidRequest(`Unknown config operation type ${configOperation} for ${displayName}.`);
     }
     if (value === null && configOperation !== ConfigOperationType.DELETE) {
-      return invalidRequest(`Null value not supported for : ${shown}`);
+      return invalidRequest(`Null value not supported for : ${displayName}`);
     }
   }
   return null;
@@ -89,10 +91,10 @@ function operationsRefusal(operations: readonly ConfigOperation[]): ConfigRefusa
  */
 export function applyOperations(
   resourceType: number,
-  present: Iterable<readonly [string, string]>,
+  currentConfigs: Iterable<readonly [string, string]>,
   operations: readonly ConfigOperation[],
-): Map<string, string> | ConfigRefusal {
-  const result = new Map(present);
+): Map<string, string> | ConfigAlterationError {
+  const result = new Map(currentConfigs);
   for (const { name, configOperation, value } of operations) {
     if (configOperation === ConfigOperationType.DELETE || value === null) {
       result.delete(name);
@@ -101,7 +103,7 @@ export function applyOperations(
     const next =
       configOperation === ConfigOperationType.SET
         ? value
-        : changedList(resourceType, name, configOperation, result.get(name), value);
+        : applyListOperation(resourceType, name, configOperation, result.get(name), value);
     if (typeof next !== 'string') return next;
     if (Buffer.byteLength(next) > MAX_VALUE_BYTES) {
       return invalidConfig(
@@ -114,35 +116,36 @@ export function applyOperations(
 }
 
 /** Applies APPEND or SUBTRACT. As in Apache Kafka, only topic and broker configs support these operations. */
-function changedList(
+function applyListOperation(
   resourceType: number,
   name: string,
   configOperation: number,
-  own: string | undefined,
+  currentValue: string | undefined,
   value: string,
-): string | ConfigRefusal {
+): string | ConfigAlterationError {
   const isAppend = configOperation === ConfigOperationType.APPEND;
   const definition = configDefinition(resourceType, name);
-  const hasLists = resourceType === ConfigResourceType.TOPIC || resourceType === ConfigResourceType.BROKER;
-  if (definition?.type !== 'LIST' || !hasLists) {
-    const shown = printable(name, MAX_SHOWN_LENGTH);
+  const supportsListOperations =
+    resourceType === ConfigResourceType.TOPIC || resourceType === ConfigResourceType.BROKER;
+  if (definition?.type !== 'LIST' || !supportsListOperations) {
+    const displayName = printable(name, MAX_ECHOED_NAME_LENGTH);
     return invalidConfig(
-      `Can't ${isAppend ? 'APPEND' : 'SUBTRACT'} to key ${shown} because its type is not LIST.`,
+      `Can't ${isAppend ? 'APPEND' : 'SUBTRACT'} to key ${displayName} because its type is not LIST.`,
     );
   }
-  const current = listElements(own ?? defaultOf(definition)?.text ?? '');
-  const named = new Set(listElements(value));
-  if (!isAppend) return current.filter((element) => !named.has(element)).join(',');
-  return [...new Set([...current, ...named])].join(',');
+  const current = listElements(currentValue ?? defaultOf(definition)?.text ?? '');
+  const operands = new Set(listElements(value));
+  if (!isAppend) return current.filter((element) => !operands.has(element)).join(',');
+  return [...new Set([...current, ...operands])].join(',');
 }
 
 /** Returns undefined if the resource type has no config with this name. */
 export function configDefinition(resourceType: number, name: string): ConfigDefinition | undefined {
-  const table = TABLES[resourceType];
+  const table = CONFIG_TABLES[resourceType];
   return table !== undefined && Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-const TABLES: Readonly<Record<number, Readonly<Record<string, ConfigDefinition>>>> = {
+const CONFIG_TABLES: Readonly<Record<number, Readonly<Record<string, ConfigDefinition>>>> = {
   [ConfigResourceType.TOPIC]: topicConfigs,
   [ConfigResourceType.BROKER]: brokerConfigs,
   [ConfigResourceType.GROUP]: dynamicGroupConfigs,
@@ -156,10 +159,10 @@ function listElements(text: string): string[] {
     .filter((element) => element !== '');
 }
 
-function invalidRequest(errorMessage: string): ConfigRefusal {
+function invalidRequest(errorMessage: string): ConfigAlterationError {
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
 }
 
-function invalidConfig(errorMessage: string): ConfigRefusal {
+function invalidConfig(errorMessage: string): ConfigAlterationError {
   return { errorCode: ErrorCode.INVALID_CONFIG, errorMessage };
 }

@@ -3,7 +3,13 @@ import type { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import { ConfigResourceType, type ConfigurationsImage } from './configurations-image.ts';
 
 /** Returns the broker's static config overlaid with the cluster-wide and per-broker dynamic configs. */
-export function configInForce(dynamic: DynamicBrokerConfigs, configs: ConfigurationsImage): BrokerConfig {
-  const common = configs.of(ConfigResourceType.BROKER, '');
-  return dynamic.inForce(common, configs.of(ConfigResourceType.BROKER, String(dynamic.atStart.nodeId)));
+export function effectiveBrokerConfig(
+  dynamic: DynamicBrokerConfigs,
+  configs: ConfigurationsImage,
+): BrokerConfig {
+  const clusterDefaults = configs.of(ConfigResourceType.BROKER, '');
+  return dynamic.effectiveConfig(
+    clusterDefaults,
+    configs.of(ConfigResourceType.BROKER, String(dynamic.staticConfig.nodeId)),
+  );
 }

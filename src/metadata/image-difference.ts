@@ -104,9 +104,9 @@ function samePartition(a: PartitionRegistration, b: PartitionRegistration): bool
 
 /** Emits no removals for the configs of deleted topics, since RemoveTopicRecord deletes them. */
 function* configsBetween(from: MetadataImage, to: MetadataImage): IterableIterator<MetadataRecord> {
-  const kept = configsAfterRemovals(from, to);
+  const survives = survivesTopicDeletion(from, to);
   for (const [key, entries] of from.configs.resources) {
-    if (!kept(key)) continue;
+    if (!survives(key)) continue;
     const { type: resourceType, name: resourceName } = parseConfigResourceKey(key);
     const after = to.configs.of(resourceType, resourceName);
     for (const name of entries.keys()) {
@@ -116,7 +116,7 @@ function* configsBetween(from: MetadataImage, to: MetadataImage): IterableIterat
   }
   for (const [key, entries] of to.configs.resources) {
     const { type: resourceType, name: resourceName } = parseConfigResourceKey(key);
-    const before = kept(key) ? from.configs.of(resourceType, resourceName) : null;
+    const before = survives(key) ? from.configs.of(resourceType, resourceName) : null;
     for (const [name, value] of entries) {
       if (before?.get(name) !== value)
         yield metadataRecord('ConfigRecord', { resourceType, resourceName, name, value });
@@ -127,7 +127,7 @@ function* configsBetween(from: MetadataImage, to: MetadataImage): IterableIterat
 /**
  * Returns a predicate that is false for the config keys of topics that are deleted between the two images.
  */
-function configsAfterRemovals(from: MetadataImage, to: MetadataImage): (key: string) => boolean {
+function survivesTopicDeletion(from: MetadataImage, to: MetadataImage): (key: string) => boolean {
   return (key) => {
     const { type, name } = parseConfigResourceKey(key);
     const id = type === ConfigResourceType.TOPIC ? from.topics.byName(name)?.id : undefined;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { featureLevelRecords, type FeatureWishes, initialFeatureLevels } from './initial-features.ts';
+import { featureLevelRecords, type InitialFeatureOptions, initialFeatureLevels } from './initial-features.ts';
 import { levelOfRelease, releaseOf, supportedReleases } from './releases.ts';
 
 test('release names are parsed with or without a patch version or -IV suffix', () => {
@@ -25,11 +25,11 @@ test('release names are parsed with or without a patch version or -IV suffix', (
 });
 
 test("a new cluster's default feature levels depend on its metadata.version", () => {
-  const on = (wishes: Partial<FeatureWishes>) =>
+  const enabledFeatures = (options: Partial<InitialFeatureOptions>) =>
     Object.fromEntries(
-      [...initialFeatureLevels({ hasDynamicQuorum: false, ...wishes })].filter(([, level]) => level > 0),
+      [...initialFeatureLevels({ hasDynamicQuorum: false, ...options })].filter(([, level]) => level > 0),
     );
-  const newest = {
+  const latest = {
     'metadata.version': 29,
     'eligible.leader.replicas.version': 1,
     'group.version': 1,
@@ -37,10 +37,10 @@ test("a new cluster's default feature levels depend on its metadata.version", ()
     'streams.version': 1,
     'transaction.version': 2,
   };
-  assert.deepEqual(on({}), newest);
-  assert.deepEqual(on({ hasDynamicQuorum: true }), { ...newest, 'kraft.version': 1 });
-  assert.deepEqual(on({ metadataVersion: 21 }), { 'metadata.version': 21 });
-  assert.deepEqual(on({ metadataVersion: 24 }), {
+  assert.deepEqual(enabledFeatures({}), latest);
+  assert.deepEqual(enabledFeatures({ hasDynamicQuorum: true }), { ...latest, 'kraft.version': 1 });
+  assert.deepEqual(enabledFeatures({ metadataVersion: 21 }), { 'metadata.version': 21 });
+  assert.deepEqual(enabledFeatures({ metadataVersion: 24 }), {
     'metadata.version': 24,
     'group.version': 1,
     'transaction.version': 2,
@@ -51,7 +51,7 @@ test("a new cluster's default feature levels depend on its metadata.version", ()
     ['group.version', 0],
     ['eligible.leader.replicas.version', 1],
   ]);
-  assert.deepEqual(on({ levels }), {
+  assert.deepEqual(enabledFeatures({ levels }), {
     'metadata.version': 23,
     'eligible.leader.replicas.version': 1,
     'transaction.version': 1,

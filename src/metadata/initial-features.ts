@@ -15,7 +15,7 @@ import {
 } from './supported-features.ts';
 
 /** Requested feature levels for a new cluster. */
-export interface FeatureWishes {
+export interface InitialFeatureOptions {
   /** Determines the defaults of all other features. Defaults to the latest version. */
   readonly metadataVersion?: MetadataVersion;
   /** Overrides by feature name, which may include `metadata.version`. */
@@ -33,12 +33,12 @@ export type FeatureLevels = ReadonlyMap<string, number>;
  * Returns the feature levels for a new cluster, following the rules of Kafka's `format` command.
  * @throws BrokerError `FEATURE_INVALID` if a level is unsupported or conflicts with another setting
  */
-export function initialFeatureLevels(wishes: FeatureWishes): FeatureLevels {
-  const { levels: given = new Map<string, number>(), hasDynamicQuorum } = wishes;
+export function initialFeatureLevels(options: InitialFeatureOptions): FeatureLevels {
+  const { levels: overrides = new Map<string, number>(), hasDynamicQuorum } = options;
   const metadataVersion = checkedMetadataVersion(
-    given.get(METADATA_VERSION_FEATURE) ?? wishes.metadataVersion ?? LATEST_METADATA_VERSION,
+    overrides.get(METADATA_VERSION_FEATURE) ?? options.metadataVersion ?? LATEST_METADATA_VERSION,
   );
-  for (const name of given.keys()) {
+  for (const name of overrides.keys()) {
     if (supportedFeature(name) !== undefined) continue;
     const names = ADVERTISED_FEATURES.map((feature) => feature.name).sort();
     throw invalid(`unknown feature ${name}; allowed: ${names.join(', ')}`);
@@ -46,7 +46,7 @@ export function initialFeatureLevels(wishes: FeatureWishes): FeatureLevels {
   const levels = new Map([[METADATA_VERSION_FEATURE, metadataVersion]]);
   const others = ADVERTISED_FEATURES.filter(({ name }) => name !== METADATA_VERSION_FEATURE);
   for (const feature of others.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-    const level = given.get(feature.name) ?? defaultLevel(feature, metadataVersion, hasDynamicQuorum);
+    const level = overrides.get(feature.name) ?? defaultLevel(feature, metadataVersion, hasDynamicQuorum);
     checkLevel(feature, level, metadataVersion);
     levels.set(feature.name, level);
   }
@@ -81,13 +81,13 @@ function checkedMetadataVersion(level: number): MetadataVersion {
 }
 
 function checkLevel(feature: FeatureDescription, level: number, metadataVersion: MetadataVersion): void {
-  const { name, minLevel, maxLevel, neededMetadataVersion } = feature;
+  const { name, minLevel, maxLevel, requiredMetadataVersion } = feature;
   if (!Number.isInteger(level) || level < minLevel || level > maxLevel)
     throw invalid(`${name} ${level} is not supported; allowed: ${minLevel} to ${maxLevel}`);
-  if (level > 0 && metadataVersion < neededMetadataVersion)
+  if (level > 0 && metadataVersion < requiredMetadataVersion)
     throw invalid(
       `${name} ${level} requires ` +
-        `${METADATA_VERSION_FEATURE} ${neededMetadataVersion} (${releaseOf(neededMetadataVersion)}) or ` +
+        `${METADATA_VERSION_FEATURE} ${requiredMetadataVersion} (${releaseOf(requiredMetadataVersion)}) or ` +
         'later',
     );
 }

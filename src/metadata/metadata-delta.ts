@@ -12,7 +12,7 @@ import { RecordTableDelta, type TableRecord, clientQuotaKey, scramKey } from './
 import { TopicsDelta } from './topics-delta.ts';
 
 /** Number of records to process before yielding to the event loop. */
-const RECORDS_A_SLICE = 128;
+const RECORDS_PER_STEP = 128;
 
 /**
  * Accumulates records in log order and builds the next image, in time proportional to the changes. A
@@ -41,19 +41,19 @@ export class MetadataDelta {
    * Returns a delta from the empty image to `image`, for a subscriber that joins late. The resulting image
    * shares its topics with `image`, so the cost does not depend on the number of partitions.
    */
-  static fromNothing(image: MetadataImage): MetadataDelta {
-    return finishSteps(MetadataDelta.fromNothingInSteps(image));
+  static fromEmpty(image: MetadataImage): MetadataDelta {
+    return finishSteps(MetadataDelta.fromEmptyInSteps(image));
   }
 
   /** Incremental version of `fromEmpty` for images with many topics. */
-  static *fromNothingInSteps(image: MetadataImage): Steps<MetadataDelta> {
+  static *fromEmptyInSteps(image: MetadataImage): Steps<MetadataDelta> {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     let count = 0;
     for (const record of image.toRecords(false)) {
       delta.replay(record);
-      if (++count % RECORDS_A_SLICE === 0) yield;
+      if (++count % RECORDS_PER_STEP === 0) yield;
     }
-    if (image.topics.size > 0) delta.#topics = yield* TopicsDelta.whole(image.topics);
+    if (image.topics.size > 0) delta.#topics = yield* TopicsDelta.fromEmpty(image.topics);
     return delta;
   }
 
@@ -270,7 +270,7 @@ export class MetadataDelta {
   }
 }
 
-function expectRemoved(removed: boolean, type: string, what: string): void {
+function expectRemoved(removed: boolean, type: string, key: string): void {
   if (removed) return;
-  throw new BrokerError('METADATA_INCONSISTENT', `${type} refers to unknown entry ${what}`);
+  throw new BrokerError('METADATA_INCONSISTENT', `${type} refers to unknown entry ${key}`);
 }

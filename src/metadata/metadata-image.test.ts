@@ -123,8 +123,8 @@ class RecordSource {
 
   #removeTopic(): MetadataRecord[] {
     if (this.#topics.length === 0) return [];
-    const at = this.#random.below(this.#topics.length);
-    const [topic] = this.#topics.splice(at, 1);
+    const index = this.#random.below(this.#topics.length);
+    const [topic] = this.#topics.splice(index, 1);
     return [metadataRecord('RemoveTopicRecord', { topicId: topic?.id as string })];
   }
 
@@ -132,8 +132,8 @@ class RecordSource {
     const random = this.#random;
     if (this.#brokers.length < 2 || random.chance(0.2)) {
       const broker = { id: random.between(1, 5), epoch: this.#serial };
-      const at = this.#brokers.findIndex(({ id }) => id === broker.id);
-      if (at >= 0) this.#brokers.splice(at, 1);
+      const index = this.#brokers.findIndex(({ id }) => id === broker.id);
+      if (index >= 0) this.#brokers.splice(index, 1);
       this.#brokers.push(broker);
       return [
         metadataRecord(
@@ -154,10 +154,10 @@ class RecordSource {
         ),
       ];
     }
-    const at = random.below(this.#brokers.length);
-    const { id, epoch } = this.#brokers[at] as { id: number; epoch: number };
+    const index = random.below(this.#brokers.length);
+    const { id, epoch } = this.#brokers[index] as { id: number; epoch: number };
     if (random.chance(0.1)) {
-      this.#brokers.splice(at, 1);
+      this.#brokers.splice(index, 1);
       return [metadataRecord('UnregisterBrokerRecord', { brokerId: id, brokerEpoch: epoch })];
     }
     if (random.chance(0.5)) {
@@ -174,8 +174,9 @@ class RecordSource {
     const bytes = Buffer.from([1, 2, 3]);
     switch (random.below(4)) {
       case 0: {
-        const gone = random.chance(0.4) ? this.#keys.acls.pop() : undefined;
-        if (gone !== undefined) return [metadataRecord('RemoveAccessControlEntryRecord', { id: gone })];
+        const removedKey = random.chance(0.4) ? this.#keys.acls.pop() : undefined;
+        if (removedKey !== undefined)
+          return [metadataRecord('RemoveAccessControlEntryRecord', { id: removedKey })];
         const id = randomUuid(random);
         this.#keys.acls.push(id);
         return [
@@ -192,9 +193,9 @@ class RecordSource {
         ];
       }
       case 1: {
-        const gone = random.chance(0.4) ? this.#keys.scram.pop() : undefined;
-        if (gone !== undefined) {
-          return [metadataRecord('RemoveUserScramCredentialRecord', { name: gone, mechanism: 1 })];
+        const removedKey = random.chance(0.4) ? this.#keys.scram.pop() : undefined;
+        if (removedKey !== undefined) {
+          return [metadataRecord('RemoveUserScramCredentialRecord', { name: removedKey, mechanism: 1 })];
         }
         const name = `user-${this.#serial}`;
         this.#keys.scram.push(name);
@@ -202,8 +203,9 @@ class RecordSource {
         return [metadataRecord('UserScramCredentialRecord', { name, mechanism: 1, ...keys })];
       }
       case 2: {
-        const gone = random.chance(0.4) ? this.#keys.tokens.pop() : undefined;
-        if (gone !== undefined) return [metadataRecord('RemoveDelegationTokenRecord', { tokenId: gone })];
+        const removedKey = random.chance(0.4) ? this.#keys.tokens.pop() : undefined;
+        if (removedKey !== undefined)
+          return [metadataRecord('RemoveDelegationTokenRecord', { tokenId: removedKey })];
         const tokenId = `token-${this.#serial}`;
         this.#keys.tokens.push(tokenId);
         const times = { issueTimestamp: 1, maxTimestamp: 2, expirationTimestamp: 3 };
@@ -232,7 +234,7 @@ class RecordSource {
   }
 }
 
-function content(image: MetadataImage): MetadataRecord[] {
+function recordsOf(image: MetadataImage): MetadataRecord[] {
   return [...image.toRecords()];
 }
 
@@ -240,33 +242,33 @@ test('incremental replay, one-shot replay of the encoded records, and a snapshot
   for (let seed = 1; seed <= 30; seed++) {
     const random = new Random(seed);
     const source = new RecordSource(random);
-    const steps = new MetadataLoader();
-    const atOnce = new MetadataLoader();
+    const incremental = new MetadataLoader();
+    const oneShot = new MetadataLoader();
     const history: { image: MetadataImage; records: MetadataRecord[] }[] = [];
     let offset = 0;
     for (const first of [feature('metadata.version', 29)]) {
-      steps.replay(first, 0);
-      atOnce.replay(first, 0);
+      incremental.replay(first, 0);
+      oneShot.replay(first, 0);
     }
     for (let i = 0; i < 60; i++) {
       for (const record of source.next()) {
         offset++;
-        steps.replay(record, offset);
-        atOnce.replay(decodeRecord(encodeRecord(record), offset), offset);
+        incremental.replay(record, offset);
+        oneShot.replay(decodeRecord(encodeRecord(record), offset), offset);
       }
-      const { image } = steps.complete({ offset, epoch: 3, timestampMs: 7 });
-      if (i % 10 === 0) history.push({ image, records: content(image) });
+      const { image } = incremental.complete({ offset, epoch: 3, timestampMs: 7 });
+      if (i % 10 === 0) history.push({ image, records: recordsOf(image) });
     }
-    const whole = atOnce.complete({ offset, epoch: 3, timestampMs: 7 }).image;
-    assert.deepEqual(content(steps.image), content(whole), `seed ${seed}`);
-    assert.deepEqual(steps.image.provenance, whole.provenance);
-    const copy = MetadataDelta.fromNothing(whole).apply(whole.provenance);
-    assert.deepEqual(content(copy), content(whole), `seed ${seed}: snapshot`);
+    const oneShotImage = oneShot.complete({ offset, epoch: 3, timestampMs: 7 }).image;
+    assert.deepEqual(recordsOf(incremental.image), recordsOf(oneShotImage), `seed ${seed}`);
+    assert.deepEqual(incremental.image.provenance, oneShotImage.provenance);
+    const copy = MetadataDelta.fromEmpty(oneShotImage).apply(oneShotImage.provenance);
+    assert.deepEqual(recordsOf(copy), recordsOf(oneShotImage), `seed ${seed}: snapshot`);
     for (const { image, records } of history)
-      assert.deepEqual(content(image), records, 'earlier images must not change');
-    for (const topic of whole.topics.all()) {
-      assert.equal(whole.topics.byName(topic.name), topic);
-      assert.equal(whole.topics.byId(topic.id), topic);
+      assert.deepEqual(recordsOf(image), records, 'earlier images must not change');
+    for (const topic of oneShotImage.topics.all()) {
+      assert.equal(oneShotImage.topics.byName(topic.name), topic);
+      assert.equal(oneShotImage.topics.byId(topic.id), topic);
       assert.deepEqual(
         [...topic.inOrder()].map(([id]) => id),
         Array.from({ length: topic.partitionCount }, (_, id) => id),
@@ -309,17 +311,17 @@ test('a new image shares all unchanged topics and sub-images with the previous o
 
 test("a transaction's records are applied when it ends and discarded if it is aborted", () => {
   const loader = new MetadataLoader();
-  const end = (offset: number) => loader.complete({ offset, epoch: 1, timestampMs: 1 });
+  const completeAt = (offset: number) => loader.complete({ offset, epoch: 1, timestampMs: 1 });
   loader.replay(feature('metadata.version', 29), 0);
   loader.replay(metadataRecord('BeginTransactionRecord', { name: 'one' }), 1);
   loader.replay(feature('group.version', 1), 2);
-  assert.equal(end(2).image.features.level('group.version'), 0);
+  assert.equal(completeAt(2).image.features.level('group.version'), 0);
   assert.equal(loader.image.features.metadataVersion, 29);
-  const within = loader.state;
+  const midTransaction = loader.state;
   loader.replay(feature('share.version', 1), 3);
-  assert.equal(end(3).delta.recordCount, 0);
+  assert.equal(completeAt(3).delta.recordCount, 0);
   loader.replay(metadataRecord('EndTransactionRecord', {}), 4);
-  const { delta, image } = end(4);
+  const { delta, image } = completeAt(4);
   assert.deepEqual(
     [...(delta.features?.changes ?? [])],
     [
@@ -329,10 +331,10 @@ test("a transaction's records are applied when it ends and discarded if it is ab
   );
   assert.equal(image.features.level('share.version'), 1);
 
-  loader.restore(within);
+  loader.restore(midTransaction);
   assert.equal(loader.transactionStartOffset, 1);
   loader.replay(metadataRecord('AbortTransactionRecord', { reason: 'over' }), 3);
-  assert.equal(end(3).image.features.level('group.version'), 0);
+  assert.equal(completeAt(3).image.features.level('group.version'), 0);
   assert.equal(loader.transactionStartOffset, null);
   assert.throws(() => loader.replay(metadataRecord('EndTransactionRecord', {}), 4), /are unbalanced/);
 });
@@ -387,12 +389,12 @@ test('recordsBetween transforms one image into another and is empty for equal im
       // A snapshot is never older than the image it replaces.
       for (const to of images.slice(Math.max(i, 1))) {
         // Rebuild the image as loading a snapshot would.
-        const target = MetadataDelta.fromNothing(to).apply(to.provenance);
+        const target = MetadataDelta.fromEmpty(to).apply(to.provenance);
         const delta = new MetadataDelta(from);
         for (const record of recordsBetween(from, target)) delta.replay(record);
         const [actual, expected] = [sorted(delta.apply(to.provenance)), sorted(to)];
         assert.equal(
-          actual.find((record, at) => record !== expected[at]),
+          actual.find((record, index) => record !== expected[index]),
           undefined,
           `seed ${seed}`,
         );
@@ -405,7 +407,7 @@ test('recordsBetween transforms one image into another and is empty for equal im
 
 /** Returns the records in sorted order, so that the comparison does not depend on hash order. */
 function sorted(image: MetadataImage): string[] {
-  return content(image)
+  return recordsOf(image)
     .map((record) => JSON.stringify(record))
     .sort();
 }

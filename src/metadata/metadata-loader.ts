@@ -6,7 +6,7 @@ import { MetadataImage, type MetadataProvenance } from './metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 
 /** Number of records to process before yielding to the event loop. */
-const RECORDS_A_SLICE = 128;
+const RECORDS_PER_STEP = 128;
 
 /** A new image and the delta that produced it. */
 export interface MetadataPublication {
@@ -20,15 +20,15 @@ export interface MetadataPublication {
 }
 
 /** Node in a linked list of an open transaction's records, newest first. */
-interface HiddenRecord {
+interface BufferedRecord {
   readonly record: MetadataRecord;
-  readonly previous: HiddenRecord | null;
+  readonly previous: BufferedRecord | null;
 }
 
 /** A transaction that has begun but has not yet ended or been aborted. */
 interface OpenTransaction {
   readonly startOffset: number;
-  readonly records: HiddenRecord | null;
+  readonly records: BufferedRecord | null;
 }
 
 /** Immutable loader state between two batches, used for rollback. */
@@ -65,18 +65,18 @@ export class MetadataLoader {
   replay(record: MetadataRecord, offset: number): void {
     switch (record.type) {
       case 'BeginTransactionRecord':
-        if (this.#transaction !== null) throw unpaired(record.type, offset);
+        if (this.#transaction !== null) throw unbalancedTransactionError(record.type, offset);
         this.#transaction = { startOffset: offset, records: null };
         return;
       case 'EndTransactionRecord': {
-        if (this.#transaction === null) throw unpaired(record.type, offset);
-        const hidden = this.#transaction.records;
+        if (this.#transaction === null) throw unbalancedTransactionError(record.type, offset);
+        const buffered = this.#transaction.records;
         this.#transaction = null;
-        for (const entry of inOrder(hidden)) this.#apply(entry.record);
+        for (const entry of inOrder(buffered)) this.#apply(entry.record);
         return;
       }
       case 'AbortTransactionRecord':
-        if (this.#transaction === null) throw unpaired(record.type, offset);
+        if (this.#transaction === null) throw unbalancedTransactionError(record.type, offset);
         this.#transaction = null;
         return;
       default:
@@ -105,12 +105,12 @@ export class MetadataLoader {
    * Replays the difference between the current image and a snapshot's `image`. The caller must then call
    * `complete`. Any open transaction is discarded, since snapshots are never taken inside one.
    */
-  *goTo(image: MetadataImage): Steps<void> {
+  *replaySnapshot(image: MetadataImage): Steps<void> {
     this.#transaction = null;
     let count = 0;
     for (const record of recordsBetween(this.#image, image)) {
       this.replay(record, image.provenance.offset);
-      if (++count % RECORDS_A_SLICE === 0) yield;
+      if (++count % RECORDS_PER_STEP === 0) yield;
     }
   }
 
@@ -127,13 +127,13 @@ export class MetadataLoader {
   }
 }
 
-function inOrder(last: HiddenRecord | null): HiddenRecord[] {
-  const records: HiddenRecord[] = [];
+function inOrder(last: BufferedRecord | null): BufferedRecord[] {
+  const records: BufferedRecord[] = [];
   for (let entry = last; entry !== null; entry = entry.previous) records.push(entry);
   return records.reverse();
 }
 
-function unpaired(type: string, offset: number): BrokerError {
+function unbalancedTransactionError(type: string, offset: number): BrokerError {
   return new BrokerError(
     'METADATA_INCONSISTENT',
     `unexpected ${type} at offset ${offset}: metadata transaction records are unbalanced`,

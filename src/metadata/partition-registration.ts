@@ -5,7 +5,7 @@ import type { PartitionRecord } from '../protocol/records/partition-record.ts';
 import { MIGRATING_DIRECTORY, UNASSIGNED_DIRECTORY } from './directory-id.ts';
 import { type MetadataRecordOf, metadataRecord } from './metadata-record.ts';
 import { type MetadataVersion, partitionRecordVersion } from './metadata-version.ts';
-import { sameList, sharedBrokers, sharedDirectories } from './shared-lists.ts';
+import { sameList, internBrokers, internDirectories } from './shared-lists.ts';
 
 export const NO_LEADER = -1;
 /** Leader value in a PartitionChangeRecord that leaves the leader and leader epoch unchanged. */
@@ -58,19 +58,19 @@ export interface PartitionRegistration {
 }
 
 export function partitionFromRecord(record: Readonly<PartitionRecord>): PartitionRegistration {
-  const replicas = sharedBrokers(record.replicas);
-  const directories = sharedDirectories(
+  const replicas = internBrokers(record.replicas);
+  const directories = internDirectories(
     record.directories.length === 0 ? replicas.map(() => MIGRATING_DIRECTORY) : record.directories,
   );
   checkDirectories(record, replicas, directories);
   return {
     replicas,
     directories,
-    isr: shared(record.isr, replicas),
-    removingReplicas: shared(record.removingReplicas, NO_BROKERS),
-    addingReplicas: shared(record.addingReplicas, NO_BROKERS),
-    elr: shared(record.eligibleLeaderReplicas ?? NO_BROKERS, NO_BROKERS),
-    lastKnownElr: shared(record.lastKnownElr ?? NO_BROKERS, NO_BROKERS),
+    isr: intern(record.isr, replicas),
+    removingReplicas: intern(record.removingReplicas, NO_BROKERS),
+    addingReplicas: intern(record.addingReplicas, NO_BROKERS),
+    elr: intern(record.eligibleLeaderReplicas ?? NO_BROKERS, NO_BROKERS),
+    lastKnownElr: intern(record.lastKnownElr ?? NO_BROKERS, NO_BROKERS),
     leader: record.leader,
     leaderRecoveryState: record.leaderRecoveryState,
     leaderEpoch: record.leaderEpoch,
@@ -86,25 +86,25 @@ export function mergePartition(
   partition: PartitionRegistration,
   record: Readonly<PartitionChangeRecord>,
 ): PartitionRegistration {
-  const replicas = record.replicas === null ? partition.replicas : sharedBrokers(record.replicas);
-  const directories = sharedDirectories(
+  const replicas = record.replicas === null ? partition.replicas : internBrokers(record.replicas);
+  const directories = internDirectories(
     record.directories ??
-      (record.replicas === null ? partition.directories : movedDirectories(partition, record.replicas)),
+      (record.replicas === null ? partition.directories : inheritedDirectories(partition, record.replicas)),
   );
   checkDirectories(record, replicas, directories);
-  const leaderChanges = record.leader !== NO_LEADER_CHANGE;
+  const setsLeader = record.leader !== NO_LEADER_CHANGE;
   return {
     replicas,
     directories,
-    isr: shared(record.isr ?? partition.isr, replicas),
-    removingReplicas: shared(record.removingReplicas ?? partition.removingReplicas, NO_BROKERS),
-    addingReplicas: shared(record.addingReplicas ?? partition.addingReplicas, NO_BROKERS),
-    elr: shared(record.eligibleLeaderReplicas ?? partition.elr, NO_BROKERS),
-    lastKnownElr: shared(record.lastKnownElr ?? partition.lastKnownElr, NO_BROKERS),
-    leader: leaderChanges ? record.leader : partition.leader,
+    isr: intern(record.isr ?? partition.isr, replicas),
+    removingReplicas: intern(record.removingReplicas ?? partition.removingReplicas, NO_BROKERS),
+    addingReplicas: intern(record.addingReplicas ?? partition.addingReplicas, NO_BROKERS),
+    elr: intern(record.eligibleLeaderReplicas ?? partition.elr, NO_BROKERS),
+    lastKnownElr: intern(record.lastKnownElr ?? partition.lastKnownElr, NO_BROKERS),
+    leader: setsLeader ? record.leader : partition.leader,
     leaderRecoveryState:
       record.leaderRecoveryState === -1 ? partition.leaderRecoveryState : record.leaderRecoveryState,
-    leaderEpoch: leaderChanges ? partition.leaderEpoch + 1 : partition.leaderEpoch,
+    leaderEpoch: setsLeader ? partition.leaderEpoch + 1 : partition.leaderEpoch,
     partitionEpoch: partition.partitionEpoch + 1,
   };
 }
@@ -148,12 +148,12 @@ export function directoryOf(partition: PartitionRegistration, brokerId: number):
 /**
  * Interns `list`, checking `likely` first. Most ISRs equal the replica list, and most other lists are empty.
  */
-function shared(list: readonly number[], likely: readonly number[]): readonly number[] {
-  return sameList(list, likely) ? likely : sharedBrokers(list);
+function intern(list: readonly number[], likely: readonly number[]): readonly number[] {
+  return sameList(list, likely) ? likely : internBrokers(list);
 }
 
 /** Derives the directories for a replica change whose record version has no directories field. */
-function movedDirectories(partition: PartitionRegistration, replicas: readonly number[]): Uuid[] {
+function inheritedDirectories(partition: PartitionRegistration, replicas: readonly number[]): Uuid[] {
   return replicas.map((replica) => directoryOf(partition, replica));
 }
 

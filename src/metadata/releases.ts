@@ -38,7 +38,7 @@ export function releaseOf(level: MetadataVersion): string | null {
 
 /** Returns the supported major.minor releases, oldest first: `3.3`, `3.4`, ... */
 export function supportedReleases(): string[] {
-  return [...new Set(RELEASES.map(shortName))];
+  return [...new Set(RELEASES.map(majorMinor))];
 }
 
 /**
@@ -48,12 +48,12 @@ export function supportedReleases(): string[] {
 export function levelOfRelease(release: string): MetadataVersion | null {
   const name = release.split('.').slice(0, 2).join('.');
   for (let level = LATEST_METADATA_VERSION; level >= MINIMUM_METADATA_VERSION; level--) {
-    const known = releaseOf(level);
-    if (known !== null && (known === name || shortName(known) === name)) return level;
+    const candidate = releaseOf(level);
+    if (candidate !== null && (candidate === name || majorMinor(candidate) === name)) return level;
   }
   return null;
 }
 
-function shortName(release: string): string {
+function majorMinor(release: string): string {
   return release.slice(0, release.indexOf('-'));
 }

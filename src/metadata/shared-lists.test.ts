@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { sharedBrokers, sharedDirectories } from './shared-lists.ts';
+import { internBrokers, internDirectories } from './shared-lists.ts';
 
 test('an interned list always equals the original', () => {
   fc.assert(
@@ -9,9 +9,9 @@ test('an interned list always equals the original', () => {
       fc.array(fc.array(fc.integer({ min: -1, max: 6 }), { maxLength: 4 }), { maxLength: 200 }),
       (lists) => {
         for (const list of lists) {
-          assert.deepEqual(sharedBrokers(list.slice()), list);
+          assert.deepEqual(internBrokers(list.slice()), list);
           const ids = list.map((id) => `dir${id}`.padEnd(22, 'A'));
-          assert.deepEqual(sharedDirectories(ids.slice()), ids);
+          assert.deepEqual(internDirectories(ids.slice()), ids);
         }
       },
     ),
@@ -19,9 +19,9 @@ test('an interned list always equals the original', () => {
 });
 
 test('equal lists are interned as the same array', () => {
-  const first = sharedBrokers([7, 8, 9]);
-  assert.equal(sharedBrokers([7, 8, 9]), first);
-  assert.notEqual(sharedBrokers([7, 9, 8]), first);
-  const directories = sharedDirectories(['a'.repeat(22), 'b'.repeat(22)]);
-  assert.equal(sharedDirectories(['a'.repeat(22), 'b'.repeat(22)]), directories);
+  const first = internBrokers([7, 8, 9]);
+  assert.equal(internBrokers([7, 8, 9]), first);
+  assert.notEqual(internBrokers([7, 9, 8]), first);
+  const directories = internDirectories(['a'.repeat(22), 'b'.repeat(22)]);
+  assert.equal(internDirectories(['a'.repeat(22), 'b'.repeat(22)]), directories);
 });

@@ -5,33 +5,33 @@ import type { Uuid } from '../base/uuid.ts';
  * Interning is best effort: recent lists are kept in a direct-mapped cache, and an evicted list is simply no
  * longer shared. Interned lists must not be modified.
  */
-const SLOTS = 8192;
+const CACHE_SLOTS = 8192;
 
 const brokerLists: (readonly number[] | undefined)[] = [];
 const directoryLists: (readonly Uuid[] | undefined)[] = [];
 
 /** Returns a possibly shared array equal to `list`. */
-export function sharedBrokers(list: readonly number[]): readonly number[] {
+export function internBrokers(list: readonly number[]): readonly number[] {
   let hash = list.length;
   for (let i = 0; i < list.length; i++) hash = Math.imul(hash ^ (list[i] as number), 0x9e3779b1);
-  return sharedIn(brokerLists, hash, list);
+  return intern(brokerLists, hash, list);
 }
 
 /** Returns a possibly shared array equal to `list`. */
-export function sharedDirectories(list: readonly Uuid[]): readonly Uuid[] {
+export function internDirectories(list: readonly Uuid[]): readonly Uuid[] {
   let hash = list.length;
   for (let i = 0; i < list.length; i++) {
     const id = list[i] as Uuid;
     // UUIDs are random, so hashing a prefix is enough.
-    for (let at = 0; at < 6; at++) hash = Math.imul(hash ^ id.charCodeAt(at), 0x01000193);
+    for (let j = 0; j < 6; j++) hash = Math.imul(hash ^ id.charCodeAt(j), 0x01000193);
   }
-  return sharedIn(directoryLists, Math.imul(hash, 0x9e3779b1), list);
+  return intern(directoryLists, Math.imul(hash, 0x9e3779b1), list);
 }
 
-function sharedIn<T>(table: (readonly T[] | undefined)[], hash: number, list: readonly T[]): readonly T[] {
-  const slot = (hash ^ (hash >>> 15)) & (SLOTS - 1);
-  const kept = table[slot];
-  if (kept !== undefined && sameList(kept, list)) return kept;
+function intern<T>(table: (readonly T[] | undefined)[], hash: number, list: readonly T[]): readonly T[] {
+  const slot = (hash ^ (hash >>> 15)) & (CACHE_SLOTS - 1);
+  const cached = table[slot];
+  if (cached !== undefined && sameList(cached, list)) return cached;
   table[slot] = list;
   return list;
 }

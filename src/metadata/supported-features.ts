@@ -17,7 +17,7 @@ export interface FeatureDescription {
    */
   readonly defaultSince: number;
   /** Lowest `metadata.version` at which a level above 0 may be finalized. */
-  readonly neededMetadataVersion: number;
+  readonly requiredMetadataVersion: number;
 }
 
 /** Enables eligible leader replicas (KIP-966). */
@@ -40,13 +40,13 @@ export const SUPPORTED_FEATURES: readonly FeatureDescription[] = [
     maxLevel: LATEST_METADATA_VERSION,
     defaultLevel: LATEST_METADATA_VERSION,
     defaultSince: MINIMUM_METADATA_VERSION,
-    neededMetadataVersion: MINIMUM_METADATA_VERSION,
+    requiredMetadataVersion: MINIMUM_METADATA_VERSION,
   },
-  optional(ELR_FEATURE, { maxLevel: 1, defaultSince: 26, neededMetadataVersion: 23 }),
-  optional('group.version', { maxLevel: 1, defaultSince: 22 }),
-  optional('share.version', { maxLevel: 1, defaultSince: 28 }),
-  optional('streams.version', { maxLevel: 1, defaultSince: 29 }),
-  optional('transaction.version', { maxLevel: 2, defaultSince: 24 }),
+  optionalFeature(ELR_FEATURE, { maxLevel: 1, defaultSince: 26, requiredMetadataVersion: 23 }),
+  optionalFeature('group.version', { maxLevel: 1, defaultSince: 22 }),
+  optionalFeature('share.version', { maxLevel: 1, defaultSince: 28 }),
+  optionalFeature('streams.version', { maxLevel: 1, defaultSince: 29 }),
+  optionalFeature('transaction.version', { maxLevel: 2, defaultSince: 24 }),
 ];
 
 /** All features that a node advertises, including `kraft.version`. */
@@ -58,7 +58,7 @@ export const ADVERTISED_FEATURES: readonly FeatureDescription[] = [
     maxLevel: 1,
     defaultLevel: 0,
     defaultSince: MINIMUM_METADATA_VERSION,
-    neededMetadataVersion: MINIMUM_METADATA_VERSION,
+    requiredMetadataVersion: MINIMUM_METADATA_VERSION,
   },
 ];
 
@@ -74,19 +74,19 @@ export function supportedFeature(name: string): FeatureDescription | undefined {
 }
 
 /** Describes a feature that can be disabled and defaults to its highest level. */
-function optional(
+function optionalFeature(
   name: string,
   levels: {
     readonly maxLevel: number;
     readonly defaultSince: number;
-    readonly neededMetadataVersion?: number;
+    readonly requiredMetadataVersion?: number;
   },
 ): FeatureDescription {
   return {
     name,
     minLevel: 0,
     defaultLevel: levels.maxLevel,
-    neededMetadataVersion: MINIMUM_METADATA_VERSION,
+    requiredMetadataVersion: MINIMUM_METADATA_VERSION,
     ...levels,
   };
 }

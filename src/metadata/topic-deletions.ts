@@ -12,7 +12,7 @@ export function deletionKey({ name, topicId }: TopicDeletion): string {
 }
 
 /** The INVALID_REQUEST message for an entry that occurs `count` times in a request; null if it is valid. */
-export function invalidDeletion({ name, topicId }: TopicDeletion, count: number): string | null {
+export function validateTopicDeletion({ name, topicId }: TopicDeletion, count: number): string | null {
   if (name === null && topicId === ZERO_UUID) return 'Neither topic name nor id were specified.';
   if (name !== null && topicId !== ZERO_UUID) return 'You may not specify both topic name and topic id.';
   return count > 1 ? `Duplicate topic ${name === null ? 'id' : 'name'}.` : null;

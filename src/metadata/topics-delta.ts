@@ -70,7 +70,7 @@ export interface ChangedPartitions extends Iterable<[number, PartitionRegistrati
 const NO_PARTITIONS: PersistentMap<number, PartitionRegistration> = PersistentMap.empty();
 
 /** Number of topics to process before yielding to the event loop. */
-const TOPICS_A_SLICE = 256;
+const TOPICS_PER_STEP = 256;
 
 /** Accumulates changes to all topics. Lookups reflect the changes replayed so far. */
 export class TopicsDelta {
@@ -79,28 +79,28 @@ export class TopicsDelta {
   /** Previous state of each deleted topic, by id. */
   readonly deletedTopics = new Map<Uuid, TopicImage>();
   readonly #image: TopicsImage;
-  readonly #idOf: MutableMap<string, Uuid>;
+  readonly #idsByName: MutableMap<string, Uuid>;
   /** The resulting image, if it was supplied by `fromEmpty`. Such a delta is read-only. */
-  #whole: TopicsImage | null = null;
+  #result: TopicsImage | null = null;
 
   constructor(image: TopicsImage) {
     this.#image = image;
-    this.#idOf = image.maps.idOf.toMutable();
+    this.#idsByName = image.maps.idsByName.toMutable();
   }
 
   /** Returns a read-only delta that creates all of `topics`. */
-  static *whole(topics: TopicsImage): Steps<TopicsDelta> {
+  static *fromEmpty(topics: TopicsImage): Steps<TopicsDelta> {
     const delta = new TopicsDelta(TopicsImage.EMPTY);
     for (const topic of topics.all()) {
       delta.changedTopics.set(topic.id, new TopicDelta(null, topic.name, topic.id, topic.partitions));
-      if (delta.changedTopics.size % TOPICS_A_SLICE === 0) yield;
+      if (delta.changedTopics.size % TOPICS_PER_STEP === 0) yield;
     }
-    delta.#whole = topics;
+    delta.#result = topics;
     return delta;
   }
 
   idOf(name: string): Uuid | undefined {
-    return this.#idOf.get(name);
+    return this.#idsByName.get(name);
   }
 
   nameOf(id: Uuid): string | undefined {
@@ -118,13 +118,13 @@ export class TopicsDelta {
 
   /** @throws BrokerError if the topic's name or id is already in use */
   replayTopic(record: Readonly<TopicRecord>): void {
-    assert(this.#whole === null, 'cannot replay records into a read-only delta');
-    if (this.#idOf.has(record.name) || this.nameOf(record.topicId) !== undefined) {
+    assert(this.#result === null, 'cannot replay records into a read-only delta');
+    if (this.#idsByName.has(record.name) || this.nameOf(record.topicId) !== undefined) {
       throw inconsistent(
         `TopicRecord creates topic ${record.name} (${record.topicId}), which already exists`,
       );
     }
-    this.#idOf.set(record.name, record.topicId);
+    this.#idsByName.set(record.name, record.topicId);
     this.changedTopics.set(record.topicId, new TopicDelta(null, record.name, record.topicId));
   }
 
@@ -133,12 +133,12 @@ export class TopicsDelta {
    * @throws BrokerError if the topic does not exist
    */
   replayPartition(record: Readonly<PartitionRecord>): void {
-    this.#topic(record.topicId, 'PartitionRecord').set(record.partitionId, partitionFromRecord(record));
+    this.#topicDelta(record.topicId, 'PartitionRecord').set(record.partitionId, partitionFromRecord(record));
   }
 
   /** @throws BrokerError if the partition does not exist */
   replayPartitionChange(record: Readonly<PartitionChangeRecord>): void {
-    const topic = this.#topic(record.topicId, 'PartitionChangeRecord');
+    const topic = this.#topicDelta(record.topicId, 'PartitionChangeRecord');
     const partition = topic.partition(record.partitionId);
     if (partition === undefined) {
       throw inconsistent(
@@ -153,10 +153,10 @@ export class TopicsDelta {
    * @throws BrokerError if the topic does not exist
    */
   replayRemove(topicId: Uuid): string {
-    const topic = this.#topic(topicId, 'RemoveTopicRecord');
+    const topic = this.#topicDelta(topicId, 'RemoveTopicRecord');
     this.changedTopics.delete(topicId);
     if (topic.before !== null) this.deletedTopics.set(topicId, topic.before);
-    this.#idOf.delete(topic.name);
+    this.#idsByName.delete(topic.name);
     return topic.name;
   }
 
@@ -165,30 +165,30 @@ export class TopicsDelta {
    * @param epochBump added to the epoch of each changed partition; see `clearElrEpochBump`
    */
   replayClearElr(topicName: string, epochBump: number): void {
-    const names = topicName === '' ? [...this.#idOf.freeze().keys()] : [topicName];
+    const names = topicName === '' ? [...this.#idsByName.freeze().keys()] : [topicName];
     for (const name of names) {
-      const id = this.#idOf.get(name);
+      const id = this.#idsByName.get(name);
       if (id === undefined) throw inconsistent(`ClearElrRecord refers to unknown topic ${name}`);
-      this.#topic(id, 'ClearElrRecord').clearElr(epochBump);
+      this.#topicDelta(id, 'ClearElrRecord').clearElr(epochBump);
     }
   }
 
   *apply(): Steps<TopicsImage> {
-    if (this.#whole !== null) return this.#whole;
+    if (this.#result !== null) return this.#result;
     const byId = this.#image.maps.byId.toMutable();
     for (const id of this.deletedTopics.keys()) byId.delete(id);
     let count = 0;
     for (const [id, topic] of this.changedTopics) {
       byId.set(id, topic.apply());
-      if (++count % TOPICS_A_SLICE === 0) yield;
+      if (++count % TOPICS_PER_STEP === 0) yield;
     }
-    return new TopicsImage(byId.freeze(), this.#idOf.freeze());
+    return new TopicsImage(byId.freeze(), this.#idsByName.freeze());
   }
 
-  #topic(id: Uuid, type: string): TopicDelta {
-    assert(this.#whole === null, 'cannot replay records into a read-only delta');
-    const known = this.changedTopics.get(id);
-    if (known !== undefined) return known;
+  #topicDelta(id: Uuid, type: string): TopicDelta {
+    assert(this.#result === null, 'cannot replay records into a read-only delta');
+    const existing = this.changedTopics.get(id);
+    if (existing !== undefined) return existing;
     const before = this.deletedTopics.has(id) ? undefined : this.#image.byId(id);
     if (before === undefined) throw inconsistent(`${type} refers to unknown topic ${id}`);
     const delta = new TopicDelta(before, before.name, id);
@@ -197,6 +197,6 @@ export class TopicsDelta {
   }
 }
 
-function inconsistent(what: string): BrokerError {
-  return new BrokerError('METADATA_INCONSISTENT', what);
+function inconsistent(message: string): BrokerError {
+  return new BrokerError('METADATA_INCONSISTENT', message);
 }

@@ -45,11 +45,11 @@ export class TopicsImage {
   static readonly EMPTY = new TopicsImage(PersistentMap.empty(), PersistentMap.empty());
 
   readonly #byId: PersistentMap<Uuid, TopicImage>;
-  readonly #idOf: PersistentMap<string, Uuid>;
+  readonly #idsByName: PersistentMap<string, Uuid>;
 
-  constructor(byId: PersistentMap<Uuid, TopicImage>, idOf: PersistentMap<string, Uuid>) {
+  constructor(byId: PersistentMap<Uuid, TopicImage>, idsByName: PersistentMap<string, Uuid>) {
     this.#byId = byId;
-    this.#idOf = idOf;
+    this.#idsByName = idsByName;
   }
 
   get size(): number {
@@ -57,7 +57,7 @@ export class TopicsImage {
   }
 
   byName(name: string): TopicImage | undefined {
-    const id = this.#idOf.get(name);
+    const id = this.#idsByName.get(name);
     return id === undefined ? undefined : this.#byId.get(id);
   }
 
@@ -77,9 +77,9 @@ export class TopicsImage {
   /** The underlying maps, for use by `TopicsDelta` only. */
   get maps(): {
     readonly byId: PersistentMap<Uuid, TopicImage>;
-    readonly idOf: PersistentMap<string, Uuid>;
+    readonly idsByName: PersistentMap<string, Uuid>;
   } {
-    return { byId: this.#byId, idOf: this.#idOf };
+    return { byId: this.#byId, idsByName: this.#idsByName };
   }
 
   *toRecords(metadataVersion: MetadataVersion): IterableIterator<MetadataRecord> {

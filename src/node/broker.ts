@@ -6,10 +6,10 @@ import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import type { Partition } from '../replication/partition.ts';
 import { nodeTls } from '../security/tls/node-tls.ts';
 import type { Counters } from '../server/counters.ts';
-import type { Faults } from '../server/faults/faults.ts';
+import type { FaultInjector } from '../server/faults/faults.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
 import type { BrokerPorts } from './broker-ports.ts';
-import { LogUpkeep } from './log-upkeep.ts';
+import { LogMaintenance } from './log-upkeep.ts';
 import { createNodeContext, type NodeContext } from './node-context.ts';
 import { openNodeDirectories } from './node-directories.ts';
 import { NodeParts } from './node-parts.ts';
@@ -72,7 +72,7 @@ export class Broker {
     try {
       await broker.#start(options);
     } catch (error) {
-      await broker.#shutdown.abandon();
+      await broker.#shutdown.abortStartup();
       throw error;
     }
     return broker;
@@ -111,8 +111,8 @@ export class Broker {
    * leadership away and drains connections while a controller is still available. `close` then skips the
    * quorum handover.
    */
-  leave(): Promise<void> {
-    return this.#shutdown.leave();
+  prepareShutdown(): Promise<void> {
+    return this.#shutdown.prepare();
   }
 
   /**
@@ -129,12 +129,12 @@ export class Broker {
   }
 
   /** Runs retention and compaction on demand. */
-  get upkeep(): LogUpkeep {
-    return new LogUpkeep(this.#parts.logs as LogManager, this.#context.ports.clock);
+  get maintenance(): LogMaintenance {
+    return new LogMaintenance(this.#parts.logs as LogManager, this.#context.ports.clock);
   }
 
   /** Injects faults into client responses. */
-  get faults(): Faults {
+  get faults(): FaultInjector {
     return (this.#parts.server as RequestServer).faults;
   }
 
@@ -196,7 +196,7 @@ export class Broker {
       logDirs: config.logDirs,
       metadataLogDir: config.metadataLogDir,
       failureTimeoutMs: config.get('log.dir.failure.timeout.ms'),
-      isTold: (directoryId) => this.#parts.lifecycle?.hasToldOffline(directoryId) === true,
+      isReportedOffline: (directoryId) => this.#parts.lifecycle?.hasReportedOffline(directoryId) === true,
       disk: ports.disk,
       clock: ports.clock,
       onLost,

@@ -19,7 +19,7 @@ test('client properties use config.providers and the KafkaClient section of the 
     ['ssl.truststore.location', '/trust.p12'],
     ['ssl.truststore.password', '${env:STORE_PASSWORD}'],
   ]);
-  const { tls, login } = clientSecurity(nodeSecurityPorts, properties, () => undefined, SOURCES);
+  const { tls, createSaslClient } = clientSecurity(nodeSecurityPorts, properties, () => undefined, SOURCES);
   assert.equal(tls?.settings().trustStore?.password, 'secret');
-  assert.notEqual(login, null);
+  assert.notEqual(createSaslClient, null);
 });

@@ -5,7 +5,7 @@ import { jaasFileOf } from '../config/jaas-file.ts';
 import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
 import { type ProviderSources, resolveProperties } from '../config/providers.ts';
 import type { TlsClient, TlsReport } from '../io/tls.ts';
-import { clientLogin } from '../security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../security/sasl/client-login.ts';
 import { isEncrypted } from '../security/tls/node-tls.ts';
 import { tlsSettings } from '../security/tls/tls-settings.ts';
 
@@ -20,22 +20,22 @@ const PROTOCOL = 'security.protocol';
  */
 export function clientSecurity(
   ports: SecurityPorts,
-  written: ReadonlyMap<string, string>,
+  rawProperties: ReadonlyMap<string, string>,
   report: TlsReport,
   sources?: ProviderSources,
 ): PeerSecurity {
-  const properties = sources === undefined ? written : resolveProperties(written, sources);
+  const properties = sources === undefined ? rawProperties : resolveProperties(rawProperties, sources);
   const text = properties.get(PROTOCOL)?.trim() || 'PLAINTEXT';
-  const protocol = SECURITY_PROTOCOLS.find((known) => known === text.toUpperCase());
+  const protocol = SECURITY_PROTOCOLS.find((candidate) => candidate === text.toUpperCase());
   if (protocol === undefined)
     throw new BrokerError('CONFIG_INVALID', `${PROTOCOL}=${text}; allowed: ${SECURITY_PROTOCOLS.join(', ')}`);
   if (protocol === 'PLAINTEXT') return UNSECURED;
   return {
     tls: isEncrypted(protocol) ? clientTls(properties, report) : null,
-    login:
+    createSaslClient:
       protocol === 'SSL'
         ? null
-        : clientLogin(ports, properties, sources === undefined ? null : jaasFileOf(sources)),
+        : saslClientFromProperties(ports, properties, sources === undefined ? null : jaasFileOf(sources)),
   };
 }
 

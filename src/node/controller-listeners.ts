@@ -10,10 +10,10 @@ import type { Clock } from '../io/clock.ts';
 import type { NodeEndpoint } from '../metadata/broker-registration.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
-import { configuredAuthorizer } from '../security/acl/configured-authorizer.ts';
+import { createAuthorizer } from '../security/acl/configured-authorizer.ts';
 import { type BoundListener, RequestServer, type RequestServerOptions } from '../server/request-server.ts';
 
-export interface ControllerServing {
+export interface ServeOptions {
   readonly clock: Clock;
   readonly clusterId: string;
   /** Unique per startup. */
@@ -60,10 +60,10 @@ export class ControllerListeners {
   }
 
   /** Starts serving requests and registers this controller. */
-  serve(controller: QuorumController, serving: ControllerServing): void {
-    const { clock, clusterId, incarnationId, view, channel, transport } = serving;
+  serve(controller: QuorumController, options: ServeOptions): void {
+    const { clock, clusterId, incarnationId, view, channel, transport } = options;
     const { config, logger, network, securityPorts, wheel } = this.#options;
-    const authorizer = configuredAuthorizer(config, view, {
+    const authorizer = createAuthorizer(config, view, {
       logger,
       monotonicMs: () => clock.monotonicMs(),
     });
@@ -74,7 +74,7 @@ export class ControllerListeners {
       authorizer,
       channel: controller,
       quorum: controller.quorum,
-      brokerLost: (brokerId, brokerEpoch) => controller.brokerLost(brokerId, brokerEpoch),
+      onBrokerLost: (brokerId, brokerEpoch) => controller.onBrokerLost(brokerId, brokerEpoch),
       limits: { deleteTopics: config.get('delete.topic.enable') },
       logger,
       network,

@@ -5,32 +5,32 @@ import type { Clock, TimerHandle } from '../io/clock.ts';
 export const START_ABANDONED = 'START_ABANDONED';
 
 /** How long an aborted startup may still take to complete. */
-const PATIENCE_MS = 3_000;
+const GRACE_PERIOD_MS = 3_000;
 
 /**
  * Awaits a startup phase that needs a controller. Once `signal` aborts, waits only for a grace period,
  * because the controllers may have stopped too.
  * @throws BrokerError `START_ABANDONED`
  */
-export async function unlessGivenUp(
+export async function unlessAborted(
   work: Promise<void>,
   clock: Clock,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   if (signal === undefined) return await work;
   let timer: TimerHandle | null = null;
-  const givenUp = Promise.withResolvers<never>();
-  const abandon = (): void => {
-    timer = clock.schedule(clock.monotonicMs() + PATIENCE_MS, () =>
-      givenUp.reject(new BrokerError(START_ABANDONED, 'stopped while waiting for a controller')),
+  const aborted = Promise.withResolvers<never>();
+  const onAbort = (): void => {
+    timer = clock.schedule(clock.monotonicMs() + GRACE_PERIOD_MS, () =>
+      aborted.reject(new BrokerError(START_ABANDONED, 'stopped while waiting for a controller')),
     );
   };
-  signal.addEventListener('abort', abandon, { once: true });
-  if (signal.aborted) abandon();
+  signal.addEventListener('abort', onAbort, { once: true });
+  if (signal.aborted) onAbort();
   try {
-    await Promise.race([work, givenUp.promise]);
+    await Promise.race([work, aborted.promise]);
   } finally {
-    signal.removeEventListener('abort', abandon);
+    signal.removeEventListener('abort', onAbort);
     if (timer !== null) clock.cancel(timer);
   }
 }

@@ -9,7 +9,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { formatProperties, parseProperties } from '../config/properties.ts';
 import { type Disk, DiskError, type DiskLock } from '../io/disk.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
-import { lockDirectory, makeDirectory, unreadable } from '../log/directory-owner.ts';
+import { lockDirectory, createDirectoryDurably, unreadableDirectoryError } from '../log/directory-owner.ts';
 import { META_PROPERTIES_FILE } from '../log/file-names.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { formatNode } from './format/format-node.ts';
@@ -17,7 +17,7 @@ import { formatNode } from './format/format-node.ts';
 /** Distinguishes a cluster's directory from a single node's. */
 const CLUSTER_FILE = 'cluster.properties';
 
-export interface LocalClusterPlace {
+export interface LocalClusterOptions {
   readonly ports: Pick<BrokerPorts, 'clock' | 'disk' | 'compute' | 'random'>;
   /** Absolute path. */
   readonly directory: string;
@@ -34,11 +34,11 @@ export interface LocalClusterPlace {
  * @returns the lock on `directory`, which the caller must hold while nodes are running
  * @throws BrokerError if another process is using the directory or it contains other data
  */
-export async function prepareLocalCluster(place: LocalClusterPlace): Promise<DiskLock> {
-  const { ports, directory, nodes } = place;
-  const lock = await inSteps(place, lockSteps(ports.disk, directory));
+export async function prepareLocalCluster(options: LocalClusterOptions): Promise<DiskLock> {
+  const { ports, directory, nodes } = options;
+  const lock = await runAsync(options, lockSteps(ports.disk, directory));
   try {
-    const clusterId = await inSteps(place, identify(place));
+    const clusterId = await runAsync(options, resolveClusterId(options));
     for (const config of nodes) await formatNode({ ports, config, clusterId, ignoreFormatted: true });
   } catch (error) {
     lock.release();
@@ -48,7 +48,7 @@ export async function prepareLocalCluster(place: LocalClusterPlace): Promise<Dis
 }
 
 /** @throws BrokerError if a log directory of this single node belongs to a local cluster */
-export function refuseLocalCluster(disk: Disk, { logDirs }: BrokerConfig): void {
+export function rejectLocalCluster(disk: Disk, { logDirs }: BrokerConfig): void {
   for (const path of logDirs) {
     if (!disk.exists(`${path}/${CLUSTER_FILE}`)) continue;
     throw new BrokerError(
@@ -59,22 +59,24 @@ export function refuseLocalCluster(disk: Disk, { logDirs }: BrokerConfig): void 
   }
 }
 
-function inSteps<T>({ ports, directory }: LocalClusterPlace, steps: Steps<T>): Promise<T> {
+function runAsync<T>({ ports, directory }: LocalClusterOptions, steps: Steps<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     runSteps(ports.clock, steps, (error, result) => {
       if (error === null) return resolve(result as T);
-      return reject(error instanceof DiskError ? unreadable(directory, error) : (error as Error));
+      return reject(
+        error instanceof DiskError ? unreadableDirectoryError(directory, error) : (error as Error),
+      );
     });
   });
 }
 
 function* lockSteps(disk: Disk, directory: string): Steps<DiskLock> {
-  yield* makeDirectory(disk, directory);
+  yield* createDirectoryDurably(disk, directory);
   return lockDirectory(disk, directory);
 }
 
 /** Returns the id of the cluster in the directory, creating the cluster file if there is none. */
-function* identify({ ports, directory, nodes, clusterId }: LocalClusterPlace): Steps<string> {
+function* resolveClusterId({ ports, directory, nodes, clusterId }: LocalClusterOptions): Steps<string> {
   const { disk, random } = ports;
   if (disk.exists(`${directory}/${META_PROPERTIES_FILE}`))
     throw new BrokerError(
@@ -84,14 +86,14 @@ function* identify({ ports, directory, nodes, clusterId }: LocalClusterPlace): S
     );
   const file = `${directory}/${CLUSTER_FILE}`;
   if (disk.exists(file)) {
-    const found = readCluster(disk, file);
-    if (found.nodeCount !== nodes.length)
+    const existing = readCluster(disk, file);
+    if (existing.nodeCount !== nodes.length)
       throw new BrokerError(
         'DIRECTORY_MISMATCH',
-        `${directory} contains a cluster of ${found.nodeCount} nodes, not ${nodes.length}: start ` +
-          `${found.nodeCount} nodes, or choose another data directory`,
+        `${directory} contains a cluster of ${existing.nodeCount} nodes, not ${nodes.length}: start ` +
+          `${existing.nodeCount} nodes, or choose another data directory`,
       );
-    return clusterId.isRequired && clusterId.id !== null ? clusterId.id : found.clusterId;
+    return clusterId.isRequired && clusterId.id !== null ? clusterId.id : existing.clusterId;
   }
   const id = clusterId.id ?? randomUuid(random);
   const text = formatProperties([

@@ -4,7 +4,7 @@ import type { Clock } from '../io/clock.ts';
 import type { LogManager } from '../log/log-manager.ts';
 
 /** Runs retention and compaction on demand, for tests that cannot wait for the schedule. */
-export class LogUpkeep {
+export class LogMaintenance {
   readonly #logs: LogManager;
   readonly #clock: Clock;
 
@@ -17,14 +17,14 @@ export class LogUpkeep {
    * Applies retention to all logs as if `aheadMs` had passed.
    * @throws DiskError
    */
-  retain(aheadMs: number): Promise<void> {
+  applyRetention(aheadMs: number): Promise<void> {
     const logs = [...this.#logs.all()];
     const nowMs = this.#clock.wallMs() + aheadMs;
     const steps = (function* (): Steps<void> {
       for (const log of logs) {
         // An append in flight would prevent the active segment from being deleted.
         yield (resume) => log.whenIdle(resume);
-        yield* log.retain(nowMs);
+        yield* log.applyRetentionInSteps(nowMs);
       }
     })();
     return new Promise((resolve, reject) => {

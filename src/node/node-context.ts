@@ -6,7 +6,7 @@ import type { PeerSecurity } from '../security/peer-security.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import { peerSecurity } from '../security/configured-peer-security.ts';
+import { createPeerSecurity } from '../security/configured-peer-security.ts';
 import { nodeTls } from '../security/tls/node-tls.ts';
 import { Counters } from '../server/counters.ts';
 import type { BrokerPorts } from './broker-ports.ts';
@@ -28,7 +28,7 @@ export interface NodeContext {
 export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logger: Logger): NodeContext {
   const { clock, disk, compute, random } = ports;
   const dynamicConfigs = new DynamicBrokerConfigs(config);
-  nodeTls(config).logTo(logger, () => clock.monotonicMs());
+  nodeTls(config).setLogger(logger, () => clock.monotonicMs());
   return {
     config,
     dynamicConfigs,
@@ -39,6 +39,6 @@ export function createNodeContext(config: BrokerConfig, ports: BrokerPorts, logg
     wheel: new TimerWheel(clock),
     counters: new Counters(),
     view: new MetadataCache(),
-    interBrokerSecurity: peerSecurity(ports, config, config.listeners.interBrokerName ?? ''),
+    interBrokerSecurity: createPeerSecurity(ports, config, config.listeners.interBrokerName ?? ''),
   };
 }

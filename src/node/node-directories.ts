@@ -3,7 +3,7 @@ import type { Disk } from '../io/disk.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { openLogDirectories } from '../log/open-directories.ts';
-import { refuseLocalCluster } from './local-cluster.ts';
+import { rejectLocalCluster } from './local-cluster.ts';
 
 /**
  * Opens and locks a node's log directories and its metadata directory.
@@ -16,7 +16,7 @@ export async function openNodeDirectories(
 ): Promise<LogDirectory[]> {
   const { clusterId, logDirs, metadataLogDir, nodeId } = config;
   const { id, isRequired } = clusterId;
-  refuseLocalCluster(disk, config);
+  rejectLocalCluster(disk, config);
   const options = {
     paths: [...new Set([...logDirs, metadataLogDir])],
     nodeId,
@@ -30,11 +30,11 @@ export async function openNodeDirectories(
       error === null ? resolve(opened) : reject(error),
     );
   });
-  const kept = directories[0]?.clusterId ?? '';
-  if (id !== null && id !== kept)
+  const storedId = directories[0]?.clusterId ?? '';
+  if (id !== null && id !== storedId)
     environment.logger.warn(
       'Ignoring the given cluster ID: the log directories are already formatted with another',
-      { event: 'node.cluster_id_ignored', clusterId: kept, given: id },
+      { event: 'node.cluster_id_ignored', clusterId: storedId, given: id },
     );
   return directories;
 }

@@ -1,7 +1,7 @@
 import type { NodeParts } from './node-parts.ts';
 
 /** Returns why `/healthz` fails, or null while the node serves clients. */
-export function whyUnhealthy({ state, lifecycle, directories }: NodeParts): string | null {
+export function unhealthyReason({ state, lifecycle, directories }: NodeParts): string | null {
   if (state !== 'serving') return state;
   if (lifecycle !== null && lifecycle.state !== 'active') return 'fenced by the controller';
   const failed = directories.find(({ offline }) => offline);
@@ -9,11 +9,11 @@ export function whyUnhealthy({ state, lifecycle, directories }: NodeParts): stri
 }
 
 /** Returns why `/readyz` fails, or null while the node is healthy and connected to the cluster. */
-export function whyNotReady(parts: NodeParts): string | null {
+export function notReadyReason(parts: NodeParts): string | null {
   const quorumProblem = parts.member?.quorumProblem ?? null;
   if (quorumProblem !== null) return `the metadata quorum is unavailable: ${quorumProblem}`;
-  const unhealthy = whyUnhealthy(parts);
+  const unhealthy = unhealthyReason(parts);
   if (unhealthy !== null) return unhealthy;
-  const heartbeatProblem = parts.lifecycle?.heartbeatProblem ?? null;
+  const heartbeatProblem = parts.lifecycle?.heartbeatError ?? null;
   return heartbeatProblem === null ? null : `heartbeats to the controller are failing: ${heartbeatProblem}`;
 }

@@ -1,4 +1,4 @@
-import type { Lifecycle } from '../broker/cluster/broker-lifecycle.ts';
+import type { BrokerLifecycle } from '../broker/cluster/broker-lifecycle.ts';
 import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
 import type { Replication } from '../broker/replicas/replication.ts';
@@ -28,7 +28,7 @@ export class NodeParts {
   server: RequestServer | null = null;
   listeners: readonly BoundListener[] = [];
   apis: RequestHandling | null = null;
-  lifecycle: Lifecycle | null = null;
+  lifecycle: BrokerLifecycle | null = null;
   storageWatch: StorageWatch | null = null;
 
   /** Empty until the directories are open. */

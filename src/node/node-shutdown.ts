@@ -9,7 +9,7 @@ const DRAIN_TIMEOUT_MS = 10_000;
 /**
  * Used if this broker may still lead partitions, whose pending writes would wait for disconnected followers.
  */
-const LEADING_DRAIN_TIMEOUT_MS = 1000;
+const LEADER_DRAIN_TIMEOUT_MS = 1000;
 
 export interface NodeShutdownOptions {
   readonly clock: Clock;
@@ -24,7 +24,7 @@ export interface NodeShutdownOptions {
 export class NodeShutdown {
   readonly #parts: NodeParts;
   readonly #options: NodeShutdownOptions;
-  #leaving: Promise<void> | null = null;
+  #preparing: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
 
   constructor(parts: NodeParts, options: NodeShutdownOptions) {
@@ -33,9 +33,9 @@ export class NodeShutdown {
   }
 
   /** See `Broker.prepareShutdown`. */
-  leave(): Promise<void> {
-    this.#leaving ??= this.#leave();
-    return this.#leaving;
+  prepare(): Promise<void> {
+    this.#preparing ??= this.#prepare();
+    return this.#preparing;
   }
 
   /** See `Broker.close`. */
@@ -44,7 +44,7 @@ export class NodeShutdown {
     return this.#closing;
   }
 
-  async #leave(): Promise<void> {
+  async #prepare(): Promise<void> {
     this.#parts.state = 'stopping';
     this.#parts.storageWatch?.close();
     if (this.#options.view.image.cluster.brokers.size <= 1) {
@@ -55,20 +55,21 @@ export class NodeShutdown {
     }
     // Clients and followers are served until the partitions have new leaders.
     const isComplete = await this.#controlledShutdown();
-    await this.#drain(isComplete ? DRAIN_TIMEOUT_MS : LEADING_DRAIN_TIMEOUT_MS);
+    await this.#drain(isComplete ? DRAIN_TIMEOUT_MS : LEADER_DRAIN_TIMEOUT_MS);
   }
 
   #controlledShutdown(): Promise<boolean> {
     const { lifecycle } = this.#parts;
     if (lifecycle === null) return Promise.resolve(true);
-    if (this.#options.isControlled) return new Promise((resolve) => lifecycle.leave(resolve));
+    if (this.#options.isControlled)
+      return new Promise((resolve) => lifecycle.beginControlledShutdown(resolve));
     lifecycle.stop();
     return Promise.resolve(false);
   }
 
   async #close(): Promise<void> {
-    if (this.#leaving !== null) this.#parts.member?.forgoHandOver();
-    await this.leave();
+    if (this.#preparing !== null) this.#parts.member?.disableHandover();
+    await this.prepare();
     await this.#drainMember();
     await this.#closeStorage(true);
     await this.#closeAdmin();
@@ -85,7 +86,7 @@ export class NodeShutdown {
   }
 
   /** Cleans up after a failed startup. */
-  async abandon(): Promise<void> {
+  async abortStartup(): Promise<void> {
     this.#parts.storageWatch?.close();
     this.halt();
     await this.#closeStorage(false);
@@ -97,7 +98,7 @@ export class NodeShutdown {
   async #drain(timeoutMs: number): Promise<void> {
     const server = this.#parts.server;
     if (server === null) return;
-    await this.#within(
+    await this.#drainWithTimeout(
       (done) => server.drain(() => this.#parts.apis?.stopWaiting(), done),
       () => this.#abortServer(),
       timeoutMs,
@@ -107,16 +108,20 @@ export class NodeShutdown {
   async #drainMember(): Promise<void> {
     const member = this.#parts.member;
     if (member === null) return;
-    await this.#within(
+    await this.#drainWithTimeout(
       (done) => member.drain(done),
       () => member.abort(),
       DRAIN_TIMEOUT_MS,
     );
-    await new Promise<void>((resolve) => member.writeLastSnapshot(resolve));
+    await new Promise<void>((resolve) => member.writeFinalSnapshot(resolve));
   }
 
   /** Runs `drain`, and calls `abort` if it takes longer than `timeoutMs`. */
-  async #within(drain: (done: () => void) => void, abort: () => void, timeoutMs: number): Promise<void> {
+  async #drainWithTimeout(
+    drain: (done: () => void) => void,
+    abort: () => void,
+    timeoutMs: number,
+  ): Promise<void> {
     const timer = new CallbackTimer(() => {
       this.#options.logger.warn('Timed out waiting for in-flight requests; closing their connections', {
         event: 'node.drain_timed_out',

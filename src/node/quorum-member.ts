@@ -3,10 +3,10 @@ import type { Logger } from '../base/logger.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import { randomUuid, ZERO_UUID } from '../base/uuid.ts';
 import { ControllerLink } from '../broker/cluster/controller-link.ts';
-import type { LeaderPlace } from '../broker/cluster/leader-requests.ts';
+import type { ControllerLocation } from '../broker/cluster/leader-requests.ts';
 import type { MetadataCache } from '../broker/cluster/metadata-cache.ts';
 import { QuorumLink } from '../broker/cluster/quorum-link.ts';
-import { PeerLinks } from '../client/peer-links.ts';
+import { PeerConnections } from '../client/peer-links.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { QuorumController } from '../controller-server/quorum-controller.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
@@ -16,9 +16,9 @@ import type { QuorumChannel } from '../metadata/channel/quorum-channel.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { MetadataObserver } from '../quorum/metadata-observer.ts';
 import { NetworkTransport } from '../quorum/network-transport.ts';
-import { PeerWatch } from '../quorum/peer-watch.ts';
+import { PeerMonitor } from '../quorum/peer-watch.ts';
 import type { QuorumMembership } from '../quorum/raft-start.ts';
-import { peerSecurity } from '../security/configured-peer-security.ts';
+import { createPeerSecurity } from '../security/configured-peer-security.ts';
 import type { Counters } from '../server/counters.ts';
 import type { BoundListener } from '../server/request-server.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
@@ -53,9 +53,9 @@ export interface QuorumMemberOptions {
 export class QuorumMember {
   readonly #options: QuorumMemberOptions;
   readonly #listeners: ControllerListeners | null;
-  readonly #raftLinks: PeerLinks;
+  readonly #raftLinks: PeerConnections;
   readonly #connections: ControllerConnections;
-  readonly #peers: PeerWatch;
+  readonly #peers: PeerMonitor;
   readonly #transport: NetworkTransport | null;
   readonly #counts = new ClusterCounts();
   /** The local replica of the metadata log. On a node with the controller role, this is the controller. */
@@ -80,7 +80,7 @@ export class QuorumMember {
       leader: () => this.#leader(),
       links: (purpose, requestTimeoutMs) => this.#links(purpose, requestTimeoutMs),
     });
-    this.#peers = new PeerWatch(options.logger, () => clock.monotonicMs());
+    this.#peers = new PeerMonitor(options.logger, () => clock.monotonicMs());
     const hasListener = config.listeners.controller.length > 0;
     this.#transport =
       hasListener || !config.isController
@@ -204,29 +204,29 @@ export class QuorumMember {
     };
     await new Promise<void>((resolve, reject) => {
       // Abort only once the log is open, so that `close` can close it.
-      const abandon = (): void => {
+      const onAbort = (): void => {
         if (this.#replica !== null)
           reject(new BrokerError(START_ABANDONED, 'stopped while waiting for the other controllers'));
       };
-      signal?.addEventListener('abort', abandon, { once: true });
+      signal?.addEventListener('abort', onAbort, { once: true });
       const done = (error: BrokerError | null): void => {
-        signal?.removeEventListener('abort', abandon);
+        signal?.removeEventListener('abort', onAbort);
         if (error === null) return resolve();
         this.#replica = null;
         return reject(error);
       };
-      const created = (replica: QuorumController | MetadataObserver): void => {
-        this.#created(replica, directory.clusterId);
-        if (signal?.aborted === true) abandon();
+      const onCreated = (replica: QuorumController | MetadataObserver): void => {
+        this.#onReplicaCreated(replica, directory.clusterId);
+        if (signal?.aborted === true) onAbort();
       };
-      if (config.isController) QuorumController.open(options, done, created);
-      else MetadataObserver.open(options, done, created);
+      if (config.isController) QuorumController.open(options, done, onCreated);
+      else MetadataObserver.open(options, done, onCreated);
     });
   }
 
   /** Call before `drain` when all voters are shutting down, since there is no successor to hand over to. */
-  forgoHandOver(): void {
-    if (this.#replica instanceof QuorumController) this.#replica.forgoHandOver();
+  disableHandover(): void {
+    if (this.#replica instanceof QuorumController) this.#replica.disableHandover();
   }
 
   /**
@@ -247,26 +247,26 @@ export class QuorumMember {
   }
 
   /** Call before `close` during a clean shutdown, so that the next startup replays less of the log. */
-  writeLastSnapshot(done: () => void): void {
+  writeFinalSnapshot(done: () => void): void {
     if (this.#replica === null) done();
-    else this.#replica.writeLastSnapshot(done);
+    else this.#replica.writeFinalSnapshot(done);
   }
 
   /** Closes the metadata log and leaves the quorum. */
   close(done: () => void): void {
     const replica = this.#replica;
-    const end = (): void => {
+    const closeConnections = (): void => {
       this.#raftLinks.close();
       this.#connections.close();
       done();
     };
     this.#watch?.close();
     this.#replica = null;
-    if (replica === null) end();
-    else replica.close(end);
+    if (replica === null) closeConnections();
+    else replica.close(closeConnections);
   }
 
-  #created(replica: QuorumController | MetadataObserver, clusterId: string): void {
+  #onReplicaCreated(replica: QuorumController | MetadataObserver, clusterId: string): void {
     const { ports, config, view, observer } = this.#options;
     const { clock, random } = ports;
     const controller = replica instanceof QuorumController ? replica : null;
@@ -275,14 +275,16 @@ export class QuorumMember {
       this.#transport === null && controller !== null
         ? controller
         : new ControllerLink({
-            lanes: this.#connections,
+            connections: this.#connections,
             local: controller,
             handlers: this.#listeners?.forwarding ?? null,
             describeLocalQuorum: (apiVersion, body, done) =>
-              replica.quorum.ask(ApiKey.DESCRIBE_QUORUM, apiVersion, body, done),
+              replica.quorum.send(ApiKey.DESCRIBE_QUORUM, apiVersion, body, done),
             logger: this.#connections.logger,
             clock,
-            whenPublished: config.isBroker ? (endOffset, act) => view.whenPublished(endOffset, act) : null,
+            whenPublished: config.isBroker
+              ? (endOffset, callback) => view.whenPublished(endOffset, callback)
+              : null,
           });
     this.#channel = channel;
     if (this.#transport !== null) {
@@ -291,7 +293,7 @@ export class QuorumMember {
         logger: this.#options.logger,
         toleranceMs: config.get('broker.session.timeout.ms'),
         hasLeader: () => replica.quorum.hasLeaderContact,
-        diagnose: () => this.#whyNoLeader(),
+        diagnose: () => this.#diagnoseNoLeader(),
       });
     }
     if (observer !== undefined) replica.subscribe(observer);
@@ -308,7 +310,7 @@ export class QuorumMember {
     });
   }
 
-  #whyNoLeader(): string {
+  #diagnoseNoLeader(): string {
     const { failures } = this.#peers;
     if (failures.length > 0) return failures.join('; ');
     if (this.#replica?.quorum.voters.length === 0)
@@ -319,18 +321,18 @@ export class QuorumMember {
     return 'no leader is elected: a majority of the voters must be running and connected';
   }
 
-  #leader(): LeaderPlace {
+  #leader(): ControllerLocation {
     const quorum = this.#replica?.quorum;
     if (quorum === undefined) return null;
     return quorum.leaderId === this.#options.config.nodeId ? 'local' : quorum.leaderAddress;
   }
 
-  #links(purpose: string, requestTimeoutMs: number): PeerLinks {
+  #links(purpose: string, requestTimeoutMs: number): PeerConnections {
     const { config, ports } = this.#options;
     const { clock, network } = ports;
     const clientId = `${purpose}-${config.nodeId}`;
-    const security = peerSecurity(ports, config, config.controllerListenerNames[0] ?? '');
-    return new PeerLinks({ clock, network, security, clientId, requestTimeoutMs });
+    const security = createPeerSecurity(ports, config, config.controllerListenerNames[0] ?? '');
+    return new PeerConnections({ clock, network, security, clientId, requestTimeoutMs });
   }
 
   #membership(): QuorumMembership | null {

@@ -27,7 +27,7 @@ export class QuorumWatch {
 
   constructor(options: QuorumWatchOptions) {
     this.#options = options;
-    this.#timer = this.#checkLater();
+    this.#timer = this.#scheduleCheck();
   }
 
   /** Why the quorum is unavailable; null until an outage exceeds `toleranceMs`. */
@@ -39,23 +39,23 @@ export class QuorumWatch {
     this.#options.clock.cancel(this.#timer);
   }
 
-  #checkLater(): TimerHandle {
+  #scheduleCheck(): TimerHandle {
     const { clock, hasLeader } = this.#options;
     return clock.schedule(clock.monotonicMs() + CHECK_INTERVAL_MS, () => {
-      this.#timer = this.#checkLater();
-      if (hasLeader()) this.#available();
-      else this.#unavailable(clock.monotonicMs());
+      this.#timer = this.#scheduleCheck();
+      if (hasLeader()) this.#onAvailable();
+      else this.#onUnavailable(clock.monotonicMs());
     });
   }
 
-  #available(): void {
+  #onAvailable(): void {
     if (this.#problem !== null)
       this.#options.logger.info('Metadata quorum is available again', { event: 'quorum.available' });
     this.#problem = null;
     this.#lostSinceMs = null;
   }
 
-  #unavailable(nowMs: number): void {
+  #onUnavailable(nowMs: number): void {
     const { logger, toleranceMs, diagnose } = this.#options;
     this.#lostSinceMs ??= nowMs;
     const forMs = Math.round(nowMs - this.#lostSinceMs);

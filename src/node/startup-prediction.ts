@@ -4,14 +4,19 @@ import { authorizerConfig } from '../config/authorizers.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
 import type { SecurityPorts } from '../io/secrets.ts';
-import type { TlsSettings, TlsSide } from '../io/tls.ts';
-import { checkOwner, holdsLogs, lacksMeta, readMeta } from '../log/directory-owner.ts';
+import type { TlsSettings, TlsEndpoint } from '../io/tls.ts';
+import {
+  checkOwnership,
+  containsLogs,
+  missingMetaPropertiesError,
+  readMetaProperties,
+} from '../log/directory-owner.ts';
 import type { MetaProperties } from '../log/meta-properties.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
-import { peerSecurity } from '../security/configured-peer-security.ts';
-import { listenerSasl } from '../security/sasl/listener-sasl.ts';
+import { createPeerSecurity } from '../security/configured-peer-security.ts';
+import { createListenerSasl } from '../security/sasl/listener-sasl.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
-import { principalOf } from '../security/tls/principals.ts';
+import { createPrincipalMapper } from '../security/tls/principals.ts';
 
 export interface PredictionPorts extends SecurityPorts {
   readonly disk: Disk;
@@ -19,7 +24,7 @@ export interface PredictionPorts extends SecurityPorts {
    * Loads the keystore and truststore of a TLS client or server.
    * @throws BrokerError
    */
-  readonly loadTls: (side: TlsSide<TlsSettings>, isServer: boolean) => void;
+  readonly loadTls: (side: TlsEndpoint<TlsSettings>, isServer: boolean) => void;
 }
 
 /** Messages for the operator. */
@@ -47,12 +52,13 @@ export function predictStartup(config: BrokerConfig, ports: PredictionPorts): St
   for (const endpoint of [...broker, ...controller]) {
     const tls = listenerTls(config, endpoint);
     if (tls !== null) attempt(() => loadTls(tls, true));
-    if (endpoint.securityProtocol === 'SSL') attempt(() => principalOf(config, endpoint.listenerName));
-    attempt(() => listenerSasl(config, endpoint, { ports, image: () => MetadataImage.EMPTY }));
+    if (endpoint.securityProtocol === 'SSL')
+      attempt(() => createPrincipalMapper(config, endpoint.listenerName));
+    attempt(() => createListenerSasl(config, endpoint, { ports, image: () => MetadataImage.EMPTY }));
   }
   for (const listenerName of [interBrokerName, config.controllerListenerNames[0]]) {
     attempt(() => {
-      const { tls } = peerSecurity(ports, config, listenerName ?? '');
+      const { tls } = createPeerSecurity(ports, config, listenerName ?? '');
       if (tls !== null) loadTls(tls, false);
     });
   }
@@ -72,8 +78,9 @@ function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
   const warnings: string[] = [];
   for (const path of new Set([...logDirs, metadataLogDir])) {
     try {
-      const meta = readMeta(disk, path);
-      if (meta === null && disk.exists(path) && holdsLogs(disk, path)) throw lacksMeta(path);
+      const meta = readMetaProperties(disk, path);
+      if (meta === null && disk.exists(path) && containsLogs(disk, path))
+        throw missingMetaPropertiesError(path);
       if (meta === null && !config.get('odradek.auto.format'))
         warnings.push(`${path} is not formatted: run odradek format before the first startup`);
       metas.set(path, meta);
@@ -82,6 +89,6 @@ function checkDirectories(config: BrokerConfig, disk: Disk): string[] {
       warnings.push(`${path} would be offline: ${error.message}`);
     }
   }
-  checkOwner(metas, { nodeId, clusterId: clusterId.isRequired ? clusterId.id : null });
+  checkOwnership(metas, { nodeId, clusterId: clusterId.isRequired ? clusterId.id : null });
   return warnings;
 }

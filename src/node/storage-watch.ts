@@ -6,7 +6,7 @@ import { META_PROPERTIES_FILE } from '../log/file-names.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 
 /** Interval of the check that detects the failure of idle directories. */
-const LOOK_INTERVAL_MS = 2000;
+const CHECK_INTERVAL_MS = 2000;
 
 export interface StorageWatchOptions {
   /** All directories that the node has locked. */
@@ -17,7 +17,7 @@ export interface StorageWatchOptions {
   /** `log.dir.failure.timeout.ms`. */
   readonly failureTimeoutMs: number;
   /** Whether the controller has been notified that the directory is offline. */
-  readonly isTold: (directoryId: Uuid) => boolean;
+  readonly isReportedOffline: (directoryId: Uuid) => boolean;
   readonly disk: Disk;
   readonly clock: Clock;
   /** Called at most once, in a separate event loop iteration. */
@@ -32,22 +32,22 @@ export interface StorageWatchOptions {
 export class StorageWatch {
   readonly #options: StorageWatchOptions;
   readonly #timers = new Set<TimerHandle>();
-  readonly #listening: (() => void)[] = [];
+  readonly #unsubscribes: (() => void)[] = [];
   #closed = false;
 
   constructor(options: StorageWatchOptions) {
     this.#options = options;
     for (const directory of options.directories) {
-      this.#listening.push(directory.onOffline(() => this.#failed(directory)));
-      if (directory.offline) this.#failed(directory);
+      this.#unsubscribes.push(directory.onOffline(() => this.#onDirectoryFailed(directory)));
+      if (directory.offline) this.#onDirectoryFailed(directory);
     }
-    this.#lookLater();
+    this.#scheduleCheck();
   }
 
   close(): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#options.clock.cancel(timer);
-    for (const stop of this.#listening) stop();
+    for (const unsubscribe of this.#unsubscribes) unsubscribe();
   }
 
   /** Reports a fatal error to the owner, unless an error was already reported. */
@@ -57,27 +57,27 @@ export class StorageWatch {
     this.#options.clock.defer(() => this.#options.onLost(error));
   }
 
-  #after(durationMs: number, act: () => void): void {
+  #schedule(durationMs: number, callback: () => void): void {
     const { clock } = this.#options;
     const timer = clock.schedule(clock.monotonicMs() + durationMs, () => {
       this.#timers.delete(timer);
-      act();
+      callback();
     });
     this.#timers.add(timer);
   }
 
-  #lookLater(): void {
-    this.#after(LOOK_INTERVAL_MS, () => {
+  #scheduleCheck(): void {
+    this.#schedule(CHECK_INTERVAL_MS, () => {
       for (const directory of this.#options.directories) {
-        const problem = directory.offline ? null : this.#problemOf(directory.path);
+        const problem = directory.offline ? null : this.#probe(directory.path);
         if (problem !== null) directory.fail(problem);
       }
-      if (!this.#closed) this.#lookLater();
+      if (!this.#closed) this.#scheduleCheck();
     });
   }
 
   /** Checks a directory without writing to it. Returns null unless it is known to be unwritable. */
-  #problemOf(path: string): DiskError | null {
+  #probe(path: string): DiskError | null {
     const { disk } = this.#options;
     if (!disk.exists(path)) return new DiskError('ENOENT', path, 'find');
     try {
@@ -89,26 +89,26 @@ export class StorageWatch {
     }
   }
 
-  #failed(directory: LogDirectory): void {
-    const { directories, logDirs, metadataLogDir, failureTimeoutMs, isTold } = this.#options;
+  #onDirectoryFailed(directory: LogDirectory): void {
+    const { directories, logDirs, metadataLogDir, failureTimeoutMs, isReportedOffline } = this.#options;
     const { path } = directory;
-    if (directories.every((one) => one.offline || !logDirs.includes(one.path))) {
-      this.#lost(`All log directories have failed (${logDirs.join(', ')})`, directory);
+    if (directories.every((other) => other.offline || !logDirs.includes(other.path))) {
+      this.#reportLost(`All log directories have failed (${logDirs.join(', ')})`, directory);
     } else if (path === metadataLogDir) {
-      this.#lost(`The metadata log directory has failed (${path})`, directory);
+      this.#reportLost(`The metadata log directory has failed (${path})`, directory);
     } else {
-      this.#after(failureTimeoutMs, () => {
-        if (isTold(directory.directoryId)) return;
-        const why =
+      this.#schedule(failureTimeoutMs, () => {
+        if (isReportedOffline(directory.directoryId)) return;
+        const reason =
           `Could not report the failure of log directory ${path} to the controller within ` +
           `${failureTimeoutMs} ms (log.dir.failure.timeout.ms)`;
-        this.#lost(why, directory);
+        this.#reportLost(reason, directory);
       });
     }
   }
 
-  #lost(why: string, { offlineCause }: LogDirectory): void {
-    const message = `${why}. Repair the disk or change log.dirs, then restart the broker`;
+  #reportLost(reason: string, { offlineCause }: LogDirectory): void {
+    const message = `${reason}. Repair the disk or change log.dirs, then restart the broker`;
     this.report(new BrokerError('STORAGE_LOST', message, { cause: offlineCause }));
   }
 }

@@ -56,13 +56,13 @@ test('the concatenated parts equal the single-buffer encoding', () => {
  * Returns whether possibly corrupt input decodes successfully. Any error other than ProtocolError fails the
  * test.
  */
-function survives(vector: MessageVector, bytes: Buffer, end: number, where: string): boolean {
+function tryDecode(vector: MessageVector, bytes: Buffer, end: number, label: string): boolean {
   const codec = codecOf(schemas.get(vector.name) as MessageSpec, vector.version);
   try {
     codec.decode(bytes, 0, end);
     return true;
   } catch (error) {
-    assert(error instanceof ProtocolError, `${where}: ${String(error)}`);
+    assert(error instanceof ProtocolError, `${label}: ${String(error)}`);
     return false;
   }
 }
@@ -81,8 +81,8 @@ suite('corrupt input', () => {
     for (const vector of vectors) {
       const bytes = Buffer.from(vector.hex, 'hex');
       for (let end = 0; end < bytes.length; end++) {
-        const where = `${vector.name} v${vector.version} truncated at ${end}`;
-        assert(!survives(vector, bytes, end, where), where);
+        const label = `${vector.name} v${vector.version} truncated at ${end}`;
+        assert(!tryDecode(vector, bytes, end, label), label);
       }
     }
   });
@@ -96,9 +96,9 @@ suite('corrupt input', () => {
       // Use one pattern per vector. Each message has several vectors, so the patterns rotate.
       const pattern = patterns[index % patterns.length] as Buffer;
       for (let position = 0; position < bytes.length; position++) {
-        const damaged = Buffer.from(bytes);
-        pattern.copy(damaged, position);
-        survives(vector, damaged, damaged.length, `${vector.name} v${vector.version} at ${position}`);
+        const corrupted = Buffer.from(bytes);
+        pattern.copy(corrupted, position);
+        tryDecode(vector, corrupted, corrupted.length, `${vector.name} v${vector.version} at ${position}`);
       }
     }
   });
@@ -108,9 +108,9 @@ suite('corrupt input', () => {
     for (const vector of vectors) {
       const bytes = Buffer.from(vector.hex, 'hex');
       for (let position = 0; position < bytes.length; position += 3) {
-        const damaged = Buffer.from(bytes);
-        Buffer.from('7ffffffe0f', 'hex').copy(damaged, position);
-        survives(vector, damaged, damaged.length, `${vector.name} v${vector.version} at ${position}`);
+        const corrupted = Buffer.from(bytes);
+        Buffer.from('7ffffffe0f', 'hex').copy(corrupted, position);
+        tryDecode(vector, corrupted, corrupted.length, `${vector.name} v${vector.version} at ${position}`);
       }
     }
     const now = process.memoryUsage();

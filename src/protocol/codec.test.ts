@@ -38,7 +38,7 @@ import {
   type MessageSpec,
 } from './schema.ts';
 
-function fails(reason: ProtocolErrorReason, message: RegExp, action: () => unknown): void {
+function assertFails(reason: ProtocolErrorReason, message: RegExp, action: () => unknown): void {
   assert.throws(action, (error: unknown) => {
     assert(error instanceof ProtocolError, String(error));
     assert.equal(error.reason, reason, error.message);
@@ -54,10 +54,10 @@ function fetchRequest(fetchOffset: number): InputOf<typeof FetchRequest> {
 
 suite('versions', () => {
   test('an unsupported version is rejected', () => {
-    fails('version', /FetchRequest has no version 3/, () => codecOf(FetchRequest, 3));
-    fails('version', /no version 19/, () => codecOf(FetchRequest, 19));
-    fails('version', /no version -1/, () => codecOf(FetchRequest, -1));
-    fails('version', /no version 4.5/, () => codecOf(FetchRequest, 4.5));
+    assertFails('version', /FetchRequest has no version 3/, () => codecOf(FetchRequest, 3));
+    assertFails('version', /no version 19/, () => codecOf(FetchRequest, 19));
+    assertFails('version', /no version -1/, () => codecOf(FetchRequest, -1));
+    assertFails('version', /no version 4.5/, () => codecOf(FetchRequest, 4.5));
   });
 
   test('codecs are cached per message and version', () => {
@@ -112,55 +112,63 @@ suite('versions', () => {
 
   test('setting a field that the version lacks fails unless the value is the default or the field is ignorable', () => {
     const v2 = codecOf(HeartbeatRequest, 2);
-    const plain = { groupId: 'g', generationId: 1, memberId: 'm' };
-    fails('version', /HeartbeatRequest v2 groupInstanceId/, () =>
-      v2.encode({ ...plain, groupInstanceId: 'i' }),
+    const base = { groupId: 'g', generationId: 1, memberId: 'm' };
+    assertFails('version', /HeartbeatRequest v2 groupInstanceId/, () =>
+      v2.encode({ ...base, groupInstanceId: 'i' }),
     );
-    fails('version', /groupInstanceId/, () => v2.sizeOf({ ...plain, groupInstanceId: 'i' }));
-    assert.deepEqual(v2.encode({ ...plain, groupInstanceId: null }), v2.encode(plain));
+    assertFails('version', /groupInstanceId/, () => v2.sizeOf({ ...base, groupInstanceId: 'i' }));
+    assert.deepEqual(v2.encode({ ...base, groupInstanceId: null }), v2.encode(base));
     const v4 = codecOf(FetchRequest, 4);
     assert.deepEqual(
       v4.encode({ ...fetchRequest(1), rackId: 'r', sessionId: 9 }),
       v4.encode(fetchRequest(1)),
     );
-    fails('version', /replicaState/, () => v4.encode({ ...fetchRequest(1), replicaState: { replicaId: 1 } }));
+    assertFails('version', /replicaState/, () =>
+      v4.encode({ ...fetchRequest(1), replicaState: { replicaId: 1 } }),
+    );
     assert.doesNotThrow(() => v4.encode({ ...fetchRequest(1), replicaState: { replicaId: -1 } }));
-    fails('version', /groups/, () => codecOf(OffsetFetchRequest, 7).encode({ groups: [{ groupId: 'g' }] }));
+    assertFails('version', /groups/, () =>
+      codecOf(OffsetFetchRequest, 7).encode({ groups: [{ groupId: 'g' }] }),
+    );
   });
 });
 
 suite('nulls', () => {
   test('null is rejected in versions where the field is not nullable', () => {
-    fails('null', /MetadataRequest v0 topics/, () => codecOf(MetadataRequest, 0).encode({ topics: null }));
+    assertFails('null', /MetadataRequest v0 topics/, () =>
+      codecOf(MetadataRequest, 0).encode({ topics: null }),
+    );
     assert.deepEqual(
       codecOf(MetadataRequest, 1).decode(codecOf(MetadataRequest, 1).encode({ topics: null })).topics,
       null,
     );
-    fails('null', /MetadataRequest v0 topics/, () =>
+    assertFails('null', /MetadataRequest v0 topics/, () =>
       codecOf(MetadataRequest, 0).decode(Buffer.from('ffffffff', 'hex')),
     );
     const missing = { groupId: null, generationId: 1, memberId: 'm' };
-    fails('null', /groupId/, () => codecOf<MessageSpec>(HeartbeatRequest, 0).encode(missing));
-    fails('null', /groupId/, () =>
+    assertFails('null', /groupId/, () => codecOf<MessageSpec>(HeartbeatRequest, 0).encode(missing));
+    assertFails('null', /groupId/, () =>
       codecOf(HeartbeatRequest, 0).decode(Buffer.from('ffff000000010000', 'hex')),
     );
-    fails('null', /groupId/, () => codecOf(HeartbeatRequest, 4).decode(Buffer.from('00000000010000', 'hex')));
+    assertFails('null', /groupId/, () =>
+      codecOf(HeartbeatRequest, 4).decode(Buffer.from('00000000010000', 'hex')),
+    );
   });
 
   test('a nullable struct is null if and only if its marker is negative', () => {
     const codec = codecOf(DescribeTopicPartitionsRequest, 0);
     const cursor = { topicName: 't', partitionIndex: 5 };
-    const none = codec.encode({ topics: [], cursor: null });
-    const some = codec.encode({ topics: [], cursor });
-    assert.equal(none.toString('hex'), '01000007d0ff00');
-    assert.equal(some.toString('hex'), '01000007d001027400000005' + '00' + '00');
+    const withoutCursor = codec.encode({ topics: [], cursor: null });
+    const withCursor = codec.encode({ topics: [], cursor });
+    assert.equal(withoutCursor.toString('hex'), '01000007d0ff00');
+    assert.equal(withCursor.toString('hex'), '01000007d001027400000005' + '00' + '00');
     for (const marker of [0xff, 0x80]) {
-      none[5] = marker;
-      assert.equal(codec.decode(none).cursor, null);
+      withoutCursor[5] = marker;
+      assert.equal(codec.decode(withoutCursor).cursor, null);
     }
     for (const marker of [0, 1, 0x7f]) {
-      some[5] = marker;
-      assert.deepEqual(codec.decode(some).cursor, cursor);
+      withCursor[5] = marker;
+      assert.deepEqual(codec.decode(withCursor).cursor, cursor);
     }
   });
 
@@ -168,15 +176,15 @@ suite('nulls', () => {
     const codec = codecOf(ConsumerGroupMemberMetadataValue, 0);
     const value = codec.decode(codec.encode({ ...EMPTY_MEMBER, classicMemberMetadata: null }));
     assert.equal(value.classicMemberMetadata, null);
-    const plain = codec.encode(EMPTY_MEMBER);
+    const base = codec.encode(EMPTY_MEMBER);
     assert.deepEqual(
       codec.encode({
         ...EMPTY_MEMBER,
         classicMemberMetadata: { sessionTimeoutMs: 0, supportedProtocols: [] },
       }),
-      plain,
+      base,
     );
-    assert.deepEqual(codec.decode(plain).classicMemberMetadata, {
+    assert.deepEqual(codec.decode(base).classicMemberMetadata, {
       sessionTimeoutMs: 0,
       supportedProtocols: [],
     });
@@ -223,7 +231,7 @@ suite('int64', () => {
   test('a value beyond 2^53 causes a ProtocolError instead of being rounded', () => {
     const values = [2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 53n) - 1n, -(2n ** 63n), 2n ** 62n];
     for (const value of values) {
-      fails('int64', new RegExp(`FetchRequest v12 topics.partitions.fetchOffset: ${value} `), () =>
+      assertFails('int64', new RegExp(`FetchRequest v12 topics.partitions.fetchOffset: ${value} `), () =>
         decodeOffset(value),
       );
     }
@@ -231,7 +239,7 @@ suite('int64', () => {
 
   test('encoding rejects values that are not safe integers', () => {
     for (const value of [2 ** 53, -(2 ** 53) - 2, 1.5, Number.NaN, Number.POSITIVE_INFINITY, 1e300]) {
-      fails('value', /fetchOffset/, () => codec.encode(fetchRequest(value)));
+      assertFails('value', /fetchOffset/, () => codec.encode(fetchRequest(value)));
     }
   });
 
@@ -249,31 +257,31 @@ suite('int64', () => {
     low.writeBigInt64BE(2n ** 63n - 1n, position);
     assert.equal(partition(low)?.highWatermark, MAX_INT64);
     low.writeBigInt64BE(2n ** 63n - 2n, position);
-    fails('int64', /highWatermark/, () => partition(low));
+    assertFails('int64', /highWatermark/, () => partition(low));
     assert.equal(v18.encode(v18.decode(bytes)).length, bytes.length);
   });
 
   test('record timestamps and hashes support the full int64 range', () => {
     const request = codecOf(ListOffsetsRequest, 7);
     const timestamp = 2n ** 62n + 1n;
-    const asked = request.decode(
+    const decodedRequest = request.decode(
       request.encode({
         replicaId: -1,
         topics: [{ name: 't', partitions: [{ partitionIndex: 0, timestamp }] }],
       }),
     );
-    assert.equal(asked.topics[0]?.partitions[0]?.timestamp, timestamp);
+    assert.equal(decodedRequest.topics[0]?.partitions[0]?.timestamp, timestamp);
     const response = codecOf(ListOffsetsResponse, 7);
     const partitions = [{ partitionIndex: 0, errorCode: 0, timestamp: -(2n ** 63n), offset: 5 }];
-    const answered = response.decode(response.encode({ topics: [{ name: 't', partitions }] }));
-    assert.equal(answered.topics[0]?.partitions[0]?.timestamp, -(2n ** 63n));
+    const decodedResponse = response.decode(response.encode({ topics: [{ name: 't', partitions }] }));
+    assert.equal(decodedResponse.topics[0]?.partitions[0]?.timestamp, -(2n ** 63n));
     const hash = codecOf(ConsumerGroupMetadataValue, 0);
     assert.equal(
       hash.decode(hash.encode({ epoch: 1, metadataHash: 2n ** 63n - 1n })).metadataHash,
       2n ** 63n - 1n,
     );
-    fails('value', /metadataHash/, () => hash.encode({ epoch: 1, metadataHash: 2n ** 63n }));
-    fails('value', /metadataHash/, () => hash.encode({ epoch: 1, metadataHash: 0.5 }));
+    assertFails('value', /metadataHash/, () => hash.encode({ epoch: 1, metadataHash: 2n ** 63n }));
+    assertFails('value', /metadataHash/, () => hash.encode({ epoch: 1, metadataHash: 0.5 }));
   });
 
   test('a wideInt64 field accepts a number and is omitted from versions that lack it', () => {
@@ -301,18 +309,18 @@ suite('numbers', () => {
   test('encoding rejects numbers that are out of range for their type', () => {
     const codec = codecOf(HeartbeatRequest, 0);
     for (const generationId of [2 ** 31, -(2 ** 31) - 1, 0.5, Number.NaN]) {
-      fails('value', /generationId/, () => codec.encode({ groupId: '', generationId, memberId: '' }));
+      assertFails('value', /generationId/, () => codec.encode({ groupId: '', generationId, memberId: '' }));
     }
     const produce = codecOf(ProduceRequest, 9);
     for (const acks of [32768, -32769, 0.1]) {
-      fails('value', /acks/, () => produce.encode({ acks, timeoutMs: 1, topicData: [] }));
+      assertFails('value', /acks/, () => produce.encode({ acks, timeoutMs: 1, topicData: [] }));
     }
   });
 });
 
 suite('strings', () => {
   const codec = codecOf(HeartbeatRequest, 4);
-  const old = codecOf(HeartbeatRequest, 0);
+  const classicCodec = codecOf(HeartbeatRequest, 0);
 
   test('invalid UTF-8 is decoded as U+FFFD', () => {
     const decoded = codec.decode(Buffer.from('03ff280000000102610000', 'hex'));
@@ -329,7 +337,7 @@ suite('strings', () => {
   });
 
   test('a lone surrogate is encoded as U+FFFD', () => {
-    for (const current of [codec, old]) {
+    for (const current of [codec, classicCodec]) {
       const decoded = current.decode(
         current.encode({ groupId: 'a\ud800', generationId: 1, memberId: '\udc00'.repeat(60) }),
       );
@@ -339,15 +347,15 @@ suite('strings', () => {
   });
 
   test('strings are limited to 32,767 bytes in both encoding and decoding', () => {
-    for (const current of [codec, old]) {
+    for (const current of [codec, classicCodec]) {
       const longest = 'é'.repeat(16383) + 'x';
       const value = { groupId: longest, generationId: 1, memberId: 'm' };
       assert.equal(current.decode(current.encode(value)).groupId, longest);
-      fails('length', /groupId/, () => current.encode({ ...value, groupId: `${longest}x` }));
-      fails('length', /groupId/, () => current.encode({ ...value, groupId: 'é'.repeat(16384) }));
+      assertFails('length', /groupId/, () => current.encode({ ...value, groupId: `${longest}x` }));
+      assertFails('length', /groupId/, () => current.encode({ ...value, groupId: 'é'.repeat(16384) }));
     }
     const tooLong = Buffer.concat([Buffer.from('818002', 'hex'), Buffer.alloc(40000, 0x61)]);
-    fails('length', /groupId/, () => codec.decode(tooLong));
+    assertFails('length', /groupId/, () => codec.decode(tooLong));
   });
 });
 
@@ -414,7 +422,7 @@ suite('bytes and records', () => {
   });
 
   test('a range cannot be encoded into a single buffer', () => {
-    fails('value', /records/, () => codecOf(FetchResponse, 12).encode(response({ lengthBytes: 5 })));
+    assertFails('value', /records/, () => codecOf(FetchResponse, 12).encode(response({ lengthBytes: 5 })));
   });
 
   test('null records are distinct from empty records', () => {
@@ -448,12 +456,12 @@ type Sample = MessageOf<typeof Sample>;
 
 suite('tagged fields', () => {
   const codec = codecOf(Sample, 2);
-  const plain = { id: 7, pairs: [], names: [] };
+  const base = { id: 7, pairs: [], names: [] };
 
   test('tagged fields are written in tag order, and only if they differ from their defaults', () => {
-    assert.equal(codec.encode(plain).toString('hex'), '00070101' + '00');
+    assert.equal(codec.encode(base).toString('hex'), '00070101' + '00');
     assert.equal(
-      codec.encode({ ...plain, flag: false, second: { left: 1 }, fourth: { value: 2 } }).toString('hex'),
+      codec.encode({ ...base, flag: false, second: { left: 1 }, fourth: { value: 2 } }).toString('hex'),
       '00070101' + '03' + '0106' + '000000010000' + '030a' + '01000000000000000200' + '0501' + '00',
     );
   });
@@ -484,7 +492,7 @@ suite('tagged fields', () => {
   });
 
   test('an older version preserves a newer version’s tagged fields as unknown', () => {
-    const bytes = codecOf(Sample, 2).encode({ ...plain, flag: false });
+    const bytes = codecOf(Sample, 2).encode({ ...base, flag: false });
     const older = Buffer.concat([bytes.subarray(0, 3), bytes.subarray(4)]);
     const decoded = codecOf(Sample, 1).decode(older);
     assert.deepEqual(decoded.unknownTaggedFields, [{ tag: 5, data: Buffer.from([0]) }]);
@@ -494,29 +502,29 @@ suite('tagged fields', () => {
   test('encoding unknown tagged fields requires ascending, undefined tags and a flexible version', () => {
     const data = Buffer.alloc(0);
     const encode = (version: number, ...tags: number[]) =>
-      codecOf(Sample, version).encode({ ...plain, unknownTaggedFields: tags.map((tag) => ({ tag, data })) });
-    fails('tag', /tag 4 must be greater than 4/, () => encode(2, 4, 4));
-    fails('tag', /tag 2/, () => encode(2, 4, 2));
-    fails('tag', /tag 3/, () => encode(2, 3));
+      codecOf(Sample, version).encode({ ...base, unknownTaggedFields: tags.map((tag) => ({ tag, data })) });
+    assertFails('tag', /tag 4 must be greater than 4/, () => encode(2, 4, 4));
+    assertFails('tag', /tag 2/, () => encode(2, 4, 2));
+    assertFails('tag', /tag 3/, () => encode(2, 3));
     assert.doesNotThrow(() => encode(1, 5));
-    fails('tag', /tag 5/, () => encode(2, 5));
-    fails('version', /tagged fields/, () => encode(0, 9));
+    assertFails('tag', /tag 5/, () => encode(2, 5));
+    assertFails('version', /tagged fields/, () => encode(0, 9));
     assert.doesNotThrow(() => encode(0));
   });
 
   test('a struct with only an unknown tagged field is not treated as the default', () => {
     const second = { left: 0, unknownTaggedFields: [{ tag: 8, data: Buffer.from('x') }] };
-    assert.deepEqual(codec.decode(codec.encode({ ...plain, second })).second, { right: null, ...second });
+    assert.deepEqual(codec.decode(codec.encode({ ...base, second })).second, { right: null, ...second });
   });
 
   test('a known tagged field whose size does not match its content is rejected', () => {
     const bytes = (section: string) => Buffer.from(`00070101${section}`, 'hex');
     assert.equal(codec.decode(bytes('01050100')).flag, false);
-    fails('tag', /tagged field 5/, () => codec.decode(bytes('0105020000')));
-    fails('truncated', /flag/, () => codec.decode(bytes('010500')));
-    fails('truncated', /second/, () => codec.decode(bytes('0101030000000000000000')));
-    fails('length', /tagged fields/, () => codec.decode(bytes('0107ffffffff0f00')));
-    fails('truncated', /tagged fields/, () => codec.decode(bytes('ffffffff0f')));
+    assertFails('tag', /tagged field 5/, () => codec.decode(bytes('0105020000')));
+    assertFails('truncated', /flag/, () => codec.decode(bytes('010500')));
+    assertFails('truncated', /second/, () => codec.decode(bytes('0101030000000000000000')));
+    assertFails('length', /tagged fields/, () => codec.decode(bytes('0107ffffffff0f00')));
+    assertFails('truncated', /tagged fields/, () => codec.decode(bytes('ffffffff0f')));
   });
 });
 
@@ -527,10 +535,10 @@ suite('lengths and counts', () => {
     const position = bytes.indexOf(Buffer.from('000000010006', 'hex'));
     for (const count of [10, 1000, 2 ** 31 - 1]) {
       bytes.writeInt32BE(count, position);
-      fails('length', /FetchRequest v4 topics: length/, () => codec.decode(bytes));
+      assertFails('length', /FetchRequest v4 topics: length/, () => codec.decode(bytes));
     }
     bytes.writeInt32BE(-1, position);
-    fails('null', /topics/, () => codec.decode(bytes));
+    assertFails('null', /topics/, () => codec.decode(bytes));
   });
 
   test('a message with more than MAX_OBJECTS elements is rejected even if its bytes are present', () => {
@@ -541,12 +549,12 @@ suite('lengths and counts', () => {
       return bytes.fill(0, position + count);
     };
     assert.equal(codec.decode(request(50_000)).groups.length, 50_000);
-    fails('length', /groups: more than 4000000 elements/, () => codec.decode(request(MAX_OBJECTS + 1)));
+    assertFails('length', /groups: more than 4000000 elements/, () => codec.decode(request(MAX_OBJECTS + 1)));
   });
 
   test('an overlong or oversized varint count is rejected', () => {
     const codec = codecOf(ApiVersionsResponse, 3);
-    fails('varint', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffffff0100000000', 'hex')));
-    fails('length', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffff0f0000000000', 'hex')));
+    assertFails('varint', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffffff0100000000', 'hex')));
+    assertFails('length', /apiKeys/, () => codec.decode(Buffer.from('0000ffffffff0f0000000000', 'hex')));
   });
 });

@@ -52,7 +52,7 @@ export class Codec<S extends MessageSpec> {
    */
   sizeOf(value: InputOf<S>): number {
     external.begin(true);
-    return this.#encoding().size(value);
+    return this.#getEncoder().size(value);
   }
 
   /**
@@ -61,11 +61,11 @@ export class Codec<S extends MessageSpec> {
    */
   encode(value: InputOf<S>, headroomBytes = 0): Buffer {
     external.begin(false);
-    const encoder = this.#encoding();
+    const encoder = this.#getEncoder();
     const size = encoder.size(value);
     const buffer = Buffer.allocUnsafe(headroomBytes + size);
     const end = encoder.write(buffer, headroomBytes, value);
-    if (end !== buffer.length) throw this.#wrongSize(end, buffer);
+    if (end !== buffer.length) throw this.#sizeMismatch(end, buffer);
     this.lastSize = size;
     return buffer;
   }
@@ -77,33 +77,33 @@ export class Codec<S extends MessageSpec> {
    */
   encodeParts(value: InputOf<S>, headroomBytes = 0): Part[] {
     external.begin(true);
-    const encoder = this.#encoding();
+    const encoder = this.#getEncoder();
     const size = encoder.size(value);
     const buffer = Buffer.allocUnsafe(headroomBytes + size - external.lengthBytes);
     const end = encoder.write(buffer, headroomBytes, value);
-    if (end !== buffer.length) throw this.#wrongSize(end, buffer);
+    if (end !== buffer.length) throw this.#sizeMismatch(end, buffer);
     this.lastSize = size;
     const parts = external.take();
     return parts.length === 0 ? [buffer] : interleave(buffer, parts);
   }
 
-  #wrongSize(end: number, buffer: Buffer): AssertionFailure {
+  #sizeMismatch(end: number, buffer: Buffer): AssertionFailure {
     const { name } = this.schema;
     return new AssertionFailure(
       `${name} v${this.version} encoded to ${end} bytes, expected ${buffer.length}`,
     );
   }
 
-  #encoding(): Encoder {
+  #getEncoder(): Encoder {
     return (this.#encoder ??= compileEncoder(layoutOf(this.schema, this.version)));
   }
 }
 
 /** Splits `buffer` and inserts the external parts at their positions. */
 function interleave(buffer: Buffer, external: readonly ExternalPart[]): Part[] {
-  const only = external[0] as ExternalPart;
-  if (external.length === 1 && only.position > 0 && only.position < buffer.length)
-    return [buffer.subarray(0, only.position), only.part, tailFrom(buffer, only.position)];
+  const first = external[0] as ExternalPart;
+  if (external.length === 1 && first.position > 0 && first.position < buffer.length)
+    return [buffer.subarray(0, first.position), first.part, tailFrom(buffer, first.position)];
   const parts: Part[] = [];
   let from = 0;
   for (const { position, part } of external) {
@@ -138,8 +138,8 @@ const codecs = new WeakMap<MessageSpec, (Codec<MessageSpec> | undefined)[]>();
 export function codecOf<S extends MessageSpec>(schema: S, version: number): Codec<S> {
   let versions = codecs.get(schema);
   if (versions === undefined) codecs.set(schema, (versions = []));
-  const known = versions[version];
-  if (known !== undefined) return known as Codec<S>;
+  const cached = versions[version];
+  if (cached !== undefined) return cached as Codec<S>;
   const { low, high } = parseVersions(schema.versions);
   if (!Number.isInteger(version) || version < low || version > high) {
     throw new ProtocolError('version', `${schema.name} has no version ${version}`);

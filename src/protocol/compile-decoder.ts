@@ -7,7 +7,7 @@ import {
   type FieldLayout,
   fixedSize,
   type MessageLayout,
-  smallestSize,
+  minSize,
   type StructLayout,
 } from './layout.ts';
 import { PathTable } from './path-table.ts';
@@ -50,7 +50,7 @@ return function decode(b, start, end, result) {
     uuid: uuidFromBytes,
     varintEnd,
     ...decoding,
-    PATHS: paths.texts,
+    PATHS: paths.entries,
   };
   return evaluate(bindings, source) as Decoder;
 }
@@ -112,7 +112,7 @@ function fixedField(field: FieldLayout, offset: number, target: string, paths: P
   if (field.type !== 'int64') {
     return `${target} = ${fixedExpression(field.type as PrimitiveName, offset)};`;
   }
-  return int64Statement(offset, target, field.path, paths, field.stated === MAX_INT64);
+  return int64Statement(offset, target, field.path, paths, field.declaredDefault === MAX_INT64);
 }
 
 function int64Statement(
@@ -167,36 +167,36 @@ function int32At(offset: number): string {
 function variableField(field: FieldLayout, end: string, paths: PathTable): string {
   const target = `f${field.index}`;
   if (field.type === 'struct') return structField(field, target, end, paths);
-  const where = paths.of(field.path);
-  const none = field.nullable ? `${target} = null;` : `throw unexpectedNull(${where});`;
+  const pathRef = paths.of(field.path);
+  const onNull = field.nullable ? `${target} = null;` : `throw unexpectedNull(${pathRef});`;
   const content =
     field.type === 'array'
       ? arrayContent(field, target, end, paths)
-      : spanContent(field.type, target, end, where);
-  return `${readPrefix(field.type, field.flexible, end, where)}
-if (n < 0) { ${none} }
+      : spanContent(field.type, target, end, pathRef);
+  return `${readPrefix(field.type, field.flexible, end, pathRef)}
+if (n < 0) { ${onNull} }
 else { ${content} }`;
 }
 
 /** Emits a read of a length or count into `n`, where a negative value means null. */
-function readPrefix(type: FieldLayout['type'], flexible: boolean, end: string, where: string): string {
-  if (flexible) return `${readVarint('n', end, where)}\nn--;`;
+function readPrefix(type: FieldLayout['type'], flexible: boolean, end: string, pathRef: string): string {
+  if (flexible) return `${readVarint('n', end, pathRef)}\nn--;`;
   const size = type === 'string' ? 2 : 4;
   const value = type === 'string' ? fixedExpression('int16', 0) : int32At(0);
-  return `if (${end} - p < ${size}) throw truncated(${where});\nn = ${value};\np += ${size};`;
+  return `if (${end} - p < ${size}) throw truncated(${pathRef});\nn = ${value};\np += ${size};`;
 }
 
 /** Emits a read of an unsigned varint, with a fast path for one byte. */
-function readVarint(target: string, end: string, where: string): string {
+function readVarint(target: string, end: string, pathRef: string): string {
   return `if (p < ${end} && b[p] < 128) ${target} = b[p++];
-else { ${target} = readLength(b, p, ${end}, ${where}); p = varintEnd(); }`;
+else { ${target} = readLength(b, p, ${end}, ${pathRef}); p = varintEnd(); }`;
 }
 
 /** Emits a read of the `n` bytes of a string, bytes or records field. */
-function spanContent(type: FieldLayout['type'], target: string, end: string, where: string): string {
+function spanContent(type: FieldLayout['type'], target: string, end: string, pathRef: string): string {
   const limit = type === 'string' ? ` || n > ${decoding.MAX_STRING_BYTES}` : '';
   const read = { string: 'readString(b, p, p + n)', bytes: 'copyBytes(b, p, p + n)' }[type as string];
-  return `if (n > ${end} - p${limit}) throw badLength(${where}, n);
+  return `if (n > ${end} - p${limit}) throw badLength(${pathRef}, n);
 ${target} = ${read ?? 'b.subarray(p, p + n)'};
 p += n;`;
 }
@@ -204,10 +204,10 @@ p += n;`;
 /** Emits a read of `n` array elements. The count is checked against the remaining bytes before allocating. */
 function arrayContent(field: FieldLayout, target: string, end: string, paths: PathTable): string {
   const element = field.element as PrimitiveName | StructLayout;
-  const where = paths.of(field.path);
-  const check = `if (n * ${smallestSize(element, field.flexible)} > ${end} - p) throw badLength(${where}, n);`;
+  const pathRef = paths.of(field.path);
+  const check = `if (n * ${minSize(element, field.flexible)} > ${end} - p) throw badLength(${pathRef}, n);`;
   const isObject = typeof element !== 'string' || fixedSize(element) === null;
-  const count = isObject ? `if ((objects -= n) < 0) throw tooManyObjects(${where});` : '';
+  const count = isObject ? `if ((objects -= n) < 0) throw tooManyObjects(${pathRef});` : '';
   return `${check}
 ${count}
 ${target} = [];
@@ -227,45 +227,45 @@ function elementStatement(
   const size = fixedSize(element);
   if (element === 'int64') return `${int64Statement(0, target, field.path, paths, false)}\np += 8;`;
   if (size !== null) return `${target} = ${fixedExpression(element, 0)};\np += ${size};`;
-  const where = paths.of(field.path);
-  return `${readPrefix(element, field.flexible, end, where)}
-if (n < 0) throw unexpectedNull(${where});
-${spanContent(element, target, end, where)}`;
+  const pathRef = paths.of(field.path);
+  return `${readPrefix(element, field.flexible, end, pathRef)}
+if (n < 0) throw unexpectedNull(${pathRef});
+${spanContent(element, target, end, pathRef)}`;
 }
 
 function structField(field: FieldLayout, target: string, end: string, paths: PathTable): string {
   const read = `${target} = read${(field.element as StructLayout).id}(b, p, ${end});\np = at;`;
   if (!field.nullable) return read;
-  const where = paths.of(field.path);
+  const pathRef = paths.of(field.path);
   if (field.tag !== null) {
-    return `${readVarint('n', end, where)}
+    return `${readVarint('n', end, pathRef)}
 if (n === 0) ${target} = null; else { ${read} }`;
   }
-  return `if (p >= ${end}) throw truncated(${where});
+  return `if (p >= ${end}) throw truncated(${pathRef});
 if (b[p++] > 127) ${target} = null; else { ${read} }`;
 }
 
 /** Emits code for the tagged fields. Known tags are read into their variables and the rest into `unknown`. */
 function taggedSection(struct: StructLayout, paths: PathTable): string[] {
-  const where = paths.of('tagged fields');
+  const pathRef = paths.of('tagged fields');
   const cases = struct.tagged.map((field) => `case ${field.tag}: {\n${taggedField(field, paths)}\nbreak;\n}`);
   return [
     'let unknown = null, count = 0;',
-    readVarint('count', 'end', where),
+    readVarint('count', 'end', pathRef),
     `for (; count > 0; count--) {
 let tag = 0;
-${readVarint('tag', 'end', where)}
-${readVarint('n', 'end', where)}
-if (n > end - p) throw badLength(${where}, n);
+${readVarint('tag', 'end', pathRef)}
+${readVarint('n', 'end', pathRef)}
+if (n > end - p) throw badLength(${pathRef}, n);
 const stop = p + n;
 switch (tag) {
 ${cases.join('\n')}
 default:
-if (--objects < 0) throw tooManyObjects(${where});
+if (--objects < 0) throw tooManyObjects(${pathRef});
 (unknown ??= []).push({ tag, data: copyBytes(b, p, stop) });
 p = stop;
 }
-if (p !== stop) throw badTagSize(${where}, tag);
+if (p !== stop) throw badTagSize(${pathRef}, tag);
 }`,
   ];
 }

@@ -3,7 +3,7 @@ import { unsignedVarintSize, writeUnsignedVarint } from '../base/varint.ts';
 import { sizerSource } from './compile-sizer.ts';
 import { writerSource } from './compile-writer.ts';
 import { EMPTY_BYTES } from './decoding.ts';
-import { differs } from './default-test.ts';
+import { isNonDefault } from './default-test.ts';
 import * as encoding from './encoding.ts';
 import { evaluate } from './generated-code.ts';
 import type { MessageLayout, StructLayout } from './layout.ts';
@@ -27,7 +27,7 @@ export interface Encoder {
 export function compileEncoder(layout: MessageLayout): Encoder {
   const paths = new PathTable(layout);
   const functions = layout.structs.flatMap((struct) => [
-    plainSource(struct),
+    isDefaultSource(struct),
     sizerSource(struct, paths),
     writerSource(struct, paths),
   ]);
@@ -41,14 +41,14 @@ return { size: size${id}, write: write${id} };`;
     varintSize: unsignedVarintSize,
     writeVarint: writeUnsignedVarint,
     ...encoding,
-    PATHS: paths.texts,
+    PATHS: paths.entries,
   };
   return evaluate(bindings, source) as Encoder;
 }
 
 /** Emits `isDefault0(o)`, which checks whether every field of the struct has its default value. */
-function plainSource(struct: StructLayout): string {
-  const tests = struct.fields.map((field) => `!(${differs(`o.${field.name}`, field)})`);
+function isDefaultSource(struct: StructLayout): string {
+  const tests = struct.fields.map((field) => `!(${isNonDefault(`o.${field.name}`, field)})`);
   tests.push('(o.unknownTaggedFields === undefined || o.unknownTaggedFields.length === 0)');
   return `function isDefault${struct.id}(o) { return ${tests.join(' && ')}; }`;
 }

@@ -1,5 +1,5 @@
 import { unsignedVarintSize } from '../base/varint.ts';
-import { differs } from './default-test.ts';
+import { isNonDefault } from './default-test.ts';
 import { defaultExpression, type FieldLayout, fixedSize, type StructLayout } from './layout.ts';
 import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
@@ -30,7 +30,7 @@ return s;
 function absentField(field: FieldLayout, paths: PathTable): string[] {
   if (field.ignorable) return [];
   const value = `o.${field.name}`;
-  return [`if (${differs(value, field)}) throw unsupportedField(${paths.of(field.path)});`];
+  return [`if (${isNonDefault(value, field)}) throw unsupportedField(${paths.of(field.path)});`];
 }
 
 /**
@@ -40,12 +40,12 @@ function absentField(field: FieldLayout, paths: PathTable): string[] {
 export function sizeStatements(field: FieldLayout, total: string, paths: PathTable): string[] {
   const size = fixedSize(field.type);
   if (size !== null) return [`${total} += ${size};`];
-  const none = field.nullable
+  const onNull = field.nullable
     ? `${total} += ${nullSize(field)};`
     : `throw nullNotAllowed(${paths.of(field.path)});`;
   return [
     `if (v === undefined) v = ${defaultExpression(field)};`,
-    `if (v === null) ${none}`,
+    `if (v === null) ${onNull}`,
     `else { ${contentSize(field, total, paths)} }`,
   ];
 }
@@ -79,10 +79,10 @@ function spanSize(
   total: string,
   paths: PathTable,
 ): string {
-  const where = paths.of(field.path);
+  const pathRef = paths.of(field.path);
   const length = {
-    string: `stringSize(${value}, ${where})`,
-    records: `recordsSize(${value}, ${where})`,
+    string: `stringSize(${value}, ${pathRef})`,
+    records: `recordsSize(${value}, ${pathRef})`,
     bytes: `${value}.length`,
   }[type as string];
   return `n = ${length}; ${total} += ${prefixSize('n', type, field.flexible)} + n;`;
@@ -109,7 +109,7 @@ function taggedSection(struct: StructLayout, paths: PathTable): string[] {
   const known = struct.tagged.map((field) => field.tag);
   const fields = struct.tagged.flatMap((field) => [
     `v = o.${field.name};`,
-    `if (${differs('v', field)}) {
+    `if (${isNonDefault('v', field)}) {
 tags++;
 let t = 0;
 ${sizeStatements(field, 't', paths).join('\n')}

@@ -1,5 +1,5 @@
 import { sizeStatements, spanValue } from './compile-sizer.ts';
-import { differs } from './default-test.ts';
+import { isNonDefault } from './default-test.ts';
 import { defaultExpression, type FieldLayout, fixedSize, type StructLayout } from './layout.ts';
 import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';
@@ -20,13 +20,13 @@ return p;
 
 /** Emits statements that write `v` (undefined means the default). */
 function writeStatements(field: FieldLayout, paths: PathTable): string[] {
-  const given = `if (v === undefined) v = ${defaultExpression(field)};`;
+  const applyDefault = `if (v === undefined) v = ${defaultExpression(field)};`;
   if (fixedSize(field.type) !== null) {
-    return [given, fixedStatement(field.type as PrimitiveName, 'v', paths.of(field.path))];
+    return [applyDefault, fixedStatement(field.type as PrimitiveName, 'v', paths.of(field.path))];
   }
   const content = contentStatement(field, paths);
-  if (!field.nullable) return [given, content];
-  return [given, `if (v === null) { ${nullStatement(field)} } else { ${content} }`];
+  if (!field.nullable) return [applyDefault, content];
+  return [applyDefault, `if (v === null) { ${nullStatement(field)} } else { ${content} }`];
 }
 
 function nullStatement(field: FieldLayout): string {
@@ -36,25 +36,25 @@ function nullStatement(field: FieldLayout): string {
 }
 
 /** Emits a write of the fixed-size expression `value`. */
-function fixedStatement(type: PrimitiveName, value: string, where: string): string {
-  const refuse = `throw badValue(${where}, ${value});`;
+function fixedStatement(type: PrimitiveName, value: string, pathRef: string): string {
+  const throwInvalid = `throw badValue(${pathRef}, ${value});`;
   switch (type) {
     case 'bool':
       return `b[p++] = ${value} ? 1 : 0;`;
     case 'int8':
-      return `if (${value} !== (${value} << 24 >> 24)) ${refuse}\nb[p++] = ${value};`;
+      return `if (${value} !== (${value} << 24 >> 24)) ${throwInvalid}\nb[p++] = ${value};`;
     case 'int16':
-      return `if (${value} !== (${value} << 16 >> 16)) ${refuse}\n${int16Bytes(value)}`;
+      return `if (${value} !== (${value} << 16 >> 16)) ${throwInvalid}\n${int16Bytes(value)}`;
     case 'uint16':
-      return `if (${value} !== (${value} & 65535)) ${refuse}\n${int16Bytes(value)}`;
+      return `if (${value} !== (${value} & 65535)) ${throwInvalid}\n${int16Bytes(value)}`;
     case 'int32':
-      return `if (${value} !== (${value} | 0)) ${refuse}\n${int32Bytes(value)}`;
+      return `if (${value} !== (${value} | 0)) ${throwInvalid}\n${int32Bytes(value)}`;
     case 'uint32':
-      return `if (${value} !== (${value} >>> 0)) ${refuse}\n${int32Bytes(value)}`;
+      return `if (${value} !== (${value} >>> 0)) ${throwInvalid}\n${int32Bytes(value)}`;
     case 'int64':
-      return int64Statement(value, refuse);
+      return int64Statement(value, throwInvalid);
     case 'wideInt64':
-      return `p = writeWideInt64(b, p, ${value}, ${where});`;
+      return `p = writeWideInt64(b, p, ${value}, ${pathRef});`;
     case 'float64':
       return `p = b.writeDoubleBE(${value}, p);`;
     default:
@@ -70,10 +70,10 @@ function int32Bytes(value: string): string {
   return `b[p] = ${value} >> 24; b[p + 1] = ${value} >> 16; b[p + 2] = ${value} >> 8; b[p + 3] = ${value}; p += 4;`;
 }
 
-function int64Statement(value: string, refuse: string): string {
-  return `if (!(${value} >= ${-(2 ** 53)} && ${value} < ${2 ** 53})) ${refuse}
+function int64Statement(value: string, throwInvalid: string): string {
+  return `if (!(${value} >= ${-(2 ** 53)} && ${value} < ${2 ** 53})) ${throwInvalid}
 high = Math.floor(${value} / 4294967296); low = ${value} - high * 4294967296;
-if (low !== (low >>> 0)) ${refuse}
+if (low !== (low >>> 0)) ${throwInvalid}
 ${int32Bytes('high')}
 ${int32Bytes('low')}`;
 }
@@ -139,7 +139,7 @@ function taggedSection(struct: StructLayout, paths: PathTable): string[] {
     lines.push('let tags = unknown === undefined ? 0 : unknown.length;');
     for (const field of struct.tagged) {
       const value = `t${field.index}`;
-      lines.push(`const ${value} = o.${field.name}, has${field.index} = ${differs(value, field)};`);
+      lines.push(`const ${value} = o.${field.name}, has${field.index} = ${isNonDefault(value, field)};`);
       lines.push(`if (has${field.index}) tags++;`);
     }
     lines.push('p = writeVarint(b, p, tags);', 'if (tags === 0) return p;');

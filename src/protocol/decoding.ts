@@ -32,33 +32,33 @@ interface SliceBuffer extends Buffer {
  * Size of a direct-mapped cache of short strings, indexed by a hash of their bytes. The same client IDs and
  * names recur in every request, and a hit saves a native call and an allocation.
  */
-const RECENT_TEXTS = 512;
-const recentTexts: string[] = Array.from({ length: RECENT_TEXTS }, () => '');
+const STRING_CACHE_SIZE = 512;
+const stringCache: string[] = Array.from({ length: STRING_CACHE_SIZE }, () => '');
 
 /** Decodes the UTF-8 string in `[start, end)`. Invalid bytes become U+FFFD, as in Kafka. */
 export function readString(buffer: Buffer, start: number, end: number): string {
   if (end - start <= ASCII_SCAN_BYTES) {
-    let seen = 0;
+    let allBits = 0;
     let hash = 0;
     for (let i = start; i < end; i++) {
       const byte = buffer[i] as number;
-      seen |= byte;
+      allBits |= byte;
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
-    if (seen < 0x80) return readAscii(buffer, start, end, (hash ^ (hash >>> 9)) & (RECENT_TEXTS - 1));
+    if (allBits < 0x80) return readAscii(buffer, start, end, (hash ^ (hash >>> 9)) & (STRING_CACHE_SIZE - 1));
   }
   return (buffer as SliceBuffer).utf8Slice(start, end);
 }
 
 function readAscii(buffer: Buffer, start: number, end: number, slot: number): string {
-  const recent = recentTexts[slot] as string;
-  if (recent.length === end - start) {
+  const cached = stringCache[slot] as string;
+  if (cached.length === end - start) {
     let i = start;
-    while (i < end && recent.charCodeAt(i - start) === buffer[i]) i++;
-    if (i === end) return recent;
+    while (i < end && cached.charCodeAt(i - start) === buffer[i]) i++;
+    if (i === end) return cached;
   }
   const text = (buffer as SliceBuffer).latin1Slice(start, end);
-  recentTexts[slot] = text;
+  stringCache[slot] = text;
   return text;
 }
 
@@ -66,10 +66,10 @@ function readAscii(buffer: Buffer, start: number, end: number, slot: number): st
  * Reads an unsigned varint. `varintEnd()` then returns the position after it.
  * @throws ProtocolError if the varint is truncated or too long.
  */
-export function readLength(buffer: Buffer, position: number, end: number, where: string): number {
+export function readLength(buffer: Buffer, position: number, end: number, path: string): number {
   const value = readUnsignedVarint(buffer, position, end);
   if (Number.isNaN(value)) {
-    throw end - position < 5 ? truncated(where) : new ProtocolError('varint', `${where}: varint too long`);
+    throw end - position < 5 ? truncated(path) : new ProtocolError('varint', `${path}: varint too long`);
   }
   return value;
 }
@@ -84,30 +84,30 @@ export function copyBytes(buffer: Buffer, start: number, end: number): Buffer {
   return copy;
 }
 
-export function truncated(where: string): ProtocolError {
-  return new ProtocolError('truncated', `${where}: unexpected end of input`);
+export function truncated(path: string): ProtocolError {
+  return new ProtocolError('truncated', `${path}: unexpected end of input`);
 }
 
-export function badLength(where: string, length: number): ProtocolError {
-  return new ProtocolError('length', `${where}: length ${length} exceeds the limit or the remaining bytes`);
+export function badLength(path: string, length: number): ProtocolError {
+  return new ProtocolError('length', `${path}: length ${length} exceeds the limit or the remaining bytes`);
 }
 
-export function tooManyObjects(where: string): ProtocolError {
-  return new ProtocolError('length', `${where}: more than ${MAX_OBJECTS} elements`);
+export function tooManyObjects(path: string): ProtocolError {
+  return new ProtocolError('length', `${path}: more than ${MAX_OBJECTS} elements`);
 }
 
-export function unexpectedNull(where: string): ProtocolError {
-  return new ProtocolError('null', `${where}: must not be null`);
+export function unexpectedNull(path: string): ProtocolError {
+  return new ProtocolError('null', `${path}: must not be null`);
 }
 
 /** Creates the error for an int64 outside the safe integer range. */
-export function int64OutOfRange(where: string, buffer: Buffer, position: number): ProtocolError {
+export function int64OutOfRange(path: string, buffer: Buffer, position: number): ProtocolError {
   return new ProtocolError(
     'int64',
-    `${where}: ${buffer.readBigInt64BE(position)} is outside the safe integer range`,
+    `${path}: ${buffer.readBigInt64BE(position)} is outside the safe integer range`,
   );
 }
 
-export function badTagSize(where: string, tag: number): ProtocolError {
-  return new ProtocolError('tag', `${where}: tagged field ${tag} does not match its declared size`);
+export function badTagSize(path: string, tag: number): ProtocolError {
+  return new ProtocolError('tag', `${path}: tagged field ${tag} does not match its declared size`);
 }

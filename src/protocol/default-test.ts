@@ -1,12 +1,12 @@
 import { defaultExpression, type FieldLayout, type StructLayout } from './layout.ts';
 
 /** Returns an expression that is true if `value` is set and differs from the field's default. */
-export function differs(value: string, field: FieldLayout): string {
+export function isNonDefault(value: string, field: FieldLayout): string {
   return `${value} !== undefined && ${differsFromDefault(value, field)}`;
 }
 
 function differsFromDefault(value: string, field: FieldLayout): string {
-  if (field.stated === null || field.type === 'records') return `${value} !== null`;
+  if (field.declaredDefault === null || field.type === 'records') return `${value} !== null`;
   switch (field.type) {
     case 'array':
     case 'bytes':

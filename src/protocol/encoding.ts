@@ -56,7 +56,7 @@ class ExternalRecords {
   }
 
   /** Whether the part is sent separately instead of being copied. */
-  takes(part: Buffer | RecordsRange): boolean {
+  accepts(part: Buffer | RecordsRange): boolean {
     return this.enabled && (!(part instanceof Uint8Array) || part.length >= EXTERNAL_RECORDS_BYTES);
   }
 }
@@ -67,7 +67,7 @@ export const external: ExternalRecords = new ExternalRecords();
  * Returns the UTF-8 size of `text`.
  * @throws ProtocolError if it exceeds `MAX_STRING_BYTES`.
  */
-export function stringSize(text: string, where: string): number {
+export function stringSize(text: string, path: string): number {
   let size = text.length;
   if (size > ASCII_WRITE_LENGTH) size = Buffer.byteLength(text);
   else {
@@ -78,7 +78,7 @@ export function stringSize(text: string, where: string): number {
     }
   }
   if (size > MAX_STRING_BYTES) {
-    throw new ProtocolError('length', `${where}: ${size} bytes exceeds the maximum string length`);
+    throw new ProtocolError('length', `${path}: ${size} bytes exceeds the maximum string length`);
   }
   return size;
 }
@@ -99,13 +99,13 @@ interface WriteBuffer extends Buffer {
 /** Fast path for short ASCII strings. Returns false for other strings, possibly after a partial write. */
 function writeAscii(buffer: Buffer, position: number, text: string): boolean {
   if (text.length > ASCII_WRITE_LENGTH) return false;
-  let seen = 0;
+  let allBits = 0;
   for (let i = 0; i < text.length; i++) {
     const code = text.charCodeAt(i);
-    seen |= code;
+    allBits |= code;
     buffer[position + i] = code;
   }
-  return seen < 0x80;
+  return allBits < 0x80;
 }
 
 /** Writes a string with an int16 length prefix and returns the new position. */
@@ -141,11 +141,11 @@ export function writeWideInt64(
   buffer: Buffer,
   position: number,
   value: bigint | number,
-  where: string,
+  path: string,
 ): number {
-  if (typeof value === 'number' && !Number.isSafeInteger(value)) throw badValue(where, value);
+  if (typeof value === 'number' && !Number.isSafeInteger(value)) throw badValue(path, value);
   const wide = BigInt(value);
-  if (BigInt.asIntN(64, wide) !== wide) throw badValue(where, value);
+  if (BigInt.asIntN(64, wide) !== wide) throw badValue(path, value);
   return buffer.writeBigInt64BE(wide, position);
 }
 
@@ -157,18 +157,18 @@ function partLength(part: Buffer | RecordsRange): number {
  * Returns the size of a records field without its prefix, and adds external parts to `external.lengthBytes`.
  * @throws ProtocolError if the field holds a file range while encoding into a single buffer.
  */
-export function recordsSize(records: RecordsInput, where: string): number {
-  if (!Array.isArray(records)) return recordsPartSize(records as Buffer | RecordsRange, where);
+export function recordsSize(records: RecordsInput, path: string): number {
+  if (!Array.isArray(records)) return recordsPartSize(records as Buffer | RecordsRange, path);
   let size = 0;
-  for (const part of records as readonly (Buffer | RecordsRange)[]) size += recordsPartSize(part, where);
+  for (const part of records as readonly (Buffer | RecordsRange)[]) size += recordsPartSize(part, path);
   return size;
 }
 
-function recordsPartSize(part: Buffer | RecordsRange, where: string): number {
+function recordsPartSize(part: Buffer | RecordsRange, path: string): number {
   const size = partLength(part);
-  if (external.takes(part)) external.lengthBytes += size;
+  if (external.accepts(part)) external.lengthBytes += size;
   else if (!(part instanceof Uint8Array)) {
-    throw new ProtocolError('value', `${where}: cannot encode a file range into a single buffer`);
+    throw new ProtocolError('value', `${path}: cannot encode a file range into a single buffer`);
   }
   return size;
 }
@@ -191,7 +191,7 @@ export function writeRecords(buffer: Buffer, position: number, records: RecordsI
 }
 
 function writeRecordsPart(buffer: Buffer, position: number, part: Buffer | RecordsRange): number {
-  if (!external.takes(part)) return writeBytes(buffer, position, part as Buffer);
+  if (!external.accepts(part)) return writeBytes(buffer, position, part as Buffer);
   external.add(position, part);
   return position;
 }
@@ -204,7 +204,7 @@ function writeRecordsPart(buffer: Buffer, position: number, part: Buffer | Recor
 export function unknownTagsSize(
   fields: readonly UnknownTaggedField[],
   known: readonly number[],
-  where: string,
+  path: string,
 ): number {
   let size = 0;
   let last = -1;
@@ -212,7 +212,7 @@ export function unknownTagsSize(
     if (tag <= last || known.includes(tag)) {
       throw new ProtocolError(
         'tag',
-        `${where}: tag ${tag} must be greater than ${last} and must not be a known tag`,
+        `${path}: tag ${tag} must be greater than ${last} and must not be a known tag`,
       );
     }
     last = tag;
@@ -238,18 +238,18 @@ export function writeUnknownTags(
   return position;
 }
 
-export function badValue(where: string, value: unknown): ProtocolError {
-  return new ProtocolError('value', `${where}: invalid value ${String(value)}`);
+export function badValue(path: string, value: unknown): ProtocolError {
+  return new ProtocolError('value', `${path}: invalid value ${String(value)}`);
 }
 
-export function nullNotAllowed(where: string): ProtocolError {
-  return new ProtocolError('null', `${where}: must not be null in this version`);
+export function nullNotAllowed(path: string): ProtocolError {
+  return new ProtocolError('null', `${path}: must not be null in this version`);
 }
 
 /** Creates the error for a non-default value in a field that this version lacks and that is not ignorable. */
-export function unsupportedField(where: string): ProtocolError {
+export function unsupportedField(path: string): ProtocolError {
   return new ProtocolError(
     'version',
-    `${where}: this version does not have the field, but a non-default value is set`,
+    `${path}: this version does not have the field, but a non-default value is set`,
   );
 }

@@ -5,6 +5,6 @@
 export function evaluate(bindings: Readonly<Record<string, unknown>>, source: string): unknown {
   // Generated codecs are 8 to 24 times faster than interpreted schemas.
   // oxlint-disable-next-line typescript/no-implied-eval
-  const make = new Function(...Object.keys(bindings), `'use strict';\n${source}`);
-  return make(...Object.values(bindings));
+  const factory = new Function(...Object.keys(bindings), `'use strict';\n${source}`);
+  return factory(...Object.values(bindings));
 }

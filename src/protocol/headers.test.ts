@@ -40,11 +40,11 @@ suite('frames written by Kafka', () => {
   });
 
   for (const frame of frames) {
-    const where = `${frame.case} v${frame.version}`;
+    const label = `${frame.case} v${frame.version}`;
     const api = apiByKey(frame.apiKey);
     assert(api !== null);
 
-    test(`the ${where} request round-trips`, () => {
+    test(`the ${label} request round-trips`, () => {
       const bytes = Buffer.from(frame.requestHex, 'hex');
       const header = decodeRequestHeader(bytes, 4, bytes.length);
       const { bodyStart, ...rest } = header;
@@ -61,7 +61,7 @@ suite('frames written by Kafka', () => {
       assert.equal(concat(encodeRequest(api, version, correlationId, clientId, body)), frame.requestHex);
     });
 
-    test(`the ${where} response round-trips`, () => {
+    test(`the ${label} response round-trips`, () => {
       const bytes = Buffer.from(frame.responseHex, 'hex');
       assert.equal(readCorrelationId(bytes, 4, bytes.length), frame.correlationId);
       const bodyStart = responseBodyStart(api, frame.version, bytes, 4, bytes.length);
@@ -73,7 +73,7 @@ suite('frames written by Kafka', () => {
   }
 
   test('an unsupported ApiVersions version has a flexible header and gets a version 0 response', () => {
-    const frame = all.find((one) => one.case === 'ApiVersions-unsupported-version');
+    const frame = all.find((candidate) => candidate.case === 'ApiVersions-unsupported-version');
     assert(frame !== undefined);
     const bytes = Buffer.from(frame.requestHex, 'hex');
     const header = decodeRequestHeader(bytes, 4, bytes.length);
@@ -161,10 +161,10 @@ suite('headers', () => {
     const body = { responses: [{ topic: 't', partitions }] };
     for (const version of [11, 12]) {
       const parts = encodeResponse({ response: FetchResponse }, version, 3, body);
-      const own = parts.filter((part) => Buffer.isBuffer(part)) as Buffer[];
-      const total = own.reduce((sum, part) => sum + part.length, 0) + records.lengthBytes;
-      assert.equal(parts.length - own.length, 1);
-      assert.equal(own[0]?.readInt32BE(0), total - 4);
+      const buffers = parts.filter((part) => Buffer.isBuffer(part)) as Buffer[];
+      const total = buffers.reduce((sum, part) => sum + part.length, 0) + records.lengthBytes;
+      assert.equal(parts.length - buffers.length, 1);
+      assert.equal(buffers[0]?.readInt32BE(0), total - 4);
     }
   });
 

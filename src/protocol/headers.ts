@@ -54,25 +54,25 @@ export function decodeRequestHeader(buffer: Buffer, start: number, end: number):
 
 /** Skips the tagged fields and returns the position after them. */
 function skipTaggedSection(buffer: Buffer, position: number, end: number): number {
-  const where = 'header tagged fields';
-  let count = readLength(buffer, position, end, where);
+  const path = 'header tagged fields';
+  let count = readLength(buffer, position, end, path);
   position = varintEnd();
   for (; count > 0; count--) {
-    readLength(buffer, position, end, where);
-    const size = readLength(buffer, varintEnd(), end, where);
+    readLength(buffer, position, end, path);
+    const size = readLength(buffer, varintEnd(), end, path);
     position = varintEnd() + size;
-    if (position > end) throw badLength(where, size);
+    if (position > end) throw badLength(path, size);
   }
   return position;
 }
 
 /** The subset of `ApiDescription` needed for responses. */
-interface Answering<R extends MessageSpec> {
+interface ResponseApi<R extends MessageSpec> {
   readonly response: R;
 }
 
 /** The subset of `ApiDescription` needed for requests. */
-interface Asking<Q extends MessageSpec> {
+interface RequestApi<Q extends MessageSpec> {
   readonly request: Q;
 }
 
@@ -82,7 +82,7 @@ interface Asking<Q extends MessageSpec> {
  * @throws ProtocolError if this version cannot represent the body.
  */
 export function encodeResponse<R extends MessageSpec>(
-  api: Answering<R>,
+  api: ResponseApi<R>,
   version: number,
   correlationId: number,
   body: InputOf<R>,
@@ -99,8 +99,8 @@ export function encodeResponse<R extends MessageSpec>(
 }
 
 /** Encodes the size prefix and header for a response body that was encoded separately. */
-export function responseHead(
-  api: Answering<MessageSpec>,
+export function encodeResponseHeader(
+  api: ResponseApi<MessageSpec>,
   version: number,
   correlationId: number,
   bodyBytes: number,
@@ -118,7 +118,7 @@ export function responseHead(
  * @throws ProtocolError if this version cannot represent the body.
  */
 export function encodeRequest<Q extends MessageSpec>(
-  api: Asking<Q>,
+  api: RequestApi<Q>,
   version: number,
   correlationId: number,
   clientId: string | null,
@@ -153,7 +153,7 @@ export function readCorrelationId(buffer: Buffer, start: number, end: number): n
  * @throws ProtocolError if the header is malformed.
  */
 export function responseBodyStart(
-  api: Answering<MessageSpec>,
+  api: ResponseApi<MessageSpec>,
   version: number,
   buffer: Buffer,
   start: number,

@@ -41,7 +41,7 @@ export interface FieldLayout {
   readonly nullable: boolean;
   readonly ignorable: boolean;
   /** The default declared in the schema, or undefined for the type's default. */
-  readonly stated: unknown;
+  readonly declaredDefault: unknown;
   readonly entityType: EntityType | null;
 }
 
@@ -66,12 +66,12 @@ const FIXED_SIZES: Readonly<Partial<Record<FieldLayout['type'], number>>> = {
 /** Resolves `schema` for `version`, which must be valid for it. */
 export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
   const structs: StructLayout[] = [];
-  const known = new Map<StructSpec, StructLayout>();
+  const resolved = new Map<StructSpec, StructLayout>();
   const flexible = hasVersion(schema.flexible, version);
 
   const resolveStruct = (spec: StructSpec, path: string): StructLayout => {
-    const seen = known.get(spec);
-    if (seen !== undefined) return seen;
+    const cached = resolved.get(spec);
+    if (cached !== undefined) return cached;
     const fields = Object.entries(spec.fields).map(([name, field], index) =>
       resolveField(name, field, index, path),
     );
@@ -84,7 +84,7 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
       flexible,
     };
     structs.push(layout);
-    known.set(spec, layout);
+    resolved.set(spec, layout);
     return layout;
   };
 
@@ -111,7 +111,7 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
       flexible: flexible && options.flexible !== 'none',
       nullable: options.nullable !== undefined && hasVersion(options.nullable, version),
       ignorable: options.ignorable === true,
-      stated: options.default,
+      declaredDefault: options.default,
       entityType: options.entityType ?? null,
     };
   };
@@ -124,23 +124,23 @@ export function layoutOf(schema: MessageSpec, version: number): MessageLayout {
  * Returns the minimum wire size of `type`. The result is at least 1, so that the remaining bytes always bound
  * an element count.
  */
-export function smallestSize(type: PrimitiveName | StructLayout, flexible: boolean): number {
-  if (typeof type !== 'string') return Math.max(1, smallestStruct(type));
-  return fixedSize(type) ?? smallestPrefix(type, flexible);
+export function minSize(type: PrimitiveName | StructLayout, flexible: boolean): number {
+  if (typeof type !== 'string') return Math.max(1, minStructSize(type));
+  return fixedSize(type) ?? minPrefixSize(type, flexible);
 }
 
-function smallestStruct(struct: StructLayout): number {
+function minStructSize(struct: StructLayout): number {
   let size = struct.flexible ? 1 : 0;
-  for (const field of struct.inline) size += smallestField(field);
+  for (const field of struct.inline) size += minFieldSize(field);
   return size;
 }
 
-function smallestField(field: FieldLayout): number {
-  if (field.type === 'struct') return field.nullable ? 1 : smallestStruct(field.element as StructLayout);
-  return fixedSize(field.type) ?? smallestPrefix(field.type, field.flexible);
+function minFieldSize(field: FieldLayout): number {
+  if (field.type === 'struct') return field.nullable ? 1 : minStructSize(field.element as StructLayout);
+  return fixedSize(field.type) ?? minPrefixSize(field.type, field.flexible);
 }
 
-function smallestPrefix(type: FieldLayout['type'], flexible: boolean): number {
+function minPrefixSize(type: FieldLayout['type'], flexible: boolean): number {
   if (flexible) return 1;
   return type === 'string' ? 2 : 4;
 }
@@ -150,10 +150,11 @@ function smallestPrefix(type: FieldLayout['type'], flexible: boolean): number {
  * `ZERO` the zero UUID.
  */
 export function defaultExpression(field: FieldLayout): string {
-  const { stated } = field;
-  if (stated === null) return 'null';
-  if (typeof stated === 'bigint') return `${stated}n`;
-  if (stated !== undefined) return typeof stated === 'number' ? String(stated) : JSON.stringify(stated);
+  const { declaredDefault } = field;
+  if (declaredDefault === null) return 'null';
+  if (typeof declaredDefault === 'bigint') return `${declaredDefault}n`;
+  if (declaredDefault !== undefined)
+    return typeof declaredDefault === 'number' ? String(declaredDefault) : JSON.stringify(declaredDefault);
   switch (field.type) {
     case 'bool':
       return 'false';

@@ -5,7 +5,7 @@ import type { MessageLayout } from './layout.ts';
  * `PATHS[i]`.
  */
 export class PathTable {
-  readonly texts: string[] = [];
+  readonly entries: string[] = [];
   readonly #prefix: string;
 
   constructor(layout: MessageLayout) {
@@ -14,6 +14,6 @@ export class PathTable {
 
   /** Registers `path` and returns the expression that evaluates to it. */
   of(path: string): string {
-    return `PATHS[${this.texts.push(`${this.#prefix} ${path}`) - 1}]`;
+    return `PATHS[${this.entries.push(`${this.#prefix} ${path}`) - 1}]`;
   }
 }

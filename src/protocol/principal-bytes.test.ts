@@ -20,7 +20,7 @@ test('IP addresses round-trip', () => {
     assert.equal(decodeAddress(encodeAddress(host)), host);
   assert.equal(decodeAddress(encodeAddress('::ffff:10.1.2.3')), '::ffff:a01:203');
   assert.equal(decodeAddress(encodeAddress('fe80::1%eth0')), 'fe80::1');
-  for (const none of ['', 'host', '1:2', '::1::', '1:2:3:4:5:6:7:8:9'])
-    assert.equal(decodeAddress(encodeAddress(none)), '0.0.0.0', none);
+  for (const invalid of ['', 'host', '1:2', '::1::', '1:2:3:4:5:6:7:8:9'])
+    assert.equal(decodeAddress(encodeAddress(invalid)), '0.0.0.0', invalid);
   assert.equal(decodeAddress(Buffer.alloc(5)), null);
 });

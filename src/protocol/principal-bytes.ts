@@ -8,9 +8,9 @@ const IPV4_BYTES = 4;
 const IPV6_BYTES = 16;
 
 /** Splits a principal such as `User:anna` into type and name. */
-export function principalParts(principal: string): [type: string, name: string] {
-  const at = principal.indexOf(':');
-  return [principal.slice(0, at), principal.slice(at + 1)];
+export function splitPrincipal(principal: string): [type: string, name: string] {
+  const separator = principal.indexOf(':');
+  return [principal.slice(0, separator), principal.slice(separator + 1)];
 }
 
 /** The identity of the client whose request was forwarded. */
@@ -23,7 +23,7 @@ export interface ForwardedPrincipal {
 
 /** Encodes a principal such as `User:anna` as `DefaultPrincipalData` with a version prefix. */
 export function encodePrincipal(principal: string, isTokenAuthenticated = false): Buffer {
-  const [type, name] = principalParts(principal);
+  const [type, name] = splitPrincipal(principal);
   const data = { type, name, tokenAuthenticated: isTokenAuthenticated };
   const version = Buffer.alloc(2);
   version.writeInt16BE(VERSION);
@@ -44,15 +44,15 @@ export function decodePrincipal(bytes: Buffer | null): ForwardedPrincipal | null
 
 /** Encodes an IP address as 4 or 16 bytes. Falls back to 0.0.0.0 if `host` is not an IP address. */
 export function encodeAddress(host: string): Buffer {
-  const none = Buffer.alloc(IPV4_BYTES);
+  const unspecified = Buffer.alloc(IPV4_BYTES);
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) return Buffer.from(host.split('.').map(Number));
-  const plain = host.split('%', 1)[0] ?? '';
-  const halves = plain.split('::');
-  if (!plain.includes(':') || halves.length > 2) return none;
-  const [head = [], tail = []] = halves.map(groupsOf);
+  const withoutZone = host.split('%', 1)[0] ?? '';
+  const halves = withoutZone.split('::');
+  if (!withoutZone.includes(':') || halves.length > 2) return unspecified;
+  const [head = [], tail = []] = halves.map(parseIpv6Groups);
   const missing = IPV6_BYTES - head.length - tail.length;
-  const isWhole = halves.length === 2 ? missing >= 0 : missing === 0;
-  return isWhole ? Buffer.from([...head, ...Array.from({ length: missing }, () => 0), ...tail]) : none;
+  const isValid = halves.length === 2 ? missing >= 0 : missing === 0;
+  return isValid ? Buffer.from([...head, ...Array.from({ length: missing }, () => 0), ...tail]) : unspecified;
 }
 
 /** Formats a 4- or 16-byte address. Returns null for any other length. */
@@ -64,7 +64,7 @@ export function decodeAddress(bytes: Buffer): string | null {
 }
 
 /** Parses the IPv6 groups on one side of `::` into bytes. The last group may be an IPv4 address. */
-function groupsOf(text: string): number[] {
+function parseIpv6Groups(text: string): number[] {
   if (text === '') return [];
   return text.split(':').flatMap((group) => {
     if (group.includes('.')) return group.split('.').map(Number);

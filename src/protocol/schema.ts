@@ -143,7 +143,7 @@ export type MessageKind =
 export type ListenerKind = 'broker' | 'controller';
 
 /** A message's schema without its fields. */
-export interface MessageHead {
+export interface MessageDescriptor {
   readonly name: string;
   readonly kind: MessageKind;
   /** The API key of a request or response, or the type ID of a record. */
@@ -156,7 +156,7 @@ export interface MessageHead {
 }
 
 /** A message schema without static field types, as used by dispatch tables and the compiler. */
-export interface MessageSpec extends MessageHead {
+export interface MessageSpec extends MessageDescriptor {
   /** The fields in wire order; evaluated once, on the first call. */
   fields(): Readonly<Record<string, FieldSpec>>;
 }
@@ -315,7 +315,7 @@ export function commonStruct<F extends Fields>(name: string, versions: Versions,
 }
 
 /** Defines a message schema. `fields` is evaluated lazily to keep module loading cheap. */
-export function message<F extends Fields>(head: MessageHead, fields: () => F): MessageSchema<F> {
+export function message<F extends Fields>(descriptor: MessageDescriptor, fields: () => F): MessageSchema<F> {
   let evaluated: F | null = null;
-  return { ...head, fields: () => (evaluated ??= fields()) };
+  return { ...descriptor, fields: () => (evaluated ??= fields()) };
 }

@@ -4,10 +4,10 @@ import fc from 'fast-check';
 import { codecOf } from './codec.ts';
 import { MetadataResponse } from './messages/metadata.ts';
 import type { InputOf } from './schema.ts';
-import { elementSpec, SplitEncoding } from './split-encoding.ts';
+import { elementSpec, SplitEncoder } from './split-encoding.ts';
 
-const response = new SplitEncoding(MetadataResponse, 'topics');
-const topicSplit = new SplitEncoding(elementSpec(MetadataResponse, 'topics'), 'partitions');
+const response = new SplitEncoder(MetadataResponse, 'topics');
+const topicSplit = new SplitEncoder(elementSpec(MetadataResponse, 'topics'), 'partitions');
 
 const int32 = fc.integer({ min: -1, max: 1 << 30 });
 const partition = fc.record({
@@ -47,20 +47,20 @@ test('the concatenated chunks equal the unsplit encoding for any version and chu
       fc.integer({ min: 0, max: last }),
       fc.integer({ min: 1, max: 60 }),
       (value, version, size) => {
-        const pieces = [response.head(version, value, value.topics.length)];
-        for (const [i, one] of value.topics.entries()) {
+        const chunks = [response.head(version, value, value.topics.length)];
+        for (const [i, entry] of value.topics.entries()) {
           if (i % 2 === 0) {
-            pieces.push(response.elements(version, [one]));
+            chunks.push(response.elements(version, [entry]));
             continue;
           }
-          pieces.push(topicSplit.head(version, one, one.partitions.length));
-          for (let at = 0; at < one.partitions.length; at += size)
-            pieces.push(topicSplit.elements(version, one.partitions.slice(at, at + size)));
-          pieces.push(topicSplit.tail(version, one));
+          chunks.push(topicSplit.head(version, entry, entry.partitions.length));
+          for (let start = 0; start < entry.partitions.length; start += size)
+            chunks.push(topicSplit.elements(version, entry.partitions.slice(start, start + size)));
+          chunks.push(topicSplit.tail(version, entry));
         }
-        pieces.push(response.tail(version, value));
-        const whole = codecOf(MetadataResponse, version).encode(value);
-        assert.equal(Buffer.concat(pieces).toString('hex'), whole.toString('hex'));
+        chunks.push(response.tail(version, value));
+        const expected = codecOf(MetadataResponse, version).encode(value);
+        assert.equal(Buffer.concat(chunks).toString('hex'), expected.toString('hex'));
       },
     ),
     { numRuns: 200 },
@@ -68,5 +68,5 @@ test('the concatenated chunks equal the unsplit encoding for any version and chu
 });
 
 test('splitting on a field that the schema lacks is rejected', () => {
-  assert.throws(() => new SplitEncoding(MetadataResponse, 'partitions'), /has no field/);
+  assert.throws(() => new SplitEncoder(MetadataResponse, 'partitions'), /has no field/);
 });

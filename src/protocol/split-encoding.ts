@@ -10,7 +10,7 @@ export type SplitSpec = Pick<MessageSpec, 'name' | 'versions' | 'flexible' | 'fi
  * encoded incrementally. The concatenated chunks equal the codec's output. They include no header, and
  * records fields are not supported.
  */
-export class SplitEncoding {
+export class SplitEncoder {
   readonly #array: string;
   readonly #before: MessageSpec;
   readonly #middle: MessageSpec;
@@ -19,12 +19,12 @@ export class SplitEncoding {
   /** @param array Name of the array field to split on. It must not be null or tagged in any version. */
   constructor(spec: SplitSpec, array: string) {
     const fields = Object.entries(spec.fields());
-    const at = fields.findIndex(([name]) => name === array);
-    if (at < 0) throw new Error(`${spec.name} has no field ${array}`);
+    const index = fields.findIndex(([name]) => name === array);
+    if (index < 0) throw new Error(`${spec.name} has no field ${array}`);
     this.#array = array;
-    this.#before = part(spec, fields.slice(0, at));
-    this.#middle = part(spec, fields.slice(at, at + 1));
-    this.#after = part(spec, fields.slice(at + 1));
+    this.#before = partialSpec(spec, fields.slice(0, index));
+    this.#middle = partialSpec(spec, fields.slice(index, index + 1));
+    this.#after = partialSpec(spec, fields.slice(index + 1));
   }
 
   /**
@@ -67,7 +67,7 @@ export function elementSpec(spec: SplitSpec, array: string): SplitSpec {
   return { name, versions: spec.versions, flexible: spec.flexible, fields: () => fields };
 }
 
-function part(spec: SplitSpec, fields: readonly (readonly [string, FieldSpec])[]): MessageSpec {
+function partialSpec(spec: SplitSpec, fields: readonly (readonly [string, FieldSpec])[]): MessageSpec {
   const picked = Object.fromEntries(fields);
   const { name, versions, flexible } = spec;
   return { name, versions, flexible, kind: 'data', fields: () => picked };

@@ -36,25 +36,25 @@ test('every vector encodes to the expected bytes and size', () => {
   for (const vector of vectors) {
     const codec = codecFor(vector);
     const value = valueOf(vector);
-    const where = `${vector.name} v${vector.version} ${vector.case}`;
-    assert.equal(codec.encode(value).toString('hex'), vector.hex, where);
-    assert.equal(codec.sizeOf(value), vector.hex.length / 2, where);
+    const label = `${vector.name} v${vector.version} ${vector.case}`;
+    assert.equal(codec.encode(value).toString('hex'), vector.hex, label);
+    assert.equal(codec.sizeOf(value), vector.hex.length / 2, label);
     const parts = codec.encodeParts(value, 3) as Buffer[];
-    assert.equal(Buffer.concat(parts).subarray(3).toString('hex'), vector.hex, where);
-    assert.equal(codec.lastSize, vector.hex.length / 2, where);
+    assert.equal(Buffer.concat(parts).subarray(3).toString('hex'), vector.hex, label);
+    assert.equal(codec.lastSize, vector.hex.length / 2, label);
   }
 });
 
 test('every vector decodes to the expected value and re-encodes to the same bytes', () => {
   for (const vector of vectors) {
     const codec = codecFor(vector);
-    const where = `${vector.name} v${vector.version} ${vector.case}`;
+    const label = `${vector.name} v${vector.version} ${vector.case}`;
     const bytes = Buffer.from(vector.hex, 'hex');
     const padded = Buffer.concat([Buffer.alloc(5, 0xff), bytes, Buffer.alloc(5, 0xff)]);
     const decoded = codec.decode(padded, 5, 5 + bytes.length);
-    assert.equal(codec.lastEnd, 5 + bytes.length, where);
-    assert.equal(firstDifference(decoded, valueOf(vector), where), null);
-    assert.equal(codec.encode(decoded).toString('hex'), vector.hex, where);
+    assert.equal(codec.lastEnd, 5 + bytes.length, label);
+    assert.equal(firstDifference(decoded, valueOf(vector), label), null);
+    assert.equal(codec.encode(decoded).toString('hex'), vector.hex, label);
   }
 });
 

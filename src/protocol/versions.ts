@@ -28,7 +28,7 @@ export function hasVersion(versions: Versions, version: number): boolean {
 }
 
 /** Returns the supported version range of a message, excluding an unstable latest version. */
-export function spokenVersions({ versions, latestVersionUnstable }: MessageSpec): {
+export function stableVersions({ versions, latestVersionUnstable }: MessageSpec): {
   readonly minVersion: number;
   readonly maxVersion: number;
 } {

@@ -4,18 +4,18 @@ import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import { type MetadataReplayer, replaySnapshot } from './metadata-replay.ts';
 import type { MetadataSnapshots, SnapshotContent } from './metadata-snapshots.ts';
 import { RaftClient, type RaftClientListener } from './raft-client.ts';
-import { quorumRecordsOf } from './raft-records.ts';
+import { scanQuorumRecords } from './raft-records.ts';
 import {
   type QuorumOptions,
-  raftOptions,
-  raftStart,
-  readElection,
-  refuseLoneVoter,
-  refuseOthers,
+  buildRaftOptions,
+  buildInitialState,
+  readElectionState,
+  validateOnlyVoterIsController,
+  validateSingleNodeQuorum,
 } from './raft-start.ts';
-import { WriteOutage } from './write-outage.ts';
+import { WriteOutageMonitor } from './write-outage.ts';
 
-export interface JoiningOptions {
+export interface JoinQuorumOptions {
   readonly options: QuorumOptions;
   readonly log: PartitionLog;
   readonly snapshots: MetadataSnapshots;
@@ -23,13 +23,13 @@ export interface JoiningOptions {
   readonly state: MetadataReplayer;
   readonly listener: RaftClientListener;
   /** Whether the node has been stopped. */
-  readonly isOver: () => boolean;
+  readonly isStopped: () => boolean;
 }
 
 /** A Raft client that has not been started yet, and the snapshot that was loaded, if any. */
-export interface Joined {
-  readonly node: RaftClient;
-  readonly loaded: MetadataPublication | null;
+export interface JoinQuorumResult {
+  readonly raftClient: RaftClient;
+  readonly loadedSnapshot: MetadataPublication | null;
 }
 
 /**
@@ -37,37 +37,37 @@ export interface Joined {
  * if the node is stopped in the meantime.
  * @throws BrokerError, DiskError
  */
-export function* joinQuorum(joining: JoiningOptions): Steps<Joined | null> {
-  const { options, log, snapshots, state, listener, isOver } = joining;
+export function* joinQuorum(joinOptions: JoinQuorumOptions): Steps<JoinQuorumResult | null> {
+  const { options, log, snapshots, state, listener, isStopped } = joinOptions;
   const { environment, directory, quorum } = options;
   yield (resume) => log.whenIdle(resume);
-  if (isOver()) return null;
-  const election = readElection(environment.disk, log, options);
-  const loaded = yield* replaySnapshot(log, snapshots, state, true);
-  if (isOver()) return null;
+  if (isStopped()) return null;
+  const election = readElectionState(environment.disk, log, options);
+  const loadedSnapshot = yield* replaySnapshot(log, snapshots, state, true);
+  if (isStopped()) return null;
   const { store } = snapshots;
   const loadedEndOffset = state.nextOffset;
-  const controlRecords = yield* quorumRecordsOf(log, loadedEndOffset, environment.compute);
-  if (isOver()) return null;
-  const node = new RaftClient({
+  const controlRecords = yield* scanQuorumRecords(log, loadedEndOffset, environment.compute);
+  if (isStopped()) return null;
+  const raftClient = new RaftClient({
     environment,
     log,
     store,
     transport: quorum?.transport ?? null,
-    raft: raftOptions(options, election),
-    start: raftStart(environment, log, store, { election, loadedEndOffset, controlRecords }),
+    raft: buildRaftOptions(options, election),
+    initialState: buildInitialState(environment, log, store, { election, loadedEndOffset, controlRecords }),
     listener,
-    outage: new WriteOutage(options),
+    outage: new WriteOutageMonitor(options),
     onDiskError: (error) => directory.fail(error),
   });
   try {
-    refuseLoneVoter(node.machine, election, options);
-    refuseOthers(node.machine, log, options);
+    validateOnlyVoterIsController(raftClient.machine, election, options);
+    validateSingleNodeQuorum(raftClient.machine, log, options);
   } catch (error) {
-    node.close();
+    raftClient.close();
     throw error;
   }
-  return { node, loaded };
+  return { raftClient, loadedSnapshot };
 }
 
 /**
@@ -75,10 +75,10 @@ export function* joinQuorum(joining: JoiningOptions): Steps<Joined | null> {
  */
 export function snapshotContent(
   published: MetadataPublication | null,
-  node: RaftClient | null,
+  raftClient: RaftClient | null,
 ): SnapshotContent | null {
   if (published === null || published.inTransaction) return null;
   const { image } = published;
-  const facts = node?.machine.quorumAt(image.provenance.offset + 1);
-  return { image, kraftVersion: facts?.kraftVersion ?? 0, voters: facts?.voters?.voters ?? null };
+  const quorumState = raftClient?.machine.quorumInfoAt(image.provenance.offset + 1);
+  return { image, kraftVersion: quorumState?.kraftVersion ?? 0, voters: quorumState?.voters?.voters ?? null };
 }

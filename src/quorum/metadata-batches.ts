@@ -7,9 +7,9 @@ import { buildBatch } from '../records/builder.ts';
 /** Maximum size of a metadata batch, which is also the follower fetch size. */
 export const MAX_METADATA_BATCH_BYTES = 8_388_608;
 /** Maximum records in a non-atomic batch. */
-export const MAX_RECORDS_A_BATCH = 1000;
+export const MAX_RECORDS_PER_BATCH = 1000;
 /** Number of records to encode before yielding to the event loop. */
-const RECORDS_A_SLICE = 32;
+const RECORDS_PER_STEP = 32;
 /** Upper bound on the size of a record, excluding its key and value. */
 const RECORD_OVERHEAD_BYTES = 21;
 
@@ -22,7 +22,7 @@ export interface MetadataBatch {
   readonly timestampMs: number;
 }
 
-export interface BatchPlace {
+export interface BatchHeaderFields {
   readonly baseOffset: number;
   readonly epoch: number;
   /** Wall-clock time. */
@@ -55,8 +55,8 @@ export class MetadataBatchBuilder {
   }
 
   /** Builds a batch from the added records and resets the builder. Requires at least one record. */
-  build(place: BatchPlace): Buffer {
-    const { baseOffset, epoch, timestampMs } = place;
+  build(header: BatchHeaderFields): Buffer {
+    const { baseOffset, epoch, timestampMs } = header;
     const records = this.#values.map((value) => ({ key: null, value, timestampMs }));
     this.#values = [];
     this.#sizeBytes = BATCH_HEADER_BYTES;
@@ -71,25 +71,25 @@ export class MetadataBatchBuilder {
 export function* buildMetadataBatches(
   records: readonly MetadataRecord[],
   isAtomic: boolean,
-  place: BatchPlace,
+  header: BatchHeaderFields,
   compute: Compute,
 ): Steps<MetadataBatch[] | null> {
   const batches: MetadataBatch[] = [];
   const builder = new MetadataBatchBuilder(compute);
   let from = 0;
-  const finish = (to: number): void => {
-    const buffer = builder.build({ ...place, baseOffset: place.baseOffset + from });
-    batches.push({ buffer, records: records.slice(from, to), timestampMs: place.timestampMs });
+  const finishBatch = (to: number): void => {
+    const buffer = builder.build({ ...header, baseOffset: header.baseOffset + from });
+    batches.push({ buffer, records: records.slice(from, to), timestampMs: header.timestampMs });
     from = to;
   };
   for (const [i, record] of records.entries()) {
-    if (!isAtomic && builder.recordCount === MAX_RECORDS_A_BATCH) finish(i);
-    if (i > 0 && i % RECORDS_A_SLICE === 0) yield;
+    if (!isAtomic && builder.recordCount === MAX_RECORDS_PER_BATCH) finishBatch(i);
+    if (i > 0 && i % RECORDS_PER_STEP === 0) yield;
     if (builder.add(record)) continue;
     if (isAtomic || builder.recordCount === 0) return null;
-    finish(i);
+    finishBatch(i);
     if (!builder.add(record)) return null;
   }
-  if (builder.recordCount > 0) finish(records.length);
+  if (builder.recordCount > 0) finishBatch(records.length);
   return batches;
 }

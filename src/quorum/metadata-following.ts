@@ -2,16 +2,16 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import type { Clock } from '../io/clock.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
-import { joinPublications, replayLog, replaySnapshot } from './metadata-replay.ts';
-import { type FollowingState, MetadataReplica } from './metadata-replica.ts';
+import { mergePublications, replayLog, replaySnapshot } from './metadata-replay.ts';
+import { type FollowerReplayer, MetadataReplica } from './metadata-replica.ts';
 import type { MetadataSnapshots } from './metadata-snapshots.ts';
 import type { RaftClient } from './raft-client.ts';
 
-export interface FollowingOptions {
+export interface MetadataFollowerOptions {
   readonly clock: Clock;
   readonly log: PartitionLog;
   readonly snapshots: MetadataSnapshots;
-  readonly state: FollowingState;
+  readonly state: FollowerReplayer;
   /** Exclusive end offset of the published metadata. */
   readonly committedEndOffset: () => number;
   /** Publishes committed metadata. */
@@ -22,14 +22,14 @@ export interface FollowingOptions {
   readonly onReplayed: () => void;
   readonly onFailed: (error: unknown) => void;
   /** Whether the node has been stopped. */
-  readonly isOver: () => boolean;
+  readonly isStopped: () => boolean;
 }
 
 /** Replays and publishes committed metadata while this node is not the leader. */
-export class MetadataFollowing {
-  readonly #options: FollowingOptions;
+export class MetadataFollower {
+  readonly #options: MetadataFollowerOptions;
   /** The snapshot loaded at startup. It is published together with the records that follow it. */
-  loaded: MetadataPublication | null = null;
+  loadedSnapshot: MetadataPublication | null = null;
   /** Whether a replay is in progress. */
   isReplaying = false;
   /**
@@ -37,7 +37,7 @@ export class MetadataFollowing {
    */
   #firstHighWatermark = -1;
 
-  constructor(options: FollowingOptions) {
+  constructor(options: MetadataFollowerOptions) {
     this.#options = options;
   }
 
@@ -45,23 +45,23 @@ export class MetadataFollowing {
    * Replays newly committed records. The first publication includes everything that was committed when this
    * node joined, because a stale image could make the broker delete live replicas or become their leader.
    */
-  follow(node: RaftClient): void {
-    const { clock, log, committedEndOffset, isOver, onCaughtUp, onFailed, onReplayed } = this.#options;
-    const endOffset = node.readableEndOffset;
+  follow(raftClient: RaftClient): void {
+    const { clock, log, committedEndOffset, isStopped, onCaughtUp, onFailed, onReplayed } = this.#options;
+    const endOffset = raftClient.readableEndOffset;
     if (this.isReplaying) return;
-    if (this.#firstHighWatermark < 0) this.#firstHighWatermark = node.machine.toldHighWatermark;
+    if (this.#firstHighWatermark < 0) this.#firstHighWatermark = raftClient.machine.leaderHighWatermark;
     if (this.#firstHighWatermark < 0 || endOffset < this.#firstHighWatermark) return;
     if (endOffset <= committedEndOffset()) {
-      if (node.machine.role === 'follower' && endOffset > 0) onCaughtUp();
+      if (raftClient.machine.role === 'follower' && endOffset > 0) onCaughtUp();
       return;
     }
     this.isReplaying = true;
     const { logStartOffset } = log;
-    runSteps(clock, this.#steps(endOffset), (error) => {
+    runSteps(clock, this.#replayTo(endOffset), (error) => {
       this.isReplaying = false;
-      if (isOver()) return;
+      if (isStopped()) return;
       if (error !== null) {
-        this.forgetUncommitted();
+        this.rollbackUncommitted();
         // A read error is expected if a snapshot from the leader replaced the log during the replay.
         if (log.logStartOffset === logStartOffset) return onFailed(error);
       }
@@ -70,33 +70,33 @@ export class MetadataFollowing {
   }
 
   /** Rolls back unpublished records, which may never be committed. */
-  forgetUncommitted(): void {
+  rollbackUncommitted(): void {
     this.#options.state.rollbackTo(this.#options.committedEndOffset() - 1);
   }
 
-  *#steps(endOffset: number): Steps<void> {
-    const { log, snapshots, state, commit, isOver } = this.#options;
-    yield* this.catchUpBySnapshot();
-    const count = (sizeBytes: number): void => snapshots.addBytes(sizeBytes);
-    const replayed = yield* replayLog(log, state, count, Math.min(endOffset, log.logEndOffset));
-    const publication = yield* joinPublications(this.loaded, replayed);
-    this.loaded = null;
-    if (publication !== null && !isOver()) commit(publication);
+  *#replayTo(endOffset: number): Steps<void> {
+    const { log, snapshots, state, commit, isStopped } = this.#options;
+    yield* this.catchUpFromSnapshot();
+    const onBatchReplayed = (sizeBytes: number): void => snapshots.addBytes(sizeBytes);
+    const replayed = yield* replayLog(log, state, onBatchReplayed, Math.min(endOffset, log.logEndOffset));
+    const publication = yield* mergePublications(this.loadedSnapshot, replayed);
+    this.loadedSnapshot = null;
+    if (publication !== null && !isStopped()) commit(publication);
   }
 
   /**
    * Loads the latest snapshot if a snapshot from the leader has replaced the records still to be replayed.
    * @throws BrokerError, DiskError
    */
-  *catchUpBySnapshot(): Steps<void> {
-    const { log, state, commit, committedEndOffset, isOver } = this.#options;
+  *catchUpFromSnapshot(): Steps<void> {
+    const { log, state, commit, committedEndOffset, isStopped } = this.#options;
     if (state.nextOffset >= log.logStartOffset) return;
-    this.loaded = null;
-    const installed = yield* this.#loadInstalled();
-    if (installed === null || isOver()) return;
+    this.loadedSnapshot = null;
+    const installed = yield* this.#loadLatestSnapshot();
+    if (installed === null || isStopped()) return;
     // The first publication must also include the records after the snapshot.
     if (committedEndOffset() === 0) {
-      this.loaded = installed;
+      this.loadedSnapshot = installed;
       return;
     }
     commit(installed);
@@ -106,9 +106,9 @@ export class MetadataFollowing {
    * Replaces the state with that of the latest snapshot.
    * @throws BrokerError, DiskError
    */
-  *#loadInstalled(): Steps<MetadataPublication | null> {
+  *#loadLatestSnapshot(): Steps<MetadataPublication | null> {
     const { log, snapshots, state } = this.#options;
-    const loaded = yield* replaySnapshot(log, snapshots, new MetadataReplica());
-    return loaded === null ? null : yield* state.loadSnapshot(loaded.image);
+    const loadedSnapshot = yield* replaySnapshot(log, snapshots, new MetadataReplica());
+    return loadedSnapshot === null ? null : yield* state.loadSnapshot(loadedSnapshot.image);
   }
 }

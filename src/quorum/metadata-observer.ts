@@ -5,13 +5,13 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import { DiskError } from '../io/disk.ts';
 import { openMetadataLog } from './open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { isShortage } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/shortage.ts';
 import type { MetadataSource } from '../metadata/channel/controller-channel.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
 import { joinQuorum, snapshotContent } from './joining.ts';
 import { MetadataFeed } from './metadata-feed.ts';
-import { MetadataFollowing } from './metadata-following.ts';
+import { MetadataFollower } from './metadata-following.ts';
 import { MetadataReplica } from './metadata-replica.ts';
 import { MetadataSnapshots, snapshotLimits } from './metadata-snapshots.ts';
 import { QuorumAccess } from './quorum-access.ts';
@@ -28,21 +28,21 @@ export class MetadataObserver implements MetadataSource {
   readonly #log: PartitionLog;
   readonly #replica = new MetadataReplica();
   readonly #snapshots: MetadataSnapshots;
-  readonly #following: MetadataFollowing;
+  readonly #follower: MetadataFollower;
   readonly #feed = new MetadataFeed();
-  readonly #leaveDirectory: () => void;
+  readonly #removeOfflineListener: () => void;
   /** Number of failures to read or write the metadata log. */
   metadataErrors = 0;
   /** This node's view of the quorum. */
   readonly quorum: QuorumAccess;
   /** Null until local state has been recovered. */
-  #node: RaftClient | null = null;
+  #raftClient: RaftClient | null = null;
   #published: MetadataPublication | null = null;
-  #isOver = false;
+  #isStopped = false;
   #isClosed = false;
   #isScheduled = false;
   /** Called once, when the first image is published or startup fails. Null afterward. */
-  #opened: ((error: BrokerError | null) => void) | null = null;
+  #onOpened: ((error: BrokerError | null) => void) | null = null;
 
   private constructor(options: QuorumOptions, log: PartitionLog) {
     const { environment, config, directory } = options;
@@ -50,15 +50,15 @@ export class MetadataObserver implements MetadataSource {
     this.#options = options;
     this.#logger = environment.logger.child({ component: 'metadata' });
     this.#log = log;
-    this.quorum = new QuorumAccess(clock, () => (this.#isOver ? null : this.#node));
+    this.quorum = new QuorumAccess(clock, () => (this.#isStopped ? null : this.#raftClient));
     this.#snapshots = new MetadataSnapshots({
       environment,
       log,
       limits: snapshotLimits(config),
-      content: () => snapshotContent(this.#published, this.#node),
-      onChanged: () => this.#node?.snapshotsChanged(),
+      content: () => snapshotContent(this.#published, this.#raftClient),
+      onChanged: () => this.#raftClient?.snapshotsChanged(),
     });
-    this.#following = new MetadataFollowing({
+    this.#follower = new MetadataFollower({
       clock,
       log,
       snapshots: this.#snapshots,
@@ -67,10 +67,10 @@ export class MetadataObserver implements MetadataSource {
       commit: (publication) => this.#commit(publication),
       onCaughtUp: () => this.#reportOpened(null),
       onReplayed: () => this.#follow(),
-      onFailed: (error) => this.#failed(error),
-      isOver: () => this.#isOver,
+      onFailed: (error) => this.#onError(error),
+      isStopped: () => this.#isStopped,
     });
-    this.#leaveDirectory = directory.onOffline((cause) => this.#goOffline(cause));
+    this.#removeOfflineListener = directory.onOffline((cause) => this.#goOffline(cause));
   }
 
   /**
@@ -81,7 +81,7 @@ export class MetadataObserver implements MetadataSource {
   static open(
     options: QuorumOptions,
     done: (error: BrokerError | null) => void,
-    created: (observer: MetadataObserver) => void,
+    onCreated: (observer: MetadataObserver) => void,
   ): void {
     const { environment, directory, config } = options;
     const { clock } = environment;
@@ -94,11 +94,12 @@ export class MetadataObserver implements MetadataSource {
         if (!(cause instanceof DiskError)) throw cause;
         return log.close(() => done(new BrokerError('DISK_FAILED', cause.message, { cause })));
       }
-      observer.#opened = (problem) => (problem === null ? done(null) : observer.close(() => done(problem)));
-      created(observer);
+      observer.#onOpened = (startupError) =>
+        startupError === null ? done(null) : observer.close(() => done(startupError));
+      onCreated(observer);
       return clock.defer(() =>
-        runSteps(clock, observer.#startSteps(), (problem) => {
-          if (problem !== null && !observer.#isOver) observer.#failed(problem);
+        runSteps(clock, observer.#startSteps(), (startupError) => {
+          if (startupError !== null && !observer.#isStopped) observer.#onError(startupError);
         }),
       );
     });
@@ -109,13 +110,13 @@ export class MetadataObserver implements MetadataSource {
   }
 
   /** Call before `close` during a clean shutdown. See `MetadataSnapshots.writeFinalSnapshot`. */
-  writeLastSnapshot(done: () => void): void {
-    this.#snapshots.writeLast(done);
+  writeFinalSnapshot(done: () => void): void {
+    this.#snapshots.writeFinalSnapshot(done);
   }
 
   /** Asserts the invariants that hold between events. */
   checkInvariants(): void {
-    if (!this.#isOver) this.#node?.machine.checkInvariants();
+    if (!this.#isStopped) this.#raftClient?.machine.checkInvariants();
   }
 
   /** Leaves the quorum, then flushes and closes the log. */
@@ -124,7 +125,7 @@ export class MetadataObserver implements MetadataSource {
     this.#isClosed = true;
     this.#stop();
     this.#snapshots.close();
-    this.#leaveDirectory();
+    this.#removeOfflineListener();
     this.#log.close((error) => {
       if (error !== null)
         this.#logger.error('Failed to close the metadata log cleanly', {
@@ -141,30 +142,30 @@ export class MetadataObserver implements MetadataSource {
       log: this.#log,
       snapshots: this.#snapshots,
       state: this.#replica,
-      listener: this.#listener(),
-      isOver: () => this.#isOver,
+      listener: this.#createListener(),
+      isStopped: () => this.#isStopped,
     });
     if (joined === null) return;
-    this.#following.loaded = joined.loaded;
-    this.#node = joined.node;
-    joined.node.begin();
+    this.#follower.loadedSnapshot = joined.loadedSnapshot;
+    this.#raftClient = joined.raftClient;
+    joined.raftClient.start();
   }
 
-  #listener(): RaftClientListener {
-    const never = (): void => assert(false, 'an observer cannot be the leader');
+  #createListener(): RaftClientListener {
+    const failAsLeader = (): void => assert(false, 'an observer cannot be the leader');
     return {
-      onLead: never,
-      onStopLeading: never,
+      onBecomeLeader: failAsLeader,
+      onResign: failAsLeader,
       onLeaderChange: () => this.#options.onLeaderChange?.(),
-      onOwnBatch: never,
-      onProgress: () => this.#schedule(),
-      onCannotWrite: (why) => this.#cannotWrite(why),
-      onBroken: (error) => this.#goOffline(error),
+      onLeaderAppend: failAsLeader,
+      onProgress: () => this.#scheduleFollow(),
+      onWriteFailure: (reason) => this.#onWriteFailure(reason),
+      onFatalError: (error) => this.#goOffline(error),
     };
   }
 
   /** Defers `#follow`, so that subscribers are never called reentrantly. */
-  #schedule(): void {
+  #scheduleFollow(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#options.environment.clock.defer(() => {
@@ -174,7 +175,7 @@ export class MetadataObserver implements MetadataSource {
   }
 
   #follow(): void {
-    if (this.#node !== null && !this.#isOver) this.#following.follow(this.#node);
+    if (this.#raftClient !== null && !this.#isStopped) this.#follower.follow(this.#raftClient);
   }
 
   #commit(publication: MetadataPublication): void {
@@ -182,23 +183,23 @@ export class MetadataObserver implements MetadataSource {
     this.#published = publication;
     this.#replica.release();
     this.#feed.publish(publication);
-    this.#snapshots.committed();
+    this.#snapshots.onCommit();
   }
 
   /** Fails startup if it is still in progress. */
-  #cannotWrite(why: string): void {
+  #onWriteFailure(reason: string): void {
     const { path } = this.#options.directory;
     this.#reportOpened(
-      new BrokerError('DISK_FAILED', `the metadata log in ${path} cannot be written: ${why}`),
+      new BrokerError('DISK_FAILED', `the metadata log in ${path} cannot be written: ${reason}`),
     );
   }
 
   /** Handles a failure to open or replay the log. */
-  #failed(error: unknown): void {
+  #onError(error: unknown): void {
     this.metadataErrors++;
     if (error instanceof DiskError) {
       // A full disk or file descriptor exhaustion may be temporary, so the directory stays online.
-      if (isShortage(error)) return this.#cannotWrite(error.message);
+      if (isResourceExhausted(error)) return this.#onWriteFailure(error.message);
       return this.#options.directory.fail(error);
     }
     if (!(error instanceof BrokerError)) throw error;
@@ -206,10 +207,10 @@ export class MetadataObserver implements MetadataSource {
   }
 
   #goOffline(cause: Error): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#stop();
     const error = metadataLogFailure(this.#options, cause);
-    if (this.#opened !== null) return this.#reportOpened(error);
+    if (this.#onOpened !== null) return this.#reportOpened(error);
     this.#logger.error('Metadata log failed; this node can no longer apply metadata updates', {
       event: 'metadata.log_failed',
       error: cause,
@@ -218,13 +219,13 @@ export class MetadataObserver implements MetadataSource {
   }
 
   #stop(): void {
-    this.#isOver = true;
-    this.#node?.close();
+    this.#isStopped = true;
+    this.#raftClient?.close();
   }
 
   #reportOpened(error: BrokerError | null): void {
-    const opened = this.#opened;
-    this.#opened = null;
-    opened?.(error);
+    const onOpened = this.#onOpened;
+    this.#onOpened = null;
+    onOpened?.(error);
   }
 }

@@ -10,11 +10,11 @@ import { MAX_KRAFT_VERSION } from '../raft/quorum.ts';
 import type { MetadataSnapshots } from './metadata-snapshots.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
-import { readRecords, RecordFormatError, recordsOf } from '../records/reader.ts';
+import { readRecords, RecordFormatError, iterateRecords } from '../records/reader.ts';
 
-const READ_BYTES = 256 * 1024;
+const READ_CHUNK_BYTES = 256 * 1024;
 /** Number of records to replay before yielding to the event loop. */
-const RECORDS_A_STEP = 64;
+const RECORDS_PER_STEP = 64;
 
 /** A state machine that the metadata log is replayed into. It can roll back to an earlier batch boundary. */
 export interface MetadataReplayer {
@@ -27,7 +27,7 @@ export interface MetadataReplayer {
    * Completes the batches replayed since the last call and returns the update to publish once they are
    * committed.
    */
-  completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication>;
+  completeBatchInSteps(provenance: MetadataProvenance): Steps<MetadataPublication>;
 }
 
 /**
@@ -41,19 +41,19 @@ export function* replaySnapshot(
   log: PartitionLog,
   snapshots: MetadataSnapshots,
   target: MetadataReplayer,
-  isStart = false,
+  isStartup = false,
 ): Steps<MetadataPublication | null> {
-  const empty = target.nextOffset - 1;
+  const initialOffset = target.nextOffset - 1;
   const reader = {
-    take: (record: MetadataRecord, offset: number) => target.replay(record, offset),
-    reset: () => target.rollbackTo(empty),
+    accept: (record: MetadataRecord, offset: number) => target.replay(record, offset),
+    reset: () => target.rollbackTo(initialOffset),
   };
-  const loaded = yield* snapshots.load(reader, isStart);
+  const loaded = yield* snapshots.load(reader, isStartup);
   if (loaded === null) return null;
   const { id, preamble } = loaded;
   if (preamble.kraftVersion > MAX_KRAFT_VERSION)
-    throw unknownVersion(log, preamble.kraftVersion, id.endOffset);
-  return yield* target.completeBatches({
+    throw unsupportedVersionError(log, preamble.kraftVersion, id.endOffset);
+  return yield* target.completeBatchInSteps({
     offset: id.endOffset - 1,
     epoch: id.epoch,
     timestampMs: preamble.lastContainedLogTimestampMs,
@@ -61,12 +61,12 @@ export function* replaySnapshot(
 }
 
 /** Merges a loaded snapshot and the records replayed after it into a single delta from the empty image. */
-export function* joinPublications(
+export function* mergePublications(
   loaded: MetadataPublication | null,
   replayed: MetadataPublication | null,
 ): Steps<MetadataPublication | null> {
   if (loaded === null || replayed === null) return loaded ?? replayed;
-  const delta = yield* MetadataDelta.fromNothingInSteps(replayed.image);
+  const delta = yield* MetadataDelta.fromEmptyInSteps(replayed.image);
   delta.apply(replayed.image.provenance);
   return { ...replayed, delta };
 }
@@ -80,7 +80,7 @@ export function* joinPublications(
 export function* replayLog(
   log: PartitionLog,
   target: MetadataReplayer,
-  replayed: (sizeBytes: number) => void,
+  onBatchReplayed: (sizeBytes: number) => void,
   endOffset = log.logEndOffset,
 ): Steps<MetadataPublication | null> {
   let offset = target.nextOffset;
@@ -94,39 +94,44 @@ export function* replayLog(
   const view = new BatchView();
   while (offset < endOffset) {
     const buffer = readChunk(log, offset, endOffset);
-    for (let at = 0; at < buffer.length; at += view.sizeBytes) {
-      if (buffer.length - at < BATCH_HEADER_BYTES) break;
-      view.at(buffer, at);
-      if (at + view.sizeBytes > buffer.length) break;
+    for (let position = 0; position < buffer.length; position += view.sizeBytes) {
+      if (buffer.length - position < BATCH_HEADER_BYTES) break;
+      view.at(buffer, position);
+      if (position + view.sizeBytes > buffer.length) break;
       if (view.lastOffset < offset) continue;
       last = { offset: view.lastOffset, epoch: view.partitionLeaderEpoch, timestampMs: view.maxTimestamp };
       offset = view.endOffset;
-      replayed(view.sizeBytes);
-      if (view.isControl) checkControlBatch(log, buffer, at);
-      else yield* replayBatch(log, target, buffer, at);
+      onBatchReplayed(view.sizeBytes);
+      if (view.isControl) checkControlBatch(log, buffer, position);
+      else yield* replayBatch(log, target, buffer, position);
       yield;
     }
   }
-  return last === null ? null : yield* target.completeBatches(last);
+  return last === null ? null : yield* target.completeBatchInSteps(last);
 }
 
-function* replayBatch(log: PartitionLog, target: MetadataReplayer, buffer: Buffer, at: number): Steps<void> {
+function* replayBatch(
+  log: PartitionLog,
+  target: MetadataReplayer,
+  buffer: Buffer,
+  position: number,
+): Steps<void> {
   let count = 0;
-  const records = recordsOf(buffer, at);
+  const records = iterateRecords(buffer, position);
   for (;;) {
-    const record = wellFormed(log, () => records.next());
+    const record = readOrThrowCorrupt(log, () => records.next());
     if (record.done === true) return;
     const { offset, value } = record.value;
-    if (value === null) throw corrupt(log, `the record at offset ${offset} has no value`);
+    if (value === null) throw corruptLogError(log, `the record at offset ${offset} has no value`);
     target.replay(decodeRecord(value, offset), offset);
-    if (++count % RECORDS_A_STEP === 0) yield;
+    if (++count % RECORDS_PER_STEP === 0) yield;
   }
 }
 
 /** Reads batches starting with the one that contains `offset`. The last batch may be incomplete. */
 function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer {
   const { errorCode, range, lengthBytes } = log.read(offset, {
-    maxBytes: READ_BYTES,
+    maxBytes: READ_CHUNK_BYTES,
     upperBoundOffset: endOffset,
     minOneBatch: true,
   });
@@ -146,16 +151,16 @@ function readChunk(log: PartitionLog, offset: number, endOffset: number): Buffer
  * Control batches are handled by the Raft machine and do not change metadata. Only checks that the
  * kraft.version is supported, since this node cannot participate in a quorum with a newer one.
  */
-function checkControlBatch(log: PartitionLog, buffer: Buffer, at: number): void {
-  for (const { key, value, offset } of wellFormed(log, () => readRecords(buffer, at))) {
+function checkControlBatch(log: PartitionLog, buffer: Buffer, position: number): void {
+  for (const { key, value, offset } of readOrThrowCorrupt(log, () => readRecords(buffer, position))) {
     const record = decodeControlRecord(key, value);
     if (record.type === 'KRAFT_VERSION' && record.kraftVersion > MAX_KRAFT_VERSION) {
-      throw unknownVersion(log, record.kraftVersion, offset);
+      throw unsupportedVersionError(log, record.kraftVersion, offset);
     }
   }
 }
 
-function unknownVersion(log: PartitionLog, kraftVersion: number, offset: number): BrokerError {
+function unsupportedVersionError(log: PartitionLog, kraftVersion: number, offset: number): BrokerError {
   return new BrokerError(
     'METADATA_UNSUPPORTED',
     `${log.path} has unsupported kraft.version ${kraftVersion} at offset ${offset}`,
@@ -163,15 +168,15 @@ function unknownVersion(log: PartitionLog, kraftVersion: number, offset: number)
 }
 
 /** Calls `read`, converting record format errors to `METADATA_CORRUPT`. */
-function wellFormed<T>(log: PartitionLog, read: () => T): T {
+function readOrThrowCorrupt<T>(log: PartitionLog, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    if (cause instanceof RecordFormatError) throw corrupt(log, cause.message);
+    if (cause instanceof RecordFormatError) throw corruptLogError(log, cause.message);
     throw cause;
   }
 }
 
-function corrupt(log: PartitionLog, what: string): BrokerError {
-  return new BrokerError('METADATA_CORRUPT', `${log.path} is corrupt: ${what}`);
+function corruptLogError(log: PartitionLog, detail: string): BrokerError {
+  return new BrokerError('METADATA_CORRUPT', `${log.path} is corrupt: ${detail}`);
 }

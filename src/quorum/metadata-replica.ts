@@ -6,7 +6,7 @@ import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import type { MetadataReplayer } from './metadata-replay.ts';
 
 /** The replay target of a follower, which must also be able to jump to a snapshot. */
-export interface FollowingState extends MetadataReplayer {
+export interface FollowerReplayer extends MetadataReplayer {
   /**
    * Replaces the state with `image`, which must be newer than the last released state. Discards unreleased
    * changes.
@@ -15,7 +15,7 @@ export interface FollowingState extends MetadataReplayer {
 }
 
 /** The metadata state of an observer: only the image, without the indexes that a controller needs. */
-export class MetadataReplica implements FollowingState {
+export class MetadataReplica implements FollowerReplayer {
   readonly #loader = new MetadataLoader();
   /** The state at the last `release`, which is the only rollback target. */
   #released: LoaderState = this.#loader.state;
@@ -28,14 +28,14 @@ export class MetadataReplica implements FollowingState {
     this.#loader.replay(record, offset);
   }
 
-  *completeBatches(provenance: MetadataProvenance): Steps<MetadataPublication> {
+  *completeBatchInSteps(provenance: MetadataProvenance): Steps<MetadataPublication> {
     return yield* this.#loader.completeInSteps(provenance);
   }
 
   *loadSnapshot(image: MetadataImage): Steps<MetadataPublication> {
     this.#loader.restore(this.#released);
-    yield* this.#loader.goTo(image);
-    return yield* this.completeBatches(image.provenance);
+    yield* this.#loader.replaySnapshot(image);
+    return yield* this.completeBatchInSteps(image.provenance);
   }
 
   /** Marks all completed batches as published. They can no longer be rolled back. */

@@ -21,15 +21,15 @@ const SUFFIX = '.checkpoint';
 const PART_SUFFIX = `${SUFFIX}.part`;
 const OFFSET_DIGITS = 20;
 const EPOCH_DIGITS = 10;
-const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
+const FILE_NAME_PATTERN = /^(\d{20})-(\d{10})\.checkpoint$/;
 
 export function snapshotFileName(id: SnapshotId): string {
-  return `${stem(id)}${SUFFIX}`;
+  return `${fileStem(id)}${SUFFIX}`;
 }
 
 /** Returns null if `name` is not a snapshot file name. */
 export function parseSnapshotFileName(name: string): SnapshotId | null {
-  const match = NAME.exec(name);
+  const match = FILE_NAME_PATTERN.exec(name);
   if (match === null) return null;
   const id = { endOffset: Number(match[1]), epoch: Number(match[2]) };
   return Number.isSafeInteger(id.endOffset) && id.epoch <= 0x7fffffff ? id : null;
@@ -111,7 +111,7 @@ export class MetadataSnapshotStore {
   }
 
   has(id: SnapshotId): boolean {
-    return this.#ids.some((one) => compareSnapshotIds(one, id) === 0);
+    return this.#ids.some((existing) => compareSnapshotIds(existing, id) === 0);
   }
 
   pathOf(id: SnapshotId): string {
@@ -138,22 +138,24 @@ export class MetadataSnapshotStore {
 
   /** @throws DiskError */
   createWriter(id: SnapshotId): SnapshotWriter {
-    const unique = this.#random.bytes(8).toString('hex');
-    const path = `${this.#directory}/${stem(id)}-${unique}${PART_SUFFIX}`;
-    return new PartFile(this.#disk.open(path, 'create'), id, (file, done) => this.#freeze(file, id, done));
+    const randomSuffix = this.#random.bytes(8).toString('hex');
+    const path = `${this.#directory}/${fileStem(id)}-${randomSuffix}${PART_SUFFIX}`;
+    return new PartFileWriter(this.#disk.open(path, 'create'), id, (file, done) =>
+      this.#freeze(file, id, done),
+    );
   }
 
   #freeze(file: DiskFile, id: SnapshotId, done: DiskCallback): void {
     file.flush((error) => {
-      const failure = error ?? attempt(() => file.renameTo(this.pathOf(id)));
+      const failure = error ?? tryDiskOperation(() => file.renameTo(this.pathOf(id)));
       if (failure !== null) {
-        attempt(() => file.unlink());
+        tryDiskOperation(() => file.unlink());
         return done(failure);
       }
       file.close();
-      return this.#disk.flushDirectory(this.#directory, (problem) => {
-        if (problem === null && !this.has(id)) this.#ids = [...this.#ids, id].sort(compareSnapshotIds);
-        done(problem);
+      return this.#disk.flushDirectory(this.#directory, (flushError) => {
+        if (flushError === null && !this.has(id)) this.#ids = [...this.#ids, id].sort(compareSnapshotIds);
+        done(flushError);
       });
     });
   }
@@ -163,18 +165,18 @@ export class MetadataSnapshotStore {
    * unlinks the file.
    * @throws DiskError
    */
-  retire(id: SnapshotId): () => void {
+  markForDeletion(id: SnapshotId): () => void {
     assert(this.has(id), 'the snapshot to delete must be in the store');
     const path = this.pathOf(id);
     this.#disk.rename(path, path + DELETED_SUFFIX);
-    this.#ids = this.#ids.filter((one) => compareSnapshotIds(one, id) !== 0);
+    this.#ids = this.#ids.filter((existing) => compareSnapshotIds(existing, id) !== 0);
     return () => {
       if (this.#disk.exists(path + DELETED_SUFFIX)) this.#disk.remove(path + DELETED_SUFFIX);
     };
   }
 }
 
-class PartFile implements SnapshotWriter {
+class PartFileWriter implements SnapshotWriter {
   readonly id: SnapshotId;
   sizeBytes = 0;
   readonly #file: DiskFile;
@@ -196,7 +198,7 @@ class PartFile implements SnapshotWriter {
   }
 
   abort(): void {
-    attempt(() => this.#file.unlink());
+    tryDiskOperation(() => this.#file.unlink());
   }
 }
 
@@ -204,9 +206,9 @@ class PartFile implements SnapshotWriter {
  * Runs a disk operation and returns its error instead of throwing. Leftover files are removed at the next
  * startup.
  */
-function attempt(act: () => void): DiskError | null {
+function tryDiskOperation(operation: () => void): DiskError | null {
   try {
-    act();
+    operation();
     return null;
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
@@ -214,6 +216,6 @@ function attempt(act: () => void): DiskError | null {
   }
 }
 
-function stem(id: SnapshotId): string {
+function fileStem(id: SnapshotId): string {
   return `${String(id.endOffset).padStart(OFFSET_DIGITS, '0')}-${String(id.epoch).padStart(EPOCH_DIGITS, '0')}`;
 }

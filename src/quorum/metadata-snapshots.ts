@@ -19,14 +19,14 @@ import { reachesSnapshot } from '../raft/log-state.ts';
 import {
   readSnapshot,
   readSnapshotPreamble,
-  snapshotBatches,
+  encodeSnapshotBatches,
   type SnapshotPreamble,
 } from './snapshot-format.ts';
 
 /** Snapshot generation and retention settings. */
 export interface SnapshotLimits {
   /** `metadata.log.max.record.bytes.between.snapshots`. */
-  readonly maxBytesBetween: number;
+  readonly maxBytesBetweenSnapshots: number;
   /** `metadata.log.max.snapshot.interval.ms`; 0 disables time-based snapshots. */
   readonly maxIntervalMs: number;
   /** `metadata.max.retention.bytes`, covering both the log and the snapshots; negative for unlimited. */
@@ -39,7 +39,7 @@ export interface SnapshotLimits {
 
 export function snapshotLimits(config: BrokerConfig): SnapshotLimits {
   return {
-    maxBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),
+    maxBytesBetweenSnapshots: config.get('metadata.log.max.record.bytes.between.snapshots'),
     maxIntervalMs: config.get('metadata.log.max.snapshot.interval.ms'),
     retentionBytes: config.get('metadata.max.retention.bytes'),
     retentionMs: config.get('metadata.max.retention.ms'),
@@ -55,7 +55,7 @@ export interface LoadedSnapshot {
 /** Receives the records of a snapshot as it is loaded. */
 export interface SnapshotTarget {
   /** Called for each record in order. `offset` is the record's offset within the snapshot file. */
-  take(record: MetadataRecord, offset: number): void;
+  accept(record: MetadataRecord, offset: number): void;
   /**
    * Discards the records received so far. Called when a snapshot is corrupt, before an older one is tried.
    */
@@ -77,12 +77,12 @@ const CLEAN_INTERVAL_MS = 60_000;
  * A shutdown snapshot must save the next startup at least this many records. Replaying fewer is faster than
  * flushing a snapshot.
  */
-const LAST_SPARED_RECORDS = 500;
+const FINAL_SNAPSHOT_MIN_SAVED_RECORDS = 500;
 /** A shutdown snapshot is abandoned if it takes longer than this. */
-const LAST_MOST_MS = 1000;
+const FINAL_SNAPSHOT_TIMEOUT_MS = 1000;
 
 /** Called with the number of records written so far. Returns false to abort the snapshot. */
-type GoesOn = (records: number) => boolean;
+type ShouldContinue = (records: number) => boolean;
 
 /**
  * Manages the snapshots of a metadata log. Loads the latest one at startup, writes a new one when enough
@@ -98,9 +98,9 @@ export class MetadataSnapshots {
   readonly #content: () => SnapshotContent | null;
   readonly #onChanged: () => void;
   readonly #timestamps = new Map<string, number>();
-  readonly #unlinks = new Map<TimerHandle, () => void>();
-  #newBytes = 0;
-  #lastMs: number;
+  readonly #pendingUnlinks = new Map<TimerHandle, () => void>();
+  #bytesSinceSnapshot = 0;
+  #lastSnapshotMs: number;
   #isDue = false;
   #writing = false;
   #retryAtMs = 0;
@@ -128,9 +128,9 @@ export class MetadataSnapshots {
     this.#limits = limits;
     this.#content = options.content;
     this.#onChanged = options.onChanged ?? (() => undefined);
-    this.#lastMs = environment.clock.monotonicMs();
+    this.#lastSnapshotMs = environment.clock.monotonicMs();
     this.store = MetadataSnapshotStore.open(environment.disk, log.path, environment.random);
-    this.#armCleaning();
+    this.#scheduleCleanup();
   }
 
   /**
@@ -144,18 +144,18 @@ export class MetadataSnapshots {
    * @throws BrokerError as for `readSnapshot`, or `METADATA_UNREADABLE` if no snapshot covers the log prefix
    * @throws DiskError
    */
-  *load(target: SnapshotTarget, isStart: boolean): Steps<LoadedSnapshot | null> {
-    const start = this.#log.logStartOffset;
-    const damaged: SnapshotId[] = [];
-    let damage: unknown = null;
+  *load(target: SnapshotTarget, isStartup: boolean): Steps<LoadedSnapshot | null> {
+    const logStartOffset = this.#log.logStartOffset;
+    const corruptIds: SnapshotId[] = [];
+    let corruptionError: unknown = null;
     for (const id of this.store.ids.toReversed()) {
-      if (id.endOffset < start || id.endOffset === 0) continue;
-      const isReached = this.#isReached(id);
-      if (!isReached && !isStart) continue;
+      if (id.endOffset < logStartOffset || id.endOffset === 0) continue;
+      const logReachesSnapshot = this.#logReaches(id);
+      if (!logReachesSnapshot && !isStartup) continue;
       try {
         const preamble = yield* this.#read(id, target);
-        if (!isReached) yield* this.#restartLog(id);
-        this.#drop(damaged);
+        if (!logReachesSnapshot) yield* this.#resetLog(id);
+        this.#deleteCorrupt(corruptIds);
         return { id, preamble };
       } catch (error) {
         if (!(error instanceof BrokerError) || error.code !== 'METADATA_CORRUPT') throw error;
@@ -163,20 +163,20 @@ export class MetadataSnapshots {
           event: 'metadata.snapshot_corrupt',
           error,
         });
-        damage ??= error;
-        if (isReached) damaged.push(id);
+        corruptionError ??= error;
+        if (logReachesSnapshot) corruptIds.push(id);
         target.reset();
       }
     }
-    if (start === 0) {
-      this.#drop(damaged);
+    if (logStartOffset === 0) {
+      this.#deleteCorrupt(corruptIds);
       return null;
     }
     throw (
-      damage ??
+      corruptionError ??
       new BrokerError(
         'METADATA_UNREADABLE',
-        `${this.#log.path} starts at offset ${start} and no snapshot covers the earlier records: ` +
+        `${this.#log.path} starts at offset ${logStartOffset} and no snapshot covers the earlier records: ` +
           'restore the latest *.checkpoint file',
       )
     );
@@ -186,8 +186,8 @@ export class MetadataSnapshots {
    * Deletes corrupt snapshots that are no longer needed, so that they are never served to a follower.
    * @throws DiskError
    */
-  #drop(damaged: readonly SnapshotId[]): void {
-    for (const id of damaged) this.#unlinkLater(this.store.retire(id));
+  #deleteCorrupt(corruptIds: readonly SnapshotId[]): void {
+    for (const id of corruptIds) this.#unlinkLater(this.store.markForDeletion(id));
   }
 
   *#read(id: SnapshotId, target: SnapshotTarget): Steps<SnapshotPreamble> {
@@ -196,7 +196,7 @@ export class MetadataSnapshots {
       const preamble = yield* readSnapshot(
         this.#sourceOf(reader),
         this.#environment.compute,
-        (record, offset) => target.take(record, offset),
+        (record, offset) => target.accept(record, offset),
       );
       this.#timestamps.set(snapshotFileName(id), preamble.lastContainedLogTimestampMs);
       return preamble;
@@ -217,13 +217,13 @@ export class MetadataSnapshots {
   /**
    * False if the log was lost, or if the node stopped after fetching the snapshot but before installing it.
    */
-  #isReached(id: SnapshotId): boolean {
+  #logReaches(id: SnapshotId): boolean {
     const { logStartOffset, logEndOffset } = this.#log;
     const lastEpoch = logEndOffset > logStartOffset ? this.#log.epochOfOffset(logEndOffset - 1) : -1;
     return reachesSnapshot(logEndOffset, lastEpoch < 0 ? null : lastEpoch, id);
   }
 
-  *#restartLog(id: SnapshotId): Steps<void> {
+  *#resetLog(id: SnapshotId): Steps<void> {
     const log = this.#log;
     this.#logger.warn(
       'Metadata log ends before the latest snapshot; truncating it fully and restarting at the snapshot',
@@ -235,18 +235,18 @@ export class MetadataSnapshots {
 
   /** Accounts for record bytes appended or replayed since the latest snapshot. */
   addBytes(bytes: number): void {
-    this.#newBytes += bytes;
+    this.#bytesSinceSnapshot += bytes;
   }
 
   /** Called after each commit. Starts a snapshot if one is due. */
-  committed(): void {
-    if (this.#closed || this.#newBytes === 0) return;
-    const { maxBytesBetween, maxIntervalMs } = this.#limits;
+  onCommit(): void {
+    if (this.#closed || this.#bytesSinceSnapshot === 0) return;
+    const { maxBytesBetweenSnapshots, maxIntervalMs } = this.#limits;
     const { clock } = this.#environment;
-    if (this.#newBytes >= maxBytesBetween) this.#isDue = true;
-    if (maxIntervalMs > 0 && clock.monotonicMs() >= this.#lastMs + maxIntervalMs) this.#isDue = true;
-    if (this.#isDue) this.#begin();
-    else if (maxIntervalMs > 0) this.#armTimer(this.#lastMs + maxIntervalMs);
+    if (this.#bytesSinceSnapshot >= maxBytesBetweenSnapshots) this.#isDue = true;
+    if (maxIntervalMs > 0 && clock.monotonicMs() >= this.#lastSnapshotMs + maxIntervalMs) this.#isDue = true;
+    if (this.#isDue) this.#maybeStartSnapshot();
+    else if (maxIntervalMs > 0) this.#armTimer(this.#lastSnapshotMs + maxIntervalMs);
   }
 
   /** Cancels all timers and aborts any snapshot being written. */
@@ -255,8 +255,8 @@ export class MetadataSnapshots {
     const { clock } = this.#environment;
     if (this.#timer !== null) clock.cancel(this.#timer.handle);
     if (this.#cleanTimer !== null) clock.cancel(this.#cleanTimer);
-    for (const timer of this.#unlinks.keys()) clock.cancel(timer);
-    this.#unlinks.clear();
+    for (const timer of this.#pendingUnlinks.keys()) clock.cancel(timer);
+    this.#pendingUnlinks.clear();
   }
 
   /** Schedules the next check for no later than `atMs`. */
@@ -266,7 +266,7 @@ export class MetadataSnapshots {
     if (this.#timer !== null) clock.cancel(this.#timer.handle);
     const handle = clock.schedule(atMs, () => {
       this.#timer = null;
-      this.committed();
+      this.onCommit();
     });
     this.#timer = { handle, atMs };
   }
@@ -276,47 +276,48 @@ export class MetadataSnapshots {
    * that it would hold significantly fewer records than the log since the last snapshot. The write is
    * abandoned if it grows too large or takes too long. `done` is called once in every case.
    */
-  writeLast(done: () => void): void {
+  writeFinalSnapshot(done: () => void): void {
     const { clock } = this.#environment;
     const content = this.#closed || this.#writing ? null : this.#content();
     const lastEndOffset = this.store.latest?.endOffset ?? 0;
     const newRecords = (content?.image.provenance.offset ?? -1) + 1 - lastEndOffset;
-    if (content === null || newRecords < LAST_SPARED_RECORDS) return done();
-    const endMs = clock.monotonicMs() + LAST_MOST_MS;
-    return this.#run(
+    if (content === null || newRecords < FINAL_SNAPSHOT_MIN_SAVED_RECORDS) return done();
+    const deadlineMs = clock.monotonicMs() + FINAL_SNAPSHOT_TIMEOUT_MS;
+    return this.#startSnapshot(
       content,
-      (records) => records + LAST_SPARED_RECORDS <= newRecords && clock.monotonicMs() < endMs,
+      (records) =>
+        records + FINAL_SNAPSHOT_MIN_SAVED_RECORDS <= newRecords && clock.monotonicMs() < deadlineMs,
       done,
     );
   }
 
-  #begin(): void {
+  #maybeStartSnapshot(): void {
     const { clock } = this.#environment;
     if (this.#writing) return;
     if (clock.monotonicMs() < this.#retryAtMs) return this.#armTimer(this.#retryAtMs);
     const content = this.#content();
     if (content === null) return;
     if (content.image.provenance.offset < (this.store.latest?.endOffset ?? 0)) return;
-    this.#run(content, () => true);
+    this.#startSnapshot(content, () => true);
   }
 
-  #run(content: SnapshotContent, goesOn: GoesOn, done?: () => void): void {
+  #startSnapshot(content: SnapshotContent, shouldContinue: ShouldContinue, done?: () => void): void {
     const { clock } = this.#environment;
     this.#isDue = false;
-    this.#newBytes = 0;
-    this.#lastMs = clock.monotonicMs();
+    this.#bytesSinceSnapshot = 0;
+    this.#lastSnapshotMs = clock.monotonicMs();
     this.#writing = true;
-    runSteps(clock, this.#write(content, goesOn), (error) => {
+    runSteps(clock, this.#write(content, shouldContinue), (error) => {
       this.#writing = false;
       if (error === null) {
         this.#onChanged();
         this.#clean();
-      } else this.#failed(error);
+      } else this.#onWriteFailed(error);
       done?.();
     });
   }
 
-  #failed(error: unknown): void {
+  #onWriteFailed(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;
     if (this.#closed) return;
     this.#logger.warn('Failed to write metadata snapshot; will retry', {
@@ -324,12 +325,12 @@ export class MetadataSnapshots {
       error,
     });
     this.#isDue = true;
-    this.#newBytes++;
+    this.#bytesSinceSnapshot++;
     this.#retryAtMs = this.#environment.clock.monotonicMs() + CLEAN_INTERVAL_MS;
     this.#armTimer(this.#retryAtMs);
   }
 
-  *#write({ image, kraftVersion, voters }: SnapshotContent, goesOn: GoesOn): Steps<void> {
+  *#write({ image, kraftVersion, voters }: SnapshotContent, shouldContinue: ShouldContinue): Steps<void> {
     const { clock, compute } = this.#environment;
     const { offset, epoch, timestampMs: lastContainedLogTimestampMs } = image.provenance;
     const id = { endOffset: offset + 1, epoch };
@@ -337,15 +338,15 @@ export class MetadataSnapshots {
     const stamp = { epoch: id.epoch, nowMs: clock.wallMs() };
     const writer = this.store.createWriter(id);
     let records = 0;
-    const counted = function* () {
+    const countedRecords = function* () {
       for (const record of image.toRecords()) {
         records++;
         yield record;
       }
     };
-    for (const batch of snapshotBatches(preamble, counted(), stamp, compute)) {
+    for (const batch of encodeSnapshotBatches(preamble, countedRecords(), stamp, compute)) {
       const error = yield* awaitDisk((done) => writer.append(batch, done));
-      if (error !== null || this.#closed || !goesOn(records)) {
+      if (error !== null || this.#closed || !shouldContinue(records)) {
         writer.abort();
         if (error !== null) throw error;
         return;
@@ -364,10 +365,10 @@ export class MetadataSnapshots {
 
   // Retention.
 
-  #armCleaning(): void {
+  #scheduleCleanup(): void {
     const { clock } = this.#environment;
     this.#cleanTimer = clock.schedule(clock.monotonicMs() + CLEAN_INTERVAL_MS, () => {
-      this.#armCleaning();
+      this.#scheduleCleanup();
       this.#clean();
     });
   }
@@ -383,7 +384,7 @@ export class MetadataSnapshots {
         // A snapshot beyond the high watermark has been fetched but not yet installed.
         const [oldest, next] = this.store.ids.filter(({ endOffset }) => endOffset <= this.#log.highWatermark);
         if (oldest === undefined || next === undefined || !this.#isPastRetention(oldest)) return;
-        this.#unlinkLater(this.store.retire(oldest));
+        this.#unlinkLater(this.store.markForDeletion(oldest));
         this.#log.advanceLogStart(next.endOffset);
         this.#onChanged();
       }
@@ -402,7 +403,7 @@ export class MetadataSnapshots {
       return true;
     if (retentionBytes < 0) return false;
     let totalBytes = this.#log.sizeBytes;
-    for (const one of this.store.ids) totalBytes += this.store.sizeOf(one);
+    for (const snapshotId of this.store.ids) totalBytes += this.store.sizeOf(snapshotId);
     return totalBytes > retentionBytes;
   }
 
@@ -413,8 +414,8 @@ export class MetadataSnapshots {
    */
   #timestampOf(id: SnapshotId): number {
     const name = snapshotFileName(id);
-    const known = this.#timestamps.get(name);
-    if (known !== undefined) return known;
+    const cached = this.#timestamps.get(name);
+    if (cached !== undefined) return cached;
     const reader = this.store.openReader(id);
     let timestampMs = Number.POSITIVE_INFINITY;
     try {
@@ -434,7 +435,7 @@ export class MetadataSnapshots {
   #unlinkLater(unlink: () => void): void {
     const { clock } = this.#environment;
     const timer = clock.schedule(clock.monotonicMs() + this.#limits.deleteDelayMs, () => {
-      this.#unlinks.delete(timer);
+      this.#pendingUnlinks.delete(timer);
       try {
         unlink();
       } catch (error) {
@@ -445,6 +446,6 @@ export class MetadataSnapshots {
         });
       }
     });
-    this.#unlinks.set(timer, unlink);
+    this.#pendingUnlinks.set(timer, unlink);
   }
 }

@@ -30,7 +30,7 @@ test('the metadata log is created, survives a crash, and is ignored by the log m
   harness.crash('power');
   harness.open();
   assert.equal(harness.manager?.count, 0);
-  const again = open(harness);
-  assert.equal(readAll(again).length, 3);
-  assert.equal(again.latestEpoch, 1);
+  const reopened = open(harness);
+  assert.equal(readAll(reopened).length, 3);
+  assert.equal(reopened.latestEpoch, 1);
 });

@@ -7,7 +7,7 @@ import type { LogConfig } from '../log/log-config.ts';
 import type { LogDirectory } from '../log/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { loadLog } from '../log/log-loader.ts';
-import { newResources, newScanner } from '../log/log-resources.ts';
+import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps } from '../base/steps.ts';
 
@@ -33,30 +33,30 @@ export function openMetadataLog(
   try {
     environment.disk.makeDirectory(path);
   } catch (error) {
-    return failed(error);
+    return onError(error);
   }
   const request = {
     topic: METADATA_TOPIC,
     partition: 0,
     directory,
-    place: { path },
+    location: { path },
     config,
     trusted: false,
-    refusesDamage: directory.wasClean,
+    failOnCorruption: directory.hadCleanShutdown,
     checkpointed: { recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleaned: 0 },
     defaultTopicId: METADATA_TOPIC_ID,
   };
   return runSteps(
     environment.clock,
-    loadLog(newResources(environment), newScanner(), request),
+    loadLog(createLogResources(environment), newScanner(), request),
     (error, log) => {
       if (log !== undefined) return done(null, log);
-      if (!(error instanceof BrokerError)) return failed(error);
-      return keepMarker(environment, directory, () => done(error, null));
+      if (!(error instanceof BrokerError)) return onError(error);
+      return restoreCleanShutdownMarker(environment, directory, () => done(error, null));
     },
   );
 
-  function failed(error: unknown): void {
+  function onError(error: unknown): void {
     if (!(error instanceof DiskError)) throw error;
     done(
       new BrokerError('DISK_FAILED', `Cannot open the metadata log: ${error.message}`, { cause: error }),
@@ -69,7 +69,11 @@ export function openMetadataLog(
  * Restores the clean shutdown marker that startup consumed. The log is unchanged, so the next startup must
  * not treat the corruption as a crash and truncate it.
  */
-function keepMarker(environment: LogEnvironment, directory: LogDirectory, done: () => void): void {
+function restoreCleanShutdownMarker(
+  environment: LogEnvironment,
+  directory: LogDirectory,
+  done: () => void,
+): void {
   const path = `${directory.path}/${CLEAN_SHUTDOWN_FILE}`;
   const marker = Buffer.from(formatCleanShutdown(directory.markerBrokerEpoch));
   environment.disk.replaceFile(path, marker, (error) => {

@@ -1,37 +1,37 @@
 import type { Logger } from '../base/logger.ts';
 
 /** Failures are logged only after they persist this long, since a peer may still be starting. */
-const TELL_AFTER_MS = 5_000;
+const WARN_AFTER_MS = 5_000;
 
 /** How long a peer is considered down after a connection failure. A peer that is needed is retried sooner. */
-const DOWN_MS = 1000;
+const DOWN_INTERVAL_MS = 1000;
 
-interface Trouble {
+interface PeerFailure {
   readonly sinceMs: number;
   /** When the last request failed to connect, or -Infinity if it failed for another reason. */
-  refusedMs: number;
+  connectFailedMs: number;
   /** Describes the last failure. */
-  why: string;
-  isTold: boolean;
+  reason: string;
+  isLogged: boolean;
 }
 
 /** Tracks failing quorum members, and logs once when each becomes unreachable and once when it recovers. */
-export class PeerWatch {
+export class PeerMonitor {
   readonly #logger: Logger;
   readonly #monotonicMs: () => number;
   /** Keyed by address. */
-  readonly #troubles = new Map<string, Trouble>();
+  readonly #failures = new Map<string, PeerFailure>();
 
   constructor(logger: Logger, monotonicMs: () => number) {
     this.#logger = logger;
     this.#monotonicMs = monotonicMs;
   }
 
-  answered(address: string): void {
-    const trouble = this.#troubles.get(address);
-    if (trouble === undefined) return;
-    this.#troubles.delete(address);
-    if (trouble.isTold)
+  recordSuccess(address: string): void {
+    const failure = this.#failures.get(address);
+    if (failure === undefined) return;
+    this.#failures.delete(address);
+    if (failure.isLogged)
       this.#logger.info('Requests to a quorum member are succeeding again', {
         event: 'quorum.peer_reachable',
         address,
@@ -40,37 +40,39 @@ export class PeerWatch {
 
   /** The last failure of each peer that has not responded since. */
   get failures(): string[] {
-    return [...this.#troubles.values()].map(({ why }) => why);
+    return [...this.#failures.values()].map(({ reason }) => reason);
   }
 
   /** Whether the last request to the peer failed. */
   isFailing(address: string): boolean {
-    return this.#troubles.has(address);
+    return this.#failures.has(address);
   }
 
   /** Whether a recent attempt to connect to the peer failed. */
   isDown(address: string): boolean {
-    return this.#monotonicMs() - (this.#troubles.get(address)?.refusedMs ?? -Infinity) < DOWN_MS;
+    return (
+      this.#monotonicMs() - (this.#failures.get(address)?.connectFailedMs ?? -Infinity) < DOWN_INTERVAL_MS
+    );
   }
 
   /** @param reason a human-readable description of the failure */
-  failed(address: string, why: string, isRefused: boolean): void {
+  recordFailure(address: string, reason: string, isConnectFailure: boolean): void {
     const nowMs = this.#monotonicMs();
-    const trouble = this.#troubles.get(address) ?? {
+    const failure = this.#failures.get(address) ?? {
       sinceMs: nowMs,
-      refusedMs: -Infinity,
-      why,
-      isTold: false,
+      connectFailedMs: -Infinity,
+      reason,
+      isLogged: false,
     };
-    trouble.why = why;
-    trouble.refusedMs = isRefused ? nowMs : -Infinity;
-    this.#troubles.set(address, trouble);
-    if (trouble.isTold || nowMs < trouble.sinceMs + TELL_AFTER_MS) return;
-    trouble.isTold = true;
+    failure.reason = reason;
+    failure.connectFailedMs = isConnectFailure ? nowMs : -Infinity;
+    this.#failures.set(address, failure);
+    if (failure.isLogged || nowMs < failure.sinceMs + WARN_AFTER_MS) return;
+    failure.isLogged = true;
     this.#logger.warn('Requests to a quorum member keep failing', {
       event: 'quorum.peer_unreachable',
       address,
-      why,
+      why: reason,
     });
   }
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../io/clock.ts';
 import type {
   ClientQuorumApiKey,
   ClientQuorumApis,
-  QuorumAnswer,
+  QuorumCallback,
   QuorumChannel,
 } from '../metadata/channel/quorum-channel.ts';
 import type { UpgradeOutcome } from '../raft/raft-api.ts';
@@ -23,25 +23,25 @@ export interface RaftState {
 /** A `QuorumChannel` backed by the Raft client in this process. */
 export class QuorumAccess implements QuorumChannel {
   readonly #clock: Clock;
-  readonly #node: () => RaftClient | null;
+  readonly #raftClient: () => RaftClient | null;
 
   /** @param raftClient returns null before the node has joined the quorum and after it has stopped */
-  constructor(clock: Clock, node: () => RaftClient | null) {
+  constructor(clock: Clock, raftClient: () => RaftClient | null) {
     this.#clock = clock;
-    this.#node = node;
+    this.#raftClient = raftClient;
   }
 
   get level(): number {
-    return this.#node()?.machine.kraftVersion ?? 0;
+    return this.#raftClient()?.machine.kraftVersion ?? 0;
   }
 
   get leaderId(): number {
-    return this.#node()?.machine.leaderId ?? -1;
+    return this.#raftClient()?.machine.leaderId ?? -1;
   }
 
   /** Null if this node is not participating in the quorum. */
   get state(): RaftState | null {
-    const machine = this.#node()?.machine;
+    const machine = this.#raftClient()?.machine;
     if (machine === undefined) return null;
     const { role, isVoter, epoch, highWatermark, logEndOffset } = machine;
     const name = role === 'follower' && !isVoter ? 'observer' : role;
@@ -50,35 +50,35 @@ export class QuorumAccess implements QuorumChannel {
 
   /** See `RaftMachine.hasLeaderContact`. */
   get hasLeaderContact(): boolean {
-    return this.#node()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
+    return this.#raftClient()?.machine.hasLeaderContact(this.#clock.monotonicMs()) === true;
   }
 
   /** The latest voter set known to this node, which may be uncommitted. */
   get voters(): readonly Voter[] {
-    return this.#node()?.machine.voters.voters ?? [];
+    return this.#raftClient()?.machine.voters.voters ?? [];
   }
 
   /** The leader's controller listener, or null if unknown. */
   get leaderAddress(): { readonly host: string; readonly port: number } | null {
-    return this.#node()?.machine.leaderAddress ?? null;
+    return this.#raftClient()?.machine.leaderAddress ?? null;
   }
 
   /** Returns the error that an upgrade to this kraft.version would fail with, or null if it would succeed. */
-  refusal(level: number): UpgradeOutcome | null {
-    const outcome = this.#node()?.upgradeKraftVersion(level, true);
+  validateUpgrade(level: number): UpgradeOutcome | null {
+    const outcome = this.#raftClient()?.upgradeKraftVersion(level, true);
     if (outcome === undefined) return { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
     return outcome.errorCode === ErrorCode.NONE ? null : outcome;
   }
 
-  ask<K extends ClientQuorumApiKey>(
+  send<K extends ClientQuorumApiKey>(
     apiKey: K,
     apiVersion: number,
     body: ClientQuorumApis[K]['request'],
-    done: QuorumAnswer<K>,
+    done: QuorumCallback<K>,
   ): void {
-    const node = this.#node();
-    if (node === null) return this.#clock.defer(() => done(ErrorCode.NOT_CONTROLLER, null));
-    node.handle({ apiKey, apiVersion, body }, (response) =>
+    const raftClient = this.#raftClient();
+    if (raftClient === null) return this.#clock.defer(() => done(ErrorCode.NOT_CONTROLLER, null));
+    raftClient.handle({ apiKey, apiVersion, body }, (response) =>
       done(
         response === null ? ErrorCode.NOT_CONTROLLER : ErrorCode.NONE,
         response as ClientQuorumApis[K]['response'] | null,

@@ -5,7 +5,7 @@ import type { ElectionState } from '../raft/election-state.ts';
 /** Stored in the metadata log directory. */
 export const QUORUM_STATE_FILE = 'quorum-state';
 
-const UUID_TEXT = /^[\w-]{22}$/;
+const UUID_PATTERN = /^[\w-]{22}$/;
 
 /**
  * Serializes `quorum-state` as one line of JSON with the fields in Kafka's order. Uses data version 1 for a
@@ -37,39 +37,41 @@ export function formatQuorumState(state: ElectionState): string {
  * @throws BrokerError `METADATA_CORRUPT`, or `METADATA_UNSUPPORTED` for a newer data version
  */
 export function parseQuorumState(text: string, path: string): ElectionState {
-  const corrupt = (): BrokerError =>
+  const corruptFileError = (): BrokerError =>
     new BrokerError('METADATA_CORRUPT', `${path} is not a valid quorum state file`);
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch {
-    throw corrupt();
+    throw corruptFileError();
   }
-  if (typeof parsed !== 'object' || parsed === null) throw corrupt();
+  if (typeof parsed !== 'object' || parsed === null) throw corruptFileError();
   const fields = parsed as Record<string, unknown>;
-  const integer = (value: unknown): number => {
-    if (typeof value !== 'number' || !Number.isSafeInteger(value)) throw corrupt();
+  const requireInteger = (value: unknown): number => {
+    if (typeof value !== 'number' || !Number.isSafeInteger(value)) throw corruptFileError();
     return value;
   };
-  const version = integer(fields['data_version']);
-  if (version < 0) throw corrupt();
+  const version = requireInteger(fields['data_version']);
+  if (version < 0) throw corruptFileError();
   if (version > 1) {
     throw new BrokerError('METADATA_UNSUPPORTED', `${path} has unsupported data version ${version}`);
   }
-  const epoch = integer(fields['leaderEpoch']);
-  const leaderId = integer(fields['leaderId']);
-  const votedId = integer(fields['votedId']);
-  if (epoch < 0 || leaderId < -1 || votedId < -1) throw corrupt();
+  const epoch = requireInteger(fields['leaderEpoch']);
+  const leaderId = requireInteger(fields['leaderId']);
+  const votedId = requireInteger(fields['votedId']);
+  if (epoch < 0 || leaderId < -1 || votedId < -1) throw corruptFileError();
   const directoryId = fields['votedDirectoryId'] ?? ZERO_UUID;
-  if (typeof directoryId !== 'string' || !UUID_TEXT.test(directoryId)) throw corrupt();
+  if (typeof directoryId !== 'string' || !UUID_PATTERN.test(directoryId)) throw corruptFileError();
   const voters = fields['currentVoters'] ?? [];
-  if (!Array.isArray(voters)) throw corrupt();
+  if (!Array.isArray(voters)) throw corruptFileError();
   return {
     epoch,
     leaderId,
     votedId,
     votedDirectoryId: directoryId,
     kraftVersion: version,
-    voterIds: voters.map((voter: unknown) => integer((voter as Record<string, unknown> | null)?.['voterId'])),
+    voterIds: voters.map((voter: unknown) =>
+      requireInteger((voter as Record<string, unknown> | null)?.['voterId']),
+    ),
   };
 }

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 import type { Disk, DiskError } from '../io/disk.ts';
-import { isShortage } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/shortage.ts';
 import type { ElectionState } from '../raft/election-state.ts';
 import { formatQuorumState } from './quorum-state-file.ts';
 
@@ -13,11 +13,11 @@ export class QuorumStateWriter {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #path: string;
-  readonly #persisted: (ticket: number) => void;
-  readonly #failed: (error: DiskError, isShortage: boolean) => void;
+  readonly #onPersisted: (ticket: number) => void;
+  readonly #onError: (error: DiskError, isShortage: boolean) => void;
   #next: { readonly state: ElectionState; readonly ticket: number } | null = null;
   #isWriting = false;
-  #retry: TimerHandle | null = null;
+  #retryTimer: TimerHandle | null = null;
   #closed = false;
 
   /** `onError` is called for every failure. Only transient failures, such as a full disk, are retried. */
@@ -25,30 +25,30 @@ export class QuorumStateWriter {
     readonly disk: Disk;
     readonly clock: Clock;
     readonly path: string;
-    readonly persisted: (ticket: number) => void;
-    readonly failed: (error: DiskError, isShortage: boolean) => void;
+    readonly onPersisted: (ticket: number) => void;
+    readonly onError: (error: DiskError, isShortage: boolean) => void;
   }) {
     this.#disk = options.disk;
     this.#clock = options.clock;
     this.#path = options.path;
-    this.#persisted = options.persisted;
-    this.#failed = options.failed;
+    this.#onPersisted = options.onPersisted;
+    this.#onError = options.onError;
   }
 
   /** Queues a write, replacing any state that is still waiting to be written. */
   write(state: ElectionState, ticket: number): void {
     this.#next = { state, ticket };
-    this.#begin();
+    this.#writeNext();
   }
 
   close(): void {
     this.#closed = true;
-    if (this.#retry !== null) this.#clock.cancel(this.#retry);
+    if (this.#retryTimer !== null) this.#clock.cancel(this.#retryTimer);
   }
 
-  #begin(): void {
+  #writeNext(): void {
     const next = this.#next;
-    if (next === null || this.#isWriting || this.#retry !== null || this.#closed) return;
+    if (next === null || this.#isWriting || this.#retryTimer !== null || this.#closed) return;
     this.#next = null;
     this.#isWriting = true;
     const content = Buffer.from(formatQuorumState(next.state));
@@ -56,18 +56,18 @@ export class QuorumStateWriter {
       this.#isWriting = false;
       if (this.#closed) return;
       if (error === null) {
-        this.#persisted(next.ticket);
-        return this.#begin();
+        this.#onPersisted(next.ticket);
+        return this.#writeNext();
       }
       this.#next ??= next;
-      const isPassing = isShortage(error);
-      if (isPassing) {
-        this.#retry = this.#clock.schedule(this.#clock.monotonicMs() + RETRY_DELAY_MS, () => {
-          this.#retry = null;
-          this.#begin();
+      const isTransient = isResourceExhausted(error);
+      if (isTransient) {
+        this.#retryTimer = this.#clock.schedule(this.#clock.monotonicMs() + RETRY_DELAY_MS, () => {
+          this.#retryTimer = null;
+          this.#writeNext();
         });
       }
-      this.#failed(error, isPassing);
+      this.#onError(error, isTransient);
     });
   }
 }

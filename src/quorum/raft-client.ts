@@ -10,25 +10,25 @@ import { ApiKey } from '../protocol/api-keys.ts';
 import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type {
-  AnswerToSend,
+  OutboundResponse,
   FetchedBatch,
   RaftApis,
   RaftEffect,
   RaftOptions,
   RaftRequest,
-  RaftStart,
-  RequestToSend,
+  RaftInitialState,
+  OutboundRequest,
   UpgradeOutcome,
 } from '../raft/raft-api.ts';
 import { RaftMachine } from '../raft/raft-machine.ts';
 import { buildControlBatch } from '../records/control-records.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
-import { RaftDownloads } from './snapshot-downloads.ts';
+import { SnapshotDownloader } from './snapshot-downloads.ts';
 import { RaftLog } from './raft-log.ts';
-import { batchesIn, filledAnswer, sliceOf } from './raft-records.ts';
+import { parseBatches, buildResponse, sliceBatches } from './raft-records.ts';
 import { quorumStatePath } from './raft-start.ts';
-import type { PeerAnswer, PeerRequest, RaftReply, RaftTransport } from './raft-transport.ts';
-import type { QuorumFile, WriteOutage } from './write-outage.ts';
+import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
+import type { QuorumFile, WriteOutageMonitor } from './write-outage.ts';
 
 /** The offset range, epoch and timestamp assigned to a batch. */
 export interface BatchPosition {
@@ -43,23 +43,23 @@ export interface BatchPosition {
 /** Callbacks from the Raft client to the controller or observer that owns it. */
 export interface RaftClientListener {
   /** Called when this node becomes the leader. */
-  onLead(epoch: number, epochStartOffset: number): void;
+  onBecomeLeader(epoch: number, epochStartOffset: number): void;
   /** Called when this node loses leadership. Uncommitted records may be lost. */
-  onStopLeading(): void;
+  onResign(): void;
   /** Called when the leader or the epoch changes. */
   onLeaderChange(): void;
   /** Called before this leader writes a batch, including a control batch. */
-  onOwnBatch(buffer: Buffer, position: BatchPosition): void;
+  onLeaderAppend(buffer: Buffer, position: BatchPosition): void;
   /** Called when the high watermark, written end offset or role may have changed. */
   onProgress(): void;
   /** Called when a write fails for a transient reason such as a full disk. */
-  onCannotWrite(why: string): void;
+  onWriteFailure(reason: string): void;
   /** Called after an unrecoverable failure. */
-  onBroken(error: Error): void;
+  onFatalError(error: Error): void;
 }
 
 /** Warnings are rate limited because a misconfigured quorum triggers them on every request. */
-const WARNINGS = { maxPerInterval: 1, intervalMs: 60_000 };
+const WARNING_LIMITS = { maxPerInterval: 1, intervalMs: 60_000 };
 /** Maximum time that a leader waits during shutdown for the other voters to acknowledge its resignation. */
 const HAND_OVER_TIMEOUT_MS = 2_000;
 
@@ -74,16 +74,16 @@ export class RaftClient {
   readonly #listener: RaftClientListener;
   readonly #raftLog: RaftLog;
   readonly #quorumState: QuorumStateWriter;
-  readonly #downloads: RaftDownloads;
+  readonly #downloader: SnapshotDownloader;
   /** Response callbacks of inbound requests, keyed by request ID. */
-  readonly #answers = new Map<number, PeerAnswer>();
+  readonly #responseCallbacks = new Map<number, PeerResponseCallback>();
   /** The payload of the response that is currently being processed. */
-  #received: { readonly correlationId: number; readonly bytes: Buffer | null } | null = null;
+  #currentResponse: { readonly correlationId: number; readonly bytes: Buffer | null } | null = null;
   #requestId = 0;
   #isDraining = false;
   #closed = false;
   /** Called when the other voters have acknowledged this node's resignation. */
-  #handedOver: (() => void) | null = null;
+  #onHandedOver: (() => void) | null = null;
   #timer: { readonly handle: TimerHandle; readonly deadlineMs: number } | null = null;
 
   /** @param options.transport null for a single-node quorum */
@@ -93,70 +93,70 @@ export class RaftClient {
     readonly store: MetadataSnapshotStore;
     readonly transport: RaftTransport | null;
     readonly raft: RaftOptions;
-    readonly start: RaftStart;
+    readonly initialState: RaftInitialState;
     readonly listener: RaftClientListener;
-    readonly outage: WriteOutage;
+    readonly outage: WriteOutageMonitor;
     /** Called for disk errors that are not transient. */
     readonly onDiskError: (error: DiskError) => void;
   }) {
     const { environment, log, store, listener, outage } = options;
     const { clock, disk } = environment;
     this.#environment = environment;
-    const limits = { ...WARNINGS, monotonicMs: () => clock.monotonicMs() };
+    const limits = { ...WARNING_LIMITS, monotonicMs: () => clock.monotonicMs() };
     this.#logger = limitRepeats(environment.logger.child({ component: 'raft' }), limits).logger;
     this.#log = log;
     this.#store = store;
     this.#transport = options.transport;
     this.#listener = listener;
-    const cannotWrite = (file: QuorumFile, why: string): void => {
-      listener.onCannotWrite(why);
+    const reportWriteFailure = (file: QuorumFile, reason: string): void => {
+      listener.onWriteFailure(reason);
       // Metadata cannot change without the only voter, so it can safely wait for disk space.
-      if (!this.machine.isOnlyVoter) outage.failed(file, why);
+      if (!this.machine.isOnlyVoter) outage.recordFailure(file, reason);
     };
     this.#raftLog = new RaftLog(log, clock, {
       onWritten: () => {
-        outage.written('log');
-        this.#progress();
+        outage.recordSuccess('log');
+        this.#notifyProgress();
       },
-      onFlushed: (ticket) => this.on((nowMs) => this.machine.flushed(ticket, nowMs)),
+      onFlushed: (ticket) => this.dispatch((nowMs) => this.machine.onFlushed(ticket, nowMs)),
       onWriteFailed: (endOffset, why) => {
         this.#logger.warn('Failed to write to the metadata log', {
           event: 'metadata.log_write_failed',
           why,
           epoch: this.machine.epoch,
         });
-        this.on((nowMs) => this.machine.writeFailed(endOffset, nowMs));
-        cannotWrite('log', why);
+        this.dispatch((nowMs) => this.machine.onWriteFailed(endOffset, nowMs));
+        reportWriteFailure('log', why);
       },
-      onBroken: (error) => listener.onBroken(error),
+      onFatalError: (error) => listener.onFatalError(error),
     });
     this.#quorumState = new QuorumStateWriter({
       disk,
       clock,
       path: quorumStatePath(log),
-      persisted: (ticket) => {
-        outage.written('quorum-state');
-        this.on((nowMs) => this.machine.electionPersisted(ticket, nowMs));
+      onPersisted: (ticket) => {
+        outage.recordSuccess('quorum-state');
+        this.dispatch((nowMs) => this.machine.onElectionPersisted(ticket, nowMs));
       },
-      failed: (error, isShortage) =>
-        isShortage ? cannotWrite('quorum-state', error.message) : options.onDiskError(error),
+      onError: (error, isShortage) =>
+        isShortage ? reportWriteFailure('quorum-state', error.message) : options.onDiskError(error),
     });
-    this.#downloads = new RaftDownloads(
+    this.#downloader = new SnapshotDownloader(
       environment,
       store,
       (frozen) => {
-        if (frozen !== null) outage.written('log');
-        this.on((nowMs) => this.machine.snapshotFrozen(frozen, nowMs));
+        if (frozen !== null) outage.recordSuccess('log');
+        this.dispatch((nowMs) => this.machine.onSnapshotFrozen(frozen, nowMs));
       },
-      (error) => outage.failed('log', error.message),
+      (error) => outage.recordFailure('log', error.message),
     );
-    this.machine = new RaftMachine(options.raft, options.start, clock.monotonicMs());
+    this.machine = new RaftMachine(options.raft, options.initialState, clock.monotonicMs());
   }
 
   /** Starts participating in the quorum. The client is idle until this is called. */
-  begin(): void {
+  start(): void {
     this.#transport?.serve((request, done) => this.handle(request, done));
-    this.on(() => undefined);
+    this.dispatch(() => undefined);
   }
 
   /** Exclusive end offset of the records that are both committed and written locally. */
@@ -165,12 +165,12 @@ export class RaftClient {
   }
 
   /** Delivers an event to the machine and executes the resulting effects. */
-  on(event: (nowMs: number) => void): void {
+  dispatch(event: (nowMs: number) => void): void {
     if (this.#closed) return;
     event(this.#environment.clock.monotonicMs());
     this.#drain();
-    this.#progress();
-    if (this.#handedOver !== null && this.machine.hasHandedOver) this.#handedOver();
+    this.#notifyProgress();
+    if (this.#onHandedOver !== null && this.machine.hasHandedOver) this.#onHandedOver();
   }
 
   /** Reserves offsets for `count` records and returns the base offset. The caller must call `write` next. */
@@ -181,7 +181,7 @@ export class RaftClient {
   /** See `RaftMachine.upgradeKraftVersion`. On return, the append of the control records has been started. */
   upgradeKraftVersion(level: number, validateOnly: boolean): UpgradeOutcome {
     let outcome: UpgradeOutcome = { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
-    this.on((nowMs) => {
+    this.dispatch((nowMs) => {
       outcome = this.machine.upgradeKraftVersion(level, validateOnly, nowMs);
     });
     return outcome;
@@ -190,32 +190,34 @@ export class RaftClient {
   /** Appends a batch at the offsets reserved by `reserve`. */
   write(buffer: Buffer, position: BatchPosition): void {
     const { baseOffset, endOffset, epoch, timestampMs } = position;
-    this.#listener.onOwnBatch(buffer, position);
+    this.#listener.onLeaderAppend(buffer, position);
     this.#raftLog.append({ buffer, baseOffset, endOffset, epoch, origin: 'raft', nowMs: timestampMs });
     this.#drain();
   }
 
   /** Handles an inbound request. `done` is called exactly once. */
-  handle(request: PeerRequest, done: PeerAnswer): void {
+  handle(request: PeerRequest, done: PeerResponseCallback): void {
     if (this.#closed) return done(null);
     const { clock } = this.#environment;
     const requestId = ++this.#requestId;
-    this.#answers.set(requestId, done);
-    const aheadMs = clock.wallMs() - clock.monotonicMs();
-    this.on((nowMs) => this.machine.request({ requestId, ...request } as RaftRequest, nowMs, aheadMs));
+    this.#responseCallbacks.set(requestId, done);
+    const wallClockOffsetMs = clock.wallMs() - clock.monotonicMs();
+    this.dispatch((nowMs) =>
+      this.machine.onRequest({ requestId, ...request } as RaftRequest, nowMs, wallClockOffsetMs),
+    );
   }
 
   /** Notifies the machine of newly written snapshots and of changes to the log start offset. */
   snapshotsChanged(): void {
     const { machine } = this;
-    this.on((nowMs) => {
+    this.dispatch((nowMs) => {
       // A snapshot beyond the high watermark was fetched, and the machine decides whether to install it.
       const latest = this.#store.ids.findLast(({ endOffset }) => endOffset <= machine.highWatermark);
       if (latest !== undefined && latest.endOffset > machine.latestSnapshotEndOffset) {
-        machine.snapshotWritten({ id: latest, sizeBytes: this.#store.sizeOf(latest) }, nowMs);
+        machine.onSnapshotWritten({ id: latest, sizeBytes: this.#store.sizeOf(latest) }, nowMs);
       }
       const { logStartOffset } = this.#log;
-      if (logStartOffset > machine.logStartOffset) machine.logStartMoved(logStartOffset, nowMs);
+      if (logStartOffset > machine.logStartOffset) machine.onLogStartAdvanced(logStartOffset, nowMs);
     });
   }
 
@@ -228,14 +230,14 @@ export class RaftClient {
     const { machine } = this;
     if (this.#closed || machine.role !== 'leader' || machine.voters.ids.length < 2) return done();
     const finish = (): void => {
-      if (this.#handedOver === null) return;
-      this.#handedOver = null;
+      if (this.#onHandedOver === null) return;
+      this.#onHandedOver = null;
       clock.cancel(timer);
       done();
     };
     const timer = clock.schedule(clock.monotonicMs() + HAND_OVER_TIMEOUT_MS, finish);
-    this.#handedOver = finish;
-    return this.on((nowMs) => machine.shutdown(nowMs));
+    this.#onHandedOver = finish;
+    return this.dispatch((nowMs) => machine.shutdown(nowMs));
   }
 
   /** Stops immediately, without resigning. */
@@ -245,12 +247,12 @@ export class RaftClient {
     this.#quorumState.close();
     if (this.#timer !== null) this.#environment.clock.cancel(this.#timer.handle);
     this.#timer = null;
-    const waiting = [...this.#answers.values()];
-    this.#answers.clear();
-    for (const done of waiting) done(null);
+    const callbacks = [...this.#responseCallbacks.values()];
+    this.#responseCallbacks.clear();
+    for (const done of callbacks) done(null);
   }
 
-  #progress(): void {
+  #notifyProgress(): void {
     if (this.#closed || this.#isDraining) return;
     this.#armTimer();
     this.#listener.onProgress();
@@ -262,12 +264,12 @@ export class RaftClient {
     const { machine } = this;
     this.#isDraining = true;
     for (let effects = machine.takeEffects(); effects.length > 0; effects = machine.takeEffects()) {
-      for (const effect of effects) if (!this.#closed) this.#carryOut(effect);
+      for (const effect of effects) if (!this.#closed) this.#execute(effect);
     }
     this.#isDraining = false;
   }
 
-  #carryOut(effect: RaftEffect): void {
+  #execute(effect: RaftEffect): void {
     switch (effect.type) {
       case 'persist-election':
         return this.#quorumState.write(effect.state, effect.ticket);
@@ -280,7 +282,7 @@ export class RaftClient {
       }
       case 'append-fetched': {
         const { baseOffset, endOffset } = effect;
-        const buffer = sliceOf(this.#bytesOf(effect.correlationId), baseOffset, endOffset);
+        const buffer = sliceBatches(this.#responsePayload(effect.correlationId), baseOffset, endOffset);
         const { epoch } = this.machine;
         const nowMs = this.#environment.clock.wallMs();
         return this.#raftLog.append({ buffer, baseOffset, endOffset, epoch, origin: 'replica', nowMs });
@@ -290,25 +292,25 @@ export class RaftClient {
       case 'truncate':
         return this.#raftLog.truncate(effect.endOffset);
       case 'begin-snapshot':
-        return this.#downloads.begin(effect.id);
+        return this.#downloader.begin(effect.id);
       case 'write-snapshot':
-        return this.#downloads.write(this.#bytesOf(effect.correlationId));
+        return this.#downloader.write(this.#responsePayload(effect.correlationId));
       case 'freeze-snapshot':
-        return this.#downloads.freeze();
+        return this.#downloader.freeze();
       case 'discard-snapshot':
-        return this.#downloads.discard(effect.id);
+        return this.#downloader.discard(effect.id);
       case 'install-snapshot':
         return this.#raftLog.restartAt(effect.id.endOffset);
       case 'send':
         return this.#send(effect);
       case 'answer':
-        return this.#answer(effect);
+        return this.#respond(effect);
       default:
-        return this.#tell(effect);
+        return this.#notifyListener(effect);
     }
   }
 
-  #tell(
+  #notifyListener(
     effect: Extract<
       RaftEffect,
       { type: 'lead' | 'stop-leading' | 'leader' | 'high-watermark' | 'warn' | 'fatal' }
@@ -316,9 +318,9 @@ export class RaftClient {
   ): void {
     switch (effect.type) {
       case 'lead':
-        return this.#listener.onLead(effect.epoch, effect.epochStartOffset);
+        return this.#listener.onBecomeLeader(effect.epoch, effect.epochStartOffset);
       case 'stop-leading':
-        return this.#listener.onStopLeading();
+        return this.#listener.onResign();
       case 'leader':
         return this.#environment.clock.defer(() => this.#listener.onLeaderChange());
       case 'high-watermark':
@@ -327,12 +329,12 @@ export class RaftClient {
       case 'warn':
         return this.#logger.warn(effect.message, effect.fields);
       case 'fatal':
-        return this.#listener.onBroken(new BrokerError('METADATA_CORRUPT', effect.message));
+        return this.#listener.onFatalError(new BrokerError('METADATA_CORRUPT', effect.message));
     }
   }
 
-  #bytesOf(correlationId: number): Buffer {
-    const received = this.#received;
+  #responsePayload(correlationId: number): Buffer {
+    const received = this.#currentResponse;
     assert(
       received?.correlationId === correlationId && received.bytes !== null,
       'the payload must belong to the response being processed',
@@ -340,36 +342,38 @@ export class RaftClient {
     return received.bytes;
   }
 
-  #send(effect: RequestToSend): void {
+  #send(effect: OutboundRequest): void {
     if (this.#transport === null) {
       // A single-node quorum has no transport. It only sends requests to a voter being added, and they fail.
       const { correlationId } = effect;
       this.#environment.clock.defer(() =>
-        this.on((nowMs) => this.machine.failed(correlationId, ErrorCode.BROKER_NOT_AVAILABLE, nowMs)),
+        this.dispatch((nowMs) =>
+          this.machine.onRequestFailed(correlationId, ErrorCode.BROKER_NOT_AVAILABLE, nowMs),
+        ),
       );
       return;
     }
-    this.#transport.send(effect, (reply) => this.on((nowMs) => this.#receive(effect, reply, nowMs)));
+    this.#transport.send(effect, (reply) => this.dispatch((nowMs) => this.#receive(effect, reply, nowMs)));
   }
 
-  #receive(effect: RequestToSend, reply: RaftReply, nowMs: number): void {
+  #receive(effect: OutboundRequest, reply: RaftSendResult, nowMs: number): void {
     const { correlationId } = effect;
-    if (reply.body === null) return this.machine.failed(correlationId, reply.errorCode, nowMs);
-    const bytes = bytesIn(effect.apiKey, reply.body);
+    if (reply.body === null) return this.machine.onRequestFailed(correlationId, reply.errorCode, nowMs);
+    const bytes = extractPayload(effect.apiKey, reply.body);
     const batches: FetchedBatch[] =
-      effect.apiKey === ApiKey.FETCH && bytes !== null ? batchesIn(bytes, this.#environment.compute) : [];
-    this.#received = { correlationId, bytes };
-    this.machine.response(correlationId, reply.body, batches, nowMs);
+      effect.apiKey === ApiKey.FETCH && bytes !== null ? parseBatches(bytes, this.#environment.compute) : [];
+    this.#currentResponse = { correlationId, bytes };
+    this.machine.onResponse(correlationId, reply.body, batches, nowMs);
     this.#drain();
-    this.#received = null;
+    this.#currentResponse = null;
   }
 
-  #answer(effect: AnswerToSend): void {
-    const done = this.#answers.get(effect.requestId);
-    this.#answers.delete(effect.requestId);
+  #respond(effect: OutboundResponse): void {
+    const done = this.#responseCallbacks.get(effect.requestId);
+    this.#responseCallbacks.delete(effect.requestId);
     if (done === undefined) return;
     try {
-      done(filledAnswer(effect, this.#log, this.#store));
+      done(buildResponse(effect, this.#log, this.#store));
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#logger.warn('Failed to read metadata snapshot for a FetchSnapshot request', {
@@ -388,14 +392,14 @@ export class RaftClient {
     if (this.#timer !== null) clock.cancel(this.#timer.handle);
     const handle = clock.schedule(deadlineMs, () => {
       this.#timer = null;
-      this.on((nowMs) => this.machine.tick(nowMs));
+      this.dispatch((nowMs) => this.machine.tick(nowMs));
     });
     this.#timer = { handle, deadlineMs };
   }
 }
 
 /** Returns the records of a Fetch response or the snapshot chunk of a FetchSnapshot response. */
-function bytesIn(apiKey: number, body: RaftApis[keyof RaftApis]['response']): Buffer | null {
+function extractPayload(apiKey: number, body: RaftApis[keyof RaftApis]['response']): Buffer | null {
   if (apiKey === ApiKey.FETCH)
     return (body as RaftApis[typeof ApiKey.FETCH]['response']).responses[0]?.partitions[0]?.records ?? null;
   if (apiKey !== ApiKey.FETCH_SNAPSHOT) return null;

@@ -19,19 +19,19 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
     onWritten: () => undefined,
     onFlushed: (ticket) => flushed.push(ticket),
     onWriteFailed: (endOffset) => failures.push(endOffset),
-    onBroken: (error) => assert.fail(error),
+    onFatalError: (error) => assert.fail(error),
   });
   const append = (baseOffset: number, epoch: number): void => {
     const buffer = harness.batch(1, { baseOffset, partitionLeaderEpoch: epoch });
     raftLog.append({ buffer, baseOffset, endOffset: baseOffset + 1, epoch, origin: 'replica', nowMs: 0 });
   };
-  const places = (): string[] => readAll(log).map(({ offset, epoch }) => `${offset}@${epoch}`);
-  return { harness, log, raftLog, append, places, failures, flushed };
+  const offsetsAndEpochs = (): string[] => readAll(log).map(({ offset, epoch }) => `${offset}@${epoch}`);
+  return { harness, log, raftLog, append, places: offsetsAndEpochs, failures, flushed };
 }
 
 test('appends queued after a truncation are kept, even if the truncation waits for a flush', () => {
   for (let seed = 1; seed <= 30; seed++) {
-    const { harness, raftLog, append, places, flushed } = openRaftLog(seed);
+    const { harness, raftLog, append, places: offsetsAndEpochs, flushed } = openRaftLog(seed);
     for (const offset of [0, 1, 2]) append(offset, 1);
     raftLog.flush(3, 1);
     harness.clock.runFor(harness.random.below(3));
@@ -42,26 +42,34 @@ test('appends queued after a truncation are kept, even if the truncation waits f
     append(2, 3);
     raftLog.flush(3, 2);
     assert.ok(harness.clock.runUntilTrue(() => flushed.includes(2)));
-    assert.deepEqual(places(), ['0@1', '1@2', '2@3'], `seed ${seed}`);
+    assert.deepEqual(offsetsAndEpochs(), ['0@1', '1@2', '2@3'], `seed ${seed}`);
   }
 });
 
 test('an append that fails before a truncation does not leave a gap', () => {
   expectErrors('log.append_failed');
-  for (const cutAt of [1, 2]) {
-    const { harness, log, raftLog, append, places, failures, flushed } = openRaftLog(1, DEFERRED);
+  for (const truncationOffset of [1, 2]) {
+    const {
+      harness,
+      log,
+      raftLog,
+      append,
+      places: offsetsAndEpochs,
+      failures,
+      flushed,
+    } = openRaftLog(1, DEFERRED);
     append(0, 1);
     harness.whenIdle(log);
     harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });
     append(1, 1);
     append(2, 1);
-    raftLog.truncate(cutAt);
-    append(cutAt, 2);
-    raftLog.flush(cutAt + 1, 1);
+    raftLog.truncate(truncationOffset);
+    append(truncationOffset, 2);
+    raftLog.flush(truncationOffset + 1, 1);
     harness.clock.runFor(1_000);
     // The append at offset 2 is discarded if offset 1 is missing.
-    const expected = cutAt === 1 ? [['0@1', '1@2'], [], [1]] : [['0@1'], [1], []];
-    assert.deepEqual([places(), failures, flushed], expected);
+    const expected = truncationOffset === 1 ? [['0@1', '1@2'], [], [1]] : [['0@1'], [1], []];
+    assert.deepEqual([offsetsAndEpochs(), failures, flushed], expected);
   }
 });
 

@@ -2,9 +2,9 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Clock } from '../io/clock.ts';
 import type { DiskError } from '../io/disk.ts';
-import type { AppendOutcome } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import type { LogFacts, SnapshotFact } from '../raft/log-state.ts';
+import type { LogSummary, SnapshotInfo } from '../raft/log-state.ts';
 
 /** Callbacks from `RaftLog`. They are asynchronous, except for an append that completes inline. */
 export interface RaftLogListener {
@@ -15,9 +15,9 @@ export interface RaftLogListener {
   /**
    * Called when an append fails. The log now ends at `endOffset`, and all later appends have been discarded.
    */
-  onWriteFailed(endOffset: number, why: string): void;
+  onWriteFailed(endOffset: number, reason: string): void;
   /** Called when a flush or truncation fails, leaving the on-disk state unknown. */
-  onBroken(error: Error): void;
+  onFatalError(error: Error): void;
 }
 
 /** One or more batches to append. */
@@ -34,11 +34,11 @@ export interface RaftAppend {
 }
 
 /** A truncation to `endOffset`, or a reset that empties the log and restarts it at `endOffset`. */
-interface Cut {
+interface Truncation {
   readonly type: 'cut';
   readonly endOffset: number;
-  readonly isRestart: boolean;
-  isBegun: boolean;
+  readonly isReset: boolean;
+  isStarted: boolean;
 }
 
 /**
@@ -51,10 +51,10 @@ export class RaftLog {
   readonly #clock: Clock;
   readonly #listener: RaftLogListener;
   #writtenEndOffset: number;
-  #flush: { readonly endOffset: number; readonly ticket: number } | null = null;
+  #pendingFlush: { readonly endOffset: number; readonly ticket: number } | null = null;
   #isFlushing = false;
   /** A pending truncation and the operations queued after it. */
-  #steps: (Cut | { readonly type: 'append'; readonly append: RaftAppend })[] = [];
+  #queue: (Truncation | { readonly type: 'append'; readonly append: RaftAppend })[] = [];
   /** Incremented on each write failure, so that completions of earlier appends are ignored. */
   #generation = 0;
   #closed = false;
@@ -71,14 +71,15 @@ export class RaftLog {
    */
   get writtenEndOffset(): number {
     let endOffset = this.#writtenEndOffset;
-    for (const step of this.#steps) {
-      if (step.type === 'cut') endOffset = Math.min(endOffset, step.isRestart ? 0 : step.endOffset);
+    for (const operation of this.#queue) {
+      if (operation.type === 'cut')
+        endOffset = Math.min(endOffset, operation.isReset ? 0 : operation.endOffset);
     }
     return endOffset;
   }
 
   append(append: RaftAppend): void {
-    if (this.#steps.length > 0) this.#steps.push({ type: 'append', append });
+    if (this.#queue.length > 0) this.#queue.push({ type: 'append', append });
     else this.#append(append);
   }
 
@@ -95,48 +96,48 @@ export class RaftLog {
       nowMs,
     };
     this.#log.append(request, (outcome) => {
-      if (generation === this.#generation && !this.#closed) this.#written(append, outcome);
+      if (generation === this.#generation && !this.#closed) this.#onAppendComplete(append, outcome);
     });
   }
 
   /** Requests a flush of all records below `endOffset`, replacing any flush that has not started yet. */
   flush(endOffset: number, ticket: number): void {
-    this.#flush = { endOffset, ticket };
+    this.#pendingFlush = { endOffset, ticket };
     this.#clock.defer(() => this.#flushIfDue());
   }
 
   /** Removes all records at or above `endOffset`. */
   truncate(endOffset: number): void {
-    this.#cut(endOffset, false);
+    this.#enqueueTruncation(endOffset, false);
   }
 
   /** Empties the log and restarts it at `offset`, the end offset of a snapshot. */
   restartAt(offset: number): void {
-    this.#cut(offset, true);
+    this.#enqueueTruncation(offset, true);
   }
 
-  #cut(endOffset: number, isRestart: boolean): void {
-    this.#flush = null;
-    this.#steps.push({ type: 'cut', endOffset, isRestart, isBegun: false });
-    if (this.#steps.length === 1) this.#goOn();
+  #enqueueTruncation(endOffset: number, isReset: boolean): void {
+    this.#pendingFlush = null;
+    this.#queue.push({ type: 'cut', endOffset, isReset, isStarted: false });
+    if (this.#queue.length === 1) this.#processQueue();
   }
 
   /** Starts the queued appends up to the next truncation, and then that truncation. */
-  #goOn(): void {
-    for (let [next] = this.#steps; next !== undefined; [next] = this.#steps) {
-      if (next.type === 'cut') return this.#beginCut(next);
-      this.#steps.shift();
+  #processQueue(): void {
+    for (let [next] = this.#queue; next !== undefined; [next] = this.#queue) {
+      if (next.type === 'cut') return this.#startTruncation(next);
+      this.#queue.shift();
       this.#append(next.append);
     }
     return this.#flushIfDue();
   }
 
-  #beginCut(cut: Cut): void {
-    if (cut.isBegun) return;
-    cut.isBegun = true;
-    const done = (error: DiskError | null): void => this.#wasCut(error);
-    if (cut.isRestart) this.#log.truncateFullyAndStartAt(cut.endOffset, done);
-    else this.#log.truncateTo(cut.endOffset, done);
+  #startTruncation(truncation: Truncation): void {
+    if (truncation.isStarted) return;
+    truncation.isStarted = true;
+    const done = (error: DiskError | null): void => this.#onTruncationComplete(error);
+    if (truncation.isReset) this.#log.truncateFullyAndStartAt(truncation.endOffset, done);
+    else this.#log.truncateTo(truncation.endOffset, done);
   }
 
   /** Stops all further callbacks. */
@@ -144,15 +145,15 @@ export class RaftLog {
     this.#closed = true;
   }
 
-  #written(append: RaftAppend, outcome: AppendOutcome): void {
+  #onAppendComplete(append: RaftAppend, outcome: AppendResult): void {
     if (outcome.errorCode !== ErrorCode.NONE) {
       this.#generation++;
       this.#writtenEndOffset = this.#log.logEndOffset;
-      const why = outcome.errorMessage ?? `error ${outcome.errorCode}`;
-      if (this.#log.offline) return this.#listener.onBroken(new Error(why));
-      if (this.#isCutAnyway(this.#writtenEndOffset)) return undefined;
-      this.#flush = null;
-      return this.#listener.onWriteFailed(this.#writtenEndOffset, why);
+      const reason = outcome.errorMessage ?? `error ${outcome.errorCode}`;
+      if (this.#log.offline) return this.#listener.onFatalError(new Error(reason));
+      if (this.#discardOrphanedAppends(this.#writtenEndOffset)) return undefined;
+      this.#pendingFlush = null;
+      return this.#listener.onWriteFailed(this.#writtenEndOffset, reason);
     }
     assert(
       outcome.baseOffset === append.baseOffset,
@@ -167,32 +168,32 @@ export class RaftLog {
    * Discards the queued appends that would leave a gap after a failure left the log at `endOffset`.
    * @returns true if a pending truncation would have removed the failed records anyway
    */
-  #isCutAnyway(endOffset: number): boolean {
-    const last = this.#steps.findLastIndex(
-      (step) => step.type === 'cut' && (step.isRestart || step.endOffset <= endOffset),
+  #discardOrphanedAppends(endOffset: number): boolean {
+    const last = this.#queue.findLastIndex(
+      (operation) => operation.type === 'cut' && (operation.isReset || operation.endOffset <= endOffset),
     );
-    this.#steps = this.#steps.filter((step, i) => step.type === 'cut' || (last >= 0 && i > last));
+    this.#queue = this.#queue.filter((operation, i) => operation.type === 'cut' || (last >= 0 && i > last));
     return last >= 0;
   }
 
-  #wasCut(error: DiskError | null): void {
+  #onTruncationComplete(error: DiskError | null): void {
     if (this.#closed) return undefined;
-    this.#steps.shift();
-    if (error !== null) return this.#listener.onBroken(error);
+    this.#queue.shift();
+    if (error !== null) return this.#listener.onFatalError(error);
     this.#writtenEndOffset = this.#log.logEndOffset;
-    return this.#goOn();
+    return this.#processQueue();
   }
 
   #flushIfDue(): void {
-    const flush = this.#flush;
-    if (flush === null || this.#isFlushing || this.#steps.length > 0 || this.#closed) return;
+    const flush = this.#pendingFlush;
+    if (flush === null || this.#isFlushing || this.#queue.length > 0 || this.#closed) return;
     if (this.#writtenEndOffset < flush.endOffset) return;
-    this.#flush = null;
+    this.#pendingFlush = null;
     this.#isFlushing = true;
     this.#log.flush((error) => {
       this.#isFlushing = false;
       if (this.#closed) return;
-      if (error !== null) return this.#listener.onBroken(error);
+      if (error !== null) return this.#listener.onFatalError(error);
       this.#listener.onFlushed(flush.ticket);
       this.#flushIfDue();
     });
@@ -200,7 +201,7 @@ export class RaftLog {
 }
 
 /** Summarizes a log and its snapshots for the Raft machine. */
-export function logFacts(log: PartitionLog, snapshots: readonly SnapshotFact[]): LogFacts {
+export function summarizeLog(log: PartitionLog, snapshots: readonly SnapshotInfo[]): LogSummary {
   const { logStartOffset: startOffset, logEndOffset: endOffset } = log;
   const epochs: { epoch: number; startOffset: number }[] = [];
   let offset = startOffset;

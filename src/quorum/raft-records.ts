@@ -4,30 +4,36 @@ import { ApiKey } from '../protocol/api-keys.ts';
 import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { Steps } from '../base/steps.ts';
-import type { AnswerToSend, FetchedBatch, QuorumRecord, RaftApis, ServedApiKey } from '../raft/raft-api.ts';
+import type {
+  OutboundResponse,
+  FetchedBatch,
+  QuorumRecord,
+  RaftApis,
+  ServedApiKey,
+} from '../raft/raft-api.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError } from '../records/reader.ts';
 
-const READ_BYTES = 256 * 1024;
+const READ_CHUNK_BYTES = 256 * 1024;
 
 /**
  * Parses batches and extracts their quorum control records. Stops at the first incomplete or corrupt batch.
  */
-export function batchesIn(bytes: Buffer, compute: Compute): FetchedBatch[] {
+export function parseBatches(bytes: Buffer, compute: Compute): FetchedBatch[] {
   const batches: FetchedBatch[] = [];
   const view = new BatchView();
-  for (let at = 0; bytes.length - at >= BATCH_HEADER_BYTES; at += view.sizeBytes) {
-    view.at(bytes, at);
-    if (view.sizeBytes < BATCH_HEADER_BYTES || at + view.sizeBytes > bytes.length) break;
-    if (!isCrcValid(compute, bytes, at, view.sizeBytes)) break;
+  for (let position = 0; bytes.length - position >= BATCH_HEADER_BYTES; position += view.sizeBytes) {
+    view.at(bytes, position);
+    if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > bytes.length) break;
+    if (!isCrcValid(compute, bytes, position, view.sizeBytes)) break;
     const { baseOffset, endOffset, partitionLeaderEpoch: epoch } = view;
     try {
       batches.push({
         baseOffset,
         endOffset,
         epoch,
-        controlRecords: view.isControl ? quorumRecords(bytes, at) : [],
+        controlRecords: view.isControl ? decodeQuorumRecords(bytes, position) : [],
       });
     } catch (error) {
       if (!(error instanceof RecordFormatError)) throw error;
@@ -38,47 +44,47 @@ export function batchesIn(bytes: Buffer, compute: Compute): FetchedBatch[] {
 }
 
 /** Returns the bytes of the batches from `baseOffset` up to `endOffset`. */
-export function sliceOf(bytes: Buffer, baseOffset: number, endOffset: number): Buffer {
+export function sliceBatches(bytes: Buffer, baseOffset: number, endOffset: number): Buffer {
   const view = new BatchView();
   let start = -1;
-  let at = 0;
-  while (bytes.length - at >= BATCH_HEADER_BYTES) {
-    view.at(bytes, at);
-    if (view.baseOffset === baseOffset) start = at;
-    at += view.sizeBytes;
+  let position = 0;
+  while (bytes.length - position >= BATCH_HEADER_BYTES) {
+    view.at(bytes, position);
+    if (view.baseOffset === baseOffset) start = position;
+    position += view.sizeBytes;
     if (view.endOffset === endOffset) break;
   }
-  return bytes.subarray(start, at);
+  return bytes.subarray(start, position);
 }
 
-function quorumRecords(bytes: Buffer, at: number): { offset: number; record: QuorumRecord }[] {
-  const found: { offset: number; record: QuorumRecord }[] = [];
-  for (const { key, value, offset } of readRecords(bytes, at)) {
+function decodeQuorumRecords(bytes: Buffer, position: number): { offset: number; record: QuorumRecord }[] {
+  const records: { offset: number; record: QuorumRecord }[] = [];
+  for (const { key, value, offset } of readRecords(bytes, position)) {
     const record = decodeControlRecord(key, value);
-    if (record.type === 'KRAFT_VERSION' || record.type === 'KRAFT_VOTERS') found.push({ offset, record });
+    if (record.type === 'KRAFT_VERSION' || record.type === 'KRAFT_VOTERS') records.push({ offset, record });
   }
-  return found;
+  return records;
 }
 
 /** Scans the log from `fromOffset` for quorum control records. */
-export function* quorumRecordsOf(
+export function* scanQuorumRecords(
   log: PartitionLog,
   fromOffset: number,
   compute: Compute,
 ): Steps<{ offset: number; record: QuorumRecord }[]> {
-  const found: { offset: number; record: QuorumRecord }[] = [];
+  const records: { offset: number; record: QuorumRecord }[] = [];
   let offset = fromOffset;
   while (offset < log.logEndOffset) {
-    const bytes = readRange(log, offset, log.logEndOffset, READ_BYTES);
-    const batches = bytes === null ? [] : batchesIn(bytes, compute);
+    const bytes = readRange(log, offset, log.logEndOffset, READ_CHUNK_BYTES);
+    const batches = bytes === null ? [] : parseBatches(bytes, compute);
     const last = batches.at(-1);
     // Unreadable data is reported with a specific error when the log is replayed.
     if (last === undefined) break;
-    for (const batch of batches) found.push(...batch.controlRecords);
+    for (const batch of batches) records.push(...batch.controlRecords);
     offset = last.endOffset;
     yield;
   }
-  return found;
+  return records;
 }
 
 /**
@@ -110,8 +116,8 @@ function readRange(
  * Completes a response from the machine by reading the records or snapshot chunk that it refers to.
  * @throws DiskError if the snapshot cannot be read
  */
-export function filledAnswer(
-  effect: AnswerToSend,
+export function buildResponse(
+  effect: OutboundResponse,
   log: PartitionLog,
   store: MetadataSnapshotStore,
 ): RaftApis[ServedApiKey]['responseInput'] {

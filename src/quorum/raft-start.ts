@@ -9,13 +9,13 @@ import type { LogEnvironment } from '../log/log-environment.ts';
 import type { MetadataSnapshotStore, SnapshotId } from './metadata-snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { ElectionState } from '../raft/election-state.ts';
-import type { RaftOptions, RaftStart } from '../raft/raft-api.ts';
+import type { RaftOptions, RaftInitialState } from '../raft/raft-api.ts';
 import type { RaftMachine } from '../raft/raft-machine.ts';
-import type { QuorumFacts } from '../raft/voter-history.ts';
+import type { QuorumInfo } from '../raft/voter-history.ts';
 import { type Endpoint, type Voter, VoterSet } from '../raft/voter-set.ts';
 import { parseQuorumState, QUORUM_STATE_FILE } from './quorum-state-file.ts';
 import { readSnapshotPreamble } from './snapshot-format.ts';
-import { logFacts } from './raft-log.ts';
+import { summarizeLog } from './raft-log.ts';
 import type { RaftTransport } from './raft-transport.ts';
 
 export interface QuorumOptions {
@@ -82,16 +82,20 @@ export function quorumStatePath(log: PartitionLog): string {
  * @throws BrokerError if the file is corrupt, or lists other voters although this node has no quorum
  * configured
  */
-export function readElection(disk: Disk, log: PartitionLog, options: QuorumOptions): ElectionState | null {
+export function readElectionState(
+  disk: Disk,
+  log: PartitionLog,
+  options: QuorumOptions,
+): ElectionState | null {
   const path = quorumStatePath(log);
   if (!disk.exists(path)) return null;
   const election = parseQuorumState(disk.readFile(path).toString(), path);
   if (options.quorum !== undefined) return election;
-  const others = election.voterIds.filter((id) => id !== options.config.nodeId);
-  if (others.length > 0) {
+  const otherVoterIds = election.voterIds.filter((id) => id !== options.config.nodeId);
+  if (otherVoterIds.length > 0) {
     throw new BrokerError(
       'METADATA_UNSUPPORTED',
-      `${path} lists other voters (${others.join(', ')}), but this node is configured as a single-node ` +
+      `${path} lists other voters (${otherVoterIds.join(', ')}), but this node is configured as a single-node ` +
         'quorum',
     );
   }
@@ -99,14 +103,18 @@ export function readElection(disk: Disk, log: PartitionLog, options: QuorumOptio
 }
 
 /** @throws BrokerError if this node is configured as a single-node quorum but is not the only voter */
-export function refuseOthers(machine: RaftMachine, log: PartitionLog, options: QuorumOptions): void {
+export function validateSingleNodeQuorum(
+  machine: RaftMachine,
+  log: PartitionLog,
+  options: QuorumOptions,
+): void {
   if (options.quorum !== undefined) return;
   const { nodeId } = options.config;
-  const others = machine.voters.ids.filter((id) => id !== nodeId);
-  if (others.length > 0) {
+  const otherVoterIds = machine.voters.ids.filter((id) => id !== nodeId);
+  if (otherVoterIds.length > 0) {
     throw new BrokerError(
       'METADATA_UNSUPPORTED',
-      `${log.path} lists other voters (${others.join(', ')}), but this node is configured as a ` +
+      `${log.path} lists other voters (${otherVoterIds.join(', ')}), but this node is configured as a ` +
         'single-node quorum',
     );
   }
@@ -119,7 +127,7 @@ export function refuseOthers(machine: RaftMachine, log: PartitionLog, options: Q
 }
 
 /** @throws BrokerError if this node is the only voter of its quorum but lacks the controller role */
-export function refuseLoneVoter(
+export function validateOnlyVoterIsController(
   machine: RaftMachine,
   election: ElectionState | null,
   { config, quorum, directory }: QuorumOptions,
@@ -127,15 +135,16 @@ export function refuseLoneVoter(
   if (quorum === undefined || quorum.canBecomeVoter) return;
   const { nodeId } = config;
   // Static voters are recorded in `quorum-state`, and dynamic voters in the log.
-  const isFixed = election?.voterIds.length === 1 && election.voterIds[0] === nodeId;
-  if (!isFixed && !machine.voters.isOnlyVoter({ id: nodeId, directoryId: directory.directoryId })) return;
+  const isOnlyStaticVoter = election?.voterIds.length === 1 && election.voterIds[0] === nodeId;
+  if (!isOnlyStaticVoter && !machine.voters.isOnlyVoter({ id: nodeId, directoryId: directory.directoryId }))
+    return;
   const problem =
     `node ${nodeId} is the only controller of its cluster: use broker,controller, or replace it with ` +
     'another controller first (odradek cluster add-controller and remove-controller)';
-  throw new BrokerError('CONFIG_INVALID', config.complaint('process.roles', problem));
+  throw new BrokerError('CONFIG_INVALID', config.formatProblem('process.roles', problem));
 }
 
-export function raftOptions(options: QuorumOptions, election: ElectionState | null): RaftOptions {
+export function buildRaftOptions(options: QuorumOptions, election: ElectionState | null): RaftOptions {
   const { config, directory, environment, quorum } = options;
   const { nodeId } = config;
   const listenerName = quorum?.listenerName ?? config.controllerListenerNames[0] ?? '';
@@ -158,7 +167,7 @@ export function raftOptions(options: QuorumOptions, election: ElectionState | nu
     autoJoin: config.get('controller.quorum.auto.join.enable'),
     endpoints,
     listenerName,
-    configuredVoters: new VoterSet(isAlone(options, election) ? [self] : (quorum?.voters ?? [])),
+    configuredVoters: new VoterSet(isImplicitOnlyVoter(options, election) ? [self] : (quorum?.voters ?? [])),
     bootstrapServers: quorum?.bootstrapServers ?? [],
     timeouts: {
       electionTimeoutMs: config.get('controller.quorum.election.timeout.ms'),
@@ -175,7 +184,7 @@ export function raftOptions(options: QuorumOptions, election: ElectionState | nu
  * Whether this node is the only voter without being configured as one, as in a development cluster. Other
  * nodes learn the voters from the config, the log or a bootstrap server.
  */
-function isAlone(options: QuorumOptions, election: ElectionState | null): boolean {
+function isImplicitOnlyVoter(options: QuorumOptions, election: ElectionState | null): boolean {
   const { config, quorum, environment, directory } = options;
   if (quorum === undefined) return true;
   if (quorum.voters.length > 0 || !quorum.canBecomeVoter) return false;
@@ -191,31 +200,38 @@ function isAlone(options: QuorumOptions, election: ElectionState | null): boolea
  * there is none. `controlRecords` are the control records in the log after that offset.
  * @throws BrokerError, DiskError if a snapshot cannot be read
  */
-export function raftStart(
+export function buildInitialState(
   environment: LogEnvironment,
   log: PartitionLog,
   store: MetadataSnapshotStore,
-  found: {
+  recovered: {
     readonly election: ElectionState | null;
     readonly loadedEndOffset: number;
-    readonly controlRecords: RaftStart['controlRecords'];
+    readonly controlRecords: RaftInitialState['controlRecords'];
   },
-): RaftStart {
-  const { election, loadedEndOffset, controlRecords } = found;
+): RaftInitialState {
+  const { election, loadedEndOffset, controlRecords } = recovered;
   const snapshots = store.ids
     .filter(({ endOffset }) => endOffset <= log.logEndOffset)
     .map((id) => ({ id, sizeBytes: store.sizeOf(id) }));
   const loaded = snapshots.find(({ id }) => id.endOffset === loadedEndOffset);
   return {
     election,
-    log: logFacts(log, snapshots),
-    snapshot: loaded === undefined ? null : { id: loaded.id, facts: factsOf(environment, store, loaded.id) },
+    log: summarizeLog(log, snapshots),
+    snapshot:
+      loaded === undefined
+        ? null
+        : { id: loaded.id, quorumInfo: readSnapshotQuorumInfo(environment, store, loaded.id) },
     controlRecords,
   };
 }
 
 /** Reads the kraft.version and voter set from a snapshot. */
-function factsOf(environment: LogEnvironment, store: MetadataSnapshotStore, id: SnapshotId): QuorumFacts {
+function readSnapshotQuorumInfo(
+  environment: LogEnvironment,
+  store: MetadataSnapshotStore,
+  id: SnapshotId,
+): QuorumInfo {
   const reader = store.openReader(id);
   try {
     const { kraftVersion, voters } = readSnapshotPreamble(

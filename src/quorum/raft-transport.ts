@@ -1,8 +1,8 @@
 import type { ErrorCode } from '../base/errors.ts';
-import type { RaftApis, RequestToSend, ServedApiKey } from '../raft/raft-api.ts';
+import type { RaftApis, OutboundRequest, ServedApiKey } from '../raft/raft-api.ts';
 
 /** The outcome of an outbound request. */
-export type RaftReply =
+export type RaftSendResult =
   /** The decoded response. The receiver owns all buffers in it. */
   | { readonly body: RaftApis[keyof RaftApis]['response'] }
   /** No response: a connection failure, a timeout, or UNSUPPORTED_VERSION if the peer lacks `minVersion`. */
@@ -11,9 +11,9 @@ export type RaftReply =
 /** Carries requests between the members of a quorum. */
 export interface RaftTransport {
   /** `done` is called asynchronously and at most once. */
-  send(request: RequestToSend, done: (reply: RaftReply) => void): void;
+  send(request: OutboundRequest, done: (reply: RaftSendResult) => void): void;
   /** Registers the handler for inbound requests. Called once, when the node joins the quorum. */
-  serve(handle: (request: PeerRequest, done: PeerAnswer) => void): void;
+  serve(handle: (request: PeerRequest, done: PeerResponseCallback) => void): void;
   /** Whether the last request to this address failed. */
   isFailing(host: string, port: number): boolean;
 }
@@ -29,4 +29,4 @@ export interface PeerRequest<K extends ServedApiKey = ServedApiKey> {
  * Called once with the complete response, including records or snapshot bytes, or with null if the node has
  * stopped.
  */
-export type PeerAnswer = (body: RaftApis[ServedApiKey]['responseInput'] | null) => void;
+export type PeerResponseCallback = (body: RaftApis[ServedApiKey]['responseInput'] | null) => void;

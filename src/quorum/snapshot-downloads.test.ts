@@ -7,13 +7,13 @@ import { Random } from '../base/random.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
 import { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
 import type { FrozenSnapshot } from '../raft/raft-api.ts';
-import { snapshotBatches } from './snapshot-format.ts';
-import { RaftDownloads } from './snapshot-downloads.ts';
+import { encodeSnapshotBatches } from './snapshot-format.ts';
+import { SnapshotDownloader } from './snapshot-downloads.ts';
 
 const compute = new PortableCompute();
 const ID = { endOffset: 40, epoch: 3 };
 const PREAMBLE = { lastContainedLogTimestampMs: 5, kraftVersion: 0, voters: null };
-const BYTES = Buffer.concat([...snapshotBatches(PREAMBLE, [], { epoch: 3, nowMs: 5 }, compute)]);
+const BYTES = Buffer.concat([...encodeSnapshotBatches(PREAMBLE, [], { epoch: 3, nowMs: 5 }, compute)]);
 
 test('a snapshot that is discarded while freezing can be downloaded again', () => {
   for (let seed = 1; seed <= 60; seed++) {
@@ -22,23 +22,28 @@ test('a snapshot that is discarded while freezing can be downloaded again', () =
     const disk = new VirtualDisk({ clock, random: random.fork(), latency: SSD_LATENCY });
     disk.makeDirectory('/log');
     const store = MetadataSnapshotStore.open(disk, '/log', random.fork());
-    const told: (FrozenSnapshot | null)[] = [];
+    const results: (FrozenSnapshot | null)[] = [];
     const environment = { clock, disk, compute, logger: nullLogger, random: random.fork() };
-    const downloads = new RaftDownloads(environment, store, (frozen) => told.push(frozen), assert.ifError);
+    const downloader = new SnapshotDownloader(
+      environment,
+      store,
+      (frozen) => results.push(frozen),
+      assert.ifError,
+    );
     const fetch = (): void => {
-      downloads.begin(ID);
-      downloads.write(BYTES.subarray(0, 50));
-      downloads.write(BYTES.subarray(50));
-      downloads.freeze();
+      downloader.begin(ID);
+      downloader.write(BYTES.subarray(0, 50));
+      downloader.write(BYTES.subarray(50));
+      downloader.freeze();
     };
     fetch();
     clock.runFor(random.below(8));
-    const isGivenUp = told.length === 0;
-    if (isGivenUp) downloads.discard(ID);
+    const isDiscarded = results.length === 0;
+    if (isDiscarded) downloader.discard(ID);
     fetch();
     clock.runUntilIdle();
-    assert.equal(told.length, isGivenUp ? 1 : 2, `seed ${seed}`);
-    assert.deepEqual(told.at(-1)?.fact, { id: ID, sizeBytes: BYTES.length }, `seed ${seed}`);
+    assert.equal(results.length, isDiscarded ? 1 : 2, `seed ${seed}`);
+    assert.deepEqual(results.at(-1)?.snapshot, { id: ID, sizeBytes: BYTES.length }, `seed ${seed}`);
     assert.ok(store.has(ID), `seed ${seed}: the snapshot must be in the store`);
     assert.equal(store.sizeOf(ID), BYTES.length);
     assert.equal([...disk.list('/log')].length, 1, `seed ${seed}: no other files may remain`);

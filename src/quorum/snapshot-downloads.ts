@@ -17,7 +17,7 @@ import { readSnapshot } from './snapshot-format.ts';
 interface Download {
   readonly id: SnapshotId;
   readonly writer: SnapshotWriter;
-  readonly pieces: Buffer[];
+  readonly chunks: Buffer[];
   isWriting: boolean;
   isFreezing: boolean;
   isDiscarded: boolean;
@@ -28,12 +28,12 @@ interface Download {
  * download is active at a time. A download discarded while freezing is deleted once the freeze completes. The
  * next freeze waits for that, because it may be for the same snapshot and file name.
  */
-export class RaftDownloads {
+export class SnapshotDownloader {
   readonly #environment: LogEnvironment;
   readonly #store: MetadataSnapshotStore;
   readonly #logger: Logger;
-  readonly #frozen: (frozen: FrozenSnapshot | null) => void;
-  readonly #writeFailed: (error: DiskError) => void;
+  readonly #onFrozen: (frozen: FrozenSnapshot | null) => void;
+  readonly #onWriteFailed: (error: DiskError) => void;
   #download: Download | null = null;
   #isFreezing = false;
 
@@ -45,13 +45,13 @@ export class RaftDownloads {
     environment: LogEnvironment,
     store: MetadataSnapshotStore,
     onFrozen: (frozen: FrozenSnapshot | null) => void,
-    writeFailed: (error: DiskError) => void,
+    onWriteFailed: (error: DiskError) => void,
   ) {
     this.#environment = environment;
     this.#store = store;
     this.#logger = environment.logger.child({ component: 'snapshots' });
-    this.#frozen = onFrozen;
-    this.#writeFailed = writeFailed;
+    this.#onFrozen = onFrozen;
+    this.#onWriteFailed = onWriteFailed;
   }
 
   begin(id: SnapshotId): void {
@@ -60,27 +60,27 @@ export class RaftDownloads {
       this.#download = {
         id,
         writer,
-        pieces: [],
+        chunks: [],
         isWriting: false,
         isFreezing: false,
         isDiscarded: false,
       };
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#failed(error);
+      this.#onError(error);
     }
   }
 
   write(bytes: Buffer): void {
-    this.#download?.pieces.push(bytes);
-    this.#next(this.#download);
+    this.#download?.chunks.push(bytes);
+    this.#advance(this.#download);
   }
 
   freeze(): void {
     const download = this.#download;
-    if (download === null) return this.#environment.clock.defer(() => this.#frozen(null));
+    if (download === null) return this.#environment.clock.defer(() => this.#onFrozen(null));
     download.isFreezing = true;
-    return this.#next(download);
+    return this.#advance(download);
   }
 
   /** Deletes a partial download, or a frozen snapshot that will not be installed. */
@@ -89,29 +89,29 @@ export class RaftDownloads {
     this.#download = null;
     if (download !== null) {
       download.isDiscarded = true;
-      this.#next(download);
-    } else if (this.#store.has(id)) this.#store.retire(id)();
+      this.#advance(download);
+    } else if (this.#store.has(id)) this.#store.markForDeletion(id)();
   }
 
-  #next(download: Download | null): void {
+  #advance(download: Download | null): void {
     if (download === null || download.isWriting) return;
     if (download.isDiscarded) return download.writer.abort();
-    const piece = download.pieces.shift();
-    if (piece === undefined) {
+    const chunk = download.chunks.shift();
+    if (chunk === undefined) {
       if (download.isFreezing && !this.#isFreezing) this.#freeze(download);
       return;
     }
     download.isWriting = true;
-    download.writer.append(piece, (error) => {
+    download.writer.append(chunk, (error) => {
       download.isWriting = false;
       if (error !== null && !download.isDiscarded) {
         if (this.#download === download) this.#download = null;
         download.writer.abort();
-        this.#failed(error);
-        if (download.isFreezing) this.#frozen(null);
+        this.#onError(error);
+        if (download.isFreezing) this.#onFrozen(null);
         return;
       }
-      this.#next(download);
+      this.#advance(download);
     });
   }
 
@@ -123,11 +123,11 @@ export class RaftDownloads {
       if (this.#download === download) this.#download = null;
       if (error !== null) {
         if (!(error instanceof DiskError) && !(error instanceof BrokerError)) throw error;
-        this.#failed(error);
+        this.#onError(error);
       }
-      if (!download.isDiscarded) return this.#frozen(frozen ?? null);
-      if (this.#store.has(download.id)) this.#store.retire(download.id)();
-      return this.#next(this.#download);
+      if (!download.isDiscarded) return this.#onFrozen(frozen ?? null);
+      if (this.#store.has(download.id)) this.#store.markForDeletion(download.id)();
+      return this.#advance(this.#download);
     });
   }
 
@@ -146,21 +146,21 @@ export class RaftDownloads {
       };
       const preamble = yield* readSnapshot(source, this.#environment.compute, () => undefined);
       const voters = preamble.voters === null ? null : new VoterSet(preamble.voters);
-      return { fact: { id, sizeBytes }, facts: { kraftVersion: preamble.kraftVersion, voters } };
+      return { snapshot: { id, sizeBytes }, quorumInfo: { kraftVersion: preamble.kraftVersion, voters } };
     } catch (cause) {
       if (compareSnapshotIds(this.#store.latest ?? id, id) === 0 && this.#store.has(id))
-        this.#store.retire(id)();
+        this.#store.markForDeletion(id)();
       throw cause;
     } finally {
       reader.close();
     }
   }
 
-  #failed(error: Error): void {
+  #onError(error: Error): void {
     this.#logger.warn('Failed to fetch metadata snapshot; retrying', {
       event: 'metadata.snapshot_fetch_failed',
       error,
     });
-    if (error instanceof DiskError) this.#writeFailed(error);
+    if (error instanceof DiskError) this.#onWriteFailed(error);
   }
 }

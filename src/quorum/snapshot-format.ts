@@ -10,8 +10,8 @@ import {
   decodeControlRecord,
   type VoterEntry,
 } from '../records/control-records.ts';
-import { RecordFormatError, recordsOf } from '../records/reader.ts';
-import { MAX_METADATA_BATCH_BYTES, MAX_RECORDS_A_BATCH, MetadataBatchBuilder } from './metadata-batches.ts';
+import { RecordFormatError, iterateRecords } from '../records/reader.ts';
+import { MAX_METADATA_BATCH_BYTES, MAX_RECORDS_PER_BATCH, MetadataBatchBuilder } from './metadata-batches.ts';
 
 /**
  * The format of metadata snapshots and `bootstrap.checkpoint`: uncompressed magic 2 batches, with offsets
@@ -33,7 +33,7 @@ export interface SnapshotPreamble {
 }
 
 /** Header fields shared by all batches in a snapshot. */
-export interface SnapshotStamp {
+export interface SnapshotBatchHeader {
   /** Epoch of the last record included in the snapshot, or 0 in a bootstrap file. */
   readonly epoch: number;
   /** Wall-clock time. */
@@ -41,35 +41,39 @@ export interface SnapshotStamp {
 }
 
 /** Number of records to read before yielding to the event loop. */
-const RECORDS_A_STEP = 64;
-const READ_BYTES = 256 * 1024;
+const RECORDS_PER_STEP = 64;
+const READ_CHUNK_BYTES = 256 * 1024;
 /** A larger batch indicates corruption, since Kafka always splits snapshot batches at 8 MiB. */
 const MAX_BATCH_BYTES = 2 * MAX_METADATA_BATCH_BYTES;
 
 /** Encodes a snapshot lazily, holding at most one batch in memory. The caller owns each yielded buffer. */
-export function* snapshotBatches(
+export function* encodeSnapshotBatches(
   preamble: SnapshotPreamble,
   records: Iterable<MetadataRecord>,
-  stamp: SnapshotStamp,
+  batchHeader: SnapshotBatchHeader,
   compute: Compute,
 ): IterableIterator<Buffer> {
   const header = headerRecords(preamble);
-  yield controlBatch(header, 0, stamp, compute);
+  yield controlBatch(header, 0, batchHeader, compute);
   let offset = header.length;
   const builder = new MetadataBatchBuilder(compute);
-  const finish = (): Buffer => {
+  const finishBatch = (): Buffer => {
     const { recordCount } = builder;
-    const batch = builder.build({ baseOffset: offset, epoch: stamp.epoch, timestampMs: stamp.nowMs });
+    const batch = builder.build({
+      baseOffset: offset,
+      epoch: batchHeader.epoch,
+      timestampMs: batchHeader.nowMs,
+    });
     offset += recordCount;
     return batch;
   };
   for (const record of records) {
-    if (builder.recordCount < MAX_RECORDS_A_BATCH && builder.add(record)) continue;
-    if (builder.recordCount > 0) yield finish();
+    if (builder.recordCount < MAX_RECORDS_PER_BATCH && builder.add(record)) continue;
+    if (builder.recordCount > 0) yield finishBatch();
     assert(builder.add(record), 'a record from the log must fit in a snapshot batch');
   }
-  if (builder.recordCount > 0) yield finish();
-  yield controlBatch([{ type: 'SNAPSHOT_FOOTER' }], offset, stamp, compute);
+  if (builder.recordCount > 0) yield finishBatch();
+  yield controlBatch([{ type: 'SNAPSHOT_FOOTER' }], offset, batchHeader, compute);
 }
 
 type WritableControl = Exclude<ControlRecord, { type: 'UNKNOWN' }>;
@@ -85,11 +89,11 @@ function headerRecords(preamble: SnapshotPreamble): WritableControl[] {
 function controlBatch(
   records: readonly WritableControl[],
   baseOffset: number,
-  stamp: SnapshotStamp,
+  batchHeader: SnapshotBatchHeader,
   compute: Compute,
 ): Buffer {
   return buildControlBatch(
-    { records, timestampMs: stamp.nowMs, baseOffset, partitionLeaderEpoch: stamp.epoch },
+    { records, timestampMs: batchHeader.nowMs, baseOffset, partitionLeaderEpoch: batchHeader.epoch },
     compute,
   );
 }
@@ -115,36 +119,36 @@ export interface SnapshotSource {
 export function* readSnapshot(
   source: SnapshotSource,
   compute: Compute,
-  take: (record: MetadataRecord, offset: number) => void,
+  onRecord: (record: MetadataRecord, offset: number) => void,
 ): Steps<SnapshotPreamble> {
-  const batches = new SnapshotBatches(source, compute);
+  const batches = new SnapshotBatchReader(source, compute);
   let preamble: SnapshotPreamble | null = null;
-  let isWhole = false;
+  let sawFooter = false;
   while (batches.next()) {
-    if (isWhole) throw batches.damaged('unexpected data after the footer');
+    if (sawFooter) throw batches.corruptionError('unexpected data after the footer');
     if (preamble === null) {
-      preamble = batches.isControl ? readPreamble(batches.controls()) : null;
-      if (preamble === null) throw batches.damaged(NO_HEADER);
+      preamble = batches.isControl ? readPreamble(batches.controlRecords()) : null;
+      if (preamble === null) throw batches.corruptionError(NO_HEADER);
     } else if (batches.isControl) {
-      isWhole = batches.controls().some(({ type }) => type === 'SNAPSHOT_FOOTER');
+      sawFooter = batches.controlRecords().some(({ type }) => type === 'SNAPSHOT_FOOTER');
     } else {
       const records = batches.records();
       let count = 0;
       for (;;) {
-        const record = batches.check(() => records.next());
+        const record = batches.withFileContext(() => records.next());
         if (record.done === true) break;
         const { offset, value } = record.value;
-        if (value === null) throw batches.damaged(`the record at offset ${offset} has no value`);
-        take(
-          batches.check(() => decodeRecord(value, offset)),
+        if (value === null) throw batches.corruptionError(`the record at offset ${offset} has no value`);
+        onRecord(
+          batches.withFileContext(() => decodeRecord(value, offset)),
           offset,
         );
-        if (++count % RECORDS_A_STEP === 0) yield;
+        if (++count % RECORDS_PER_STEP === 0) yield;
       }
     }
     yield;
   }
-  if (preamble === null || !isWhole) throw batches.damaged('the footer is missing');
+  if (preamble === null || !sawFooter) throw batches.corruptionError('the footer is missing');
   return preamble;
 }
 
@@ -153,19 +157,19 @@ export function* readSnapshot(
  * @throws BrokerError, DiskError as for `readSnapshot`
  */
 export function readSnapshotPreamble(source: SnapshotSource, compute: Compute): SnapshotPreamble {
-  const batches = new SnapshotBatches(source, compute);
-  const preamble = batches.next() && batches.isControl ? readPreamble(batches.controls()) : null;
-  if (preamble === null) throw batches.damaged(NO_HEADER);
+  const batches = new SnapshotBatchReader(source, compute);
+  const preamble = batches.next() && batches.isControl ? readPreamble(batches.controlRecords()) : null;
+  if (preamble === null) throw batches.corruptionError(NO_HEADER);
   return preamble;
 }
 
 const NO_HEADER = 'the snapshot header is missing';
 
-function readPreamble(controls: readonly ControlRecord[]): SnapshotPreamble | null {
-  const [first] = controls;
+function readPreamble(controlRecords: readonly ControlRecord[]): SnapshotPreamble | null {
+  const [first] = controlRecords;
   if (first?.type !== 'SNAPSHOT_HEADER') return null;
-  const version = controls.find((record) => record.type === 'KRAFT_VERSION');
-  const voters = controls.find((record) => record.type === 'KRAFT_VOTERS');
+  const version = controlRecords.find((record) => record.type === 'KRAFT_VERSION');
+  const voters = controlRecords.find((record) => record.type === 'KRAFT_VOTERS');
   return {
     lastContainedLogTimestampMs: first.lastContainedLogTimestampMs,
     kraftVersion: version?.kraftVersion ?? 0,
@@ -174,11 +178,11 @@ function readPreamble(controls: readonly ControlRecord[]): SnapshotPreamble | nu
 }
 
 /** Iterates over the batches of a snapshot, validating each one. */
-class SnapshotBatches {
+class SnapshotBatchReader {
   readonly #source: SnapshotSource;
   readonly #compute: Compute;
   readonly #view = new BatchView();
-  #buffer = Buffer.allocUnsafe(READ_BYTES);
+  #buffer = Buffer.allocUnsafe(READ_CHUNK_BYTES);
   #position = 0;
   #nextOffset = 0;
 
@@ -193,17 +197,17 @@ class SnapshotBatches {
    */
   next(): boolean {
     if (this.#position === this.#source.sizeBytes) return false;
-    if (!this.#fill(BATCH_HEADER_BYTES)) throw this.damaged('truncated batch');
+    if (!this.#fill(BATCH_HEADER_BYTES)) throw this.corruptionError('truncated batch');
     const view = this.#view.at(this.#buffer, 0);
     const { sizeBytes } = view;
     if (view.magic !== 2 || sizeBytes < BATCH_HEADER_BYTES || sizeBytes > MAX_BATCH_BYTES) {
-      throw this.damaged('invalid batch header');
+      throw this.corruptionError('invalid batch header');
     }
-    if (!this.#fill(sizeBytes)) throw this.damaged('truncated batch');
+    if (!this.#fill(sizeBytes)) throw this.corruptionError('truncated batch');
     this.#view.at(this.#buffer, 0);
-    if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.damaged('CRC mismatch');
+    if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.corruptionError('CRC mismatch');
     if (view.baseOffset !== this.#nextOffset || view.recordCount !== view.lastOffsetDelta + 1) {
-      throw this.damaged('offsets are not contiguous');
+      throw this.corruptionError('offsets are not contiguous');
     }
     this.#nextOffset = view.endOffset;
     this.#position += sizeBytes;
@@ -215,32 +219,32 @@ class SnapshotBatches {
   }
 
   /** Iterates over a copy of the current batch. Advance the iterator inside `withFileContext`. */
-  records(): ReturnType<typeof recordsOf> {
+  records(): ReturnType<typeof iterateRecords> {
     const bytes = Buffer.from(this.#buffer.subarray(0, this.#view.sizeBytes));
-    return recordsOf(bytes, 0);
+    return iterateRecords(bytes, 0);
   }
 
-  controls(): ControlRecord[] {
-    const records = this.check(() => [...this.records()]);
-    return records.map(({ key, value }) => this.check(() => decodeControlRecord(key, value)));
+  controlRecords(): ControlRecord[] {
+    const records = this.withFileContext(() => [...this.records()]);
+    return records.map(({ key, value }) => this.withFileContext(() => decodeControlRecord(key, value)));
   }
 
   /** Calls `read` and adds the file name to any format error that it throws. */
-  check<T>(read: () => T): T {
+  withFileContext<T>(read: () => T): T {
     try {
       return read();
     } catch (cause) {
-      if (cause instanceof RecordFormatError) throw this.damaged(cause.message);
+      if (cause instanceof RecordFormatError) throw this.corruptionError(cause.message);
       if (cause instanceof BrokerError)
         throw new BrokerError(cause.code, `${this.#source.path}: ${cause.message}`);
       throw cause;
     }
   }
 
-  damaged(what: string): BrokerError {
+  corruptionError(detail: string): BrokerError {
     return new BrokerError(
       'METADATA_CORRUPT',
-      `${this.#source.path} is corrupt at byte ${this.#position}: ${what}; restore the file, or remove ` +
+      `${this.#source.path} is corrupt at byte ${this.#position}: ${detail}; restore the file, or remove ` +
         'it if the cluster no longer needs it',
     );
   }

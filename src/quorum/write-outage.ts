@@ -9,7 +9,7 @@ export type QuorumFile = 'log' | 'quorum-state';
  * would otherwise keep acting as leader of partitions that have moved. The limit is the broker session
  * timeout, which is also how long the cluster tolerates an unresponsive broker.
  */
-export class WriteOutage {
+export class WriteOutageMonitor {
   readonly #options: QuorumOptions;
   readonly #failingSinceMs = new Map<QuorumFile, number>();
 
@@ -17,18 +17,18 @@ export class WriteOutage {
     this.#options = options;
   }
 
-  written(file: QuorumFile): void {
+  recordSuccess(file: QuorumFile): void {
     this.#failingSinceMs.delete(file);
   }
 
-  failed(file: QuorumFile, why: string): void {
+  recordFailure(file: QuorumFile, reason: string): void {
     const { environment, config, directory, onFailed } = this.#options;
     const nowMs = environment.clock.monotonicMs();
     const sinceMs = this.#failingSinceMs.get(file) ?? nowMs;
     this.#failingSinceMs.set(file, sinceMs);
     const limitMs = config.get('broker.session.timeout.ms');
     if (nowMs - sinceMs < limitMs) return;
-    const message = `The metadata log in ${directory.path} has not been writable for ${limitMs} ms (${why}). Free disk space, then restart the node`;
+    const message = `The metadata log in ${directory.path} has not been writable for ${limitMs} ms (${reason}). Free disk space, then restart the node`;
     onFailed?.(new BrokerError('STORAGE_LOST', message));
   }
 }

@@ -8,7 +8,7 @@ import type { Endpoint } from './voter-set.ts';
 export const METADATA_TOPIC_NAME = '__cluster_metadata';
 
 /** Returns the message's only partition if it is the metadata partition, and null otherwise. */
-export function onlyPartition<P>(
+export function singlePartition<P>(
   topics: readonly { readonly partitions: readonly P[] }[],
   nameOf: (index: number) => string,
   indexOf: (partition: P) => number,
@@ -22,49 +22,49 @@ export function onlyPartition<P>(
 }
 
 /** `singlePartition` for messages that use the field names `topicName` and `partitionIndex`. */
-export function onlyNamedPartition<P extends { readonly partitionIndex: number }>(
+export function singleNamedPartition<P extends { readonly partitionIndex: number }>(
   topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[],
 ): P | null {
-  return onlyPartition(
+  return singlePartition(
     topics,
     (i) => topics[i]?.topicName ?? '',
-    (one) => one.partitionIndex,
+    (partition) => partition.partitionIndex,
   );
 }
 
 /** Whether the replica key identifies this node. A zero directory ID matches any directory. */
-export function isThisReplica(quorum: Quorum, id: number, directoryId: Uuid): boolean {
+export function isLocalReplica(quorum: Quorum, id: number, directoryId: Uuid): boolean {
   const { options } = quorum;
   return id === options.nodeId && (directoryId === ZERO_UUID || directoryId === options.directoryId);
 }
 
 /** Whether a request is addressed to this voter. A request without a voter ID matches any voter. */
-export function isMeantForThis(quorum: Quorum, voterId: number, directoryId: Uuid): boolean {
-  return voterId === NO_NODE || isThisReplica(quorum, voterId, directoryId);
+export function isAddressedToLocalVoter(quorum: Quorum, voterId: number, directoryId: Uuid): boolean {
+  return voterId === NO_NODE || isLocalReplica(quorum, voterId, directoryId);
 }
 
 /** A request without a cluster ID matches any cluster. */
-export function isOwnCluster(quorum: Quorum, clusterId: string | null): boolean {
+export function hasValidClusterId(quorum: Quorum, clusterId: string | null): boolean {
   return clusterId === null || clusterId === quorum.options.clusterId;
 }
 
 /** Validates a request that only the leader of `requestEpoch` may handle. */
-export function checkLeaderOnly(quorum: Quorum, requestEpoch: number): ErrorCode {
+export function validateLeaderOnlyRequest(quorum: Quorum, requestEpoch: number): ErrorCode {
   if (requestEpoch < quorum.epoch) return ErrorCode.FENCED_LEADER_EPOCH;
   if (requestEpoch > quorum.epoch) return ErrorCode.UNKNOWN_LEADER_EPOCH;
-  if (quorum.leading === null) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+  if (quorum.leaderState === null) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
   if (quorum.isShuttingDown) return ErrorCode.BROKER_NOT_AVAILABLE;
   return ErrorCode.NONE;
 }
 
 /** Validates a request sent between voters. */
-export function checkVoterOnly(quorum: Quorum, senderId: number, requestEpoch: number): ErrorCode {
+export function validateVoterOnlyRequest(quorum: Quorum, senderId: number, requestEpoch: number): ErrorCode {
   if (requestEpoch < quorum.epoch) return ErrorCode.FENCED_LEADER_EPOCH;
   return senderId < 0 ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE;
 }
 
 /** Returns the leader's address for the node endpoints field of a response, or an empty list if unknown. */
-export function leaderNode(quorum: Quorum): { nodeId: number; host: string; port: number }[] {
+export function leaderNodeEndpoints(quorum: Quorum): { nodeId: number; host: string; port: number }[] {
   const endpoint = pickEndpoint(quorum, quorum.leaderEndpoints);
   if (quorum.leaderId === NO_NODE || endpoint === null) return [];
   return [{ nodeId: quorum.leaderId, host: endpoint.host, port: endpoint.port }];
@@ -83,7 +83,7 @@ interface NodeAddress {
 }
 
 /** Returns the leader's endpoint from the response, falling back to the voter set. */
-function namedEndpoints(
+function resolveLeaderEndpoints(
   quorum: Quorum,
   leaderId: number,
   nodes: readonly NodeAddress[],
@@ -95,65 +95,73 @@ function namedEndpoints(
 }
 
 /** The leader and epoch reported by a peer. */
-export interface ToldLeader {
+export interface ReportedLeader {
   readonly leaderId: number;
   readonly epoch: number;
   readonly endpoints: readonly Endpoint[];
 }
 
 /** Whether the reported leader is consistent with the leader that this node knows for that epoch. */
-function isConsistent(quorum: Quorum, told: ToldLeader): boolean {
-  if (told.leaderId === quorum.options.nodeId) {
+function hasConsistentLeader(quorum: Quorum, reported: ReportedLeader): boolean {
+  if (reported.leaderId === quorum.options.nodeId) {
     // A peer may still report this node as leader of an old epoch after a restart or resignation.
-    return told.epoch <= quorum.epoch && (told.epoch < quorum.epoch || quorum.leaderId === told.leaderId);
+    return (
+      reported.epoch <= quorum.epoch &&
+      (reported.epoch < quorum.epoch || quorum.leaderId === reported.leaderId)
+    );
   }
-  if (told.epoch !== quorum.epoch || told.leaderId === NO_NODE || quorum.leaderId === NO_NODE) return true;
-  return told.leaderId === quorum.leaderId;
+  if (reported.epoch !== quorum.epoch || reported.leaderId === NO_NODE || quorum.leaderId === NO_NODE)
+    return true;
+  return reported.leaderId === quorum.leaderId;
 }
 
 /** Whether this node leads a static quorum while a non-voter leads the same or a newer epoch. */
-function isLedByOthers({ leading, voters, history, epoch }: Quorum, told: ToldLeader): boolean {
-  if (leading === null || history.kraftVersion > 0 || told.leaderId === NO_NODE) return false;
-  return told.epoch >= epoch && voters.get(told.leaderId) === null;
+function hasVoterSetMismatch(
+  { leaderState, voters, voterHistory, epoch }: Quorum,
+  reported: ReportedLeader,
+): boolean {
+  if (leaderState === null || voterHistory.kraftVersion > 0 || reported.leaderId === NO_NODE) return false;
+  return reported.epoch >= epoch && voters.get(reported.leaderId) === null;
 }
 
 /**
  * Transitions to the reported epoch and leader if they are new. Returns false without a transition if the
  * report contradicts the local state.
  */
-export function adopt(quorum: Quorum, told: ToldLeader): boolean {
-  if (isLedByOthers(quorum, told)) {
+export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boolean {
+  if (hasVoterSetMismatch(quorum, reported)) {
     quorum.fail(
-      `node ${told.leaderId} is leading the same cluster with a different voter set: ` +
+      `node ${reported.leaderId} is leading the same cluster with a different voter set: ` +
         'controller.quorum.voters must be identical on all nodes, and on this node it lists ' +
         `${quorum.voters.ids.join(', ')}`,
     );
     return false;
   }
-  if (!isConsistent(quorum, told)) {
+  if (!hasConsistentLeader(quorum, reported)) {
     quorum.warn('Peer reported a leader that conflicts with the known leader of the epoch', {
       event: 'raft.leader_conflict',
-      reportedLeaderId: told.leaderId,
-      reportedEpoch: told.epoch,
+      reportedLeaderId: reported.leaderId,
+      reportedEpoch: reported.epoch,
       leaderId: quorum.leaderId,
       epoch: quorum.epoch,
     });
     return false;
   }
-  if (told.epoch > quorum.epoch) {
-    if (told.leaderId === NO_NODE) quorum.becomeUnattached(told.epoch);
-    else if (told.endpoints.length === 0) quorum.becomeUnattached(told.epoch, told.leaderId);
-    else quorum.becomeFollower(told.epoch, told.leaderId, told.endpoints);
+  if (reported.epoch > quorum.epoch) {
+    if (reported.leaderId === NO_NODE) quorum.becomeUnattached(reported.epoch);
+    else if (reported.endpoints.length === 0) quorum.becomeUnattached(reported.epoch, reported.leaderId);
+    else quorum.becomeFollower(reported.epoch, reported.leaderId, reported.endpoints);
     return true;
   }
   const { role } = quorum;
-  const isNews = told.epoch === quorum.epoch && told.leaderId !== NO_NODE && told.endpoints.length > 0;
-  if (!isNews || told.leaderId === quorum.options.nodeId) return true;
-  const isMissing = role.name === 'unattached' || role.name === 'candidate';
-  const isUnreached = role.name === 'prospective' && quorum.leaderId === NO_NODE;
-  const isUnknown = quorum.leaderEndpoints.length === 0 && role.name !== 'leader';
-  if (isMissing || isUnreached || isUnknown) {
-    quorum.becomeFollower(told.epoch, told.leaderId, told.endpoints);
+  const hasCurrentLeader =
+    reported.epoch === quorum.epoch && reported.leaderId !== NO_NODE && reported.endpoints.length > 0;
+  if (!hasCurrentLeader || reported.leaderId === quorum.options.nodeId) return true;
+  const isLeaderless = role.name === 'unattached' || role.name === 'candidate';
+  const isProspectiveWithoutLeader = role.name === 'prospective' && quorum.leaderId === NO_NODE;
+  const lacksLeaderEndpoints = quorum.leaderEndpoints.length === 0 && role.name !== 'leader';
+  if (isLeaderless || isProspectiveWithoutLeader || lacksLeaderEndpoints) {
+    quorum.becomeFollower(reported.epoch, reported.leaderId, reported.endpoints);
   }
   return true;
 }
@@ -164,22 +172,22 @@ export function adopt(quorum: Quorum, told: ToldLeader): boolean {
  * - `failed`: back off before retrying this peer
  * - `read`: the response is for the current epoch, and the caller should process its body
  */
-export type Reading = 'done' | 'failed' | 'read';
+export type CommonResponseResult = 'done' | 'failed' | 'read';
 
 /**
  * `handleCommonResponse` for a response with a per-partition leader and a top-level list of node endpoints.
  */
-export function readLeader(
+export function handlePartitionResponse(
   quorum: Quorum,
   errorCode: ErrorCode,
   leader: { readonly leaderId: number; readonly leaderEpoch: number },
   nodes: readonly NodeAddress[],
-): Reading {
+): CommonResponseResult {
   const { leaderId, leaderEpoch: epoch } = leader;
-  return readCommon(quorum, errorCode, {
+  return handleCommonResponse(quorum, errorCode, {
     leaderId,
     epoch,
-    endpoints: namedEndpoints(quorum, leaderId, nodes),
+    endpoints: resolveLeaderEndpoints(quorum, leaderId, nodes),
   });
 }
 
@@ -187,18 +195,22 @@ export function readLeader(
  * Handles the error code, epoch and leader that every Raft response carries. A rejection is treated as a
  * failure unless it changes this node's role, because an immediate retry would be rejected again.
  */
-export function readCommon(quorum: Quorum, errorCode: ErrorCode, told: ToldLeader): Reading {
-  if (told.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'failed';
+export function handleCommonResponse(
+  quorum: Quorum,
+  errorCode: ErrorCode,
+  reported: ReportedLeader,
+): CommonResponseResult {
+  if (reported.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'failed';
   const { role } = quorum;
-  const isRefused =
+  const isRejected =
     errorCode === ErrorCode.FENCED_LEADER_EPOCH || errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER;
-  if (told.epoch > quorum.epoch || isRefused) {
-    adopt(quorum, told);
+  if (reported.epoch > quorum.epoch || isRejected) {
+    maybeTransition(quorum, reported);
     return quorum.role === role ? 'failed' : 'done';
   }
-  const couldFollow = told.leaderId !== NO_NODE && told.leaderId !== quorum.options.nodeId;
+  const couldFollow = reported.leaderId !== NO_NODE && reported.leaderId !== quorum.options.nodeId;
   if (couldFollow && (quorum.leaderId === NO_NODE || role.name === 'unattached')) {
-    if (!adopt(quorum, told)) return 'failed';
+    if (!maybeTransition(quorum, reported)) return 'failed';
     if (errorCode === ErrorCode.NONE) return 'read';
     return quorum.role === role ? 'failed' : 'done';
   }

@@ -1,13 +1,13 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
-import { toldHighWatermark } from './fetch-serving.ts';
+import { METADATA_TOPIC_NAME, singlePartition } from './checks.ts';
+import { reportableHighWatermark } from './fetch-serving.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest } from './raft-api.ts';
 import type { ReplicaProgress } from './role-states.ts';
-import { forgetObservers } from './roles/leader.ts';
+import { expireObservers } from './roles/leader.ts';
 
-type QuorumAnswer = RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'];
+type DescribeQuorumResponseBody = RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['responseInput'];
 /** The first version that includes directory IDs and voter endpoints. */
 const FIRST_VERSION_WITH_DIRECTORIES = 2;
 
@@ -18,39 +18,39 @@ const FIRST_VERSION_WITH_DIRECTORIES = 2;
 export function handleDescribeQuorum(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
-  wallClockAheadMs: number,
+  wallClockOffsetMs: number,
 ): void {
   const { body, requestId } = request;
   const withDirectories = request.apiVersion >= FIRST_VERSION_WITH_DIRECTORIES;
-  const answer = (content: QuorumAnswer): void =>
+  const respond = (responseBody: DescribeQuorumResponseBody): void =>
     quorum.emitMessage({
       type: 'answer',
       requestId,
       apiKey: ApiKey.DESCRIBE_QUORUM,
-      body: content,
+      body: responseBody,
       records: null,
       snapshot: null,
     });
-  const partition = onlyPartition(
+  const partition = singlePartition(
     body.topics,
     (i) => body.topics[i]?.topicName ?? '',
-    (one) => one.partitionIndex,
+    (partitionData) => partitionData.partitionIndex,
   );
-  if (partition === null) return answer(unknownTopics(body));
-  const state = quorum.leading;
+  if (partition === null) return respond(unknownTopicsResponse(body));
+  const state = quorum.leaderState;
   if (state === null) {
-    const partitions = [unknownPartition(0, ErrorCode.NOT_LEADER_OR_FOLLOWER)];
-    return answer({
+    const partitions = [partitionError(0, ErrorCode.NOT_LEADER_OR_FOLLOWER)];
+    return respond({
       errorCode: ErrorCode.NONE,
       topics: [{ topicName: METADATA_TOPIC_NAME, partitions }],
     });
   }
-  forgetObservers(quorum, state);
+  expireObservers(quorum, state);
   const describe = (progress: ReplicaProgress) => {
-    const { replicaDirectoryId, ...replica } = describeReplica(quorum, progress, wallClockAheadMs);
+    const { replicaDirectoryId, ...replica } = describeReplica(quorum, progress, wallClockOffsetMs);
     return withDirectories ? { ...replica, replicaDirectoryId } : replica;
   };
-  return answer({
+  return respond({
     errorCode: ErrorCode.NONE,
     topics: [
       {
@@ -61,7 +61,7 @@ export function handleDescribeQuorum(
             errorCode: ErrorCode.NONE,
             leaderId: quorum.leaderId,
             leaderEpoch: quorum.epoch,
-            highWatermark: toldHighWatermark(quorum),
+            highWatermark: reportableHighWatermark(quorum),
             currentVoters: [...state.voters.values()].map(describe),
             observers: [...state.observers.values()].map(describe),
           },
@@ -79,19 +79,21 @@ export function handleDescribeQuorum(
   });
 }
 
-function unknownTopics({ topics }: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['request']): QuorumAnswer {
+function unknownTopicsResponse({
+  topics,
+}: RaftApis[typeof ApiKey.DESCRIBE_QUORUM]['request']): DescribeQuorumResponseBody {
   return {
     errorCode: ErrorCode.NONE,
     topics: topics.map(({ topicName, partitions }) => ({
       topicName,
       partitions: partitions.map(({ partitionIndex }) =>
-        unknownPartition(partitionIndex, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+        partitionError(partitionIndex, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
       ),
     })),
   };
 }
 
-function unknownPartition(partitionIndex: number, errorCode: ErrorCode) {
+function partitionError(partitionIndex: number, errorCode: ErrorCode) {
   return {
     partitionIndex,
     errorCode,
@@ -103,16 +105,16 @@ function unknownPartition(partitionIndex: number, errorCode: ErrorCode) {
   };
 }
 
-function describeReplica(quorum: Quorum, progress: ReplicaProgress, wallClockAheadMs: number) {
+function describeReplica(quorum: Quorum, progress: ReplicaProgress, wallClockOffsetMs: number) {
   const isSelf = progress.key.id === quorum.options.nodeId;
   // Monotonic times may be fractional, but timestamps are integers.
-  const wall = (timeMs: number): number => (timeMs < 0 ? -1 : Math.round(timeMs + wallClockAheadMs));
+  const toTimestamp = (timeMs: number): number => (timeMs < 0 ? -1 : Math.round(timeMs + wallClockOffsetMs));
   return {
     replicaId: progress.key.id,
     // As in Kafka, the directory IDs of static voters are unknown.
     replicaDirectoryId: progress.key.directoryId,
     logEndOffset: isSelf ? quorum.log.endOffset : progress.endOffset,
-    lastFetchTimestamp: wall(isSelf ? quorum.nowMs : progress.lastFetchMs),
-    lastCaughtUpTimestamp: wall(isSelf ? quorum.nowMs : progress.lastCaughtUpMs),
+    lastFetchTimestamp: toTimestamp(isSelf ? quorum.nowMs : progress.lastFetchMs),
+    lastCaughtUpTimestamp: toTimestamp(isSelf ? quorum.nowMs : progress.lastCaughtUpMs),
   };
 }

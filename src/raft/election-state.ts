@@ -21,7 +21,7 @@ export interface ElectionState {
 }
 
 /** The state of a node that has never joined a quorum. */
-export const FIRST_ELECTION_STATE: ElectionState = {
+export const INITIAL_ELECTION_STATE: ElectionState = {
   epoch: 0,
   leaderId: NO_NODE,
   votedId: NO_NODE,
@@ -31,7 +31,7 @@ export const FIRST_ELECTION_STATE: ElectionState = {
 };
 
 /** Compares the fields that must survive a restart. */
-export function sameElection(a: ElectionState, b: ElectionState): boolean {
+export function isSameElectionState(a: ElectionState, b: ElectionState): boolean {
   return (
     a.epoch === b.epoch &&
     a.leaderId === b.leaderId &&

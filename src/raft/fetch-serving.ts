@@ -1,18 +1,24 @@
 import { ErrorCode } from '../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { checkLeaderOnly, isOwnCluster, leaderNode, METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
-import type { FetchPosition } from './log-state.ts';
+import {
+  validateLeaderOnlyRequest,
+  hasValidClusterId,
+  leaderNodeEndpoints,
+  METADATA_TOPIC_NAME,
+  singlePartition,
+} from './checks.ts';
+import type { FetchValidation } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest, RecordsToRead } from './raft-api.ts';
-import type { LeaderState, WaitingFetch } from './role-states.ts';
+import type { LeaderState, DelayedFetch } from './role-states.ts';
 import { recordFetch } from './roles/leader.ts';
 import { MAX_FETCH_BYTES } from './timeouts.ts';
 
 /** Maximum delayed fetches on a leader. Further fetches get an immediate response. */
-const MAX_WAITING_FETCHES = 10_000;
+const MAX_DELAYED_FETCHES = 10_000;
 
-type FetchAnswer = RaftApis[typeof ApiKey.FETCH]['responseInput'];
+type FetchResponseBody = RaftApis[typeof ApiKey.FETCH]['responseInput'];
 type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]['partitions'][number];
 
 /**
@@ -21,40 +27,41 @@ type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]
  */
 export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.FETCH>): void {
   const { body, requestId } = request;
-  if (!isOwnCluster(quorum, body.clusterId)) {
-    return answer(quorum, requestId, {
+  if (!hasValidClusterId(quorum, body.clusterId)) {
+    return respond(quorum, requestId, {
       errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID,
       responses: [],
     });
   }
-  const hasIds = request.apiVersion >= 13;
-  const partition = onlyPartition<FetchPartition>(
+  const hasTopicIds = request.apiVersion >= 13;
+  const partition = singlePartition<FetchPartition>(
     body.topics,
-    (i) => (hasIds ? body.topics[i]?.topicId : body.topics[i]?.topic) ?? '',
-    (one) => one.partition,
+    (i) => (hasTopicIds ? body.topics[i]?.topicId : body.topics[i]?.topic) ?? '',
+    (partitionData) => partitionData.partition,
   );
   if (partition === null) {
-    return answer(quorum, requestId, { errorCode: ErrorCode.INVALID_REQUEST, responses: [] });
+    return respond(quorum, requestId, { errorCode: ErrorCode.INVALID_REQUEST, responses: [] });
   }
   const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch } = partition;
   const replicaId = request.apiVersion >= 15 ? body.replicaState.replicaId : body.replicaId;
-  const isSane =
+  const isValid =
     body.maxWaitMs >= 0 &&
     fetchOffset >= 0 &&
     lastFetchedEpoch >= 0 &&
     lastFetchedEpoch <= currentLeaderEpoch;
-  if (!isSane || replicaId === quorum.options.nodeId) {
-    return answer(quorum, requestId, fetchAnswer(quorum, ErrorCode.INVALID_REQUEST));
+  if (!isValid || replicaId === quorum.options.nodeId) {
+    return respond(quorum, requestId, buildFetchResponse(quorum, ErrorCode.INVALID_REQUEST));
   }
-  const errorCode = checkLeaderOnly(quorum, currentLeaderEpoch);
-  const state = quorum.leading;
+  const errorCode = validateLeaderOnlyRequest(quorum, currentLeaderEpoch);
+  const state = quorum.leaderState;
   if (errorCode !== ErrorCode.NONE || state === null) {
-    answer(quorum, requestId, fetchAnswer(quorum, errorCode));
-    const isAhead = errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH && state !== null;
-    if (isAhead && replicaId >= 0 && body.clusterId !== null) followInto(quorum, currentLeaderEpoch);
+    respond(quorum, requestId, buildFetchResponse(quorum, errorCode));
+    const hasNewerEpoch = errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH && state !== null;
+    if (hasNewerEpoch && replicaId >= 0 && body.clusterId !== null)
+      stepDownToEpoch(quorum, currentLeaderEpoch);
     return;
   }
-  const waiter: WaitingFetch = {
+  const fetch: DelayedFetch = {
     requestId,
     deadlineMs: quorum.nowMs + body.maxWaitMs,
     replica: { id: replicaId, directoryId: partition.replicaDirectoryId },
@@ -63,12 +70,13 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
     highWatermark: partition.highWatermark,
     maxBytes: Math.min(Math.max(body.maxBytes, 0), MAX_FETCH_BYTES),
   };
-  const position = quorum.log.positionOf(fetchOffset, lastFetchedEpoch);
+  const validation = quorum.log.validateFetchOffset(fetchOffset, lastFetchedEpoch);
   // A diverged replica must not count toward the high watermark.
-  if (position.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, waiter.replica, fetchOffset);
-  const isDue = position.kind !== 'valid' || hasNews(quorum, state, waiter) || body.maxWaitMs === 0;
-  if (isDue || state.waiting.length >= MAX_WAITING_FETCHES) return serve(quorum, waiter, position);
-  state.waiting.push(waiter);
+  if (validation.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, fetch.replica, fetchOffset);
+  const respondNow = validation.kind !== 'valid' || hasNewData(quorum, state, fetch) || body.maxWaitMs === 0;
+  if (respondNow || state.delayedFetches.length >= MAX_DELAYED_FETCHES)
+    return completeFetch(quorum, fetch, validation);
+  state.delayedFetches.push(fetch);
 }
 
 /**
@@ -77,67 +85,67 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
  * be stuck until the next one. The leader therefore steps down, as standard Raft does for any request with a
  * higher term. A voter could force the same through Vote. Apache Kafka leaves the observer waiting.
  */
-function followInto(quorum: Quorum, epoch: number): void {
+function stepDownToEpoch(quorum: Quorum, epoch: number): void {
   quorum.becomeUnattached(epoch);
 }
 
 /** Completes the delayed fetches that have new data or have expired. */
-export function serveWaiting(quorum: Quorum, state: LeaderState): void {
-  if (state.waiting.length === 0) return;
-  const due = state.waiting.filter(
-    (waiter) => waiter.deadlineMs <= quorum.nowMs || hasNews(quorum, state, waiter),
+export function completeDelayedFetches(quorum: Quorum, state: LeaderState): void {
+  if (state.delayedFetches.length === 0) return;
+  const due = state.delayedFetches.filter(
+    (fetch) => fetch.deadlineMs <= quorum.nowMs || hasNewData(quorum, state, fetch),
   );
   if (due.length === 0) return;
-  state.waiting = state.waiting.filter((waiter) => !due.includes(waiter));
-  for (const waiter of due) {
-    serve(quorum, waiter, quorum.log.positionOf(waiter.fetchOffset, waiter.lastFetchedEpoch));
+  state.delayedFetches = state.delayedFetches.filter((fetch) => !due.includes(fetch));
+  for (const fetch of due) {
+    completeFetch(quorum, fetch, quorum.log.validateFetchOffset(fetch.fetchOffset, fetch.lastFetchedEpoch));
   }
 }
 
 /** Fails the delayed fetches after this node loses leadership. */
-export function refuseWaiting(quorum: Quorum, state: LeaderState): void {
-  for (const { requestId } of state.waiting) {
-    answer(quorum, requestId, fetchAnswer(quorum, ErrorCode.NOT_LEADER_OR_FOLLOWER));
+export function failDelayedFetches(quorum: Quorum, state: LeaderState): void {
+  for (const { requestId } of state.delayedFetches) {
+    respond(quorum, requestId, buildFetchResponse(quorum, ErrorCode.NOT_LEADER_OR_FOLLOWER));
   }
-  state.waiting = [];
+  state.delayedFetches = [];
 }
 
 /**
  * The high watermark to report in responses. It is -1 until the leader has committed a record in its own
  * epoch.
  */
-export function toldHighWatermark(quorum: Quorum): number {
-  return quorum.leading?.hasHighWatermark === true ? quorum.highWatermark : -1;
+export function reportableHighWatermark(quorum: Quorum): number {
+  return quorum.leaderState?.hasHighWatermark === true ? quorum.highWatermark : -1;
 }
 
-function hasNews(quorum: Quorum, state: LeaderState, waiter: WaitingFetch): boolean {
-  if (waiter.fetchOffset < quorum.log.endOffset) return true;
-  return state.hasHighWatermark && waiter.highWatermark < quorum.highWatermark;
+function hasNewData(quorum: Quorum, state: LeaderState, fetch: DelayedFetch): boolean {
+  if (fetch.fetchOffset < quorum.log.endOffset) return true;
+  return state.hasHighWatermark && fetch.highWatermark < quorum.highWatermark;
 }
 
-function serve(quorum: Quorum, waiter: WaitingFetch, position: FetchPosition): void {
+function completeFetch(quorum: Quorum, fetch: DelayedFetch, validation: FetchValidation): void {
   const { log } = quorum;
-  const hasRecords = position.kind === 'valid' && waiter.fetchOffset < log.endOffset;
+  const hasRecords = validation.kind === 'valid' && fetch.fetchOffset < log.endOffset;
   const records: RecordsToRead | null = hasRecords
-    ? { fromOffset: waiter.fetchOffset, endOffset: log.endOffset, maxBytes: waiter.maxBytes }
+    ? { fromOffset: fetch.fetchOffset, endOffset: log.endOffset, maxBytes: fetch.maxBytes }
     : null;
-  answer(quorum, waiter.requestId, fetchAnswer(quorum, ErrorCode.NONE, position), records);
+  respond(quorum, fetch.requestId, buildFetchResponse(quorum, ErrorCode.NONE, validation), records);
 }
 
-function answer(
+function respond(
   quorum: Quorum,
   requestId: number,
-  body: FetchAnswer,
+  body: FetchResponseBody,
   records: RecordsToRead | null = null,
 ): void {
   quorum.emitMessage({ type: 'answer', requestId, apiKey: ApiKey.FETCH, body, records, snapshot: null });
 }
 
-function fetchAnswer(
+function buildFetchResponse(
   quorum: Quorum,
   errorCode: ErrorCode,
-  position: FetchPosition = { kind: 'valid' },
-): FetchAnswer {
+  validation: FetchValidation = { kind: 'valid' },
+): FetchResponseBody {
   const { leaderId, epoch: leaderEpoch } = quorum;
   return {
     errorCode: ErrorCode.NONE,
@@ -150,16 +158,16 @@ function fetchAnswer(
             partitionIndex: 0,
             errorCode,
             logStartOffset: quorum.log.startOffset,
-            highWatermark: errorCode === ErrorCode.NONE ? toldHighWatermark(quorum) : -1,
+            highWatermark: errorCode === ErrorCode.NONE ? reportableHighWatermark(quorum) : -1,
             currentLeader: { leaderId, leaderEpoch },
-            ...(position.kind === 'diverging' && { divergingEpoch: position.end }),
-            ...(position.kind === 'snapshot' && { snapshotId: position.id }),
+            ...(validation.kind === 'diverging' && { divergingEpoch: validation.end }),
+            ...(validation.kind === 'snapshot' && { snapshotId: validation.id }),
             abortedTransactions: null,
             records: null,
           },
         ],
       },
     ],
-    nodeEndpoints: leaderNode(quorum).map((node) => ({ ...node, rack: null })),
+    nodeEndpoints: leaderNodeEndpoints(quorum).map((node) => ({ ...node, rack: null })),
   };
 }

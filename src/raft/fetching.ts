@@ -1,12 +1,17 @@
 import { ErrorCode } from '../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { METADATA_TOPIC_NAME, onlyPartition, readLeader, type Reading } from './checks.ts';
+import {
+  METADATA_TOPIC_NAME,
+  singlePartition,
+  handlePartitionResponse,
+  type CommonResponseResult,
+} from './checks.ts';
 import type { Quorum } from './quorum.ts';
 import type { Destination, FetchedBatch, RaftApis } from './raft-api.ts';
 import type { SentRequest } from './requests.ts';
 import type { FollowerState } from './role-states.ts';
-import { readyBootstraps, send } from './sending.ts';
+import { readyBootstrapServers, send } from './sending.ts';
 import { sendFetchSnapshot } from './snapshot-fetching.ts';
 import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 
@@ -14,8 +19,8 @@ type FetchedPartition = RaftApis[typeof ApiKey.FETCH]['response']['responses'][n
 
 /** Fetches from a bootstrap server in order to discover the leader. */
 export function fetchFromBootstrap(quorum: Quorum): void {
-  for (const server of readyBootstraps(quorum)) {
-    if (mayFetch(quorum))
+  for (const server of readyBootstrapServers(quorum)) {
+    if (canFetch(quorum))
       send(quorum, server, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
   }
 }
@@ -23,7 +28,7 @@ export function fetchFromBootstrap(quorum: Quorum): void {
 /** Fetches the next records from the leader, or the next chunk if a snapshot download is in progress. */
 export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Destination): void {
   if (role.download !== null) return sendFetchSnapshot(quorum, role.download, leader);
-  if (mayFetch(quorum))
+  if (canFetch(quorum))
     send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
 }
 
@@ -31,7 +36,7 @@ export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Des
  * A voter's fetch offset acknowledges all earlier records as durable, so it must flush first. An observer
  * need not.
  */
-function mayFetch(quorum: Quorum): boolean {
+function canFetch(quorum: Quorum): boolean {
   if (quorum.nowMs < quorum.fetchResumeMs) return false;
   return !quorum.options.canBecomeVoter || quorum.log.flushedOffset === quorum.log.endOffset;
 }
@@ -69,23 +74,23 @@ function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInp
  * Handles a Fetch response, which carries records, a diverging epoch or a snapshot ID. `batches` holds its
  * complete, valid batches.
  */
-export function readFetchAnswer(
+export function handleFetchResponse(
   quorum: Quorum,
   sent: SentRequest,
   body: RaftApis[typeof ApiKey.FETCH]['response'],
   batches: readonly FetchedBatch[],
-): Reading {
+): CommonResponseResult {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
-  const partition = onlyPartition<FetchedPartition>(
+  const partition = singlePartition<FetchedPartition>(
     body.responses,
     // Depending on the version, either the topic name or the topic ID is set.
     (i) => body.responses[i]?.topic || body.responses[i]?.topicId || '',
-    (one) => one.partitionIndex,
+    (partitionData) => partitionData.partitionIndex,
   );
   if (partition === null) return 'failed';
   const { errorCode, currentLeader } = partition;
-  const reading = readLeader(quorum, errorCode, currentLeader, body.nodeEndpoints);
-  if (reading !== 'read') return reading;
+  const result = handlePartitionResponse(quorum, errorCode, currentLeader, body.nodeEndpoints);
+  if (result !== 'read') return result;
   const { role, log } = quorum;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   if (role.name !== 'follower') return 'done';
@@ -94,29 +99,30 @@ export function readFetchAnswer(
     sent.logEndOffset === log.endOffset &&
     sent.logGeneration === log.generation;
   if (!isCurrent || role.download !== null) return 'done';
-  if (!take(quorum, role, partition, { correlationId: sent.correlationId, batches })) return 'failed';
-  heardOfLeader(quorum, role);
+  if (!applyFetchedPartition(quorum, role, partition, { correlationId: sent.correlationId, batches }))
+    return 'failed';
+  recordSuccessfulFetch(quorum, role);
   // Back off if nothing was appended, because the leader would resend the same corrupt or out-of-order batch.
   const hasRecords = batches.length > 0 || (partition.records?.length ?? 0) > 0;
   return hasRecords && log.endOffset === sent.logEndOffset ? 'failed' : 'done';
 }
 
 /** Resets the fetch timeout after a successful response from the leader. */
-export function heardOfLeader(quorum: Quorum, role: FollowerState): void {
+export function recordSuccessfulFetch(quorum: Quorum, role: FollowerState): void {
   role.hasFetched = true;
-  role.mayLeaveEarly = true;
-  quorum.isCalledUpon = false;
+  role.canTimeOutEarly = true;
+  quorum.isPresumedVoter = false;
   role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
 }
 
-function take(
+function applyFetchedPartition(
   quorum: Quorum,
   role: FollowerState,
   partition: FetchedPartition,
   records: { readonly correlationId: number; readonly batches: readonly FetchedBatch[] },
 ): boolean {
   const { divergingEpoch, snapshotId } = partition;
-  quorum.toldHighWatermark = Math.max(quorum.toldHighWatermark, partition.highWatermark);
+  quorum.leaderHighWatermark = Math.max(quorum.leaderHighWatermark, partition.highWatermark);
   if (divergingEpoch.epoch >= 0) {
     if (divergingEpoch.endOffset < quorum.highWatermark) return quorum.truncate(divergingEpoch.endOffset);
     const offset = quorum.log.truncationOffset(divergingEpoch);
@@ -126,13 +132,13 @@ function take(
     if (snapshotId.epoch < 0 || snapshotId.endOffset < 0) return false;
     const id = { endOffset: snapshotId.endOffset, epoch: snapshotId.epoch };
     if (!quorum.log.isBehind(id)) return false;
-    role.download = { id, position: 0, isFreezing: false, nextContactMs: 0 };
+    role.download = { id, position: 0, isFreezing: false, nextKeepAliveMs: 0 };
     quorum.emit({ type: 'begin-snapshot', id });
     return true;
   }
   appendFetched(quorum, records.correlationId, records.batches);
   const { highWatermark } = partition;
-  if (highWatermark >= 0) quorum.raiseHighWatermark(Math.min(highWatermark, quorum.log.endOffset));
+  if (highWatermark >= 0) quorum.advanceHighWatermark(Math.min(highWatermark, quorum.log.endOffset));
   return true;
 }
 
@@ -141,12 +147,12 @@ function appendFetched(quorum: Quorum, correlationId: number, batches: readonly 
   const { log } = quorum;
   const baseOffset = log.endOffset;
   for (const batch of batches) {
-    const fits =
+    const isContiguous =
       batch.baseOffset === log.endOffset &&
       batch.endOffset > batch.baseOffset &&
       batch.epoch >= log.lastEpoch &&
       batch.epoch <= quorum.epoch;
-    if (!fits) {
+    if (!isContiguous) {
       quorum.warn('Leader sent a batch that is not contiguous with the local log', {
         event: 'raft.unexpected_batch',
         baseOffset: batch.baseOffset,

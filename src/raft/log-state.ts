@@ -7,34 +7,34 @@ export interface SnapshotId {
 }
 
 /** A complete snapshot on disk. */
-export interface SnapshotFact {
+export interface SnapshotInfo {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
 }
 
 /** The largest epoch less than or equal to a requested epoch, and its end offset. */
-export interface EpochEnd {
+export interface EpochEndOffset {
   readonly epoch: number;
   readonly endOffset: number;
 }
 
 /** The contents of the log at startup, all of which are durable. */
-export interface LogFacts {
+export interface LogSummary {
   readonly startOffset: number;
   readonly endOffset: number;
   /** First offset of each epoch, ascending. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[];
   /** Complete snapshots, in any order. */
-  readonly snapshots: readonly SnapshotFact[];
+  readonly snapshots: readonly SnapshotInfo[];
 }
 
 /**
  * The result of validating a fetch offset and epoch: the replica can fetch, has diverged, or needs a
  * snapshot.
  */
-export type FetchPosition =
+export type FetchValidation =
   | { readonly kind: 'valid' }
-  | { readonly kind: 'diverging'; readonly end: EpochEnd }
+  | { readonly kind: 'diverging'; readonly end: EpochEndOffset }
   | { readonly kind: 'snapshot'; readonly id: SnapshotId };
 
 /** Snapshots are ordered by epoch, then offset. */
@@ -77,17 +77,17 @@ export class LogState {
    */
   generation = 0;
   #epochs: { readonly epoch: number; readonly startOffset: number }[];
-  #snapshots: SnapshotFact[];
+  #snapshots: SnapshotInfo[];
 
-  constructor(facts: LogFacts) {
-    this.startOffset = facts.startOffset;
-    this.endOffset = facts.endOffset;
-    this.flushedOffset = facts.endOffset;
-    this.#epochs = facts.epochs.slice();
-    this.#snapshots = facts.snapshots.toSorted((a, b) => compareSnapshots(a.id, b.id));
+  constructor(summary: LogSummary) {
+    this.startOffset = summary.startOffset;
+    this.endOffset = summary.endOffset;
+    this.flushedOffset = summary.endOffset;
+    this.#epochs = summary.epochs.slice();
+    this.#snapshots = summary.snapshots.toSorted((a, b) => compareSnapshots(a.id, b.id));
     const latest = this.latestSnapshot;
     // The node may have crashed after fetching a snapshot but before installing it.
-    if (latest !== null && this.isBehind(latest)) this.#continueAfter(latest);
+    if (latest !== null && this.isBehind(latest)) this.#resetToSnapshot(latest);
     this.#addSnapshotEpoch();
     this.checkInvariants();
   }
@@ -107,11 +107,11 @@ export class LogState {
 
   /** Returns the size in bytes, or null if the snapshot does not exist. */
   snapshotSize(id: SnapshotId): number | null {
-    return this.#snapshots.find((one) => compareSnapshots(one.id, id) === 0)?.sizeBytes ?? null;
+    return this.#snapshots.find((snapshot) => compareSnapshots(snapshot.id, id) === 0)?.sizeBytes ?? null;
   }
 
   /** Returns the largest epoch less than or equal to `epoch`, and its end offset. */
-  endOfEpoch(epoch: number): EpochEnd {
+  endOffsetForEpoch(epoch: number): EpochEndOffset {
     const index = this.#epochs.findLastIndex((entry) => entry.epoch <= epoch);
     const entry = this.#epochs[index];
     if (entry === undefined) {
@@ -128,28 +128,31 @@ export class LogState {
   /**
    * Validates the log end of a replica, given as its fetch offset and last fetched epoch, against this log.
    */
-  positionOf(fetchOffset: number, lastFetchedEpoch: number): FetchPosition {
+  validateFetchOffset(fetchOffset: number, lastFetchedEpoch: number): FetchValidation {
     const latest = this.latestSnapshot;
     const earliest = this.earliestSnapshot;
     if (latest !== null && earliest !== null && !isBootstrapSnapshot(latest)) {
-      const isBefore =
+      const needsSnapshot =
         fetchOffset === 0 ||
         fetchOffset < this.startOffset ||
         lastFetchedEpoch < earliest.epoch ||
         (fetchOffset === this.startOffset &&
           fetchOffset === earliest.endOffset &&
           lastFetchedEpoch !== earliest.epoch);
-      if (isBefore) return { kind: 'snapshot', id: latest };
+      if (needsSnapshot) return { kind: 'snapshot', id: latest };
     }
-    const end = this.endOfEpoch(lastFetchedEpoch);
+    const end = this.endOffsetForEpoch(lastFetchedEpoch);
     if (end.epoch !== lastFetchedEpoch || end.endOffset < fetchOffset) return { kind: 'diverging', end };
     return { kind: 'valid' };
   }
 
   /** Returns the offset that a follower must truncate to, given the leader's diverging epoch. */
-  truncationOffset(leaders: EpochEnd): number {
-    const own = this.endOfEpoch(leaders.epoch);
-    const offset = own.epoch === leaders.epoch ? Math.min(own.endOffset, leaders.endOffset) : own.endOffset;
+  truncationOffset(leaderEnd: EpochEndOffset): number {
+    const localEnd = this.endOffsetForEpoch(leaderEnd.epoch);
+    const offset =
+      localEnd.epoch === leaderEnd.epoch
+        ? Math.min(localEnd.endOffset, leaderEnd.endOffset)
+        : localEnd.endOffset;
     return Math.min(offset, this.endOffset);
   }
 
@@ -182,17 +185,17 @@ export class LogState {
   }
 
   /** Replaces the entire log with a snapshot. */
-  install(fact: SnapshotFact): void {
-    assert(this.isBehind(fact.id), 'a snapshot can be installed only if it is ahead of the log');
-    this.addSnapshot(fact);
-    this.#continueAfter(fact.id);
+  install(snapshot: SnapshotInfo): void {
+    assert(this.isBehind(snapshot.id), 'a snapshot can be installed only if it is ahead of the log');
+    this.addSnapshot(snapshot);
+    this.#resetToSnapshot(snapshot.id);
   }
 
   /** Registers a snapshot that was written locally or fetched. */
-  addSnapshot(fact: SnapshotFact): void {
+  addSnapshot(snapshot: SnapshotInfo): void {
     this.#snapshots = this.#snapshots
-      .filter(({ id }) => compareSnapshots(id, fact.id) !== 0)
-      .concat(fact)
+      .filter(({ id }) => compareSnapshots(id, snapshot.id) !== 0)
+      .concat(snapshot)
       .sort((a, b) => compareSnapshots(a.id, b.id));
   }
 
@@ -200,7 +203,7 @@ export class LogState {
    * Advances the log start offset and drops older snapshots. Deleted records count as flushed, because a
    * snapshot contains them.
    */
-  startAt(startOffset: number): void {
+  advanceStartOffset(startOffset: number): void {
     assert(
       startOffset >= this.startOffset && startOffset <= this.endOffset,
       'the log start offset must not decrease or exceed the end offset',
@@ -237,21 +240,21 @@ export class LogState {
     }
   }
 
-  #continueAfter(id: SnapshotId): void {
+  #resetToSnapshot(id: SnapshotId): void {
     this.startOffset = id.endOffset;
     this.endOffset = id.endOffset;
     this.flushedOffset = id.endOffset;
     this.#epochs = [{ epoch: id.epoch, startOffset: id.endOffset }];
-    this.#snapshots = this.#snapshots.filter((one) => one.id.endOffset >= id.endOffset);
+    this.#snapshots = this.#snapshots.filter((snapshot) => snapshot.id.endOffset >= id.endOffset);
     this.generation++;
   }
 
   /** Adds an entry for the epoch of the preceding snapshot, whose records may no longer be in the log. */
   #addSnapshotEpoch(): void {
-    const before = this.#snapshots.find(({ id }) => id.endOffset === this.startOffset);
-    if (before === undefined || this.startOffset === 0) return;
+    const preceding = this.#snapshots.find(({ id }) => id.endOffset === this.startOffset);
+    if (preceding === undefined || this.startOffset === 0) return;
     const [first] = this.#epochs;
-    if (first !== undefined && first.epoch <= before.id.epoch) return;
-    this.#epochs.unshift({ epoch: before.id.epoch, startOffset: this.startOffset });
+    if (first !== undefined && first.epoch <= preceding.id.epoch) return;
+    this.#epochs.unshift({ epoch: preceding.id.epoch, startOffset: this.startOffset });
   }
 }

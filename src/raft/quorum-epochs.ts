@@ -2,16 +2,16 @@ import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import {
-  adopt,
-  checkVoterOnly,
-  isMeantForThis,
-  isOwnCluster,
-  isThisReplica,
-  leaderNode,
+  maybeTransition,
+  validateVoterOnlyRequest,
+  isAddressedToLocalVoter,
+  hasValidClusterId,
+  isLocalReplica,
+  leaderNodeEndpoints,
   METADATA_TOPIC_NAME,
-  onlyNamedPartition,
-  readLeader,
-  type Reading,
+  singleNamedPartition,
+  handlePartitionResponse,
+  type CommonResponseResult,
 } from './checks.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest } from './raft-api.ts';
@@ -20,14 +20,14 @@ import { send, voterDestination } from './sending.ts';
 import { successionBackoffMs } from './timeouts.ts';
 import type { Endpoint, ReplicaKey } from './voter-set.ts';
 
-type EpochAnswer = RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['responseInput'];
-type BegunPartition =
+type EpochResponseBody = RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['responseInput'];
+type BeginEpochPartition =
   RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['request']['topics'][number]['partitions'][number];
-type EndedPartition =
+type EndEpochPartition =
   RaftApis[typeof ApiKey.END_QUORUM_EPOCH]['request']['topics'][number]['partitions'][number];
 
 /** The fields common to BeginQuorumEpoch and EndQuorumEpoch requests. */
-interface SenderBody<P> {
+interface EpochRequestBody<P> {
   readonly clusterId: string | null;
   readonly topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[];
   readonly leaderEndpoints: readonly Endpoint[];
@@ -39,8 +39,10 @@ export function handleBeginQuorumEpoch(
   request: RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>,
 ): void {
   const { body } = request;
-  answerSender<BegunPartition>(quorum, request, ({ voterDirectoryId }) =>
-    isMeantForThis(quorum, body.voterId, voterDirectoryId) ? ErrorCode.NONE : ErrorCode.INVALID_VOTER_KEY,
+  handleEpochRequest<BeginEpochPartition>(quorum, request, ({ voterDirectoryId }) =>
+    isAddressedToLocalVoter(quorum, body.voterId, voterDirectoryId)
+      ? ErrorCode.NONE
+      : ErrorCode.INVALID_VOTER_KEY,
   );
 }
 
@@ -49,61 +51,65 @@ export function handleEndQuorumEpoch(
   quorum: Quorum,
   request: RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>,
 ): void {
-  answerSender<EndedPartition>(quorum, request, (partition) => {
+  handleEpochRequest<EndEpochPartition>(quorum, request, (partition) => {
     const { role } = quorum;
     if (role.name === 'follower' && role.leaderId === partition.leaderId) {
       const { nowMs, options } = quorum;
       const successors = successorsOf(partition);
-      const place = successors.findIndex(({ id, directoryId }) => isThisReplica(quorum, id, directoryId));
-      role.fetchDeadlineMs = nowMs + successionBackoffMs(place, successors.length, options.timeouts);
+      const rank = successors.findIndex(({ id, directoryId }) => isLocalReplica(quorum, id, directoryId));
+      role.fetchDeadlineMs = nowMs + successionBackoffMs(rank, successors.length, options.timeouts);
     }
     return ErrorCode.NONE;
   });
 }
 
 /** Returns the preferred successors in priority order. Older request versions carry no directory IDs. */
-function successorsOf({ preferredCandidates, preferredSuccessors }: EndedPartition): ReplicaKey[] {
+function successorsOf({ preferredCandidates, preferredSuccessors }: EndEpochPartition): ReplicaKey[] {
   if (preferredCandidates.length === 0)
     return preferredSuccessors.map((id) => ({ id, directoryId: ZERO_UUID }));
-  return preferredCandidates.map((one) => ({ id: one.candidateId, directoryId: one.candidateDirectoryId }));
+  return preferredCandidates.map((candidate) => ({
+    id: candidate.candidateId,
+    directoryId: candidate.candidateDirectoryId,
+  }));
 }
 
 /**
  * Validates a BeginQuorumEpoch or EndQuorumEpoch request, applies its leader and epoch, and responds.
  * @param handlePartition API-specific handling, called only if the common checks pass
  */
-function answerSender<P extends BegunPartition | EndedPartition>(
+function handleEpochRequest<P extends BeginEpochPartition | EndEpochPartition>(
   quorum: Quorum,
   request: {
     readonly requestId: number;
     readonly apiKey: typeof ApiKey.BEGIN_QUORUM_EPOCH | typeof ApiKey.END_QUORUM_EPOCH;
-    readonly body: SenderBody<P>;
+    readonly body: EpochRequestBody<P>;
   },
-  act: (partition: P) => ErrorCode,
+  handlePartition: (partition: P) => ErrorCode,
 ): void {
   const { requestId, apiKey, body } = request;
-  const answer = answerTo(quorum, body, act);
-  quorum.emitMessage({ type: 'answer', requestId, apiKey, body: answer, records: null, snapshot: null });
+  const response = processEpochRequest(quorum, body, handlePartition);
+  quorum.emitMessage({ type: 'answer', requestId, apiKey, body: response, records: null, snapshot: null });
 }
 
-function answerTo<P extends BegunPartition | EndedPartition>(
+function processEpochRequest<P extends BeginEpochPartition | EndEpochPartition>(
   quorum: Quorum,
-  body: SenderBody<P>,
-  act: (partition: P) => ErrorCode,
-): EpochAnswer {
-  if (!isOwnCluster(quorum, body.clusterId))
+  body: EpochRequestBody<P>,
+  handlePartition: (partition: P) => ErrorCode,
+): EpochResponseBody {
+  if (!hasValidClusterId(quorum, body.clusterId))
     return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] };
-  const partition = onlyNamedPartition(body.topics);
+  const partition = singleNamedPartition(body.topics);
   if (partition === null) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] };
   const { leaderId, leaderEpoch: epoch } = partition;
-  const errorCode = checkVoterOnly(quorum, leaderId, epoch);
-  if (errorCode !== ErrorCode.NONE) return epochAnswer(quorum, errorCode);
-  const endpoints = toldEndpoints(quorum, leaderId, body.leaderEndpoints);
-  if (!adopt(quorum, { leaderId, epoch, endpoints })) return epochAnswer(quorum, ErrorCode.INVALID_REQUEST);
-  return epochAnswer(quorum, act(partition));
+  const errorCode = validateVoterOnlyRequest(quorum, leaderId, epoch);
+  if (errorCode !== ErrorCode.NONE) return buildEpochResponse(quorum, errorCode);
+  const endpoints = endpointsOrDefault(quorum, leaderId, body.leaderEndpoints);
+  if (!maybeTransition(quorum, { leaderId, epoch, endpoints }))
+    return buildEpochResponse(quorum, ErrorCode.INVALID_REQUEST);
+  return buildEpochResponse(quorum, handlePartition(partition));
 }
 
-function toldEndpoints(
+function endpointsOrDefault(
   quorum: Quorum,
   leaderId: number,
   endpoints: readonly Endpoint[],
@@ -111,7 +117,7 @@ function toldEndpoints(
   return endpoints.length > 0 ? endpoints : quorum.voters.endpointsOf(leaderId);
 }
 
-function epochAnswer(quorum: Quorum, errorCode: ErrorCode): EpochAnswer {
+function buildEpochResponse(quorum: Quorum, errorCode: ErrorCode): EpochResponseBody {
   const { leaderId, epoch: leaderEpoch } = quorum;
   return {
     errorCode: ErrorCode.NONE,
@@ -121,7 +127,7 @@ function epochAnswer(quorum: Quorum, errorCode: ErrorCode): EpochAnswer {
         partitions: [{ partitionIndex: 0, errorCode, leaderId, leaderEpoch }],
       },
     ],
-    nodeEndpoints: leaderNode(quorum),
+    nodeEndpoints: leaderNodeEndpoints(quorum),
   };
 }
 
@@ -185,19 +191,19 @@ export function sendEndQuorumEpoch(quorum: Quorum, voterId: number, successors: 
 }
 
 /** Handles a BeginQuorumEpoch or EndQuorumEpoch response. */
-export function readEpochAnswer(
+export function handleEpochResponse(
   quorum: Quorum,
   sent: SentRequest,
   body:
     | RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['response']
     | RaftApis[typeof ApiKey.END_QUORUM_EPOCH]['response'],
-): Reading {
+): CommonResponseResult {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
-  const partition = onlyNamedPartition(body.topics);
+  const partition = singleNamedPartition(body.topics);
   if (partition === null) return 'failed';
   const { errorCode } = partition;
-  const reading = readLeader(quorum, errorCode, partition, body.nodeEndpoints);
-  if (reading !== 'read') return reading;
+  const result = handlePartitionResponse(quorum, errorCode, partition, body.nodeEndpoints);
+  if (result !== 'read') return result;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
   if (role.name === 'leader' && sent.apiKey === ApiKey.BEGIN_QUORUM_EPOCH) {

@@ -1,21 +1,26 @@
 import { assert } from '../base/assert.ts';
 import type { EventFields } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { type ElectionState, FIRST_ELECTION_STATE, NO_NODE, sameElection } from './election-state.ts';
+import {
+  type ElectionState,
+  INITIAL_ELECTION_STATE,
+  NO_NODE,
+  isSameElectionState,
+} from './election-state.ts';
 import { LogState } from './log-state.ts';
 import type {
-  AnswerToSend,
+  OutboundResponse,
   LeaderRecord,
   QuorumRecord,
   RaftEffect,
   RaftOptions,
-  RaftStart,
-  RequestToSend,
+  RaftInitialState,
+  OutboundRequest,
 } from './raft-api.ts';
-import { Requests } from './requests.ts';
+import { RequestManager } from './requests.ts';
 import type { LeaderState, RoleState } from './role-states.ts';
 import { randomElectionTimeoutMs, refetchBackoffMs } from './timeouts.ts';
-import { VoteCount } from './vote-count.ts';
+import { VoteTally } from './vote-count.ts';
 import { VoterHistory } from './voter-history.ts';
 import { type Endpoint, type ReplicaKey, type Voter, VoterSet } from './voter-set.ts';
 
@@ -35,8 +40,8 @@ export const MAX_KRAFT_VERSION = 1;
 export class Quorum {
   readonly options: RaftOptions;
   readonly log: LogState;
-  readonly history: VoterHistory;
-  readonly requests: Requests;
+  readonly voterHistory: VoterHistory;
+  readonly requests: RequestManager;
   role: RoleState;
   epoch = 0;
   /** The leader of the current epoch, or -1 if unknown. */
@@ -49,7 +54,7 @@ export class Quorum {
    */
   highWatermark = -1;
   /** The largest high watermark reported by a leader since startup, or -1. May exceed the log end offset. */
-  toldHighWatermark = -1;
+  leaderHighWatermark = -1;
   /** The fatal error that stopped the machine, or null while it is running. */
   failure: string | null = null;
   isShuttingDown = false;
@@ -57,7 +62,7 @@ export class Quorum {
    * Whether a candidate with a stale log has treated this non-voter as a voter since the last successful
    * fetch. See `canStartElection`.
    */
-  isCalledUpon = false;
+  isPresumedVoter = false;
   /**
    * Whether this node has been in a committed voter set since startup. If it is no longer a voter, it was
    * removed deliberately and does not auto-join again until it restarts.
@@ -67,37 +72,41 @@ export class Quorum {
   /** Fetching pauses until then after a failed write. */
   fetchResumeMs = -Infinity;
   /** States of past leaderships whose pending requests have yet to be failed. */
-  abandoned: LeaderState[] = [];
+  endedLeaderStates: LeaderState[] = [];
 
   #effects: RaftEffect[] = [];
-  #held: {
+  #heldMessages: {
     readonly ticket: number;
     readonly generation: number;
-    readonly effect: RequestToSend | AnswerToSend;
+    readonly effect: OutboundRequest | OutboundResponse;
   }[] = [];
-  #persisted: ElectionState;
+  #lastElectionState: ElectionState;
   #ticket = 0;
   #durableTicket = 0;
   #electionTicket = 0;
-  #flush: { readonly ticket: number; readonly endOffset: number; readonly generation: number } | null = null;
+  #inFlightFlush: {
+    readonly ticket: number;
+    readonly endOffset: number;
+    readonly generation: number;
+  } | null = null;
   #correlationId = 0;
   #announced = { leaderId: NO_NODE, epoch: -1 };
 
-  constructor(options: RaftOptions, start: RaftStart, nowMs: number) {
+  constructor(options: RaftOptions, initialState: RaftInitialState, nowMs: number) {
     this.options = options;
     this.nowMs = nowMs;
-    this.log = new LogState(start.log);
-    this.requests = new Requests(options.timeouts.retryBackoffMs);
-    this.history = new VoterHistory(options.configuredVoters);
-    if (start.snapshot !== null) {
-      this.history.load(start.snapshot.id.endOffset, start.snapshot.facts);
-      if (start.snapshot.id.endOffset > 0) this.highWatermark = start.snapshot.id.endOffset;
+    this.log = new LogState(initialState.log);
+    this.requests = new RequestManager(options.timeouts.retryBackoffMs);
+    this.voterHistory = new VoterHistory(options.configuredVoters);
+    if (initialState.snapshot !== null) {
+      this.voterHistory.load(initialState.snapshot.id.endOffset, initialState.snapshot.quorumInfo);
+      if (initialState.snapshot.id.endOffset > 0) this.highWatermark = initialState.snapshot.id.endOffset;
     }
-    for (const { offset, record } of start.controlRecords) this.replay(offset, record);
-    const election = start.election ?? FIRST_ELECTION_STATE;
-    this.#persisted = election;
+    for (const { offset, record } of initialState.controlRecords) this.replay(offset, record);
+    const election = initialState.election ?? INITIAL_ELECTION_STATE;
+    this.#lastElectionState = election;
     this.role = { name: 'unattached', electionDeadlineMs: Infinity };
-    this.#begin(election);
+    this.#initialize(election);
   }
 
   get key(): ReplicaKey {
@@ -105,7 +114,7 @@ export class Quorum {
   }
 
   /** The voter set entry that describes this node. */
-  get ownVoter(): Voter {
+  get localVoter(): Voter {
     const { endpoints, nodeId } = this.options;
     return {
       voterId: this.options.nodeId,
@@ -118,7 +127,7 @@ export class Quorum {
   }
 
   get voters(): VoterSet {
-    return this.history.voters;
+    return this.voterHistory.voters;
   }
 
   get isVoter(): boolean {
@@ -134,18 +143,18 @@ export class Quorum {
    * 4.2.2), or when its log continued in a later epoch without the record that added it. In Apache Kafka,
    * such a node waits for a leader forever.
    */
-  get mayStand(): boolean {
-    return this.isVoter || (this.isCalledUpon && this.options.canBecomeVoter);
+  get canStartElection(): boolean {
+    return this.isVoter || (this.isPresumedVoter && this.options.canBecomeVoter);
   }
 
   /** The leader state, or null in any other role. */
-  get leading(): LeaderState | null {
+  get leaderState(): LeaderState | null {
     return this.role.name === 'leader' ? this.role : null;
   }
 
   /** Updates `hasBeenVoter`. */
-  noteMembership(): void {
-    const { votersOffset } = this.history;
+  updateMembership(): void {
+    const { votersOffset } = this.voterHistory;
     if (this.isVoter && votersOffset !== null && votersOffset < this.highWatermark) this.hasBeenVoter = true;
   }
 
@@ -166,16 +175,16 @@ export class Quorum {
       'only a prospective node may become unattached in the same epoch',
     );
     let electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
-    if (!this.mayStand) electionDeadlineMs = Infinity;
+    if (!this.canStartElection) electionDeadlineMs = Infinity;
     else if (role.name === 'candidate' || role.name === 'unattached' || role.name === 'resigned') {
       electionDeadlineMs = Math.max(role.electionDeadlineMs, this.nowMs);
     } else if (role.name === 'prospective' && !role.votes.isLost) {
       electionDeadlineMs = Math.max(role.electionDeadlineMs, this.nowMs);
     }
-    if (electionDeadlineMs === Infinity && this.mayStand) {
+    if (electionDeadlineMs === Infinity && this.canStartElection) {
       electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     }
-    this.#enter({ name: 'unattached', electionDeadlineMs }, { epoch, leaderId });
+    this.#transitionTo({ name: 'unattached', electionDeadlineMs }, { epoch, leaderId });
   }
 
   becomeFollower(epoch: number, leaderId: number, leaderEndpoints: readonly Endpoint[]): void {
@@ -188,7 +197,7 @@ export class Quorum {
       );
     }
     const { fetchTimeoutMs } = this.options.timeouts;
-    this.#enter(
+    this.#transitionTo(
       {
         name: 'follower',
         leaderId,
@@ -196,7 +205,7 @@ export class Quorum {
         fetchDeadlineMs: this.nowMs + fetchTimeoutMs,
         updateVoterDeadlineMs: this.nowMs + fetchTimeoutMs,
         hasFetched: false,
-        mayLeaveEarly: this.role.name !== 'prospective' || leaderId !== this.leaderId,
+        canTimeOutEarly: this.role.name !== 'prospective' || leaderId !== this.leaderId,
         hasUpdatedLeader: false,
         download: null,
       },
@@ -206,34 +215,34 @@ export class Quorum {
 
   becomeProspective(): void {
     const { name } = this.role;
-    assert(this.mayStand, 'this node is not eligible to start an election');
+    assert(this.canStartElection, 'this node is not eligible to start an election');
     assert(
       name === 'unattached' || name === 'follower' || name === 'candidate',
       `cannot transition from ${name} to prospective`,
     );
-    const votes = new VoteCount(this.voters);
+    const votes = new VoteTally(this.voters);
     votes.record(this.options.nodeId, true);
     const leaderEndpoints = name === 'follower' ? this.leaderEndpoints : [];
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     // A candidate's epoch has no known leader.
     const leaderId = name === 'candidate' ? NO_NODE : this.leaderId;
-    this.#enter(
+    this.#transitionTo(
       { name: 'prospective', electionDeadlineMs, votes, leaderEndpoints },
       { epoch: this.epoch, leaderId },
     );
   }
 
   becomeCandidate(epoch = this.epoch + 1): void {
-    assert(this.mayStand, 'this node is not eligible to start an election');
+    assert(this.canStartElection, 'this node is not eligible to start an election');
     this.epoch = epoch;
     this.vote = this.key;
     this.leaderId = NO_NODE;
     this.#persist();
-    this.#enter(
+    this.#transitionTo(
       {
         name: 'candidate',
         electionDeadlineMs: this.nowMs + this.#electionTimeoutMs(),
-        votes: new VoteCount(this.voters),
+        votes: new VoteTally(this.voters),
         voteTicket: this.#electionTicket,
       },
       { epoch, leaderId: NO_NODE },
@@ -247,12 +256,12 @@ export class Quorum {
       this.role.name === 'candidate' && this.role.votes.isWon,
       'only a candidate with a majority may become leader',
     );
-    this.#enter(state, { epoch: this.epoch, leaderId: this.options.nodeId });
+    this.#transitionTo(state, { epoch: this.epoch, leaderId: this.options.nodeId });
   }
 
   becomeResigned(preferredSuccessors: readonly ReplicaKey[]): void {
     assert(this.role.name === 'leader', 'only a leader can resign');
-    this.#enter(
+    this.#transitionTo(
       {
         name: 'resigned',
         electionDeadlineMs: this.nowMs + this.#electionTimeoutMs(),
@@ -277,7 +286,10 @@ export class Quorum {
     this.vote = candidate;
     const electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (role.name === 'unattached') {
-      this.role = { name: 'unattached', electionDeadlineMs: this.mayStand ? electionDeadlineMs : Infinity };
+      this.role = {
+        name: 'unattached',
+        electionDeadlineMs: this.canStartElection ? electionDeadlineMs : Infinity,
+      };
     } else role.electionDeadlineMs = electionDeadlineMs;
     this.#persist();
   }
@@ -286,9 +298,9 @@ export class Quorum {
    * Called when a candidate that considers this node a voter is rejected because its log is behind. Makes
    * this node eligible to start an election itself.
    */
-  callUpon(): void {
-    if (this.mayStand || !this.options.canBecomeVoter || this.history.kraftVersion === 0) return;
-    this.isCalledUpon = true;
+  markPresumedVoter(): void {
+    if (this.canStartElection || !this.options.canBecomeVoter || this.voterHistory.kraftVersion === 0) return;
+    this.isPresumedVoter = true;
     if (this.role.name !== 'unattached') return;
     this.role = { name: 'unattached', electionDeadlineMs: this.nowMs + this.#electionTimeoutMs() };
   }
@@ -307,8 +319,8 @@ export class Quorum {
 
   /** Applies the control record at `offset` to the voter history. */
   replay(offset: number, record: QuorumRecord): void {
-    if (record.type === 'KRAFT_VERSION') this.history.addVersion(offset, record.kraftVersion);
-    else this.history.addVoters(offset, new VoterSet(record.voters));
+    if (record.type === 'KRAFT_VERSION') this.voterHistory.addVersion(offset, record.kraftVersion);
+    else this.voterHistory.addVoters(offset, new VoterSet(record.voters));
   }
 
   /** Truncates the log. Truncating committed records is a fatal error, in which case this returns false. */
@@ -322,7 +334,7 @@ export class Quorum {
     }
     if (endOffset === this.log.endOffset) return true;
     this.log.truncate(endOffset);
-    this.history.truncate(endOffset);
+    this.voterHistory.truncate(endOffset);
     this.emit({ type: 'truncate', endOffset });
     return true;
   }
@@ -333,11 +345,11 @@ export class Quorum {
    * refetched.
    */
   discardUnwritten(endOffset: number): void {
-    const { leading } = this;
-    if (leading === null) {
+    const { leaderState } = this;
+    if (leaderState === null) {
       this.highWatermark = Math.min(this.highWatermark, endOffset);
       this.fetchResumeMs = this.nowMs + refetchBackoffMs(this.options.timeouts);
-    } else leading.resignRequested = true;
+    } else leaderState.resignRequested = true;
     this.truncate(endOffset);
   }
 
@@ -345,22 +357,22 @@ export class Quorum {
   requestFlush(): void {
     const { log } = this;
     if (log.flushedOffset === log.endOffset) return;
-    if (this.#flush !== null && this.#flush.generation === log.generation) return;
-    this.#flush = { ticket: ++this.#ticket, endOffset: log.endOffset, generation: log.generation };
-    this.emit({ type: 'flush', endOffset: log.endOffset, ticket: this.#flush.ticket });
+    if (this.#inFlightFlush !== null && this.#inFlightFlush.generation === log.generation) return;
+    this.#inFlightFlush = { ticket: ++this.#ticket, endOffset: log.endOffset, generation: log.generation };
+    this.emit({ type: 'flush', endOffset: log.endOffset, ticket: this.#inFlightFlush.ticket });
   }
 
   /** Called when a flush completes. A flush that started before a truncation is ignored. */
-  flushed(ticket: number): void {
-    const flush = this.#flush;
+  onFlushed(ticket: number): void {
+    const flush = this.#inFlightFlush;
     if (flush === null || flush.ticket !== ticket) return;
-    this.#flush = null;
+    this.#inFlightFlush = null;
     if (flush.generation !== this.log.generation) return;
     this.log.flushedOffset = Math.max(this.log.flushedOffset, flush.endOffset);
   }
 
   /** Advances the high watermark, and returns true if it changed. */
-  raiseHighWatermark(offset: number): boolean {
+  advanceHighWatermark(offset: number): boolean {
     assert(offset <= this.log.endOffset, 'the high watermark must not exceed the log end offset');
     if (offset <= this.highWatermark) return false;
     this.highWatermark = offset;
@@ -370,26 +382,26 @@ export class Quorum {
 
   // Effects.
 
-  emit(effect: Exclude<RaftEffect, RequestToSend | AnswerToSend>): void {
+  emit(effect: Exclude<RaftEffect, OutboundRequest | OutboundResponse>): void {
     this.#effects.push(effect);
   }
 
   /** Emits a message as soon as the current election state is durable. */
-  emitMessage(effect: RequestToSend | AnswerToSend): void {
+  emitMessage(effect: OutboundRequest | OutboundResponse): void {
     if (this.#durableTicket >= this.#electionTicket) this.#effects.push(effect);
-    else this.#held.push({ ticket: this.#electionTicket, generation: this.log.generation, effect });
+    else this.#heldMessages.push({ ticket: this.#electionTicket, generation: this.log.generation, effect });
   }
 
   /**
    * Called when the election state for `ticket` is durable. Releases the messages that were waiting for it.
    */
-  electionPersisted(ticket: number): void {
+  onElectionPersisted(ticket: number): void {
     this.#durableTicket = Math.max(this.#durableTicket, ticket);
-    const due = this.#held.filter((one) => one.ticket <= this.#durableTicket);
-    this.#held = this.#held.filter((one) => one.ticket > this.#durableTicket);
+    const due = this.#heldMessages.filter((message) => message.ticket <= this.#durableTicket);
+    this.#heldMessages = this.#heldMessages.filter((message) => message.ticket > this.#durableTicket);
     for (const { effect, generation } of due) {
       // The role has changed since, so the request is obsolete.
-      if (effect.type === 'send' && !this.requests.isUnderWay(effect.correlationId)) continue;
+      if (effect.type === 'send' && !this.requests.isInFlight(effect.correlationId)) continue;
       // The log was truncated in the meantime, so these offsets may now hold different records.
       const isStale = effect.type === 'answer' && generation !== this.log.generation;
       this.#effects.push(isStale ? { ...effect, records: null } : effect);
@@ -421,7 +433,7 @@ export class Quorum {
     this.log.checkInvariants();
     assert(this.highWatermark <= this.log.endOffset, 'the high watermark must not exceed the log end offset');
     assert(this.log.lastEpoch <= this.epoch, 'the log must not contain a future epoch');
-    assert(this.#persisted.epoch <= this.epoch, 'the epoch must not be below the persisted epoch');
+    assert(this.#lastElectionState.epoch <= this.epoch, 'the epoch must not be below the persisted epoch');
     const { role } = this;
     if (role.name === 'leader' || role.name === 'resigned') {
       assert(this.leaderId === this.options.nodeId, 'a leader or resigned node must be the recorded leader');
@@ -435,7 +447,7 @@ export class Quorum {
 
   // Internals.
 
-  #begin(election: ElectionState): void {
+  #initialize(election: ElectionState): void {
     const { log, options } = this;
     this.epoch = Math.max(election.epoch, log.lastEpoch);
     const isCurrent = election.epoch === this.epoch;
@@ -444,52 +456,52 @@ export class Quorum {
     }
     if (isCurrent) this.leaderId = election.leaderId;
     const { epoch, leaderId } = this;
-    const votedForItself =
+    const votedForSelf =
       this.vote?.id === options.nodeId &&
       (this.vote.directoryId === options.directoryId || this.vote.directoryId === ZERO_UUID);
-    const electionDeadlineMs = this.mayStand ? this.nowMs + this.#electionTimeoutMs() : Infinity;
+    const electionDeadlineMs = this.canStartElection ? this.nowMs + this.#electionTimeoutMs() : Infinity;
     // The only voter need not wait, since no other leader can have been elected.
-    const isAlone = this.isVoter && this.voters.isOnlyVoter(this.key);
+    const isOnlyVoter = this.isVoter && this.voters.isOnlyVoter(this.key);
     if (leaderId === options.nodeId) {
       const unacknowledged = new Set(this.voters.ids.filter((id) => id !== options.nodeId));
-      this.#enter(
+      this.#transitionTo(
         {
           name: 'resigned',
-          electionDeadlineMs: this.nowMs + (isAlone ? 0 : this.#electionTimeoutMs()),
+          electionDeadlineMs: this.nowMs + (isOnlyVoter ? 0 : this.#electionTimeoutMs()),
           unacknowledged,
           preferredSuccessors: [],
         },
         { epoch, leaderId },
       );
-    } else if (votedForItself && leaderId === NO_NODE && log.lastEpoch < epoch && this.mayStand) {
+    } else if (votedForSelf && leaderId === NO_NODE && log.lastEpoch < epoch && this.canStartElection) {
       // Resume the candidacy only if the epoch has no records; otherwise it already had a leader.
       this.becomeCandidate(epoch);
     } else if (leaderId !== NO_NODE && this.voters.endpointsOf(leaderId).length > 0) {
       this.becomeFollower(epoch, leaderId, this.voters.endpointsOf(leaderId));
     } else {
-      this.#enter({ name: 'unattached', electionDeadlineMs }, { epoch, leaderId });
+      this.#transitionTo({ name: 'unattached', electionDeadlineMs }, { epoch, leaderId });
     }
   }
 
-  #enter(role: RoleState, election: { readonly epoch: number; readonly leaderId: number }): void {
+  #transitionTo(role: RoleState, election: { readonly epoch: number; readonly leaderId: number }): void {
     assert(election.epoch >= this.epoch, 'the epoch must not decrease');
-    const before = this.role;
-    const epochBefore = this.epoch;
+    const previousRole = this.role;
+    const previousEpoch = this.epoch;
     if (election.epoch > this.epoch) this.vote = null;
     this.epoch = election.epoch;
     this.leaderId = election.leaderId;
     this.role = role;
-    this.requests.reset();
-    if (before.name === 'follower' && before.download !== null) {
-      this.emit({ type: 'discard-snapshot', id: before.download.id });
+    this.requests.resetAll();
+    if (previousRole.name === 'follower' && previousRole.download !== null) {
+      this.emit({ type: 'discard-snapshot', id: previousRole.download.id });
     }
     // A resigned leader stays persisted as the leader, so that it resumes as resigned after a restart.
     this.#persist();
-    if (before.name === 'leader') {
-      this.abandoned.push(before);
-      this.emit({ type: 'stop-leading', epoch: epochBefore });
+    if (previousRole.name === 'leader') {
+      this.endedLeaderStates.push(previousRole);
+      this.emit({ type: 'stop-leading', epoch: previousEpoch });
     }
-    this.#announce();
+    this.#announceLeader();
   }
 
   /** A candidate counts its own vote only once the vote is durable. */
@@ -500,7 +512,7 @@ export class Quorum {
     }
   }
 
-  #announce(): void {
+  #announceLeader(): void {
     const { epoch } = this;
     const leaderId = this.role.name === 'resigned' ? NO_NODE : this.leaderId;
     if (this.#announced.epoch === epoch && this.#announced.leaderId === leaderId) return;
@@ -514,11 +526,11 @@ export class Quorum {
       leaderId: this.leaderId,
       votedId: this.vote?.id ?? NO_NODE,
       votedDirectoryId: this.vote?.directoryId ?? ZERO_UUID,
-      kraftVersion: this.history.kraftVersion,
+      kraftVersion: this.voterHistory.kraftVersion,
       voterIds: this.voters.ids,
     };
-    if (sameElection(state, this.#persisted)) return;
-    this.#persisted = state;
+    if (isSameElectionState(state, this.#lastElectionState)) return;
+    this.#lastElectionState = state;
     this.#electionTicket = ++this.#ticket;
     this.emit({ type: 'persist-election', ticket: this.#ticket, state });
   }

@@ -24,9 +24,9 @@ import type {
 import type { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
 import type { InputOf, MessageOf, MessageSpec } from '../protocol/schema.ts';
 import type { ElectionState } from './election-state.ts';
-import type { LogFacts, SnapshotFact, SnapshotId } from './log-state.ts';
+import type { LogSummary, SnapshotInfo, SnapshotId } from './log-state.ts';
 import type { RaftTimeouts } from './timeouts.ts';
-import type { QuorumFacts } from './voter-history.ts';
+import type { QuorumInfo } from './voter-history.ts';
 import type { Endpoint, Voter, VoterSet } from './voter-set.ts';
 
 /**
@@ -79,12 +79,12 @@ export interface RaftOptions {
 }
 
 /** The state recovered from disk at startup. */
-export interface RaftStart {
+export interface RaftInitialState {
   /** The contents of `quorum-state`, or null if the file does not exist. */
   readonly election: ElectionState | null;
-  readonly log: LogFacts;
+  readonly log: LogSummary;
   /** The snapshot loaded at startup, or null if there is none. */
-  readonly snapshot: { readonly id: SnapshotId; readonly facts: QuorumFacts } | null;
+  readonly snapshot: { readonly id: SnapshotId; readonly quorumInfo: QuorumInfo } | null;
   /** The KRAFT_VERSION and KRAFT_VOTERS records in the log, in order. */
   readonly controlRecords: readonly { readonly offset: number; readonly record: QuorumRecord }[];
 }
@@ -147,7 +147,7 @@ export interface SnapshotToRead {
 }
 
 /** An outbound request. */
-export type RequestToSend = {
+export type OutboundRequest = {
   [K in Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>]: {
     readonly type: 'send';
     readonly correlationId: number;
@@ -160,7 +160,7 @@ export type RequestToSend = {
 }[Exclude<RaftApiKey, typeof ApiKey.DESCRIBE_QUORUM>];
 
 /** A response to an inbound request. */
-export type AnswerToSend = {
+export type OutboundResponse = {
   [K in ServedApiKey]: {
     readonly type: 'answer';
     readonly requestId: number;
@@ -202,8 +202,8 @@ export type RaftEffect =
   | { readonly type: 'freeze-snapshot'; readonly id: SnapshotId }
   | { readonly type: 'discard-snapshot'; readonly id: SnapshotId }
   | { readonly type: 'install-snapshot'; readonly id: SnapshotId }
-  | RequestToSend
-  | AnswerToSend
+  | OutboundRequest
+  | OutboundResponse
   | { readonly type: 'high-watermark'; readonly offset: number }
   | { readonly type: 'leader'; readonly leaderId: number; readonly epoch: number }
   | { readonly type: 'lead'; readonly epoch: number; readonly epochStartOffset: number }
@@ -213,8 +213,8 @@ export type RaftEffect =
 
 /** Describes a fetched snapshot after the driver has frozen it. */
 export interface FrozenSnapshot {
-  readonly fact: SnapshotFact;
-  readonly facts: QuorumFacts;
+  readonly snapshot: SnapshotInfo;
+  readonly quorumInfo: QuorumInfo;
 }
 
 /** The result of a kraft.version upgrade. */

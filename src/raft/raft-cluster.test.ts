@@ -4,24 +4,24 @@ import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import type { AnswerToSend, RaftEffect, RaftOptions, RequestToSend, ServedApiKey } from './raft-api.ts';
+import type { OutboundResponse, RaftEffect, RaftOptions, OutboundRequest, ServedApiKey } from './raft-api.ts';
 import {
-  directoryOf,
+  directoryIdOf,
   endpointsOf,
   optionsOf,
-  overTheWire,
-  VERSIONS_ANSWER,
+  roundTrip,
+  API_VERSIONS_RESPONSE,
   versionOf,
   voterOf,
 } from '../../sim/raft/fixtures.ts';
 import { emptyDisk, HarnessNode, type HarnessBatch, type HarnessDisk } from './raft-harness.test.ts';
 
 /** Snapshot bytes per FetchSnapshot response. */
-const PIECE_BYTES = 16;
+const CHUNK_BYTES = 16;
 /** Seeds per cluster configuration. The simulator runs many more. */
 const SEEDS = rounds(40);
 
-interface Due {
+interface ScheduledEvent {
   readonly atMs: number;
   readonly order: number;
   readonly run: () => void;
@@ -31,15 +31,15 @@ interface Due {
 class Cluster {
   readonly #random: Random;
   readonly #isDynamic: boolean;
-  readonly #initial: readonly number[];
+  readonly #initialVoterIds: readonly number[];
   readonly #nodes = new Map<number, HarnessNode>();
-  readonly #down = new Map<number, HarnessDisk>();
-  readonly #cut = new Set<string>();
+  readonly #crashedDisks = new Map<number, HarnessDisk>();
+  readonly #blockedLinks = new Set<string>();
   readonly #leaders = new Map<number, number>();
   readonly #committed = new Map<number, string>();
   readonly #votes = new Map<string, number>();
   readonly #requests = new Map<number, { readonly from: HarnessNode; readonly correlationId: number }>();
-  #due: Due[] = [];
+  #scheduled: ScheduledEvent[] = [];
   #order = 0;
   #requestId = 0;
   #value = 0;
@@ -49,59 +49,67 @@ class Cluster {
   constructor(seed: number, nodes: number, observers: number, isDynamic: boolean) {
     this.#random = new Random(seed, 4711);
     this.#isDynamic = isDynamic;
-    this.#initial = Array.from({ length: nodes }, (_, i) => i + 1);
+    this.#initialVoterIds = Array.from({ length: nodes }, (_, i) => i + 1);
     for (let id = 1; id <= nodes + observers; id++) {
-      this.#down.set(id, emptyDisk(isDynamic ? this.#initial.map((voterId) => voterOf(voterId)) : null));
+      this.#crashedDisks.set(
+        id,
+        emptyDisk(isDynamic ? this.#initialVoterIds.map((voterId) => voterOf(voterId)) : null),
+      );
       this.start(id);
     }
   }
 
   start(id: number): void {
-    const disk = this.#down.get(id);
+    const disk = this.#crashedDisks.get(id);
     if (disk === undefined) return;
-    this.#down.delete(id);
-    const over: Partial<RaftOptions> = {
-      autoJoin: this.#isDynamic && id > this.#initial.length && this.#random.chance(0.5),
-      bootstrapServers: this.#initial.flatMap((voterId) => endpointsOf(voterId)),
+    this.#crashedDisks.delete(id);
+    const overrides: Partial<RaftOptions> = {
+      autoJoin: this.#isDynamic && id > this.#initialVoterIds.length && this.#random.chance(0.5),
+      bootstrapServers: this.#initialVoterIds.flatMap((voterId) => endpointsOf(voterId)),
     };
     const configured = this.#isDynamic
       ? []
-      : this.#initial.map((voterId) => ({ ...voterOf(voterId), voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA' }));
-    const options = optionsOf(id, this.#random.fork(), { configured, over });
-    const node = new HarnessNode(options, disk, this.nowMs, (source, effect) => this.#sent(source, effect));
+      : this.#initialVoterIds.map((voterId) => ({
+          ...voterOf(voterId),
+          voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA',
+        }));
+    const options = optionsOf(id, this.#random.fork(), { configured, overrides });
+    const node = new HarnessNode(options, disk, this.nowMs, (source, effect) =>
+      this.#onEffect(source, effect),
+    );
     this.#nodes.set(id, node);
-    this.#after(node);
+    this.#afterEvent(node);
   }
 
   crash(id: number): void {
     const node = this.#nodes.get(id);
     if (node === undefined) return;
     this.#nodes.delete(id);
-    this.#down.set(id, node.afterPowerLoss(this.#random));
+    this.#crashedDisks.set(id, node.afterPowerLoss(this.#random));
   }
 
   /** Performs one random action: usually a tick or a message delivery, occasionally a fault. */
   step(): void {
     const random = this.#random;
-    const ids = [...this.#nodes.keys(), ...this.#down.keys()];
+    const ids = [...this.#nodes.keys(), ...this.#crashedDisks.keys()];
     const roll = random.below(1000);
-    if (roll < 6) this.#mishap(ids);
+    if (roll < 6) this.#injectCrash(ids);
     else if (roll < 14) this.start(random.pick(ids));
-    else if (roll < 18) this.#cut.add(`${random.pick(ids)}-${random.pick(ids)}`);
-    else if (roll < 24) this.#cut.clear();
-    else if (roll < 100) this.#appendSomewhere();
+    else if (roll < 18) this.#blockedLinks.add(`${random.pick(ids)}-${random.pick(ids)}`);
+    else if (roll < 24) this.#blockedLinks.clear();
+    else if (roll < 100) this.#appendToRandomLeader();
     else if (roll < 104) this.#onNode(random.pick(ids), (node) => void node.snapshot());
     else if (roll < 106)
       this.#onNode(random.pick(ids), (node) => node.machine.resign(node.machine.epoch, this.nowMs));
     else if (roll < 112 && this.#isDynamic) this.#changeVoters(random.pick(ids));
-    else this.#progress();
+    else this.#advance();
   }
 
   /**
    * Cuts power to a node. Prefers one with pending writes, and stalls its disk first so that its messages get
    * out.
    */
-  #mishap(ids: readonly number[]): void {
+  #injectCrash(ids: readonly number[]): void {
     const random = this.#random;
     const busy = [...this.#nodes.values()].filter(({ hasDiskWork }) => hasDiskWork);
     if (busy.length === 0 || random.chance(0.3)) return this.crash(random.pick(ids));
@@ -114,21 +122,21 @@ class Cluster {
 
   /** Removes all faults and restarts crashed nodes. */
   heal(): void {
-    this.#cut.clear();
+    this.#blockedLinks.clear();
     this.dropChance = 0;
-    for (const id of this.#down.keys()) this.start(id);
+    for (const id of this.#crashedDisks.keys()) this.start(id);
   }
 
   runUntil(condition: () => boolean, maxSteps: number): boolean {
-    for (let i = 0; i < maxSteps && !condition(); i++) this.#progress();
+    for (let i = 0; i < maxSteps && !condition(); i++) this.#advance();
     return condition();
   }
 
   get leader(): HarnessNode | null {
-    const leading = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
+    const leaders = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
     return (
-      leading.find(
-        ({ machine }) => machine.epoch === Math.max(...leading.map((node) => node.machine.epoch)),
+      leaders.find(
+        ({ machine }) => machine.epoch === Math.max(...leaders.map((node) => node.machine.epoch)),
       ) ?? null
     );
   }
@@ -139,12 +147,12 @@ class Cluster {
 
   append(node: HarnessNode): void {
     node.append(this.#random.between(1, 3), `value ${++this.#value} by ${node.nodeId}`);
-    this.#after(node);
+    this.#afterEvent(node);
   }
 
-  #appendSomewhere(): void {
-    const leading = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
-    if (leading.length > 0) this.append(this.#random.pick(leading));
+  #appendToRandomLeader(): void {
+    const leaders = [...this.#nodes.values()].filter(({ isLeading }) => isLeading);
+    if (leaders.length > 0) this.append(this.#random.pick(leaders));
   }
 
   #changeVoters(id: number): void {
@@ -152,7 +160,7 @@ class Cluster {
     if (leader === null) return;
     const isVoter = leader.machine.voters.get(id) !== null;
     if (isVoter && leader.machine.voters.size <= 2) return;
-    const common = { clusterId: null, voterId: id, voterDirectoryId: directoryOf(id) };
+    const common = { clusterId: null, voterId: id, voterDirectoryId: directoryIdOf(id) };
     if (isVoter) this.#request(leader, ApiKey.REMOVE_RAFT_VOTER, common);
     else
       this.#request(leader, ApiKey.ADD_RAFT_VOTER, {
@@ -165,14 +173,14 @@ class Cluster {
 
   #request(node: HarnessNode, apiKey: ServedApiKey, body: object): void {
     const requestId = ++this.#requestId;
-    node.machine.request(
-      { requestId, apiKey, apiVersion: versionOf(apiKey), body: overTheWire(apiKey, 'request', body) },
+    node.machine.onRequest(
+      { requestId, apiKey, apiVersion: versionOf(apiKey), body: roundTrip(apiKey, 'request', body) },
       this.nowMs,
     );
-    this.#after(node);
+    this.#afterEvent(node);
   }
 
-  #progress(): void {
+  #advance(): void {
     const random = this.#random;
     const busy = [...this.#nodes.values()].filter(
       ({ hasDiskWork, stalledUntilMs }) => hasDiskWork && stalledUntilMs <= this.nowMs,
@@ -180,16 +188,16 @@ class Cluster {
     if (busy.length > 0 && random.chance(0.5)) {
       const node = random.pick(busy);
       node.nowMs = this.nowMs;
-      node.work();
-      return this.#after(node);
+      node.runDiskOperation();
+      return this.#afterEvent(node);
     }
     const deadlines = [...this.#nodes.values()].map(({ machine }) => machine.nextDeadlineMs);
-    const [first] = this.#due;
+    const [first] = this.#scheduled;
     const nextMs = Math.min(...deadlines, first?.atMs ?? Infinity);
     if (nextMs === Infinity) return;
     this.nowMs = Math.max(this.nowMs, nextMs);
     if (first !== undefined && first.atMs <= this.nowMs && random.chance(0.7)) {
-      this.#due.shift();
+      this.#scheduled.shift();
       return first.run();
     }
     const due = [...this.#nodes.values()].filter(({ machine }) => machine.nextDeadlineMs <= this.nowMs);
@@ -202,25 +210,25 @@ class Cluster {
     if (node === undefined) return;
     node.nowMs = this.nowMs;
     event(node);
-    this.#after(node);
+    this.#afterEvent(node);
   }
 
   #schedule(delayMs: number, run: () => void): void {
-    this.#due.push({ atMs: this.nowMs + delayMs, order: ++this.#order, run });
-    this.#due.sort((a, b) => a.atMs - b.atMs || a.order - b.order);
+    this.#scheduled.push({ atMs: this.nowMs + delayMs, order: ++this.#order, run });
+    this.#scheduled.sort((a, b) => a.atMs - b.atMs || a.order - b.order);
   }
 
   #deliver(from: number, to: number, run: () => void): void {
     const random = this.#random;
-    if (this.#cut.has(`${from}-${to}`) || random.chance(this.dropChance)) return;
+    if (this.#blockedLinks.has(`${from}-${to}`) || random.chance(this.dropChance)) return;
     const delayMs = random.chance(0.05) ? random.between(0, 3000) : random.between(0, 20);
     this.#schedule(delayMs, run);
     if (this.dropChance > 0 && random.chance(0.03)) this.#schedule(random.between(0, 3000), run);
   }
 
-  #sent(node: HarnessNode, effect: RaftEffect): void {
+  #onEffect(node: HarnessNode, effect: RaftEffect): void {
     if (effect.type === 'send') this.#send(node, effect);
-    else if (effect.type === 'answer') this.#answer(node, effect);
+    else if (effect.type === 'answer') this.#deliverResponse(node, effect);
     else if (effect.type === 'lead') {
       const other = this.#leaders.get(effect.epoch);
       assert.equal(other ?? node.nodeId, node.nodeId, `two leaders in epoch ${effect.epoch}`);
@@ -228,7 +236,7 @@ class Cluster {
     } else if (effect.type === 'fatal') assert.fail(effect.message);
   }
 
-  #send(from: HarnessNode, effect: RequestToSend): void {
+  #send(from: HarnessNode, effect: OutboundRequest): void {
     const to = Number(effect.destination.host.slice('node'.length));
     this.#deliver(from.nodeId, to, () => {
       const node = this.#nodes.get(to);
@@ -237,8 +245,8 @@ class Cluster {
       if (effect.apiKey === ApiKey.API_VERSIONS) {
         return this.#deliver(to, from.nodeId, () => {
           if (this.#nodes.get(from.nodeId) !== from) return;
-          from.machine.response(effect.correlationId, VERSIONS_ANSWER, [], this.nowMs);
-          this.#after(from);
+          from.machine.onResponse(effect.correlationId, API_VERSIONS_RESPONSE, [], this.nowMs);
+          this.#afterEvent(from);
         });
       }
       this.#requests.set(this.#requestId + 1, { from, correlationId: effect.correlationId });
@@ -248,11 +256,11 @@ class Cluster {
 
   #fail(from: HarnessNode, correlationId: number): void {
     if (this.#nodes.get(from.nodeId) !== from) return;
-    from.machine.failed(correlationId, ErrorCode.NETWORK_EXCEPTION, this.nowMs);
-    this.#after(from);
+    from.machine.onRequestFailed(correlationId, ErrorCode.NETWORK_EXCEPTION, this.nowMs);
+    this.#afterEvent(from);
   }
 
-  #answer(node: HarnessNode, effect: AnswerToSend): void {
+  #deliverResponse(node: HarnessNode, effect: OutboundResponse): void {
     this.#checkVote(node, effect);
     const origin = this.#requests.get(effect.requestId);
     if (origin === undefined) return;
@@ -261,7 +269,7 @@ class Cluster {
       effect.records === null
         ? []
         : node.batchesFrom(effect.records.fromOffset, effect.records.endOffset, this.#random.between(1, 4));
-    const body = this.#withPiece(effect);
+    const body = this.#withSnapshotChunk(effect);
     const snapshot =
       node.disk.snapshots.find(({ id }) => id.endOffset === effect.snapshot?.id.endOffset) ?? null;
     this.#deliver(node.nodeId, from.nodeId, () => {
@@ -269,15 +277,15 @@ class Cluster {
       from.nowMs = this.nowMs;
       from.incoming.set(correlationId, batches);
       if (snapshot !== null) from.incomingSnapshot = snapshot;
-      from.machine.response(correlationId, overTheWire(effect.apiKey, 'response', body), batches, this.nowMs);
-      this.#after(from);
+      from.machine.onResponse(correlationId, roundTrip(effect.apiKey, 'response', body), batches, this.nowMs);
+      this.#afterEvent(from);
       from.incoming.delete(correlationId);
     });
   }
 
-  #withPiece(effect: AnswerToSend): object {
+  #withSnapshotChunk(effect: OutboundResponse): object {
     if (effect.apiKey !== ApiKey.FETCH_SNAPSHOT || effect.snapshot === null) return effect.body;
-    const unalignedRecords = Buffer.alloc(Math.min(effect.snapshot.maxBytes, PIECE_BYTES));
+    const unalignedRecords = Buffer.alloc(Math.min(effect.snapshot.maxBytes, CHUNK_BYTES));
     return {
       ...effect.body,
       topics: effect.body.topics.map((topic) => ({
@@ -287,7 +295,7 @@ class Cluster {
     };
   }
 
-  #checkVote(node: HarnessNode, effect: AnswerToSend): void {
+  #checkVote(node: HarnessNode, effect: OutboundResponse): void {
     if (effect.apiKey !== ApiKey.VOTE) return;
     const partition = effect.body.topics[0]?.partitions[0];
     const vote = node.durable.election;
@@ -297,19 +305,19 @@ class Cluster {
     this.#votes.set(key, vote.votedId);
   }
 
-  #after(node: HarnessNode): void {
+  #afterEvent(node: HarnessNode): void {
     node.nowMs = this.nowMs;
-    node.carryOut();
+    node.executeEffects();
     node.machine.checkInvariants();
     // The log may still contain records that are waiting to be truncated.
     if (node.hasDiskWork) return;
     for (const batch of node.disk.batches) {
       if (batch.endOffset > node.machine.highWatermark) break;
       const text = describe(batch);
-      const known = this.#committed.get(batch.baseOffset);
+      const committed = this.#committed.get(batch.baseOffset);
       assert.equal(
         text,
-        known ?? text,
+        committed ?? text,
         `node ${node.nodeId} committed a different batch at offset ${batch.baseOffset}`,
       );
       this.#committed.set(batch.baseOffset, text);
@@ -330,16 +338,16 @@ function run(seed: number, nodes: number, observers: number, isDynamic: boolean)
     cluster.runUntil(hasLeader, 20_000),
     `seed ${seed}: no leader was elected after the faults were removed`,
   );
-  let wanted = Infinity;
+  let targetOffset = Infinity;
   const isCommitted = (): boolean => {
     const { leader } = cluster;
     if (leader === null) return false;
     if (leader.machine.highWatermark < leader.machine.logEndOffset) return false;
-    if (wanted === Infinity) {
+    if (targetOffset === Infinity) {
       cluster.append(leader);
-      wanted = leader.machine.logEndOffset;
+      targetOffset = leader.machine.logEndOffset;
     }
-    return cluster.nodes.every(({ machine }) => machine.highWatermark >= wanted);
+    return cluster.nodes.every(({ machine }) => machine.highWatermark >= targetOffset);
   };
   assert.ok(cluster.runUntil(isCommitted, 40_000), `seed ${seed}: not all nodes caught up`);
 }

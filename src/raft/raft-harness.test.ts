@@ -1,10 +1,10 @@
 import { assert } from '../base/assert.ts';
 import type { Random } from '../base/random.ts';
 import type { ElectionState } from './election-state.ts';
-import { compareSnapshots, type LogFacts, type SnapshotId } from './log-state.ts';
-import type { FetchedBatch, QuorumRecord, RaftEffect, RaftOptions, RaftStart } from './raft-api.ts';
+import { compareSnapshots, type LogSummary, type SnapshotId } from './log-state.ts';
+import type { FetchedBatch, QuorumRecord, RaftEffect, RaftOptions, RaftInitialState } from './raft-api.ts';
 import { RaftMachine } from './raft-machine.ts';
-import type { QuorumFacts } from './voter-history.ts';
+import type { QuorumInfo } from './voter-history.ts';
 import { VoterSet, type Voter } from './voter-set.ts';
 
 /** A batch in a simulated log. `value` identifies it uniquely. */
@@ -15,7 +15,7 @@ export interface HarnessBatch extends FetchedBatch {
 interface HarnessSnapshot {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
-  readonly facts: QuorumFacts;
+  readonly quorumInfo: QuorumInfo;
 }
 
 export interface HarnessDisk {
@@ -42,7 +42,7 @@ export class HarnessNode {
   durable: HarnessDisk;
   #queue: DiskOp[] = [];
   #unsynced: DiskOp[] = [];
-  readonly #sent: (node: HarnessNode, effect: RaftEffect) => void;
+  readonly #onEffect: (node: HarnessNode, effect: RaftEffect) => void;
   /** Fetched batches by correlation ID, kept until the response's effects have been executed. */
   readonly incoming = new Map<number, readonly HarnessBatch[]>();
   incomingSnapshot: HarnessSnapshot | null = null;
@@ -56,15 +56,15 @@ export class HarnessNode {
     options: RaftOptions,
     disk: HarnessDisk,
     nowMs: number,
-    sent: (node: HarnessNode, effect: RaftEffect) => void,
+    onEffect: (node: HarnessNode, effect: RaftEffect) => void,
   ) {
     this.nodeId = options.nodeId;
     this.options = options;
     this.disk = { ...disk };
     this.durable = { ...disk };
-    this.#sent = sent;
+    this.#onEffect = onEffect;
     this.nowMs = nowMs;
-    this.machine = new RaftMachine(options, startOf(disk), nowMs);
+    this.machine = new RaftMachine(options, initialStateOf(disk), nowMs);
   }
 
   get hasDiskWork(): boolean {
@@ -76,8 +76,8 @@ export class HarnessNode {
   }
 
   /** Executes the effects of the last event. Disk operations are only queued. */
-  carryOut(): void {
-    for (const effect of this.machine.takeEffects()) this.#carryOut(effect);
+  executeEffects(): void {
+    for (const effect of this.machine.takeEffects()) this.#execute(effect);
   }
 
   /** Appends records as the controller would. */
@@ -85,11 +85,11 @@ export class HarnessNode {
     const { epoch } = this.machine;
     const baseOffset = this.machine.append(count, this.nowMs);
     const batch = { baseOffset, endOffset: baseOffset + count, epoch, controlRecords: [], value };
-    this.#write((disk) => (disk.batches = [...disk.batches, batch]));
+    this.#enqueue((disk) => (disk.batches = [...disk.batches, batch]));
   }
 
   /** Executes the next queued disk operation. */
-  work(): void {
+  runDiskOperation(): void {
     const op = this.#queue.shift();
     if (op === undefined) return;
     op.apply(this.disk);
@@ -116,38 +116,45 @@ export class HarnessNode {
   /** Writes a snapshot at the last committed batch, and deletes the log prefix if that batch is durable. */
   snapshot(): boolean {
     const { machine, nowMs } = this;
-    const batch = this.disk.batches.findLast((one) => one.endOffset <= machine.highWatermark);
+    const batch = this.disk.batches.findLast((existing) => existing.endOffset <= machine.highWatermark);
     if (batch === undefined || this.#queue.length > 0) return false;
     const id = { endOffset: batch.endOffset, epoch: batch.epoch };
-    if (this.disk.snapshots.some((one) => compareSnapshots(one.id, id) >= 0)) return false;
-    const snapshot = { id, sizeBytes: 10 + id.endOffset, facts: machine.quorumAt(id.endOffset) };
-    const drop = (disk: HarnessDisk): void => {
+    if (this.disk.snapshots.some((existing) => compareSnapshots(existing.id, id) >= 0)) return false;
+    const snapshot = { id, sizeBytes: 10 + id.endOffset, quorumInfo: machine.quorumInfoAt(id.endOffset) };
+    const deletePrefix = (disk: HarnessDisk): void => {
       disk.snapshots = [snapshot];
       disk.startOffset = id.endOffset;
-      disk.batches = disk.batches.filter((one) => one.baseOffset >= id.endOffset);
+      disk.batches = disk.batches.filter((existing) => existing.baseOffset >= id.endOffset);
     };
-    machine.snapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs);
-    if (this.durable.batches.some((one) => one.endOffset === id.endOffset && one.epoch === id.epoch)) {
-      drop(this.disk);
-      drop(this.durable);
-      machine.logStartMoved(id.endOffset, nowMs);
+    machine.onSnapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs);
+    if (
+      this.durable.batches.some(
+        (existing) => existing.endOffset === id.endOffset && existing.epoch === id.epoch,
+      )
+    ) {
+      deletePrefix(this.disk);
+      deletePrefix(this.durable);
+      machine.onLogStartAdvanced(id.endOffset, nowMs);
     } else {
       this.disk.snapshots = [...this.disk.snapshots, snapshot];
     }
     return true;
   }
 
-  #write(apply: (disk: HarnessDisk) => unknown, done: () => void = () => undefined, isSync = false): void {
+  #enqueue(apply: (disk: HarnessDisk) => unknown, done: () => void = () => undefined, isSync = false): void {
     this.#queue.push({ apply, done, isSync });
   }
 
   #freeze(id: SnapshotId): void {
     const snapshot = this.incomingSnapshot;
-    this.#write(
+    this.#enqueue(
       () => undefined,
       () => {
-        const found = snapshot !== null && compareSnapshots(snapshot.id, id) === 0 ? snapshot : null;
-        this.machine.snapshotFrozen(found && { fact: found, facts: found.facts }, this.nowMs);
+        const fetched = snapshot !== null && compareSnapshots(snapshot.id, id) === 0 ? snapshot : null;
+        this.machine.onSnapshotFrozen(
+          fetched && { snapshot: fetched, quorumInfo: fetched.quorumInfo },
+          this.nowMs,
+        );
       },
     );
   }
@@ -155,7 +162,7 @@ export class HarnessNode {
   #install(): void {
     const snapshot = this.incomingSnapshot;
     assert(snapshot !== null, 'a snapshot must be fetched before it is installed');
-    this.#write(
+    this.#enqueue(
       (disk) => {
         disk.snapshots = [snapshot];
         disk.startOffset = snapshot.id.endOffset;
@@ -166,16 +173,16 @@ export class HarnessNode {
     );
   }
 
-  #carryOut(effect: RaftEffect): void {
+  #execute(effect: RaftEffect): void {
     const { machine } = this;
     switch (effect.type) {
       case 'persist-election':
-        return this.#write(
+        return this.#enqueue(
           () => {
             this.disk.election = effect.state;
             this.durable.election = effect.state;
           },
-          () => machine.electionPersisted(effect.ticket, this.nowMs),
+          () => machine.onElectionPersisted(effect.ticket, this.nowMs),
         );
       case 'append-control': {
         const { baseOffset, epoch, records } = effect;
@@ -188,22 +195,22 @@ export class HarnessNode {
           ),
           value: `${records[0]?.type} by ${this.nodeId} in ${epoch}`,
         };
-        return this.#write((disk) => (disk.batches = [...disk.batches, batch]));
+        return this.#enqueue((disk) => (disk.batches = [...disk.batches, batch]));
       }
       case 'append-fetched': {
         const batches = (this.incoming.get(effect.correlationId) ?? []).filter(
           (batch) => batch.endOffset <= effect.endOffset,
         );
-        return this.#write((disk) => (disk.batches = [...disk.batches, ...batches]));
+        return this.#enqueue((disk) => (disk.batches = [...disk.batches, ...batches]));
       }
       case 'truncate':
-        return this.#write((disk) => {
+        return this.#enqueue((disk) => {
           disk.batches = disk.batches.filter((batch) => batch.endOffset <= effect.endOffset);
         });
       case 'flush':
-        return this.#write(
+        return this.#enqueue(
           () => undefined,
-          () => machine.flushed(effect.ticket, this.nowMs),
+          () => machine.onFlushed(effect.ticket, this.nowMs),
           true,
         );
       case 'freeze-snapshot':
@@ -219,24 +226,24 @@ export class HarnessNode {
       default:
         break;
     }
-    this.#sent(this, effect);
+    this.#onEffect(this, effect);
   }
 }
 
 /** Returns an empty disk. If `voters` is not null, it is formatted for a dynamic quorum with those voters. */
 export function emptyDisk(voters: readonly Voter[] | null): HarnessDisk {
-  const facts: QuorumFacts = { kraftVersion: 1, voters: voters === null ? null : new VoterSet(voters) };
-  const snapshots = voters === null ? [] : [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, facts }];
+  const quorumInfo: QuorumInfo = { kraftVersion: 1, voters: voters === null ? null : new VoterSet(voters) };
+  const snapshots = voters === null ? [] : [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, quorumInfo }];
   return { election: null, startOffset: 0, batches: [], snapshots };
 }
 
 /** Returns the initial state that a machine would recover from the disk. */
-export function startOf(disk: HarnessDisk): RaftStart {
+export function initialStateOf(disk: HarnessDisk): RaftInitialState {
   const epochs: { epoch: number; startOffset: number }[] = [];
   for (const { epoch, baseOffset } of disk.batches) {
     if (epochs.at(-1)?.epoch !== epoch) epochs.push({ epoch, startOffset: baseOffset });
   }
-  const log: LogFacts = {
+  const log: LogSummary = {
     startOffset: disk.startOffset,
     endOffset: disk.batches.at(-1)?.endOffset ?? disk.startOffset,
     epochs,
@@ -250,7 +257,7 @@ export function startOf(disk: HarnessDisk): RaftStart {
   return {
     election: disk.election,
     log,
-    snapshot: snapshot && { id: snapshot.id, facts: snapshot.facts },
+    snapshot: snapshot && { id: snapshot.id, quorumInfo: snapshot.quorumInfo },
     controlRecords,
   };
 }

@@ -2,10 +2,10 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { handleDescribeQuorum } from './describing.ts';
-import { handleFetch, refuseWaiting, serveWaiting } from './fetch-serving.ts';
-import { readFetchAnswer } from './fetching.ts';
-import type { SnapshotFact } from './log-state.ts';
-import { handleBeginQuorumEpoch, handleEndQuorumEpoch, readEpochAnswer } from './quorum-epochs.ts';
+import { handleFetch, failDelayedFetches, completeDelayedFetches } from './fetch-serving.ts';
+import { handleFetchResponse } from './fetching.ts';
+import type { SnapshotInfo } from './log-state.ts';
+import { handleBeginQuorumEpoch, handleEndQuorumEpoch, handleEpochResponse } from './quorum-epochs.ts';
 import { Quorum } from './quorum.ts';
 import type {
   FetchedBatch,
@@ -14,7 +14,7 @@ import type {
   RaftEffect,
   RaftOptions,
   RaftRequest,
-  RaftStart,
+  RaftInitialState,
   UpgradeOutcome,
 } from './raft-api.ts';
 import type { SentRequest } from './requests.ts';
@@ -24,25 +24,25 @@ import { pollLeader, upgradeKraftVersion } from './roles/leader.ts';
 import { pollProspective } from './roles/prospective.ts';
 import { pollResigned } from './roles/resigned.ts';
 import { pollUnattached } from './roles/unattached.ts';
-import { leaderNode, type Reading } from './checks.ts';
+import { leaderNodeEndpoints, type CommonResponseResult } from './checks.ts';
 import type { RoleName } from './role-states.ts';
-import { readSnapshotAnswer, snapshotFrozen } from './snapshot-fetching.ts';
+import { handleFetchSnapshotResponse, handleSnapshotFrozen } from './snapshot-fetching.ts';
 import { handleFetchSnapshot } from './snapshot-serving.ts';
 import {
   handleAddVoter,
   handleRemoveVoter,
   handleUpdateVoter,
-  readVersionsAnswer,
-  refuseChange,
-  settleChange,
+  handleApiVersionsResponse,
+  failPendingVoterChange,
+  maybeCompleteVoterChange,
 } from './voter-changes.ts';
-import type { QuorumFacts } from './voter-history.ts';
+import type { QuorumInfo } from './voter-history.ts';
 import type { VoterSet } from './voter-set.ts';
-import { readJoinAnswer, readUpdateAnswer } from './voter-requests.ts';
-import { handleVote, readVoteAnswer } from './votes.ts';
+import { handleAutoJoinResponse, handleUpdateVoterResponse } from './voter-requests.ts';
+import { handleVote, handleVoteResponse } from './votes.ts';
 
 /** Upper bound on the role transitions that a single event can trigger. */
-const MAX_ROLES_PER_EVENT = 8;
+const MAX_TRANSITIONS_PER_EVENT = 8;
 
 /**
  * KRaft consensus as a pure state machine (KIP-595, KIP-630, KIP-853, KIP-996). It has no clock, performs no
@@ -103,9 +103,9 @@ const MAX_ROLES_PER_EVENT = 8;
 export class RaftMachine {
   readonly #quorum: Quorum;
 
-  constructor(options: RaftOptions, start: RaftStart, nowMs: number) {
-    this.#quorum = new Quorum(options, start, nowMs);
-    this.#settle();
+  constructor(options: RaftOptions, initialState: RaftInitialState, nowMs: number) {
+    this.#quorum = new Quorum(options, initialState, nowMs);
+    this.#pollUntilStable();
   }
 
   get role(): RoleName {
@@ -123,7 +123,7 @@ export class RaftMachine {
 
   /** The leader's controller listener, or null if unknown. */
   get leaderAddress(): { readonly host: string; readonly port: number } | null {
-    return leaderNode(this.#quorum)[0] ?? null;
+    return leaderNodeEndpoints(this.#quorum)[0] ?? null;
   }
 
   /** -1 if unknown. */
@@ -132,8 +132,8 @@ export class RaftMachine {
   }
 
   /** The largest high watermark reported by a leader since startup, or -1. May exceed the log end offset. */
-  get toldHighWatermark(): number {
-    return this.#quorum.toldHighWatermark;
+  get leaderHighWatermark(): number {
+    return this.#quorum.leaderHighWatermark;
   }
 
   /** Whether this node is not the leader and every voter has acknowledged its resignation, if any. */
@@ -162,9 +162,9 @@ export class RaftMachine {
   }
 
   /** Whether this node is the leader and has other voters or observers. */
-  get isFollowed(): boolean {
-    const { leading, voters } = this.#quorum;
-    return leading !== null && (leading.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
+  get hasFollowers(): boolean {
+    const { leaderState, voters } = this.#quorum;
+    return leaderState !== null && (leaderState.observers.size > 0 || !voters.isOnlyVoter(this.#quorum.key));
   }
 
   /** Whether this node is the leader, or has fetched from the leader within the fetch timeout. */
@@ -188,12 +188,12 @@ export class RaftMachine {
   }
 
   get kraftVersion(): number {
-    return this.#quorum.history.kraftVersion;
+    return this.#quorum.voterHistory.kraftVersion;
   }
 
   /** Returns the kraft.version and voters for the header of a snapshot that ends at `endOffset`. */
-  quorumAt(endOffset: number): QuorumFacts {
-    return this.#quorum.history.at(endOffset - 1);
+  quorumInfoAt(endOffset: number): QuorumInfo {
+    return this.#quorum.voterHistory.at(endOffset - 1);
   }
 
   /** The fatal error that stopped the machine, or null while it is running. */
@@ -206,26 +206,26 @@ export class RaftMachine {
     const { role, nowMs, requests, failure, fetchResumeMs } = this.#quorum;
     if (failure !== null) return Infinity;
     let deadlineMs = requests.nextDeadlineMs(nowMs);
-    const next = (atMs: number): void => {
+    const consider = (atMs: number): void => {
       deadlineMs = Math.min(deadlineMs, Math.max(atMs, nowMs));
     };
-    if (fetchResumeMs > nowMs) next(fetchResumeMs);
+    if (fetchResumeMs > nowMs) consider(fetchResumeMs);
     switch (role.name) {
       case 'leader':
-        next(role.checkQuorumDeadlineMs);
-        next(role.beginQuorumDeadlineMs);
-        next(role.change?.deadlineMs ?? Infinity);
-        for (const waiter of role.waiting) next(waiter.deadlineMs);
+        consider(role.checkQuorumDeadlineMs);
+        consider(role.beginQuorumDeadlineMs);
+        consider(role.pendingVoterChange?.deadlineMs ?? Infinity);
+        for (const fetch of role.delayedFetches) consider(fetch.deadlineMs);
         break;
       case 'follower':
         if (this.#quorum.isShuttingDown) break;
         if (role.download?.isFreezing === true) {
-          if (role.download.nextContactMs > nowMs) next(role.download.nextContactMs);
-        } else if (this.#quorum.mayStand) next(role.fetchDeadlineMs);
-        if (role.updateVoterDeadlineMs > nowMs) next(role.updateVoterDeadlineMs);
+          if (role.download.nextKeepAliveMs > nowMs) consider(role.download.nextKeepAliveMs);
+        } else if (this.#quorum.canStartElection) consider(role.fetchDeadlineMs);
+        if (role.updateVoterDeadlineMs > nowMs) consider(role.updateVoterDeadlineMs);
         break;
       default:
-        if (!this.#quorum.isShuttingDown) next(role.electionDeadlineMs);
+        if (!this.#quorum.isShuttingDown) consider(role.electionDeadlineMs);
     }
     return deadlineMs;
   }
@@ -235,39 +235,39 @@ export class RaftMachine {
   }
 
   tick(nowMs: number): void {
-    this.#on(nowMs, () => undefined);
+    this.#processEvent(nowMs, () => undefined);
   }
 
   /** @param wallClockOffsetMs wall-clock time minus monotonic time, for the timestamps in DescribeQuorum */
-  request(inbound: RaftRequest, nowMs: number, wallClockAheadMs = 0): void {
-    this.#on(nowMs, () => this.#handle(inbound, wallClockAheadMs));
+  onRequest(request: RaftRequest, nowMs: number, wallClockOffsetMs = 0): void {
+    this.#processEvent(nowMs, () => this.#handleRequest(request, wallClockOffsetMs));
   }
 
-  response(
+  onResponse(
     correlationId: number,
     body: RaftApis[keyof RaftApis]['response'],
     batches: readonly FetchedBatch[],
     nowMs: number,
   ): void {
-    this.#on(nowMs, () => {
-      const sent = this.#quorum.requests.take(correlationId);
+    this.#processEvent(nowMs, () => {
+      const sent = this.#quorum.requests.complete(correlationId);
       if (sent === null) return;
-      this.#quorum.requests.setSilent(sent.destination, false);
-      if (body.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) this.#warnOfCluster(sent);
-      const reading = this.#read(sent, body, batches);
+      this.#quorum.requests.setUnresponsive(sent.destination, false);
+      if (body.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) this.#warnClusterIdMismatch(sent);
+      const result = this.#handleResponse(sent, body, batches);
       // Back off if a bootstrap server did not lead to a transition, as happens while there is no leader.
-      const isNoHelp = sent.destination.kind === 'bootstrap' && this.#quorum.role === sent.role;
-      if (reading === 'failed' || isNoHelp) this.#quorum.requests.failed(sent.destination, nowMs);
+      const foundNoLeader = sent.destination.kind === 'bootstrap' && this.#quorum.role === sent.role;
+      if (result === 'failed' || foundNoLeader) this.#quorum.requests.backOff(sent.destination, nowMs);
     });
   }
 
-  failed(correlationId: number, errorCode: ErrorCode, nowMs: number): void {
-    this.#on(nowMs, () => {
+  onRequestFailed(correlationId: number, errorCode: ErrorCode, nowMs: number): void {
+    this.#processEvent(nowMs, () => {
       const quorum = this.#quorum;
-      const sent = quorum.requests.take(correlationId);
+      const sent = quorum.requests.complete(correlationId);
       if (sent === null) return;
-      quorum.requests.setSilent(sent.destination, errorCode === ErrorCode.REQUEST_TIMED_OUT);
-      if (sent.apiKey === ApiKey.API_VERSIONS) readVersionsAnswer(quorum, correlationId, null);
+      quorum.requests.setUnresponsive(sent.destination, errorCode === ErrorCode.REQUEST_TIMED_OUT);
+      if (sent.apiKey === ApiKey.API_VERSIONS) handleApiVersionsResponse(quorum, correlationId, null);
       if (errorCode === ErrorCode.UNSUPPORTED_VERSION) {
         // This voter predates KIP-996, so skip the pre-vote and start a regular election.
         if (sent.apiKey === ApiKey.VOTE && quorum.role === sent.role && quorum.role.name === 'prospective') {
@@ -279,13 +279,13 @@ export class RaftMachine {
         }
       }
       const { role } = quorum;
-      const isGone = errorCode === ErrorCode.BROKER_NOT_AVAILABLE && sent.destination.kind === 'node';
-      if (isGone && role === sent.role && role.name === 'follower' && role.mayLeaveEarly)
+      const isUnreachable = errorCode === ErrorCode.BROKER_NOT_AVAILABLE && sent.destination.kind === 'node';
+      if (isUnreachable && role === sent.role && role.name === 'follower' && role.canTimeOutEarly)
         role.fetchDeadlineMs = nowMs;
       // A shutdown does not wait to notify a voter that is not running.
-      if (isGone && role.name === 'resigned' && quorum.isShuttingDown)
+      if (isUnreachable && role.name === 'resigned' && quorum.isShuttingDown)
         role.unacknowledged.delete(sent.destination.id);
-      quorum.requests.failed(sent.destination, nowMs);
+      quorum.requests.backOff(sent.destination, nowMs);
     });
   }
 
@@ -294,57 +294,57 @@ export class RaftMachine {
    */
   append(count: number, nowMs: number): number {
     let baseOffset = -1;
-    this.#on(nowMs, () => {
-      assert(this.#quorum.leading !== null, 'only the leader can append');
+    this.#processEvent(nowMs, () => {
+      assert(this.#quorum.leaderState !== null, 'only the leader can append');
       baseOffset = this.#quorum.log.append(this.#quorum.epoch, count);
     });
     return baseOffset;
   }
 
-  flushed(ticket: number, nowMs: number): void {
-    this.#on(nowMs, () => this.#quorum.flushed(ticket));
+  onFlushed(ticket: number, nowMs: number): void {
+    this.#processEvent(nowMs, () => this.#quorum.onFlushed(ticket));
   }
 
-  electionPersisted(ticket: number, nowMs: number): void {
-    this.#on(nowMs, () => this.#quorum.electionPersisted(ticket));
+  onElectionPersisted(ticket: number, nowMs: number): void {
+    this.#processEvent(nowMs, () => this.#quorum.onElectionPersisted(ticket));
   }
 
-  writeFailed(endOffset: number, nowMs: number): void {
-    this.#on(nowMs, () => {
+  onWriteFailed(endOffset: number, nowMs: number): void {
+    this.#processEvent(nowMs, () => {
       if (endOffset < this.#quorum.log.endOffset) this.#quorum.discardUnwritten(endOffset);
     });
   }
 
-  snapshotFrozen(frozen: FrozenSnapshot | null, nowMs: number): void {
-    this.#on(nowMs, () => snapshotFrozen(this.#quorum, frozen));
+  onSnapshotFrozen(frozen: FrozenSnapshot | null, nowMs: number): void {
+    this.#processEvent(nowMs, () => handleSnapshotFrozen(this.#quorum, frozen));
   }
 
-  snapshotWritten(fact: SnapshotFact, nowMs: number): void {
-    this.#on(nowMs, () => {
+  onSnapshotWritten(snapshot: SnapshotInfo, nowMs: number): void {
+    this.#processEvent(nowMs, () => {
       assert(
-        fact.id.endOffset <= this.#quorum.highWatermark,
+        snapshot.id.endOffset <= this.#quorum.highWatermark,
         'a snapshot must contain only committed records',
       );
-      this.#quorum.log.addSnapshot(fact);
-      this.#quorum.history.prune(fact.id.endOffset);
+      this.#quorum.log.addSnapshot(snapshot);
+      this.#quorum.voterHistory.prune(snapshot.id.endOffset);
     });
   }
 
-  logStartMoved(startOffset: number, nowMs: number): void {
-    this.#on(nowMs, () => this.#quorum.log.startAt(startOffset));
+  onLogStartAdvanced(startOffset: number, nowMs: number): void {
+    this.#processEvent(nowMs, () => this.#quorum.log.advanceStartOffset(startOffset));
   }
 
   /** Resigns if this node is still the leader of `epoch`. */
   resign(epoch: number, nowMs: number): void {
-    this.#on(nowMs, () => {
-      const { leading } = this.#quorum;
-      if (leading !== null && this.#quorum.epoch === epoch) leading.resignRequested = true;
+    this.#processEvent(nowMs, () => {
+      const { leaderState } = this.#quorum;
+      if (leaderState !== null && this.#quorum.epoch === epoch) leaderState.resignRequested = true;
     });
   }
 
   /** Starts a graceful shutdown. From now on the machine only hands over leadership. */
   shutdown(nowMs: number): void {
-    this.#on(nowMs, () => {
+    this.#processEvent(nowMs, () => {
       this.#quorum.isShuttingDown = true;
     });
   }
@@ -352,7 +352,7 @@ export class RaftMachine {
   /** Upgrades kraft.version (KIP-853) by appending control records, unless `validateOnly` is set. */
   upgradeKraftVersion(kraftVersion: number, validateOnly: boolean, nowMs: number): UpgradeOutcome {
     let outcome: UpgradeOutcome = { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
-    this.#on(nowMs, () => {
+    this.#processEvent(nowMs, () => {
       outcome = upgradeKraftVersion(this.#quorum, kraftVersion, validateOnly);
     });
     return outcome;
@@ -363,7 +363,7 @@ export class RaftMachine {
     this.#quorum.checkInvariants();
   }
 
-  #warnOfCluster({ destination: { host, port } }: SentRequest): void {
+  #warnClusterIdMismatch({ destination: { host, port } }: SentRequest): void {
     const { clusterId } = this.#quorum.options;
     this.#quorum.warn(
       'Peer belongs to another cluster; compare cluster.id in meta.properties on both nodes',
@@ -371,26 +371,26 @@ export class RaftMachine {
     );
   }
 
-  #on(nowMs: number, event: () => void): void {
+  #processEvent(nowMs: number, event: () => void): void {
     const quorum = this.#quorum;
     if (quorum.failure !== null) return;
     assert(nowMs >= quorum.nowMs, 'time must not go backward');
     quorum.nowMs = nowMs;
     event();
-    quorum.noteMembership();
-    this.#settle();
+    quorum.updateMembership();
+    this.#pollUntilStable();
   }
 
   /** Polls the current role until there are no more transitions. */
-  #settle(): void {
+  #pollUntilStable(): void {
     const quorum = this.#quorum;
     for (let i = 0; quorum.failure === null; i++) {
-      assert(i < MAX_ROLES_PER_EVENT, 'too many role transitions in one event');
+      assert(i < MAX_TRANSITIONS_PER_EVENT, 'too many role transitions in one event');
       const { role } = quorum;
       this.#poll();
-      for (const state of quorum.abandoned.splice(0)) {
-        refuseWaiting(quorum, state);
-        refuseChange(quorum, state);
+      for (const state of quorum.endedLeaderStates.splice(0)) {
+        failDelayedFetches(quorum, state);
+        failPendingVoterChange(quorum, state);
       }
       if (quorum.role === role) break;
     }
@@ -402,11 +402,11 @@ export class RaftMachine {
     switch (quorum.role.name) {
       case 'leader':
         // A removed leader resigns once its removal is committed, so respond to the removal request first.
-        if (quorum.leading !== null) settleChange(quorum, quorum.leading);
+        if (quorum.leaderState !== null) maybeCompleteVoterChange(quorum, quorum.leaderState);
         pollLeader(quorum);
-        if (quorum.leading !== null) {
-          settleChange(quorum, quorum.leading);
-          serveWaiting(quorum, quorum.leading);
+        if (quorum.leaderState !== null) {
+          maybeCompleteVoterChange(quorum, quorum.leaderState);
+          completeDelayedFetches(quorum, quorum.leaderState);
         }
         return;
       case 'follower':
@@ -422,62 +422,73 @@ export class RaftMachine {
     }
   }
 
-  #handle(inbound: RaftRequest, wallClockAheadMs: number): void {
+  #handleRequest(request: RaftRequest, wallClockOffsetMs: number): void {
     const quorum = this.#quorum;
-    switch (inbound.apiKey) {
+    switch (request.apiKey) {
       case ApiKey.FETCH:
-        return handleFetch(quorum, inbound as RaftRequest<typeof ApiKey.FETCH>);
+        return handleFetch(quorum, request as RaftRequest<typeof ApiKey.FETCH>);
       case ApiKey.VOTE:
-        return handleVote(quorum, inbound as RaftRequest<typeof ApiKey.VOTE>);
+        return handleVote(quorum, request as RaftRequest<typeof ApiKey.VOTE>);
       case ApiKey.BEGIN_QUORUM_EPOCH:
-        return handleBeginQuorumEpoch(quorum, inbound as RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>);
+        return handleBeginQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.BEGIN_QUORUM_EPOCH>);
       case ApiKey.END_QUORUM_EPOCH:
-        return handleEndQuorumEpoch(quorum, inbound as RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>);
+        return handleEndQuorumEpoch(quorum, request as RaftRequest<typeof ApiKey.END_QUORUM_EPOCH>);
       case ApiKey.DESCRIBE_QUORUM:
         return handleDescribeQuorum(
           quorum,
-          inbound as RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
-          wallClockAheadMs,
+          request as RaftRequest<typeof ApiKey.DESCRIBE_QUORUM>,
+          wallClockOffsetMs,
         );
       case ApiKey.FETCH_SNAPSHOT:
-        return handleFetchSnapshot(quorum, inbound as RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>);
+        return handleFetchSnapshot(quorum, request as RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>);
       case ApiKey.ADD_RAFT_VOTER:
-        return handleAddVoter(quorum, inbound as RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>);
+        return handleAddVoter(quorum, request as RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>);
       case ApiKey.REMOVE_RAFT_VOTER:
-        return handleRemoveVoter(quorum, inbound as RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>);
+        return handleRemoveVoter(quorum, request as RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>);
       case ApiKey.UPDATE_RAFT_VOTER:
-        return handleUpdateVoter(quorum, inbound as RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>);
+        return handleUpdateVoter(quorum, request as RaftRequest<typeof ApiKey.UPDATE_RAFT_VOTER>);
     }
   }
 
-  #read(
+  #handleResponse(
     sent: SentRequest,
     body: RaftApis[keyof RaftApis]['response'],
     batches: readonly FetchedBatch[],
-  ): Reading {
+  ): CommonResponseResult {
     const quorum = this.#quorum;
     switch (sent.apiKey) {
       case ApiKey.FETCH:
-        return readFetchAnswer(quorum, sent, body as RaftApis[typeof ApiKey.FETCH]['response'], batches);
+        return handleFetchResponse(quorum, sent, body as RaftApis[typeof ApiKey.FETCH]['response'], batches);
       case ApiKey.API_VERSIONS:
-        readVersionsAnswer(
+        handleApiVersionsResponse(
           quorum,
           sent.correlationId,
           body as RaftApis[typeof ApiKey.API_VERSIONS]['response'],
         );
         return 'done';
       case ApiKey.VOTE:
-        return readVoteAnswer(quorum, sent, body as RaftApis[typeof ApiKey.VOTE]['response']);
+        return handleVoteResponse(quorum, sent, body as RaftApis[typeof ApiKey.VOTE]['response']);
       case ApiKey.BEGIN_QUORUM_EPOCH:
       case ApiKey.END_QUORUM_EPOCH:
-        return readEpochAnswer(quorum, sent, body as RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['response']);
+        return handleEpochResponse(
+          quorum,
+          sent,
+          body as RaftApis[typeof ApiKey.BEGIN_QUORUM_EPOCH]['response'],
+        );
       case ApiKey.FETCH_SNAPSHOT:
-        return readSnapshotAnswer(quorum, sent, body as RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response']);
+        return handleFetchSnapshotResponse(
+          quorum,
+          sent,
+          body as RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response'],
+        );
       case ApiKey.ADD_RAFT_VOTER:
       case ApiKey.REMOVE_RAFT_VOTER:
-        return readJoinAnswer((body as RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['response']).errorCode);
+        return handleAutoJoinResponse((body as RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['response']).errorCode);
       case ApiKey.UPDATE_RAFT_VOTER:
-        return readUpdateAnswer(quorum, body as RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response']);
+        return handleUpdateVoterResponse(
+          quorum,
+          body as RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response'],
+        );
       case ApiKey.DESCRIBE_QUORUM:
         return 'done';
     }

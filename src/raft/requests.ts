@@ -18,11 +18,11 @@ export interface SentRequest {
  * Tracks outbound requests. Allows one in-flight request per destination and backs off after a failure. A
  * timed-out request may be replaced by a new one, after which its response is ignored.
  */
-export class Requests {
+export class RequestManager {
   readonly #inFlight = new Map<string, SentRequest>();
   readonly #backoffUntilMs = new Map<string, number>();
   /** Addresses whose last request timed out. Unlike the other state, this survives role transitions. */
-  readonly #silent = new Set<string>();
+  readonly #unresponsive = new Set<string>();
   readonly #retryBackoffMs: number;
 
   constructor(retryBackoffMs: number) {
@@ -31,49 +31,49 @@ export class Requests {
 
   /** Whether a request may be sent to the destination now. */
   isReady(destination: Destination, nowMs: number): boolean {
-    return !this.isBackingOff(destination, nowMs) && !this.#isBusy(keyOf(destination), nowMs);
+    return !this.isBackingOff(destination, nowMs) && !this.#isBusy(destinationKey(destination), nowMs);
   }
 
   isBackingOff(destination: Destination, nowMs: number): boolean {
-    return (this.#backoffUntilMs.get(keyOf(destination)) ?? -Infinity) > nowMs;
+    return (this.#backoffUntilMs.get(destinationKey(destination)) ?? -Infinity) > nowMs;
   }
 
   /** Whether the latest request to the destination has passed its deadline without a response. */
   hasTimedOut(destination: Destination, nowMs: number): boolean {
-    const request = this.#inFlight.get(keyOf(destination));
+    const request = this.#inFlight.get(destinationKey(destination));
     return request !== undefined && request.deadlineMs <= nowMs;
   }
 
   /** Whether a response is expected from any responsive destination. */
   hasAnyInFlight(nowMs: number): boolean {
     return [...this.#inFlight].some(
-      ([key, { destination }]) => this.#isBusy(key, nowMs) && !this.isSilent(destination),
+      ([key, { destination }]) => this.#isBusy(key, nowMs) && !this.isUnresponsive(destination),
     );
   }
 
   /**
    * Whether the last request to this address timed out. It is still retried, but never blocks other requests.
    */
-  isSilent(destination: Destination): boolean {
-    return this.#silent.has(addressOf(destination));
+  isUnresponsive(destination: Destination): boolean {
+    return this.#unresponsive.has(addressOf(destination));
   }
 
-  setSilent(destination: Destination, isSilent: boolean): void {
-    if (isSilent) this.#silent.add(addressOf(destination));
-    else this.#silent.delete(addressOf(destination));
+  setUnresponsive(destination: Destination, isUnresponsive: boolean): void {
+    if (isUnresponsive) this.#unresponsive.add(addressOf(destination));
+    else this.#unresponsive.delete(addressOf(destination));
   }
 
-  isUnderWay(correlationId: number): boolean {
+  isInFlight(correlationId: number): boolean {
     return [...this.#inFlight.values()].some((request) => request.correlationId === correlationId);
   }
 
-  sent(request: SentRequest): void {
-    this.#inFlight.set(keyOf(request.destination), request);
-    this.#backoffUntilMs.delete(keyOf(request.destination));
+  onSent(request: SentRequest): void {
+    this.#inFlight.set(destinationKey(request.destination), request);
+    this.#backoffUntilMs.delete(destinationKey(request.destination));
   }
 
   /** Removes and returns the in-flight request, or returns null if it was abandoned or never sent. */
-  take(correlationId: number): SentRequest | null {
+  complete(correlationId: number): SentRequest | null {
     for (const [key, request] of this.#inFlight) {
       if (request.correlationId !== correlationId) continue;
       this.#inFlight.delete(key);
@@ -83,17 +83,17 @@ export class Requests {
   }
 
   /** Starts the retry backoff for a destination. */
-  failed(destination: Destination, nowMs: number): void {
-    this.#backoffUntilMs.set(keyOf(destination), nowMs + this.#retryBackoffMs);
+  backOff(destination: Destination, nowMs: number): void {
+    this.#backoffUntilMs.set(destinationKey(destination), nowMs + this.#retryBackoffMs);
   }
 
-  forget(destination: Destination): void {
-    this.#inFlight.delete(keyOf(destination));
-    this.#backoffUntilMs.delete(keyOf(destination));
+  resetDestination(destination: Destination): void {
+    this.#inFlight.delete(destinationKey(destination));
+    this.#backoffUntilMs.delete(destinationKey(destination));
   }
 
   /** Abandons all in-flight requests and backoffs. Called on every role transition. */
-  reset(): void {
+  resetAll(): void {
     this.#inFlight.clear();
     this.#backoffUntilMs.clear();
   }
@@ -120,6 +120,6 @@ function addressOf({ host, port }: Destination): string {
   return `${host}:${port}`;
 }
 
-function keyOf(destination: Destination): string {
+function destinationKey(destination: Destination): string {
   return `${destination.kind}-${destination.id}`;
 }

@@ -1,6 +1,6 @@
 import type { SnapshotId } from './log-state.ts';
 import type { Endpoint, ReplicaKey, VoterSet } from './voter-set.ts';
-import type { VoteCount } from './vote-count.ts';
+import type { VoteTally } from './vote-count.ts';
 
 /**
  * The state of each role. A node is in exactly one role at a time, and each role's behavior is in `roles/`.
@@ -61,7 +61,7 @@ export interface UnattachedState {
 export interface ProspectiveState {
   readonly name: 'prospective';
   electionDeadlineMs: number;
-  readonly votes: VoteCount;
+  readonly votes: VoteTally;
   /** Endpoints of the last known leader, which this node follows again if the pre-vote fails. */
   readonly leaderEndpoints: readonly Endpoint[];
 }
@@ -72,7 +72,7 @@ export interface CandidateState {
   readonly electionDeadlineMs: number;
   /** Ticket of the write that persists its own vote. The vote is counted once that write is durable. */
   readonly voteTicket: number;
-  readonly votes: VoteCount;
+  readonly votes: VoteTally;
 }
 
 /** The leader's view of a replica's progress. Times are -1 if unknown. */
@@ -89,7 +89,7 @@ export interface ReplicaProgress {
 }
 
 /** An AddRaftVoter or RemoveRaftVoter request in progress. */
-export type PendingChange =
+export type PendingVoterChange =
   | {
       readonly kind: 'add';
       readonly requestId: number;
@@ -101,7 +101,7 @@ export type PendingChange =
       readonly correlationId: number;
       /** Offset of the KRAFT_VOTERS record, or -1 until the ApiVersions response arrives. */
       recordOffset: number;
-      isAnswered: boolean;
+      hasResponded: boolean;
     }
   | {
       readonly kind: 'remove';
@@ -111,7 +111,7 @@ export type PendingChange =
     };
 
 /** A Fetch that is waiting for new records or a higher high watermark. */
-export interface WaitingFetch {
+export interface DelayedFetch {
   readonly requestId: number;
   readonly deadlineMs: number;
   readonly replica: ReplicaKey;
@@ -136,12 +136,12 @@ export interface LeaderState {
   readonly fetchedVoters: Set<number>;
   checkQuorumDeadlineMs: number;
   beginQuorumDeadlineMs: number;
-  change: PendingChange | null;
+  pendingVoterChange: PendingVoterChange | null;
   /**
    * With kraft.version 0, the voter details reported through UpdateRaftVoter, kept for the upgrade (KIP-853).
    */
   volatileVoters: VoterSet | null;
-  waiting: WaitingFetch[];
+  delayedFetches: DelayedFetch[];
   resignRequested: boolean;
 }
 
@@ -153,7 +153,7 @@ export interface SnapshotDownload {
   /** Whether the download is complete and the driver is freezing it. */
   isFreezing: boolean;
   /** When to send the next keep-alive request to the leader while freezing. */
-  nextContactMs: number;
+  nextKeepAliveMs: number;
 }
 
 /** Fetches from the leader of the epoch. */
@@ -169,7 +169,7 @@ export interface FollowerState {
    * Whether a connection failure may end the fetch timeout early. Cleared after a failed pre-vote, until the
    * leader responds again.
    */
-  mayLeaveEarly: boolean;
+  canTimeOutEarly: boolean;
   /** With kraft.version 0, whether UpdateRaftVoter has been completed with this leader. */
   hasUpdatedLeader: boolean;
   download: SnapshotDownload | null;

@@ -1,13 +1,13 @@
 import { NO_NODE } from './election-state.ts';
 import { pickEndpoint } from './checks.ts';
-import type { Destination, RequestToSend } from './raft-api.ts';
+import type { Destination, OutboundRequest } from './raft-api.ts';
 import type { Quorum } from './quorum.ts';
 import type { Endpoint } from './voter-set.ts';
 
-type Body<K> = Extract<RequestToSend, { readonly apiKey: K }>['body'];
+type Body<K> = Extract<OutboundRequest, { readonly apiKey: K }>['body'];
 
 /** Sends a request if the destination is ready. Returns its correlation ID, or null if nothing was sent. */
-export function send<K extends RequestToSend['apiKey']>(
+export function send<K extends OutboundRequest['apiKey']>(
   quorum: Quorum,
   destination: Destination,
   request: { readonly apiKey: K; readonly body: Body<K>; readonly minVersion?: number },
@@ -15,7 +15,7 @@ export function send<K extends RequestToSend['apiKey']>(
   const { nowMs, requests, options } = quorum;
   if (!requests.isReady(destination, nowMs)) return null;
   const correlationId = quorum.nextCorrelationId();
-  requests.sent({
+  requests.onSent({
     correlationId,
     apiKey: request.apiKey,
     destination,
@@ -32,7 +32,7 @@ export function send<K extends RequestToSend['apiKey']>(
     apiKey: request.apiKey,
     minVersion: request.minVersion ?? 0,
     body: request.body,
-  } as RequestToSend;
+  } as OutboundRequest;
   quorum.emitMessage(effect);
   return correlationId;
 }
@@ -56,7 +56,7 @@ export function nodeDestination(
 /** Returns the configured bootstrap servers, or the static voters if there are none, excluding this node. */
 function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
   const { bootstrapServers, configuredVoters, nodeId } = quorum.options;
-  const own = pickEndpoint(quorum, quorum.options.endpoints);
+  const localEndpoint = pickEndpoint(quorum, quorum.options.endpoints);
   const endpoints: readonly { readonly host: string; readonly port: number }[] =
     bootstrapServers.length > 0
       ? bootstrapServers
@@ -64,7 +64,7 @@ function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
           .filter(({ voterId }) => voterId !== nodeId)
           .flatMap((voter) => pickEndpoint(quorum, voter.endpoints) ?? []);
   return endpoints
-    .filter(({ host, port }) => host !== own?.host || port !== own.port)
+    .filter(({ host, port }) => host !== localEndpoint?.host || port !== localEndpoint.port)
     .map(({ host, port }, id) => ({ kind: 'bootstrap', id, host, port }));
 }
 
@@ -72,12 +72,16 @@ function bootstrapDestinations(quorum: Quorum): readonly Destination[] {
  * Returns the bootstrap servers to fetch from now: one random responsive server, unless such a request is
  * already in flight, plus all unresponsive servers, so that their timeouts do not delay discovery.
  */
-export function readyBootstraps(quorum: Quorum): Destination[] {
+export function readyBootstrapServers(quorum: Quorum): Destination[] {
   const { requests, nowMs, options } = quorum;
-  const all = bootstrapDestinations(quorum);
-  const silent = all.filter((one) => requests.isSilent(one) && requests.isReady(one, nowMs));
-  const responsive = all.filter((one) => !requests.isSilent(one));
-  const ready = responsive.filter((one) => requests.isReady(one, nowMs));
-  const isAsking = responsive.some((one) => !ready.includes(one) && !requests.isBackingOff(one, nowMs));
-  return isAsking || ready.length === 0 ? silent : [options.random.pick(ready), ...silent];
+  const servers = bootstrapDestinations(quorum);
+  const unresponsive = servers.filter(
+    (server) => requests.isUnresponsive(server) && requests.isReady(server, nowMs),
+  );
+  const responsive = servers.filter((server) => !requests.isUnresponsive(server));
+  const ready = responsive.filter((server) => requests.isReady(server, nowMs));
+  const hasInFlight = responsive.some(
+    (server) => !ready.includes(server) && !requests.isBackingOff(server, nowMs),
+  );
+  return hasInFlight || ready.length === 0 ? unresponsive : [options.random.pick(ready), ...unresponsive];
 }

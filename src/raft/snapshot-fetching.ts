@@ -1,6 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { METADATA_TOPIC_NAME, onlyPartition, readLeader, type Reading } from './checks.ts';
+import {
+  METADATA_TOPIC_NAME,
+  singlePartition,
+  handlePartitionResponse,
+  type CommonResponseResult,
+} from './checks.ts';
 import { compareSnapshots } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
 import type { Destination, FrozenSnapshot, RaftApis } from './raft-api.ts';
@@ -18,8 +23,8 @@ import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from './timeouts.ts';
 export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, leader: Destination): void {
   const { options, nowMs } = quorum;
   const { isFreezing } = download;
-  if (isFreezing && download.nextContactMs > nowMs) return;
-  const sent = send(quorum, leader, {
+  if (isFreezing && download.nextKeepAliveMs > nowMs) return;
+  const correlationId = send(quorum, leader, {
     apiKey: ApiKey.FETCH_SNAPSHOT,
     body: {
       clusterId: options.clusterId,
@@ -41,51 +46,51 @@ export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, le
       ],
     },
   });
-  if (sent !== null) download.nextContactMs = nowMs + FETCH_MAX_WAIT_MS;
+  if (correlationId !== null) download.nextKeepAliveMs = nowMs + FETCH_MAX_WAIT_MS;
 }
 
 /** Handles a snapshot chunk. After the last chunk, asks the driver to freeze the snapshot. */
-export function readSnapshotAnswer(
+export function handleFetchSnapshotResponse(
   quorum: Quorum,
   sent: SentRequest,
   body: RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['response'],
-): Reading {
+): CommonResponseResult {
   if (body.errorCode !== ErrorCode.NONE) return 'failed';
-  const partition = onlyPartition(
+  const partition = singlePartition(
     body.topics,
     (i) => body.topics[i]?.name ?? '',
-    (one) => one.index,
+    (partitionData) => partitionData.index,
   );
   if (partition === null) return 'failed';
   const { errorCode, currentLeader } = partition;
-  const reading = readLeader(quorum, errorCode, currentLeader, body.nodeEndpoints);
-  if (reading !== 'read') return reading;
+  const result = handlePartitionResponse(quorum, errorCode, currentLeader, body.nodeEndpoints);
+  if (result !== 'read') return result;
   const { role, nowMs } = quorum;
   if (role.name !== 'follower' || role.download === null) return 'done';
   const { download } = role;
   const { snapshotId, position, size, unalignedRecords } = partition;
-  const extend = (): void => {
+  const resetFetchTimeout = (): void => {
     role.hasFetched = true;
     role.fetchDeadlineMs = nowMs + quorum.options.timeouts.fetchTimeoutMs;
   };
   if (download.isFreezing) {
     // The download is complete, so it does not matter if the leader has since deleted its copy.
-    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.SNAPSHOT_NOT_FOUND) extend();
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.SNAPSHOT_NOT_FOUND) resetFetchTimeout();
     return 'done';
   }
   if (errorCode === ErrorCode.SNAPSHOT_NOT_FOUND || snapshotId.endOffset < 0 || snapshotId.epoch < 0) {
     abandonDownload(quorum, role);
-    extend();
+    resetFetchTimeout();
     return 'done';
   }
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const lengthBytes = unalignedRecords?.length ?? 0;
-  const isNext =
+  const isNextChunk =
     compareSnapshots(snapshotId, download.id) === 0 &&
     position === download.position &&
     position + lengthBytes <= size &&
     lengthBytes > 0;
-  if (!isNext) {
+  if (!isNextChunk) {
     quorum.warn('Leader sent a snapshot chunk that does not continue the download', {
       event: 'raft.unexpected_snapshot_chunk',
       snapshot: `${download.id.endOffset}-${download.id.epoch}`,
@@ -98,15 +103,15 @@ export function readSnapshotAnswer(
   download.position += lengthBytes;
   if (download.position === size) {
     download.isFreezing = true;
-    download.nextContactMs = nowMs + FETCH_MAX_WAIT_MS;
+    download.nextKeepAliveMs = nowMs + FETCH_MAX_WAIT_MS;
     quorum.emit({ type: 'freeze-snapshot', id });
   }
-  extend();
+  resetFetchTimeout();
   return 'done';
 }
 
 /** Called when the driver has frozen a fetched snapshot. `frozen` is null if the snapshot is unusable. */
-export function snapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): void {
+export function handleSnapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): void {
   const { role } = quorum;
   if (role.name !== 'follower' || role.download === null || !role.download.isFreezing) {
     // The role changed in the meantime, and the driver has already been told to discard the snapshot.
@@ -116,7 +121,7 @@ export function snapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): v
   // Normal fetching resumes now, so give the leader a full fetch timeout.
   role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
   if (frozen === null) return abandonDownload(quorum, role);
-  if (compareSnapshots(frozen.fact.id, download.id) !== 0) return;
+  if (compareSnapshots(frozen.snapshot.id, download.id) !== 0) return;
   role.download = null;
   if (!quorum.log.isBehind(download.id)) {
     quorum.emit({ type: 'discard-snapshot', id: download.id });
@@ -129,10 +134,10 @@ export function snapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | null): v
         'records were lost',
     );
   }
-  quorum.log.install(frozen.fact);
-  quorum.history.load(download.id.endOffset, frozen.facts);
+  quorum.log.install(frozen.snapshot);
+  quorum.voterHistory.load(download.id.endOffset, frozen.quorumInfo);
   quorum.emit({ type: 'install-snapshot', id: download.id });
-  quorum.raiseHighWatermark(download.id.endOffset);
+  quorum.advanceHighWatermark(download.id.endOffset);
 }
 
 function abandonDownload(quorum: Quorum, role: FollowerState): void {

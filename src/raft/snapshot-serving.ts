@@ -1,6 +1,12 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { checkLeaderOnly, isOwnCluster, leaderNode, METADATA_TOPIC_NAME, onlyPartition } from './checks.ts';
+import {
+  validateLeaderOnlyRequest,
+  hasValidClusterId,
+  leaderNodeEndpoints,
+  METADATA_TOPIC_NAME,
+  singlePartition,
+} from './checks.ts';
 import { isBootstrapSnapshot, type SnapshotId } from './log-state.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest, SnapshotToRead } from './raft-api.ts';
@@ -9,7 +15,7 @@ import { MAX_FETCH_BYTES } from './timeouts.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 
-type SnapshotAnswer = RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['responseInput'];
+type FetchSnapshotResponseBody = RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['responseInput'];
 
 /** Serves a chunk of a snapshot (KIP-630). */
 export function handleFetchSnapshot(
@@ -17,59 +23,59 @@ export function handleFetchSnapshot(
   request: RaftRequest<typeof ApiKey.FETCH_SNAPSHOT>,
 ): void {
   const { body, requestId } = request;
-  const answer = (content: SnapshotAnswer, snapshot: SnapshotToRead | null = null): void =>
+  const respond = (responseBody: FetchSnapshotResponseBody, snapshot: SnapshotToRead | null = null): void =>
     quorum.emitMessage({
       type: 'answer',
       requestId,
       apiKey: ApiKey.FETCH_SNAPSHOT,
-      body: content,
+      body: responseBody,
       records: null,
       snapshot,
     });
-  if (!isOwnCluster(quorum, body.clusterId)) {
-    return answer({ errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] });
+  if (!hasValidClusterId(quorum, body.clusterId)) {
+    return respond({ errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, topics: [] });
   }
   const [topic] = body.topics;
   if (body.topics.length !== 1 || topic?.partitions.length !== 1) {
-    return answer({ errorCode: ErrorCode.INVALID_REQUEST, topics: [] });
+    return respond({ errorCode: ErrorCode.INVALID_REQUEST, topics: [] });
   }
-  const partition = onlyPartition(
+  const partition = singlePartition(
     body.topics,
     (i) => body.topics[i]?.name ?? '',
-    (one) => one.partition,
+    (partitionData) => partitionData.partition,
   );
-  if (partition === null) return answer(errorAnswer(quorum, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
-  const errorCode = checkLeaderOnly(quorum, partition.currentLeaderEpoch);
-  const state = quorum.leading;
-  if (errorCode !== ErrorCode.NONE || state === null) return answer(errorAnswer(quorum, errorCode));
+  if (partition === null) return respond(errorResponse(quorum, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+  const errorCode = validateLeaderOnlyRequest(quorum, partition.currentLeaderEpoch);
+  const state = quorum.leaderState;
+  if (errorCode !== ErrorCode.NONE || state === null) return respond(errorResponse(quorum, errorCode));
   // Record the contact even if the snapshot is gone, since the follower may be freezing a complete copy.
   recordContact(quorum, state, { id: body.replicaId, directoryId: partition.replicaDirectoryId });
   const id = { endOffset: partition.snapshotId.endOffset, epoch: partition.snapshotId.epoch };
   const sizeBytes = quorum.log.snapshotSize(id);
   if (sizeBytes === null || isBootstrapSnapshot(id)) {
-    return answer(errorAnswer(quorum, ErrorCode.SNAPSHOT_NOT_FOUND));
+    return respond(errorResponse(quorum, ErrorCode.SNAPSHOT_NOT_FOUND));
   }
   const { position } = partition;
   if (position < 0 || position >= sizeBytes) {
-    return answer(errorAnswer(quorum, ErrorCode.POSITION_OUT_OF_RANGE));
+    return respond(errorResponse(quorum, ErrorCode.POSITION_OUT_OF_RANGE));
   }
   const maxBytes = Math.max(1, Math.min(body.maxBytes, MAX_FETCH_BYTES, sizeBytes - position));
-  return answer(snapshotAnswer(quorum, ErrorCode.NONE, { id, size: sizeBytes, position }), {
+  return respond(buildSnapshotResponse(quorum, ErrorCode.NONE, { id, size: sizeBytes, position }), {
     id,
     position,
     maxBytes,
   });
 }
 
-function errorAnswer(quorum: Quorum, errorCode: ErrorCode): SnapshotAnswer {
-  return snapshotAnswer(quorum, errorCode, { id: { endOffset: 0, epoch: 0 }, size: 0, position: 0 });
+function errorResponse(quorum: Quorum, errorCode: ErrorCode): FetchSnapshotResponseBody {
+  return buildSnapshotResponse(quorum, errorCode, { id: { endOffset: 0, epoch: 0 }, size: 0, position: 0 });
 }
 
-function snapshotAnswer(
+function buildSnapshotResponse(
   quorum: Quorum,
   errorCode: ErrorCode,
-  piece: { readonly id: SnapshotId; readonly size: number; readonly position: number },
-): SnapshotAnswer {
+  chunk: { readonly id: SnapshotId; readonly size: number; readonly position: number },
+): FetchSnapshotResponseBody {
   return {
     errorCode: ErrorCode.NONE,
     topics: [
@@ -79,15 +85,15 @@ function snapshotAnswer(
           {
             index: 0,
             errorCode,
-            snapshotId: piece.id,
+            snapshotId: chunk.id,
             currentLeader: { leaderId: quorum.leaderId, leaderEpoch: quorum.epoch },
-            size: piece.size,
-            position: piece.position,
+            size: chunk.size,
+            position: chunk.position,
             unalignedRecords: NO_BYTES,
           },
         ],
       },
     ],
-    nodeEndpoints: leaderNode(quorum),
+    nodeEndpoints: leaderNodeEndpoints(quorum),
   };
 }

@@ -5,20 +5,20 @@ import { METADATA_TOPIC_ID, ZERO_UUID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { METADATA_TOPIC_NAME } from './checks.ts';
 import type {
-  AnswerToSend,
+  OutboundResponse,
   RaftEffect,
   RaftOptions,
-  RaftStart,
-  RequestToSend,
+  RaftInitialState,
+  OutboundRequest,
   ServedApiKey,
 } from './raft-api.ts';
 import {
   CLUSTER_ID,
-  directoryOf,
+  directoryIdOf,
   endpointsOf,
   optionsOf,
-  overTheWire,
-  VERSIONS_ANSWER,
+  roundTrip,
+  API_VERSIONS_RESPONSE,
   versionOf,
   voterOf,
 } from '../../sim/raft/fixtures.ts';
@@ -26,7 +26,7 @@ import { RaftMachine } from './raft-machine.ts';
 import { VoterSet } from './voter-set.ts';
 
 /** The arguments of a command, such as `at=5@2` or the flag `pre`. */
-type Words = ReadonlyMap<string, string>;
+type CommandArgs = ReadonlyMap<string, string>;
 
 /**
  * Runs a transcript and returns it with regenerated output. Lines starting with `> ` are events, and indented
@@ -44,18 +44,18 @@ type Words = ReadonlyMap<string, string>;
  */
 export function runTranscript(text: string): string {
   const out: string[] = [];
-  const run = new Run();
+  const runner = new TranscriptRunner();
   for (const line of text.trimEnd().split('\n')) {
     if (line.startsWith('> ')) {
       out.push(line);
-      for (const effect of run.event(line.slice(2))) out.push(`  ${effect}`);
-      out.push(`  = ${run.summary()}`);
+      for (const effect of runner.event(line.slice(2))) out.push(`  ${effect}`);
+      out.push(`  = ${runner.summary()}`);
     } else if (!line.startsWith('  ')) out.push(line);
   }
   return `${out.join('\n')}\n`;
 }
 
-class Run {
+class TranscriptRunner {
   #machine: RaftMachine | null = null;
   #options: RaftOptions | null = null;
   #nowMs = 0;
@@ -64,13 +64,13 @@ class Run {
 
   event(line: string): string[] {
     const [command = '', ...rest] = line.split(' ');
-    const words = new Map(rest.map((word) => splitWord(word)));
-    if (command === 'start') this.#start(words);
-    else this.#do(command, rest, words);
+    const args = new Map(rest.map((arg) => parseArg(arg)));
+    if (command === 'start') this.#start(args);
+    else this.#execute(command, rest, args);
     const machine = this.#machine as RaftMachine;
     const effects = machine.takeEffects();
     machine.checkInvariants();
-    return effects.map((effect) => this.#show(effect));
+    return effects.map((effect) => this.#formatEffect(effect));
   }
 
   summary(): string {
@@ -82,32 +82,32 @@ class Run {
     return `${role} epoch=${epoch} leader=${leaderId} log=${log} hw=${highWatermark} next=${deadline === Infinity ? '-' : deadline}`;
   }
 
-  #start(words: Words): void {
+  #start(args: CommandArgs): void {
     this.#tickets = [];
-    const voters = ids(words.get('voters')).map((id) => voterOf(id));
-    const isDynamic = words.get('kraft') === '1';
-    const nodeId = Number(words.get('node') ?? 1);
+    const voters = parseIds(args.get('voters')).map((id) => voterOf(id));
+    const isDynamic = args.get('kraft') === '1';
+    const nodeId = Number(args.get('node') ?? 1);
     const configured = isDynamic ? [] : voters.map((voter) => ({ ...voter, voterDirectoryId: ZERO_UUID }));
     this.#options = optionsOf(nodeId, new Random(1), {
       configured,
-      over: {
-        autoJoin: words.has('autojoin'),
-        bootstrapServers: ids(words.get('bootstrap')).flatMap((id) => endpointsOf(id)),
+      overrides: {
+        autoJoin: args.has('autojoin'),
+        bootstrapServers: parseIds(args.get('bootstrap')).flatMap((id) => endpointsOf(id)),
       },
     });
-    const snapshotId = words.has('snapshot') ? parsePair(words.get('snapshot')) : isDynamic ? [0, 0] : null;
-    const facts = { kraftVersion: isDynamic ? 1 : 0, voters: isDynamic ? new VoterSet(voters) : null };
+    const snapshotId = args.has('snapshot') ? parsePair(args.get('snapshot')) : isDynamic ? [0, 0] : null;
+    const quorumInfo = { kraftVersion: isDynamic ? 1 : 0, voters: isDynamic ? new VoterSet(voters) : null };
     const id = snapshotId && { endOffset: snapshotId[0] as number, epoch: snapshotId[1] as number };
-    const { epochs, endOffset } = parseLog(words.get('log'));
+    const { epochs, endOffset } = parseLog(args.get('log'));
     const startOffset = id?.endOffset ?? 0;
-    const votedId = Number(words.get('voted') ?? -1);
-    const start: RaftStart = {
+    const votedId = Number(args.get('voted') ?? -1);
+    const initialState: RaftInitialState = {
       election: {
-        epoch: Number(words.get('epoch') ?? 0),
-        leaderId: Number(words.get('leader') ?? -1),
+        epoch: Number(args.get('epoch') ?? 0),
+        leaderId: Number(args.get('leader') ?? -1),
         votedId,
-        votedDirectoryId: votedId < 0 ? ZERO_UUID : directoryOf(votedId),
-        kraftVersion: facts.kraftVersion,
+        votedDirectoryId: votedId < 0 ? ZERO_UUID : directoryIdOf(votedId),
+        kraftVersion: quorumInfo.kraftVersion,
         voterIds: [],
       },
       log: {
@@ -116,13 +116,13 @@ class Run {
         epochs,
         snapshots: id === null ? [] : [{ id, sizeBytes: 20 }],
       },
-      snapshot: id && { id, facts },
+      snapshot: id && { id, quorumInfo },
       controlRecords: [],
     };
-    this.#machine = new RaftMachine(this.#options, start, this.#nowMs);
+    this.#machine = new RaftMachine(this.#options, initialState, this.#nowMs);
   }
 
-  #do(command: string, rest: readonly string[], words: Words): void {
+  #execute(command: string, rest: readonly string[], args: CommandArgs): void {
     const machine = this.#machine as RaftMachine;
     const now = this.#nowMs;
     const [first = ''] = rest;
@@ -132,9 +132,9 @@ class Run {
         this.#nowMs += Number(first);
         return machine.tick(this.#nowMs);
       case 'persisted':
-        return machine.electionPersisted(this.#ticket('persist-election', first), now);
+        return machine.onElectionPersisted(this.#ticket('persist-election', first), now);
       case 'flushed':
-        return machine.flushed(this.#ticket('flush', first), now);
+        return machine.onFlushed(this.#ticket('flush', first), now);
       case 'append':
         return void machine.append(Number(first), now);
       case 'resign':
@@ -144,63 +144,63 @@ class Run {
       case 'upgrade':
         return void machine.upgradeKraftVersion(Number(first), false, now);
       case 'write-failed':
-        return machine.writeFailed(Number(first), now);
+        return machine.onWriteFailed(Number(first), now);
       case 'snapshot-written': {
         const [endOffset, epoch] = parsePair(first);
-        return machine.snapshotWritten({ id: { endOffset, epoch }, sizeBytes: 20 }, now);
+        return machine.onSnapshotWritten({ id: { endOffset, epoch }, sizeBytes: 20 }, now);
       }
       case 'log-start':
-        return machine.logStartMoved(Number(first), now);
+        return machine.onLogStartAdvanced(Number(first), now);
       case 'failed':
-        return machine.failed(
+        return machine.onRequestFailed(
           correlationId,
           ErrorCode[(rest[1] ?? 'NETWORK_EXCEPTION') as keyof typeof ErrorCode],
           now,
         );
       case 'frozen': {
         const [endOffset, epoch] = parsePair(first);
-        const voters = new VoterSet(ids(words.get('voters')).map((id) => voterOf(id)));
-        return machine.snapshotFrozen(
-          { fact: { id: { endOffset, epoch }, sizeBytes: 20 }, facts: { kraftVersion: 1, voters } },
+        const voters = new VoterSet(parseIds(args.get('voters')).map((id) => voterOf(id)));
+        return machine.onSnapshotFrozen(
+          { snapshot: { id: { endOffset, epoch }, sizeBytes: 20 }, quorumInfo: { kraftVersion: 1, voters } },
           now,
         );
       }
       case 'versions':
-        return machine.response(correlationId, VERSIONS_ANSWER, [], now);
+        return machine.onResponse(correlationId, API_VERSIONS_RESPONSE, [], now);
       case 'granted':
       case 'rejected':
       case 'done':
       case 'chunk':
       case 'fetched':
-        return this.#respond(command, correlationId, words);
+        return this.#respond(command, correlationId, args);
       default:
-        return this.#request(command, first, words);
+        return this.#request(command, first, args);
     }
   }
 
   /** Returns the ticket of the latest effect of this type, or of the one `back` effects earlier. */
   #ticket(type: string, back: string): number {
-    const found = this.#tickets.filter((one) => one.type === type).at(-1 - Number(back || 0));
+    const found = this.#tickets.filter((entry) => entry.type === type).at(-1 - Number(back || 0));
     assert(found !== undefined, `no ${type} effect has been emitted`);
     return found.ticket;
   }
 
-  #request(command: string, first: string, words: Words): void {
+  #request(command: string, first: string, args: CommandArgs): void {
     const machine = this.#machine as RaftMachine;
     const options = this.#options as RaftOptions;
-    const [apiKey, body] = requestOf(command, first, words, options.nodeId);
+    const [apiKey, body] = buildRequest(command, first, args, options.nodeId);
     const requestId = ++this.#requestId;
-    const decoded = overTheWire(apiKey, 'request', body);
-    machine.request({ requestId, apiKey, apiVersion: versionOf(apiKey), body: decoded }, this.#nowMs);
+    const decoded = roundTrip(apiKey, 'request', body);
+    machine.onRequest({ requestId, apiKey, apiVersion: versionOf(apiKey), body: decoded }, this.#nowMs);
   }
 
-  #respond(command: string, correlationId: number, words: Words): void {
+  #respond(command: string, correlationId: number, args: CommandArgs): void {
     const machine = this.#machine as RaftMachine;
-    const [apiKey, body, batches] = responseOf(command, words);
-    machine.response(correlationId, overTheWire(apiKey, 'response', body), batches, this.#nowMs);
+    const [apiKey, body, batches] = buildResponse(command, args);
+    machine.onResponse(correlationId, roundTrip(apiKey, 'response', body), batches, this.#nowMs);
   }
 
-  #show(effect: RaftEffect): string {
+  #formatEffect(effect: RaftEffect): string {
     if ('ticket' in effect) this.#tickets.push(effect);
     switch (effect.type) {
       case 'persist-election': {
@@ -208,9 +208,9 @@ class Run {
         return `persist-election epoch=${epoch} leader=${leaderId} voted=${votedId}`;
       }
       case 'send':
-        return showSend(effect);
+        return formatRequest(effect);
       case 'answer':
-        return showAnswer(effect);
+        return formatResponse(effect);
       case 'append-control': {
         const records = effect.records.map((record) =>
           record.type === 'KRAFT_VOTERS'
@@ -251,44 +251,45 @@ class Run {
   }
 }
 
-function showSend(effect: RequestToSend): string {
+function formatRequest(effect: OutboundRequest): string {
   const { destination, correlationId, apiKey } = effect;
   const to = destination.kind === 'node' ? `to ${destination.id}` : `to bootstrap ${destination.host}`;
-  const head = (name: string): string => `send #${correlationId} ${name} ${to}`;
+  const prefix = (name: string): string => `send #${correlationId} ${name} ${to}`;
   switch (apiKey) {
     case ApiKey.FETCH: {
-      const one = effect.body.topics[0]?.partitions[0];
-      return `${head('Fetch')} epoch=${one?.currentLeaderEpoch} at=${one?.fetchOffset}@${one?.lastFetchedEpoch} hw=${one?.highWatermark}`;
+      const partition = effect.body.topics[0]?.partitions[0];
+      return `${prefix('Fetch')} epoch=${partition?.currentLeaderEpoch} at=${partition?.fetchOffset}@${partition?.lastFetchedEpoch} hw=${partition?.highWatermark}`;
     }
     case ApiKey.API_VERSIONS:
-      return head('ApiVersions');
+      return prefix('ApiVersions');
     case ApiKey.VOTE: {
-      const one = effect.body.topics[0]?.partitions[0];
-      const name = one?.preVote === true ? 'PreVote' : 'Vote';
-      return `${head(name)} epoch=${one?.replicaEpoch} last=${one?.lastOffset}@${one?.lastOffsetEpoch}`;
+      const partition = effect.body.topics[0]?.partitions[0];
+      const name = partition?.preVote === true ? 'PreVote' : 'Vote';
+      return `${prefix(name)} epoch=${partition?.replicaEpoch} last=${partition?.lastOffset}@${partition?.lastOffsetEpoch}`;
     }
     case ApiKey.BEGIN_QUORUM_EPOCH:
-      return `${head('BeginQuorumEpoch')} epoch=${effect.body.topics[0]?.partitions[0]?.leaderEpoch}`;
+      return `${prefix('BeginQuorumEpoch')} epoch=${effect.body.topics[0]?.partitions[0]?.leaderEpoch}`;
     case ApiKey.END_QUORUM_EPOCH: {
-      const one = effect.body.topics[0]?.partitions[0];
-      const successors = one?.preferredCandidates?.map(({ candidateId }) => candidateId).join(',') ?? '';
-      return `${head('EndQuorumEpoch')} epoch=${one?.leaderEpoch} successors=${successors}`;
+      const partition = effect.body.topics[0]?.partitions[0];
+      const successors =
+        partition?.preferredCandidates?.map(({ candidateId }) => candidateId).join(',') ?? '';
+      return `${prefix('EndQuorumEpoch')} epoch=${partition?.leaderEpoch} successors=${successors}`;
     }
     case ApiKey.FETCH_SNAPSHOT: {
-      const one = effect.body.topics[0]?.partitions[0];
-      return `${head('FetchSnapshot')} id=${one?.snapshotId.endOffset}@${one?.snapshotId.epoch} position=${one?.position}`;
+      const partition = effect.body.topics[0]?.partitions[0];
+      return `${prefix('FetchSnapshot')} id=${partition?.snapshotId.endOffset}@${partition?.snapshotId.epoch} position=${partition?.position}`;
     }
     case ApiKey.ADD_RAFT_VOTER:
-      return `${head('AddRaftVoter')} voter=${effect.body.voterId}`;
+      return `${prefix('AddRaftVoter')} voter=${effect.body.voterId}`;
     case ApiKey.REMOVE_RAFT_VOTER:
-      return `${head('RemoveRaftVoter')} voter=${effect.body.voterId}`;
+      return `${prefix('RemoveRaftVoter')} voter=${effect.body.voterId}`;
     case ApiKey.UPDATE_RAFT_VOTER:
-      return `${head('UpdateRaftVoter')} voter=${effect.body.voterId}`;
+      return `${prefix('UpdateRaftVoter')} voter=${effect.body.voterId}`;
   }
 }
 
-function showAnswer(effect: AnswerToSend): string {
-  const words = [`respond to request ${effect.requestId}:`];
+function formatResponse(effect: OutboundResponse): string {
+  const parts = [`respond to request ${effect.requestId}:`];
   const { body } = effect;
   if (
     effect.apiKey < ApiKey.ADD_RAFT_VOTER &&
@@ -296,93 +297,112 @@ function showAnswer(effect: AnswerToSend): string {
     body.errorCode !== undefined &&
     body.errorCode !== 0
   )
-    words.push(errorName(body.errorCode));
+    parts.push(errorName(body.errorCode));
   if (effect.apiKey >= ApiKey.ADD_RAFT_VOTER)
-    words.push(`error=${errorName((body as { errorCode: number }).errorCode)}`);
+    parts.push(`error=${errorName((body as { errorCode: number }).errorCode)}`);
   if (effect.apiKey === ApiKey.FETCH) {
-    const one = effect.body.responses[0]?.partitions[0];
-    if (one !== undefined) {
-      words.push(
-        showLeader(one.errorCode, one.currentLeader?.leaderId ?? -1, one.currentLeader?.leaderEpoch ?? -1),
+    const partition = effect.body.responses[0]?.partitions[0];
+    if (partition !== undefined) {
+      parts.push(
+        formatLeader(
+          partition.errorCode,
+          partition.currentLeader?.leaderId ?? -1,
+          partition.currentLeader?.leaderEpoch ?? -1,
+        ),
       );
-      words.push(`hw=${one.highWatermark}`);
-      if (one.divergingEpoch !== undefined) {
-        words.push(`diverging=${one.divergingEpoch.endOffset}@${one.divergingEpoch.epoch}`);
+      parts.push(`hw=${partition.highWatermark}`);
+      if (partition.divergingEpoch !== undefined) {
+        parts.push(`diverging=${partition.divergingEpoch.endOffset}@${partition.divergingEpoch.epoch}`);
       }
-      if (one.snapshotId !== undefined)
-        words.push(`snapshot=${one.snapshotId.endOffset}@${one.snapshotId.epoch}`);
+      if (partition.snapshotId !== undefined)
+        parts.push(`snapshot=${partition.snapshotId.endOffset}@${partition.snapshotId.epoch}`);
     }
     if (effect.records !== null)
-      words.push(`records=${effect.records.fromOffset}..${effect.records.endOffset}`);
+      parts.push(`records=${effect.records.fromOffset}..${effect.records.endOffset}`);
   } else if (effect.apiKey === ApiKey.VOTE) {
-    const one = effect.body.topics[0]?.partitions[0];
-    if (one !== undefined) {
-      words.push(
-        one.voteGranted ? 'granted' : 'rejected',
-        showLeader(one.errorCode, one.leaderId, one.leaderEpoch),
+    const partition = effect.body.topics[0]?.partitions[0];
+    if (partition !== undefined) {
+      parts.push(
+        partition.voteGranted ? 'granted' : 'rejected',
+        formatLeader(partition.errorCode, partition.leaderId, partition.leaderEpoch),
       );
     }
   } else if (effect.apiKey === ApiKey.BEGIN_QUORUM_EPOCH || effect.apiKey === ApiKey.END_QUORUM_EPOCH) {
-    const one = effect.body.topics[0]?.partitions[0];
-    if (one !== undefined) words.push(showLeader(one.errorCode, one.leaderId, one.leaderEpoch));
+    const partition = effect.body.topics[0]?.partitions[0];
+    if (partition !== undefined)
+      parts.push(formatLeader(partition.errorCode, partition.leaderId, partition.leaderEpoch));
   } else if (effect.apiKey === ApiKey.FETCH_SNAPSHOT) {
-    const one = effect.body.topics[0]?.partitions[0];
-    if (one !== undefined) {
-      words.push(`error=${errorName(one.errorCode)} size=${one.size} position=${one.position}`);
+    const partition = effect.body.topics[0]?.partitions[0];
+    if (partition !== undefined) {
+      parts.push(
+        `error=${errorName(partition.errorCode)} size=${partition.size} position=${partition.position}`,
+      );
     }
-    if (effect.snapshot !== null) words.push(`bytes=${effect.snapshot.maxBytes}`);
+    if (effect.snapshot !== null) parts.push(`bytes=${effect.snapshot.maxBytes}`);
   } else if (effect.apiKey === ApiKey.DESCRIBE_QUORUM) {
-    const one = effect.body.topics[0]?.partitions[0];
-    const show = (all: readonly { replicaId: number; logEndOffset: number }[] | undefined): string =>
-      (all ?? []).map(({ replicaId, logEndOffset }) => `${replicaId}:${logEndOffset}`).join(',');
-    if (one !== undefined) {
-      words.push(showLeader(one.errorCode, one.leaderId, one.leaderEpoch), `hw=${one.highWatermark}`);
-      words.push(`voters=${show(one.currentVoters)} observers=${show(one.observers)}`);
+    const partition = effect.body.topics[0]?.partitions[0];
+    const formatReplicas = (
+      replicas: readonly { replicaId: number; logEndOffset: number }[] | undefined,
+    ): string =>
+      (replicas ?? []).map(({ replicaId, logEndOffset }) => `${replicaId}:${logEndOffset}`).join(',');
+    if (partition !== undefined) {
+      parts.push(
+        formatLeader(partition.errorCode, partition.leaderId, partition.leaderEpoch),
+        `hw=${partition.highWatermark}`,
+      );
+      parts.push(
+        `voters=${formatReplicas(partition.currentVoters)} observers=${formatReplicas(partition.observers)}`,
+      );
     }
   }
-  return words.join(' ');
+  return parts.join(' ');
 }
 
-function showLeader(errorCode: number, leaderId: number, epoch: number): string {
+function formatLeader(errorCode: number, leaderId: number, epoch: number): string {
   const error = errorCode === 0 ? '' : `error=${errorName(errorCode)} `;
   return `${error}leader=${leaderId} epoch=${epoch}`;
 }
 
-function requestOf(command: string, first: string, words: Words, nodeId: number): [ServedApiKey, object] {
-  const from = Number(words.get('from') ?? -1);
-  const epoch = Number(words.get('epoch') ?? 0);
-  const clusterId = words.get('cluster') ?? CLUSTER_ID;
-  const topicName = words.get('topic') ?? METADATA_TOPIC_NAME;
-  const voter = Number(words.get('to') ?? nodeId);
-  const disk = Number(words.get('disk') ?? 0);
+function buildRequest(
+  command: string,
+  first: string,
+  args: CommandArgs,
+  nodeId: number,
+): [ServedApiKey, object] {
+  const from = Number(args.get('from') ?? -1);
+  const epoch = Number(args.get('epoch') ?? 0);
+  const clusterId = args.get('cluster') ?? CLUSTER_ID;
+  const topicName = args.get('topic') ?? METADATA_TOPIC_NAME;
+  const voter = Number(args.get('to') ?? nodeId);
+  const disk = Number(args.get('disk') ?? 0);
   const topics = (partition: object): object[] => [
     { topicName, partitions: [{ partitionIndex: 0, ...partition }] },
   ];
-  const [at, atEpoch] = parsePair(words.get('at') ?? words.get('last') ?? words.get('id') ?? '0@0');
+  const [offset, offsetEpoch] = parsePair(args.get('at') ?? args.get('last') ?? args.get('id') ?? '0@0');
   switch (command) {
     case 'vote': {
       const partition = {
         replicaEpoch: epoch,
         replicaId: from,
-        replicaDirectoryId: directoryOf(from, Number(words.get('fromdisk') ?? 0)),
-        voterDirectoryId: directoryOf(voter, disk),
-        lastOffsetEpoch: atEpoch,
-        lastOffset: at,
-        preVote: words.has('pre'),
+        replicaDirectoryId: directoryIdOf(from, Number(args.get('fromdisk') ?? 0)),
+        voterDirectoryId: directoryIdOf(voter, disk),
+        lastOffsetEpoch: offsetEpoch,
+        lastOffset: offset,
+        preVote: args.has('pre'),
       };
       return [ApiKey.VOTE, { clusterId, voterId: voter, topics: topics(partition) }];
     }
     case 'begin': {
-      const partition = { voterDirectoryId: directoryOf(voter, disk), leaderId: from, leaderEpoch: epoch };
+      const partition = { voterDirectoryId: directoryIdOf(voter, disk), leaderId: from, leaderEpoch: epoch };
       return [
         ApiKey.BEGIN_QUORUM_EPOCH,
         { clusterId, voterId: voter, topics: topics(partition), leaderEndpoints: endpointsOf(from) },
       ];
     }
     case 'end': {
-      const preferredCandidates = ids(words.get('successors')).map((id) => ({
+      const preferredCandidates = parseIds(args.get('successors')).map((id) => ({
         candidateId: id,
-        candidateDirectoryId: directoryOf(id),
+        candidateDirectoryId: directoryIdOf(id),
       }));
       const partition = { leaderId: from, leaderEpoch: epoch, preferredCandidates };
       return [
@@ -391,14 +411,14 @@ function requestOf(command: string, first: string, words: Words, nodeId: number)
       ];
     }
     case 'fetch':
-      return fetchOf(words, { clusterId, from, epoch });
+      return buildFetchRequest(args, { clusterId, from, epoch });
     case 'snapshot': {
       const partition = {
         partition: 0,
         currentLeaderEpoch: epoch,
-        snapshotId: { endOffset: at, epoch: atEpoch },
-        position: Number(words.get('position') ?? 0),
-        replicaDirectoryId: directoryOf(from),
+        snapshotId: { endOffset: offset, epoch: offsetEpoch },
+        position: Number(args.get('position') ?? 0),
+        replicaDirectoryId: directoryIdOf(from),
       };
       return [
         ApiKey.FETCH_SNAPSHOT,
@@ -408,29 +428,29 @@ function requestOf(command: string, first: string, words: Words, nodeId: number)
     case 'describe':
       return [ApiKey.DESCRIBE_QUORUM, { topics: topics({}) }];
     default:
-      return voterRequestOf(command, Number(first), { clusterId, epoch, disk });
+      return buildVoterChangeRequest(command, Number(first), { clusterId, epoch, disk });
   }
 }
 
-function fetchOf(
-  words: Words,
-  given: { readonly clusterId: string; readonly from: number; readonly epoch: number },
+function buildFetchRequest(
+  args: CommandArgs,
+  common: { readonly clusterId: string; readonly from: number; readonly epoch: number },
 ): [ServedApiKey, object] {
-  const { clusterId, from, epoch } = given;
-  const [fetchOffset, lastFetchedEpoch] = parsePair(words.get('at'));
+  const { clusterId, from, epoch } = common;
+  const [fetchOffset, lastFetchedEpoch] = parsePair(args.get('at'));
   const partition = {
     partition: 0,
     currentLeaderEpoch: epoch,
     fetchOffset,
     lastFetchedEpoch,
     partitionMaxBytes: 1000,
-    replicaDirectoryId: directoryOf(from, Number(words.get('fromdisk') ?? 0)),
-    highWatermark: Number(words.get('hw') ?? -1),
+    replicaDirectoryId: directoryIdOf(from, Number(args.get('fromdisk') ?? 0)),
+    highWatermark: Number(args.get('hw') ?? -1),
   };
   const body = {
     clusterId,
     replicaState: { replicaId: from, replicaEpoch: -1 },
-    maxWaitMs: Number(words.get('wait') ?? 500),
+    maxWaitMs: Number(args.get('wait') ?? 500),
     minBytes: 0,
     topics: [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }],
     forgottenTopicsData: [],
@@ -438,13 +458,13 @@ function fetchOf(
   return [ApiKey.FETCH, body];
 }
 
-function voterRequestOf(
+function buildVoterChangeRequest(
   command: string,
   voterId: number,
-  given: { readonly clusterId: string; readonly epoch: number; readonly disk: number },
+  common: { readonly clusterId: string; readonly epoch: number; readonly disk: number },
 ): [ServedApiKey, object] {
-  const { clusterId } = given;
-  const voterDirectoryId = directoryOf(voterId, given.disk);
+  const { clusterId } = common;
+  const voterDirectoryId = directoryIdOf(voterId, common.disk);
   const listeners = endpointsOf(voterId);
   switch (command) {
     case 'add':
@@ -453,7 +473,7 @@ function voterRequestOf(
       return [ApiKey.REMOVE_RAFT_VOTER, { clusterId, voterId, voterDirectoryId }];
     case 'update': {
       const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };
-      const currentLeaderEpoch = given.epoch;
+      const currentLeaderEpoch = common.epoch;
       return [
         ApiKey.UPDATE_RAFT_VOTER,
         { clusterId, currentLeaderEpoch, voterId, voterDirectoryId, listeners, kRaftVersionFeature },
@@ -464,12 +484,12 @@ function voterRequestOf(
   }
 }
 
-type Batches = Parameters<RaftMachine['response']>[2];
+type Batches = Parameters<RaftMachine['onResponse']>[2];
 
-function responseOf(command: string, words: Words): [ServedApiKey, object, Batches] {
-  const leaderId = Number(words.get('leader') ?? -1);
-  const leaderEpoch = Number(words.get('epoch') ?? 0);
-  const error = words.get('error') ?? 'NONE';
+function buildResponse(command: string, args: CommandArgs): [ServedApiKey, object, Batches] {
+  const leaderId = Number(args.get('leader') ?? -1);
+  const leaderEpoch = Number(args.get('epoch') ?? 0);
+  const error = args.get('error') ?? 'NONE';
   const errorCode = ErrorCode[error as keyof typeof ErrorCode];
   const common = { partitionIndex: 0, errorCode, leaderId, leaderEpoch };
   const nodes =
@@ -478,8 +498,8 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
     { topicName: METADATA_TOPIC_NAME, partitions: [partition] },
   ];
   const pair = (name: string): { endOffset: number; epoch: number } | undefined => {
-    if (!words.has(name)) return undefined;
-    const [endOffset, epoch] = parsePair(words.get(name));
+    if (!args.has(name)) return undefined;
+    const [endOffset, epoch] = parsePair(args.get(name));
     return { endOffset, epoch };
   };
   switch (command) {
@@ -497,9 +517,9 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
         errorCode,
         snapshotId,
         currentLeader: { leaderId, leaderEpoch },
-        size: Number(words.get('size') ?? 0),
-        position: Number(words.get('position') ?? 0),
-        unalignedRecords: Buffer.alloc(Number(words.get('bytes') ?? 0)),
+        size: Number(args.get('size') ?? 0),
+        position: Number(args.get('position') ?? 0),
+        unalignedRecords: Buffer.alloc(Number(args.get('bytes') ?? 0)),
       };
       const body = { errorCode: 0, topics: [{ name: METADATA_TOPIC_NAME, partitions: [partition] }] };
       return [ApiKey.FETCH_SNAPSHOT, { ...body, nodeEndpoints: nodes }, []];
@@ -510,7 +530,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
       const partition = {
         partitionIndex: 0,
         errorCode,
-        highWatermark: Number(words.get('hw') ?? -1),
+        highWatermark: Number(args.get('hw') ?? -1),
         currentLeader: { leaderId, leaderEpoch },
         ...(diverging !== undefined && { divergingEpoch: diverging }),
         ...(snapshotId !== undefined && { snapshotId }),
@@ -519,7 +539,7 @@ function responseOf(command: string, words: Words): [ServedApiKey, object, Batch
       };
       const responses = [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }];
       const nodeEndpoints = nodes.map((node) => ({ ...node, rack: null }));
-      return [ApiKey.FETCH, { errorCode: 0, responses, nodeEndpoints }, parseBatches(words.get('records'))];
+      return [ApiKey.FETCH, { errorCode: 0, responses, nodeEndpoints }, parseBatches(args.get('records'))];
     }
   }
 }
@@ -540,8 +560,8 @@ function parseLog(text: string | undefined): {
 } {
   if (text === undefined) return { epochs: [], endOffset: 0 };
   const [starts = '', end] = text.split('..');
-  const epochs = starts.split(',').map((one) => {
-    const [startOffset, epoch] = parsePair(one);
+  const epochs = starts.split(',').map((entry) => {
+    const [startOffset, epoch] = parsePair(entry);
     return { epoch, startOffset };
   });
   return { epochs, endOffset: Number(end) };
@@ -552,11 +572,11 @@ function parsePair(text: string | undefined): [number, number] {
   return [offset ?? 0, epoch ?? 0];
 }
 
-function ids(text: string | undefined): number[] {
+function parseIds(text: string | undefined): number[] {
   return text === undefined || text === '' ? [] : text.split(',').map(Number);
 }
 
-function splitWord(word: string): [string, string] {
-  const at = word.indexOf('=');
-  return at < 0 ? [word, ''] : [word.slice(0, at), word.slice(at + 1)];
+function parseArg(arg: string): [string, string] {
+  const separator = arg.indexOf('=');
+  return separator < 0 ? [arg, ''] : [arg.slice(0, separator), arg.slice(separator + 1)];
 }

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runTranscript } from './transcript-runner.test.ts';
 
-const FOLDER = new URL('../../testdata/raft/', import.meta.url);
+const TRANSCRIPTS_DIR = new URL('../../testdata/raft/', import.meta.url);
 
 /** The transitions in `role-states.ts` that are visible between events. Any role yields to a higher epoch. */
 const TRANSITIONS = [
@@ -21,28 +21,28 @@ const TRANSITIONS = [
   'resigned to prospective',
 ];
 
-for (const file of readdirSync(FOLDER)) {
+for (const file of readdirSync(TRANSCRIPTS_DIR)) {
   test(`the machine's output matches testdata/raft/${file} (update it with npm run raft-transcripts)`, () => {
-    const text = readFileSync(new URL(file, FOLDER), 'utf8');
+    const text = readFileSync(new URL(file, TRANSCRIPTS_DIR), 'utf8');
     assert.equal(runTranscript(text), text);
   });
 }
 
 test('the transcripts cover every role transition', () => {
-  const shown = new Set<string>();
-  for (const file of readdirSync(FOLDER)) {
+  const covered = new Set<string>();
+  for (const file of readdirSync(TRANSCRIPTS_DIR)) {
     let role = '';
     let isStart = false;
-    for (const line of readFileSync(new URL(file, FOLDER), 'utf8').split('\n')) {
+    for (const line of readFileSync(new URL(file, TRANSCRIPTS_DIR), 'utf8').split('\n')) {
       if (line.startsWith('> ')) isStart = line.startsWith('> start');
       const next = /^ {2}= (\w+)/.exec(line)?.[1];
       if (next === undefined) continue;
-      if (!isStart) shown.add(`${role} to ${next}`);
+      if (!isStart) covered.add(`${role} to ${next}`);
       role = next;
     }
   }
   assert.deepEqual(
-    TRANSITIONS.filter((one) => !shown.has(one)),
+    TRANSITIONS.filter((transition) => !covered.has(transition)),
     [],
   );
 });

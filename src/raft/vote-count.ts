@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { VoterSet } from './voter-set.ts';
 
 /** The votes in one election or pre-vote round. */
-export class VoteCount {
+export class VoteTally {
   readonly #voters: VoterSet;
   readonly #votes = new Map<number, boolean>();
 
@@ -17,27 +17,27 @@ export class VoteCount {
   }
 
   /** Clears a voter's rejection so that its vote is requested again. */
-  askAgain(voterId: number): void {
+  clearRejection(voterId: number): void {
     if (this.#votes.get(voterId) === false) this.#votes.delete(voterId);
   }
 
   get isWon(): boolean {
-    return this.granting.length >= this.#voters.majority;
+    return this.grantingVoterIds.length >= this.#voters.majority;
   }
 
   /** Whether a majority is impossible even if all remaining voters grant their votes. */
   get isLost(): boolean {
-    const rejecting = [...this.#votes.values()].filter((granted) => !granted).length;
-    return this.#voters.size - rejecting < this.#voters.majority;
+    const rejections = [...this.#votes.values()].filter((granted) => !granted).length;
+    return this.#voters.size - rejections < this.#voters.majority;
   }
 
   /** In ascending order. */
-  get granting(): readonly number[] {
+  get grantingVoterIds(): readonly number[] {
     return this.#voters.ids.filter((id) => this.#votes.get(id) === true);
   }
 
   /** Voters that have not responded, in ascending order. */
-  get silent(): readonly number[] {
+  get pendingVoterIds(): readonly number[] {
     return this.#voters.ids.filter((id) => !this.#votes.has(id));
   }
 

@@ -1,17 +1,17 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { checkLeaderOnly, isOwnCluster, leaderNode, pickEndpoint } from './checks.ts';
+import { validateLeaderOnlyRequest, hasValidClusterId, leaderNodeEndpoints, pickEndpoint } from './checks.ts';
 import type { Quorum } from './quorum.ts';
 import type { RaftApis, RaftRequest } from './raft-api.ts';
-import type { LeaderState, PendingChange } from './role-states.ts';
-import { followVoters, recordContact } from './roles/leader.ts';
+import type { LeaderState, PendingVoterChange } from './role-states.ts';
+import { syncReplicaStates, recordContact } from './roles/leader.ts';
 import { nodeDestination, send } from './sending.ts';
 import { formatKey, type Voter, type VoterSet } from './voter-set.ts';
 
 /** A replica can be added only if it has caught up and has fetched within this time. */
 const CAUGHT_UP_WITHIN_MS = 3_600_000;
-interface Refusal {
+interface VoterChangeResult {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
@@ -23,9 +23,9 @@ interface Refusal {
  */
 export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>): void {
   const { body, requestId } = request;
-  const refusal = refuseAdd(quorum, body);
-  if (refusal !== null) return answerChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, refusal);
-  const state = quorum.leading as LeaderState;
+  const rejection = validateAddVoter(quorum, body);
+  if (rejection !== null) return respondToVoterChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, rejection);
+  const state = quorum.leaderState as LeaderState;
   const { nowMs, options } = quorum;
   const voterKey = { id: body.voterId, directoryId: body.voterDirectoryId };
   const destination = nodeDestination(quorum, body.voterId, body.listeners);
@@ -38,12 +38,12 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKe
     });
   if (correlationId === null) {
     const errorMessage = `cannot send an ApiVersions request to voter ${formatKey(voterKey)} at this time`;
-    return answerChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, {
+    return respondToVoterChange(quorum, requestId, ApiKey.ADD_RAFT_VOTER, {
       errorCode: ErrorCode.REQUEST_TIMED_OUT,
       errorMessage,
     });
   }
-  state.change = {
+  state.pendingVoterChange = {
     kind: 'add',
     requestId,
     voterKey,
@@ -52,13 +52,16 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKe
     deadlineMs: nowMs + options.timeouts.requestTimeoutMs,
     correlationId,
     recordOffset: -1,
-    isAnswered: false,
+    hasResponded: false,
   };
 }
 
-function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['request']): Refusal | null {
-  const general = refuseAny(quorum, body);
-  if (general !== null) return general;
+function validateAddVoter(
+  quorum: Quorum,
+  body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER]['request'],
+): VoterChangeResult | null {
+  const requestError = validateClusterAndLeader(quorum, body);
+  if (requestError !== null) return requestError;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
     return {
       errorCode: ErrorCode.INVALID_REQUEST,
@@ -69,8 +72,8 @@ function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER][
     const errorMessage = `the voter has no endpoint for listener ${quorum.options.listenerName}`;
     return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
   }
-  const busy = refuseBusy(quorum);
-  if (busy !== null) return busy;
+  const stateError = validateChangeAllowed(quorum);
+  if (stateError !== null) return stateError;
   if (quorum.voters.get(body.voterId) !== null) {
     const errorMessage = `node ${body.voterId} is already in the voter set ${quorum.voters.toString()}`;
     return { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage };
@@ -82,25 +85,25 @@ function refuseAdd(quorum: Quorum, body: RaftApis[typeof ApiKey.ADD_RAFT_VOTER][
  * Handles the new voter's ApiVersions response, or a failure if `body` is null. Appends the new voter set if
  * the voter supports the current kraft.version and has caught up.
  */
-export function readVersionsAnswer(
+export function handleApiVersionsResponse(
   quorum: Quorum,
   correlationId: number,
   body: RaftApis[typeof ApiKey.API_VERSIONS]['response'] | null,
 ): void {
-  const state = quorum.leading;
-  const change = state?.change ?? null;
+  const state = quorum.leaderState;
+  const change = state?.pendingVoterChange ?? null;
   if (state === null || change === null || change.kind !== 'add') return;
   if (change.correlationId !== correlationId || change.recordOffset >= 0) return;
   const name = formatKey(change.voterKey);
   if (body === null || body.errorCode !== ErrorCode.NONE) {
     const errorMessage = `the ApiVersions request to voter ${name} failed`;
-    return finishChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
+    return completeVoterChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
   }
   const range = body.supportedFeatures.find((feature) => feature.name === 'kraft.version');
-  const { kraftVersion } = quorum.history;
+  const { kraftVersion } = quorum.voterHistory;
   if (range === undefined || range.minVersion > kraftVersion || range.maxVersion < kraftVersion) {
     const errorMessage = `voter ${name} does not support kraft.version ${kraftVersion}`;
-    return finishChange(quorum, state, { errorCode: ErrorCode.INVALID_REQUEST, errorMessage });
+    return completeVoterChange(quorum, state, { errorCode: ErrorCode.INVALID_REQUEST, errorMessage });
   }
   const progress = state.observers.get(name);
   const { nowMs } = quorum;
@@ -110,7 +113,7 @@ export function readVersionsAnswer(
     progress.lastFetchMs > nowMs - CAUGHT_UP_WITHIN_MS;
   if (!isCaughtUp) {
     const errorMessage = `voter ${name} has not caught up with the log`;
-    return finishChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
+    return completeVoterChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage });
   }
   const voters = quorum.voters.with({
     voterId: change.voterKey.id,
@@ -120,12 +123,12 @@ export function readVersionsAnswer(
     maxSupportedVersion: range.maxVersion,
   });
   if (voters === null) {
-    return finishChange(quorum, state, { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage: null });
+    return completeVoterChange(quorum, state, { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage: null });
   }
   change.recordOffset = appendVoters(quorum, state, voters);
   if (!change.ackWhenCommitted) {
-    change.isAnswered = true;
-    answerChange(quorum, change.requestId, ApiKey.ADD_RAFT_VOTER, {
+    change.hasResponded = true;
+    respondToVoterChange(quorum, change.requestId, ApiKey.ADD_RAFT_VOTER, {
       errorCode: ErrorCode.NONE,
       errorMessage: null,
     });
@@ -141,12 +144,12 @@ export function handleRemoveVoter(
   request: RaftRequest<typeof ApiKey.REMOVE_RAFT_VOTER>,
 ): void {
   const { body, requestId } = request;
-  const refusal = refuseRemove(quorum, body);
-  if (refusal !== null) return answerChange(quorum, requestId, ApiKey.REMOVE_RAFT_VOTER, refusal);
-  const state = quorum.leading as LeaderState;
+  const rejection = validateRemoveVoter(quorum, body);
+  if (rejection !== null) return respondToVoterChange(quorum, requestId, ApiKey.REMOVE_RAFT_VOTER, rejection);
+  const state = quorum.leaderState as LeaderState;
   const voters = quorum.voters.without({ id: body.voterId, directoryId: body.voterDirectoryId }) as VoterSet;
   const { nowMs, options } = quorum;
-  state.change = {
+  state.pendingVoterChange = {
     kind: 'remove',
     requestId,
     deadlineMs: nowMs + options.timeouts.requestTimeoutMs,
@@ -154,20 +157,20 @@ export function handleRemoveVoter(
   };
 }
 
-function refuseRemove(
+function validateRemoveVoter(
   quorum: Quorum,
   body: RaftApis[typeof ApiKey.REMOVE_RAFT_VOTER]['request'],
-): Refusal | null {
-  const general = refuseAny(quorum, body);
-  if (general !== null) return general;
+): VoterChangeResult | null {
+  const requestError = validateClusterAndLeader(quorum, body);
+  if (requestError !== null) return requestError;
   if (body.voterId < 0 || body.voterDirectoryId === ZERO_UUID) {
     return {
       errorCode: ErrorCode.INVALID_REQUEST,
       errorMessage: 'a valid voter ID and directory ID are required',
     };
   }
-  const busy = refuseBusy(quorum);
-  if (busy !== null) return busy;
+  const stateError = validateChangeAllowed(quorum);
+  if (stateError !== null) return stateError;
   const key = { id: body.voterId, directoryId: body.voterDirectoryId };
   if (!quorum.voters.isVoter(key)) {
     const errorMessage = `${formatKey(key)} is not in the voter set ${quorum.voters.toString()}`;
@@ -184,7 +187,7 @@ export function handleUpdateVoter(
 ): void {
   const { body, requestId } = request;
   const errorCode = updateVoter(quorum, body);
-  const [node] = leaderNode(quorum);
+  const [node] = leaderNodeEndpoints(quorum);
   const currentLeader = {
     leaderId: quorum.leaderId,
     leaderEpoch: quorum.epoch,
@@ -202,13 +205,13 @@ export function handleUpdateVoter(
 }
 
 function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['request']): ErrorCode {
-  if (!isOwnCluster(quorum, body.clusterId)) return ErrorCode.INCONSISTENT_CLUSTER_ID;
-  const errorCode = checkLeaderOnly(quorum, body.currentLeaderEpoch);
-  const state = quorum.leading;
+  if (!hasValidClusterId(quorum, body.clusterId)) return ErrorCode.INCONSISTENT_CLUSTER_ID;
+  const errorCode = validateLeaderOnlyRequest(quorum, body.currentLeaderEpoch);
+  const state = quorum.leaderState;
   if (errorCode !== ErrorCode.NONE || state === null) return errorCode;
   const { minSupportedVersion, maxSupportedVersion } = body.kRaftVersionFeature;
-  const { kraftVersion } = quorum.history;
-  const isSane =
+  const { kraftVersion } = quorum.voterHistory;
+  const isValid =
     body.voterId >= 0 &&
     body.voterDirectoryId !== ZERO_UUID &&
     pickEndpoint(quorum, body.listeners) !== null &&
@@ -216,7 +219,7 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
     maxSupportedVersion >= minSupportedVersion &&
     minSupportedVersion <= kraftVersion &&
     maxSupportedVersion >= kraftVersion;
-  if (!isSane) return ErrorCode.INVALID_REQUEST;
+  if (!isValid) return ErrorCode.INVALID_REQUEST;
   const voter: Voter = {
     voterId: body.voterId,
     voterDirectoryId: body.voterDirectoryId,
@@ -224,14 +227,14 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
     minSupportedVersion,
     maxSupportedVersion,
   };
-  if (!state.hasHighWatermark || state.change !== null) return ErrorCode.REQUEST_TIMED_OUT;
+  if (!state.hasHighWatermark || state.pendingVoterChange !== null) return ErrorCode.REQUEST_TIMED_OUT;
   if (kraftVersion === 0) {
-    const voters = state.volatileVoters?.replaced(voter) ?? null;
+    const voters = state.volatileVoters?.withUpdatedById(voter) ?? null;
     if (voters === null) return ErrorCode.VOTER_NOT_FOUND;
     state.volatileVoters = voters;
   } else {
     if (!hasCommittedVoters(quorum)) return ErrorCode.REQUEST_TIMED_OUT;
-    const voters = quorum.voters.updated(voter);
+    const voters = quorum.voters.withUpdated(voter);
     if (voters === null) return ErrorCode.VOTER_NOT_FOUND;
     appendVoters(quorum, state, voters);
   }
@@ -240,57 +243,63 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
 }
 
 /** Completes the pending voter change if it has been committed or has timed out. */
-export function settleChange(quorum: Quorum, state: LeaderState): void {
-  const { change } = state;
-  if (change === null) return;
+export function maybeCompleteVoterChange(quorum: Quorum, state: LeaderState): void {
+  const { pendingVoterChange } = state;
+  if (pendingVoterChange === null) return;
   const isCommitted =
-    state.hasHighWatermark && change.recordOffset >= 0 && quorum.highWatermark > change.recordOffset;
-  if (isCommitted) return finishChange(quorum, state, { errorCode: ErrorCode.NONE, errorMessage: null });
-  if (change.deadlineMs <= quorum.nowMs) {
-    finishChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null });
+    state.hasHighWatermark &&
+    pendingVoterChange.recordOffset >= 0 &&
+    quorum.highWatermark > pendingVoterChange.recordOffset;
+  if (isCommitted)
+    return completeVoterChange(quorum, state, { errorCode: ErrorCode.NONE, errorMessage: null });
+  if (pendingVoterChange.deadlineMs <= quorum.nowMs) {
+    completeVoterChange(quorum, state, { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null });
   }
 }
 
 /** Fails the pending voter change after this node loses leadership. */
-export function refuseChange(quorum: Quorum, state: LeaderState): void {
-  finishChange(quorum, state, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null });
+export function failPendingVoterChange(quorum: Quorum, state: LeaderState): void {
+  completeVoterChange(quorum, state, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null });
 }
 
-function finishChange(quorum: Quorum, state: LeaderState, outcome: Refusal): void {
-  const { change } = state;
-  state.change = null;
-  if (change === null || hasAnswer(change)) return;
-  answerChange(
+function completeVoterChange(quorum: Quorum, state: LeaderState, outcome: VoterChangeResult): void {
+  const { pendingVoterChange } = state;
+  state.pendingVoterChange = null;
+  if (pendingVoterChange === null || hasResponded(pendingVoterChange)) return;
+  respondToVoterChange(
     quorum,
-    change.requestId,
-    change.kind === 'add' ? ApiKey.ADD_RAFT_VOTER : ApiKey.REMOVE_RAFT_VOTER,
+    pendingVoterChange.requestId,
+    pendingVoterChange.kind === 'add' ? ApiKey.ADD_RAFT_VOTER : ApiKey.REMOVE_RAFT_VOTER,
     outcome,
   );
 }
 
-function hasAnswer(change: PendingChange): boolean {
-  return change.kind === 'add' && change.isAnswered;
+function hasResponded(change: PendingVoterChange): boolean {
+  return change.kind === 'add' && change.hasResponded;
 }
 
 /** Returns the offset of the appended record. */
 function appendVoters(quorum: Quorum, state: LeaderState, voters: VoterSet): number {
   const endOffset = quorum.appendControl([{ type: 'KRAFT_VOTERS', voters: voters.voters }]);
-  followVoters(quorum, state);
+  syncReplicaStates(quorum, state);
   return endOffset - 1;
 }
 
-function refuseAny(quorum: Quorum, body: { readonly clusterId: string | null }): Refusal | null {
-  if (!isOwnCluster(quorum, body.clusterId)) {
+function validateClusterAndLeader(
+  quorum: Quorum,
+  body: { readonly clusterId: string | null },
+): VoterChangeResult | null {
+  if (!hasValidClusterId(quorum, body.clusterId)) {
     const errorMessage = `the cluster ID does not match ${quorum.options.clusterId}`;
     return { errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID, errorMessage };
   }
-  const errorCode = checkLeaderOnly(quorum, quorum.epoch);
+  const errorCode = validateLeaderOnlyRequest(quorum, quorum.epoch);
   return errorCode === ErrorCode.NONE ? null : { errorCode, errorMessage: null };
 }
 
-function refuseBusy(quorum: Quorum): Refusal | null {
-  const state = quorum.leading;
-  if (state?.change !== null) {
+function validateChangeAllowed(quorum: Quorum): VoterChangeResult | null {
+  const state = quorum.leaderState;
+  if (state?.pendingVoterChange !== null) {
     return {
       errorCode: ErrorCode.REQUEST_TIMED_OUT,
       errorMessage: 'another voter change is in progress',
@@ -300,7 +309,7 @@ function refuseBusy(quorum: Quorum): Refusal | null {
     const errorMessage = 'the leader has not established its high watermark yet';
     return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage };
   }
-  const { kraftVersion } = quorum.history;
+  const { kraftVersion } = quorum.voterHistory;
   if (kraftVersion === 0) {
     const errorMessage = 'voter changes require kraft.version 1, but the cluster has kraft.version 0';
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage };
@@ -311,15 +320,15 @@ function refuseBusy(quorum: Quorum): Refusal | null {
 }
 
 function hasCommittedVoters(quorum: Quorum): boolean {
-  const { votersOffset } = quorum.history;
+  const { votersOffset } = quorum.voterHistory;
   return votersOffset !== null && votersOffset < quorum.highWatermark;
 }
 
-function answerChange(
+function respondToVoterChange(
   quorum: Quorum,
   requestId: number,
   apiKey: typeof ApiKey.ADD_RAFT_VOTER | typeof ApiKey.REMOVE_RAFT_VOTER,
-  outcome: Refusal,
+  outcome: VoterChangeResult,
 ): void {
   const body = { throttleTimeMs: 0, ...outcome };
   quorum.emitMessage({ type: 'answer', requestId, apiKey, body, records: null, snapshot: null });

@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { VoterSet } from './voter-set.ts';
 
 /** The kraft.version and voter set recorded in a snapshot. `voters` is null for kraft.version 0. */
-export interface QuorumFacts {
+export interface QuorumInfo {
   readonly kraftVersion: number;
   readonly voters: VoterSet | null;
 }
@@ -41,7 +41,7 @@ export class VoterHistory {
   }
 
   /** Returns the state in effect at `offset`, inclusive. */
-  at(offset: number): QuorumFacts {
+  at(offset: number): QuorumInfo {
     return {
       kraftVersion: this.#versions.findLast((entry) => entry.offset <= offset)?.value ?? 0,
       voters: this.#voters.findLast((entry) => entry.offset <= offset)?.value ?? null,
@@ -66,18 +66,18 @@ export class VoterHistory {
 
   /** Removes the entries covered by a snapshot that ends at `endOffset`, except for the newest one. */
   prune(endOffset: number): void {
-    this.#voters = withoutOld(this.#voters, endOffset);
-    this.#versions = withoutOld(this.#versions, endOffset);
+    this.#voters = pruneEntries(this.#voters, endOffset);
+    this.#versions = pruneEntries(this.#versions, endOffset);
   }
 
   /** Resets the history to the state of a snapshot that ends at `endOffset`. */
-  load(endOffset: number, facts: QuorumFacts): void {
-    this.#versions = [{ offset: endOffset - 1, value: facts.kraftVersion }];
-    this.#voters = facts.voters === null ? [] : [{ offset: endOffset - 1, value: facts.voters }];
+  load(endOffset: number, quorumInfo: QuorumInfo): void {
+    this.#versions = [{ offset: endOffset - 1, value: quorumInfo.kraftVersion }];
+    this.#voters = quorumInfo.voters === null ? [] : [{ offset: endOffset - 1, value: quorumInfo.voters }];
   }
 }
 
-function withoutOld<T>(entries: readonly Entry<T>[], endOffset: number): Entry<T>[] {
+function pruneEntries<T>(entries: readonly Entry<T>[], endOffset: number): Entry<T>[] {
   const newest = entries.findLastIndex(({ offset }) => offset < endOffset);
   return entries.slice(Math.max(newest, 0));
 }

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { type Reading, type ToldLeader, readCommon } from './checks.ts';
-import { heardOfLeader } from './fetching.ts';
+import { type CommonResponseResult, type ReportedLeader, handleCommonResponse } from './checks.ts';
+import { recordSuccessfulFetch } from './fetching.ts';
 import { MAX_KRAFT_VERSION, MIN_KRAFT_VERSION, type Quorum } from './quorum.ts';
 import type { RaftApis } from './raft-api.ts';
 import type { FollowerState } from './role-states.ts';
@@ -51,54 +51,54 @@ export function sendAddVoter(quorum: Quorum, role: FollowerState): boolean {
  * Asks the leader to remove this node's entry for an old directory, so that it can rejoin with its current
  * one. Returns true if sent.
  */
-export function sendRemoveVoter(quorum: Quorum, role: FollowerState, former: Voter): boolean {
+export function sendRemoveVoter(quorum: Quorum, role: FollowerState, staleEntry: Voter): boolean {
   const leader = nodeDestination(quorum, role.leaderId, role.leaderEndpoints);
   if (leader === null) return false;
   const body = {
     clusterId: quorum.options.clusterId,
-    voterId: former.voterId,
-    voterDirectoryId: former.voterDirectoryId,
+    voterId: staleEntry.voterId,
+    voterDirectoryId: staleEntry.voterDirectoryId,
   };
   return send(quorum, leader, { apiKey: ApiKey.REMOVE_RAFT_VOTER, body }) !== null;
 }
 
-export function readUpdateAnswer(
+export function handleUpdateVoterResponse(
   quorum: Quorum,
   body: RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response'],
-): Reading {
+): CommonResponseResult {
   const { errorCode, currentLeader } = body;
   const { leaderId, leaderEpoch: epoch, host, port } = currentLeader;
   const name = quorum.options.listenerName;
-  const told: ToldLeader = {
+  const reported: ReportedLeader = {
     leaderId,
     epoch,
     endpoints: host === '' ? quorum.voters.endpointsOf(leaderId) : [{ name, host, port }],
   };
-  if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return settle(quorum);
-  if (errorCode === ErrorCode.VOTER_NOT_FOUND && quorum.history.kraftVersion === 0)
+  if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return completeUpdate(quorum);
+  if (errorCode === ErrorCode.VOTER_NOT_FOUND && quorum.voterHistory.kraftVersion === 0)
     quorum.warn(
       'Leader does not list this node as a voter; controller.quorum.voters must be the same on all nodes',
       { event: 'raft.voter_set_mismatch', leaderId: quorum.leaderId, localVoters: quorum.voters.ids.join() },
     );
-  const reading = readCommon(quorum, errorCode, told);
-  if (reading !== 'read') return reading;
-  return errorCode === ErrorCode.NONE ? settle(quorum) : 'failed';
+  const result = handleCommonResponse(quorum, errorCode, reported);
+  if (result !== 'read') return result;
+  return errorCode === ErrorCode.NONE ? completeUpdate(quorum) : 'failed';
 }
 
-function settle(quorum: Quorum): Reading {
+function completeUpdate(quorum: Quorum): CommonResponseResult {
   const { role } = quorum;
   if (role.name !== 'follower') return 'done';
   role.hasUpdatedLeader = true;
-  heardOfLeader(quorum, role);
+  recordSuccessfulFetch(quorum, role);
   return 'done';
 }
 
 /** Handles the response to `sendAddVoter` or `sendRemoveVoter`. Rejected requests are retried later. */
-export function readJoinAnswer(errorCode: ErrorCode): Reading {
-  const isSettled =
+export function handleAutoJoinResponse(errorCode: ErrorCode): CommonResponseResult {
+  const isExpected =
     errorCode === ErrorCode.NONE ||
     errorCode === ErrorCode.REQUEST_TIMED_OUT ||
     errorCode === ErrorCode.DUPLICATE_VOTER ||
     errorCode === ErrorCode.VOTER_NOT_FOUND;
-  return isSettled ? 'done' : 'failed';
+  return isExpected ? 'done' : 'failed';
 }

@@ -27,7 +27,7 @@ export interface Voter {
 }
 
 /** Compares keys exactly. `ZERO_UUID` is not treated as a wildcard. */
-export function sameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
+export function isSameReplica(a: ReplicaKey, b: ReplicaKey): boolean {
   return a.id === b.id && a.directoryId === b.directoryId;
 }
 
@@ -36,7 +36,7 @@ export function formatKey(key: ReplicaKey): string {
   return key.directoryId === ZERO_UUID ? `${key.id}` : `${key.id}:${key.directoryId}`;
 }
 
-export function keyOf(voter: Voter): ReplicaKey {
+export function replicaKeyOf(voter: Voter): ReplicaKey {
   return { id: voter.voterId, directoryId: voter.voterDirectoryId };
 }
 
@@ -100,35 +100,35 @@ export class VoterSet {
   }
 
   /** Returns a copy with the voter's entry replaced, or null if the replica is not a voter. */
-  updated(voter: Voter): VoterSet | null {
-    return this.isVoter(keyOf(voter)) ? this.replaced(voter) : null;
+  withUpdated(voter: Voter): VoterSet | null {
+    return this.isVoter(replicaKeyOf(voter)) ? this.withUpdatedById(voter) : null;
   }
 
   /** Like `withUpdated`, but matches by node ID only. For kraft.version 0, which has no directory IDs. */
-  replaced(voter: Voter): VoterSet | null {
+  withUpdatedById(voter: Voter): VoterSet | null {
     if (!this.#voters.has(voter.voterId)) return null;
-    return new VoterSet(this.voters.map((one) => (one.voterId === voter.voterId ? voter : one)));
+    return new VoterSet(this.voters.map((entry) => (entry.voterId === voter.voterId ? voter : entry)));
   }
 
   /** Whether the replica is a voter whose entry is out of date. */
   needsUpdate(voter: Voter): boolean {
     const entry = this.#voters.get(voter.voterId);
-    return entry !== undefined && this.isVoter(keyOf(voter)) && !sameVoter(entry, voter);
+    return entry !== undefined && this.isVoter(replicaKeyOf(voter)) && !isSameVoter(entry, voter);
   }
 
   equals(other: VoterSet): boolean {
     if (this.size !== other.size) return false;
     return this.voters.every((voter) => {
-      const theirs = other.get(voter.voterId);
-      return theirs !== null && sameVoter(voter, theirs);
+      const otherVoter = other.get(voter.voterId);
+      return otherVoter !== null && isSameVoter(voter, otherVoter);
     });
   }
 
   /** Whether the sets differ by at most one voter, which guarantees that their majorities intersect. */
-  overlaps(other: VoterSet): boolean {
-    const gone = this.voters.filter((voter) => !other.has(voter)).length;
-    const come = other.voters.filter((voter) => !this.has(voter)).length;
-    return gone + come <= 1;
+  hasOverlappingMajority(other: VoterSet): boolean {
+    const removed = this.voters.filter((voter) => !other.has(voter)).length;
+    const added = other.voters.filter((voter) => !this.has(voter)).length;
+    return removed + added <= 1;
   }
 
   /** Whether the set contains the voter. An unknown directory ID on either side matches any directory. */
@@ -143,18 +143,18 @@ export class VoterSet {
   }
 
   toString(): string {
-    return `{${this.voters.map((voter) => formatKey(keyOf(voter))).join(', ')}}`;
+    return `{${this.voters.map((voter) => formatKey(replicaKeyOf(voter))).join(', ')}}`;
   }
 }
 
-function sameVoter(a: Voter, b: Voter): boolean {
+function isSameVoter(a: Voter, b: Voter): boolean {
   if (a.voterDirectoryId !== b.voterDirectoryId || a.endpoints.length !== b.endpoints.length) return false;
   if (a.minSupportedVersion !== b.minSupportedVersion || a.maxSupportedVersion !== b.maxSupportedVersion) {
     return false;
   }
   return a.endpoints.every((endpoint) =>
     b.endpoints.some(
-      (one) => one.name === endpoint.name && one.host === endpoint.host && one.port === endpoint.port,
+      (other) => other.name === endpoint.name && other.host === endpoint.host && other.port === endpoint.port,
     ),
   );
 }

@@ -1,5 +1,5 @@
 import type { Compute, CompressionCodec } from '../io/compute.ts';
-import { numberOfHalves, readInt64, writeInt64 } from './int64.ts';
+import { fromHalves, readInt64, writeInt64 } from './int64.ts';
 
 /**
  * Record batch format (magic 2). The header is 61 bytes, big-endian:
@@ -55,12 +55,12 @@ export const BatchAttribute = {
 /** Sentinel for an absent producer ID, epoch, sequence or timestamp. */
 export const NONE = -1;
 /** Sequence numbers wrap from 2147483647 to 0. */
-const SEQUENCES = 0x8000_0000;
+const SEQUENCE_MODULUS = 0x8000_0000;
 
 /** Returns `sequence + increment`, wrapped to 0..2147483647. */
 export function addToSequence(sequence: number, increment: number): number {
   const sum = sequence + increment;
-  return sum < SEQUENCES ? sum : sum - SEQUENCES;
+  return sum < SEQUENCE_MODULUS ? sum : sum - SEQUENCE_MODULUS;
 }
 
 /**
@@ -132,7 +132,7 @@ export class BatchView {
 
   /** Rounded to the nearest double. Use `maxTimestampHigh` and `maxTimestampLow` for the exact value. */
   get maxTimestamp(): number {
-    return numberOfHalves(this.maxTimestampHigh, this.maxTimestampLow);
+    return fromHalves(this.maxTimestampHigh, this.maxTimestampLow);
   }
 
   get maxTimestampHigh(): number {

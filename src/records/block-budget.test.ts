@@ -9,28 +9,28 @@ test('requests that do not fit wait and are granted in FIFO order', () => {
   budget.acquire(60, () => granted.push('b'));
   budget.acquire(10, () => granted.push('c'));
   assert.deepEqual(granted, ['a']);
-  assert.equal(budget.heldBytes, 60);
+  assert.equal(budget.usedBytes, 60);
   budget.release(10);
   assert.deepEqual(granted, ['a']);
   budget.release(50);
   assert.deepEqual(granted, ['a', 'b', 'c']);
-  assert.equal(budget.heldBytes, 70);
+  assert.equal(budget.usedBytes, 70);
 });
 
 test('a grant callback can release and acquire again without recursion', () => {
   const budget = new BlockBudget(10);
   let grants = 0;
-  const again = (): void => {
+  const reacquire = (): void => {
     grants++;
     budget.release(10);
-    if (grants < 50_000) budget.acquire(10, again);
+    if (grants < 50_000) budget.acquire(10, reacquire);
   };
   budget.acquire(10, () => undefined);
-  budget.acquire(10, again);
+  budget.acquire(10, reacquire);
   assert.equal(grants, 0);
   budget.release(10);
   assert.equal(grants, 50_000);
-  assert.equal(budget.heldBytes, 0);
+  assert.equal(budget.usedBytes, 0);
 });
 
 test('a request larger than the budget is rejected', () => {

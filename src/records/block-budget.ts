@@ -3,11 +3,11 @@ import { assert } from '../base/assert.ts';
 /**
  * Broker-wide limit on the memory held by decompressed blocks and by rebuilt batches awaiting their write.
  */
-export const MAX_BLOCK_BYTES_HELD = 256 * 1024 * 1024;
+export const BLOCK_BUDGET_BYTES = 256 * 1024 * 1024;
 
-interface Waiting {
+interface Waiter {
   readonly bytes: number;
-  readonly granted: () => void;
+  readonly onGranted: () => void;
 }
 
 /**
@@ -17,8 +17,8 @@ interface Waiting {
  */
 export class BlockBudget {
   readonly #maxBytes: number;
-  #heldBytes = 0;
-  #waiting: Waiting[] = [];
+  #usedBytes = 0;
+  #waiters: Waiter[] = [];
   #granting = false;
 
   constructor(maxBytes: number) {
@@ -26,29 +26,29 @@ export class BlockBudget {
   }
 
   /** Bytes acquired and not yet released. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+  get usedBytes(): number {
+    return this.#usedBytes;
   }
 
   /** Calls `onGranted`, synchronously or later, once `bytes` have been reserved. */
-  acquire(bytes: number, granted: () => void): void {
+  acquire(bytes: number, onGranted: () => void): void {
     assert(bytes <= this.#maxBytes, 'a request must not exceed the budget');
-    if (this.#waiting.length === 0 && !this.#granting && this.#fits(bytes)) {
-      this.#heldBytes += bytes;
-      return granted();
+    if (this.#waiters.length === 0 && !this.#granting && this.#fits(bytes)) {
+      this.#usedBytes += bytes;
+      return onGranted();
     }
-    this.#waiting.push({ bytes, granted });
+    this.#waiters.push({ bytes, onGranted });
     return undefined;
   }
 
   release(bytes: number): void {
-    this.#heldBytes -= bytes;
-    assert(this.#heldBytes >= 0, 'released more bytes than were acquired');
+    this.#usedBytes -= bytes;
+    assert(this.#usedBytes >= 0, 'released more bytes than were acquired');
     this.#grant();
   }
 
   #fits(bytes: number): boolean {
-    return this.#heldBytes + bytes <= this.#maxBytes;
+    return this.#usedBytes + bytes <= this.#maxBytes;
   }
 
   /**
@@ -59,13 +59,13 @@ export class BlockBudget {
     if (this.#granting) return;
     this.#granting = true;
     for (
-      let first = this.#waiting[0];
+      let first = this.#waiters[0];
       first !== undefined && this.#fits(first.bytes);
-      first = this.#waiting[0]
+      first = this.#waiters[0]
     ) {
-      this.#waiting.shift();
-      this.#heldBytes += first.bytes;
-      first.granted();
+      this.#waiters.shift();
+      this.#usedBytes += first.bytes;
+      first.onGranted();
     }
     this.#granting = false;
   }

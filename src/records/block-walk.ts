@@ -15,47 +15,47 @@ export function* walkLargeBlock(
   range: { readonly start: number; readonly end: number },
   expectedCount: number,
 ): Steps<RecordWalk> {
-  const whole = emptyRecordWalk();
-  for (let at = range.start; at < range.end; ) {
-    const part = partFrom(block, at, range.end);
-    if (part === null || whole.count + part.count > expectedCount) return { ...whole, status: 'corrupt' };
-    const walk = compute.walkRecords(block, at, part.end, part.count, whole.count);
-    if (walk.status === 'corrupt') return { ...whole, status: 'corrupt' };
-    add(whole, walk);
-    at = part.end;
+  const total = emptyRecordWalk();
+  for (let position = range.start; position < range.end; ) {
+    const chunk = nextChunk(block, position, range.end);
+    if (chunk === null || total.count + chunk.count > expectedCount) return { ...total, status: 'corrupt' };
+    const walk = compute.walkRecords(block, position, chunk.end, chunk.count, total.count);
+    if (walk.status === 'corrupt') return { ...total, status: 'corrupt' };
+    mergeWalk(total, walk);
+    position = chunk.end;
     yield;
   }
-  if (whole.count !== expectedCount) whole.status = 'corrupt';
-  return whole;
+  if (total.count !== expectedCount) total.status = 'corrupt';
+  return total;
 }
 
 /**
  * Finds the next chunk of complete records using only their length prefixes. Returns null if a length is
  * invalid.
  */
-function partFrom(block: Buffer, start: number, end: number): { end: number; count: number } | null {
-  let at = start;
+function nextChunk(block: Buffer, start: number, end: number): { end: number; count: number } | null {
+  let position = start;
   let count = 0;
-  while (at < end && at - start < MAX_WALK_BYTES) {
-    const length = readVarint(block, at, end);
+  while (position < end && position - start < MAX_WALK_BYTES) {
+    const length = readVarint(block, position, end);
     if (!(length > 0) || length > end - varintEnd()) return null;
-    at = varintEnd() + length;
+    position = varintEnd() + length;
     count++;
   }
-  return { end: at, count };
+  return { end: position, count };
 }
 
-function add(whole: RecordWalk, part: RecordWalk): void {
-  const isFirst = whole.count === 0;
-  if (part.status === 'overflow') whole.status = 'overflow';
-  if (isFirst || part.maxTimestampDelta > whole.maxTimestampDelta)
-    whole.maxTimestampDelta = part.maxTimestampDelta;
-  if (isFirst || part.minTimestampDelta < whole.minTimestampDelta)
-    whole.minTimestampDelta = part.minTimestampDelta;
-  if (!part.sequentialOffsets) whole.sequentialOffsets = false;
-  if (part.hasNullKey && !whole.hasNullKey) {
-    whole.hasNullKey = true;
-    whole.firstNullKeyIndex = whole.count + part.firstNullKeyIndex;
+function mergeWalk(total: RecordWalk, chunk: RecordWalk): void {
+  const isFirst = total.count === 0;
+  if (chunk.status === 'overflow') total.status = 'overflow';
+  if (isFirst || chunk.maxTimestampDelta > total.maxTimestampDelta)
+    total.maxTimestampDelta = chunk.maxTimestampDelta;
+  if (isFirst || chunk.minTimestampDelta < total.minTimestampDelta)
+    total.minTimestampDelta = chunk.minTimestampDelta;
+  if (!chunk.sequentialOffsets) total.sequentialOffsets = false;
+  if (chunk.hasNullKey && !total.hasNullKey) {
+    total.hasNullKey = true;
+    total.firstNullKeyIndex = total.count + chunk.firstNullKeyIndex;
   }
-  whole.count += part.count;
+  total.count += chunk.count;
 }

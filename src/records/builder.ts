@@ -66,15 +66,15 @@ export function buildCompressedBatch(
   compute: Compute,
   done: (error: ComputeError | null, batch: Buffer | null) => void,
 ): void {
-  const plain = buildBatch(input, compute);
-  if (compression.codec === 0) return done(null, plain);
+  const uncompressed = buildBatch(input, compute);
+  if (compression.codec === 0) return done(null, uncompressed);
   return compute.compress(
     compression.codec,
-    plain.subarray(BATCH_HEADER_BYTES),
+    uncompressed.subarray(BATCH_HEADER_BYTES),
     compression.level,
     (error, block) => {
       if (block === null) return done(error, null);
-      return done(null, replaceBlock(plain, 0, block, compression.codec, compute));
+      return done(null, replaceBlock(uncompressed, 0, block, compression.codec, compute));
     },
   );
 }

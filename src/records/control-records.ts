@@ -145,13 +145,13 @@ function encodeControlValue(record: Exclude<ControlRecord, { type: 'UNKNOWN' }>)
       writer.array(record.voters, writeVoterEntry);
       break;
   }
-  writer.noTags();
+  writer.emptyTags();
   return writer.bytes();
 }
 
 function writeVoterId(writer: ValueWriter, voterId: number): void {
   writer.int32(voterId);
-  writer.noTags();
+  writer.emptyTags();
 }
 
 function readVoterId(reader: ValueReader): number {
@@ -167,12 +167,12 @@ function writeVoterEntry(writer: ValueWriter, voter: VoterEntry): void {
     w.string(endpoint.name);
     w.string(endpoint.host);
     w.int16(endpoint.port);
-    w.noTags();
+    w.emptyTags();
   });
   writer.int16(voter.minSupportedVersion);
   writer.int16(voter.maxSupportedVersion);
-  writer.noTags();
-  writer.noTags();
+  writer.emptyTags();
+  writer.emptyTags();
 }
 
 function readVoterEntry(reader: ValueReader): VoterEntry {
@@ -239,7 +239,7 @@ class ValueWriter {
     for (const item of items) writeItem(this, item);
   }
 
-  noTags(): void {
+  emptyTags(): void {
     this.unsignedVarint(0);
   }
 
@@ -258,19 +258,19 @@ class ValueReader {
   }
 
   int16(): number {
-    return this.#buffer.readInt16BE(this.#take(2));
+    return this.#buffer.readInt16BE(this.#advance(2));
   }
 
   int32(): number {
-    return this.#buffer.readInt32BE(this.#take(4));
+    return this.#buffer.readInt32BE(this.#advance(4));
   }
 
   int64(): number {
-    return readInt64(this.#buffer, this.#take(8));
+    return readInt64(this.#buffer, this.#advance(8));
   }
 
   uuid(): Uuid {
-    return uuidFromBytes(this.#buffer, this.#take(UUID_BYTES));
+    return uuidFromBytes(this.#buffer, this.#advance(UUID_BYTES));
   }
 
   unsignedVarint(): number {
@@ -283,7 +283,7 @@ class ValueReader {
   string(): string {
     const length = this.unsignedVarint() - 1;
     if (length < 0) throw malformed();
-    const start = this.#take(length);
+    const start = this.#advance(length);
     return this.#buffer.toString('utf8', start, start + length);
   }
 
@@ -297,13 +297,13 @@ class ValueReader {
   }
 
   skipTags(): void {
-    for (let left = this.unsignedVarint(); left > 0; left--) {
+    for (let remaining = this.unsignedVarint(); remaining > 0; remaining--) {
       this.unsignedVarint();
-      this.#take(this.unsignedVarint());
+      this.#advance(this.unsignedVarint());
     }
   }
 
-  #take(lengthBytes: number): number {
+  #advance(lengthBytes: number): number {
     const start = this.#position;
     if (lengthBytes > this.#buffer.length - start) throw malformed();
     this.#position = start + lengthBytes;

@@ -5,9 +5,9 @@ import type { CompressionCodec, ComputeCallback } from '../io/compute.ts';
  * A portable `Compute` for record and log tests. While `paused` is set, compression and decompression are
  * queued until `runPending`, as if they were running on a worker thread.
  */
-export class HeldCompute extends FastCompute {
-  hold = false;
-  readonly #held: (() => void)[] = [];
+export class PausableCompute extends FastCompute {
+  paused = false;
+  readonly #pending: (() => void)[] = [];
 
   override decompress(
     codec: CompressionCodec,
@@ -30,12 +30,12 @@ export class HeldCompute extends FastCompute {
   }
 
   /** Runs the queued work. */
-  release(): void {
-    for (const run of this.#held.splice(0)) run();
+  runPending(): void {
+    for (const run of this.#pending.splice(0)) run();
   }
 
   #run(work: () => void): void {
-    if (this.hold) this.#held.push(work);
+    if (this.paused) this.#pending.push(work);
     else work();
   }
 }

@@ -4,14 +4,14 @@
  * copied and written as halves.
  */
 
-const TWO_32 = 0x1_0000_0000;
+const TWO_POW_32 = 0x1_0000_0000;
 
 /**
  * Reads an int64 as a number. Values beyond ±2^53 are rounded to the nearest double, which preserves
  * ordering.
  */
 export function readInt64(buffer: Buffer, position: number): number {
-  return buffer.readInt32BE(position) * TWO_32 + buffer.readUInt32BE(position + 4);
+  return buffer.readInt32BE(position) * TWO_POW_32 + buffer.readUInt32BE(position + 4);
 }
 
 /** Writes an integer as an int64. Values of 2^63 or more are clamped to the maximum. */
@@ -21,24 +21,24 @@ export function writeInt64(buffer: Buffer, position: number, value: number): voi
     buffer.writeUInt32BE(0xffffffff, position + 4);
     return;
   }
-  const high = Math.max(Math.floor(value / TWO_32), -0x80000000);
+  const high = Math.max(Math.floor(value / TWO_POW_32), -0x80000000);
   buffer.writeInt32BE(high, position);
-  buffer.writeUInt32BE(value - high * TWO_32, position + 4);
+  buffer.writeUInt32BE(value - high * TWO_POW_32, position + 4);
 }
 
 /** Combines two halves into a number, rounding like `readInt64`. */
-export function numberOfHalves(high: number, low: number): number {
-  return high * TWO_32 + low;
+export function fromHalves(high: number, low: number): number {
+  return high * TWO_POW_32 + low;
 }
 
 /** Returns the high half of an integer in the int64 range. */
 export function highHalf(value: number): number {
-  return Math.floor(value / TWO_32);
+  return Math.floor(value / TWO_POW_32);
 }
 
 /** Returns the low half of an integer in the int64 range. */
 export function lowHalf(value: number): number {
-  return value - Math.floor(value / TWO_32) * TWO_32;
+  return value - Math.floor(value / TWO_POW_32) * TWO_POW_32;
 }
 
 /** Returns a negative number, zero or a positive number if `a` is less than, equal to or greater than `b`. */

@@ -11,16 +11,16 @@ import {
   computeBatchCrc,
   isCrcValid,
 } from './batch.ts';
-import { BlockBudget, MAX_BLOCK_BYTES_HELD } from './block-budget.ts';
+import { BlockBudget, BLOCK_BUDGET_BYTES } from './block-budget.ts';
 import { buildBatch, replaceBlock } from './builder.ts';
-import { HeldCompute } from './held-compute.test.ts';
+import { PausableCompute } from './held-compute.test.ts';
 import { openRecords, type RecordView } from './reader.ts';
 import { MAX_PRODUCED_BLOCK_BYTES, type ProduceRules, ProduceValidator } from './validate.ts';
 
 // Tests for batches that decompress to many times their size.
 
 const NOW = 1_700_000_000_000;
-const compute = new HeldCompute();
+const compute = new PausableCompute();
 const RULES: ProduceRules = {
   name: 'orders-3',
   maxMessageBytes: 1_048_588,
@@ -33,7 +33,7 @@ const RULES: ProduceRules = {
   targetLevel: null,
 };
 
-interface Made {
+interface BlockOptions {
   readonly count: number;
   /** Returns a record's offset delta. Defaults to its index. */
   readonly delta?: (index: number) => number;
@@ -42,7 +42,7 @@ interface Made {
 }
 
 /** Builds a block of uncompressed records. */
-function block({ count, delta, valueBytes = 1, timestampDelta }: Made): Buffer {
+function block({ count, delta, valueBytes = 1, timestampDelta }: BlockOptions): Buffer {
   const out = Buffer.alloc(count * (valueBytes + 30));
   const body = Buffer.alloc(valueBytes + 30);
   let position = 0;
@@ -59,29 +59,29 @@ function block({ count, delta, valueBytes = 1, timestampDelta }: Made): Buffer {
 }
 
 async function batch(records: Buffer, count: number, codec: CompressionCodec): Promise<Buffer> {
-  const plain = buildBatch({ records: [{ key: null, value: null, timestampMs: NOW }] }, compute);
-  plain.writeInt32BE(count - 1, BatchField.lastOffsetDelta);
-  plain.writeInt32BE(count, BatchField.recordCount);
-  const packed = await new Promise<Buffer>((resolve, reject) =>
+  const template = buildBatch({ records: [{ key: null, value: null, timestampMs: NOW }] }, compute);
+  template.writeInt32BE(count - 1, BatchField.lastOffsetDelta);
+  template.writeInt32BE(count, BatchField.recordCount);
+  const compressed = await new Promise<Buffer>((resolve, reject) =>
     compute.compress(codec, records, null, (error, output) =>
       output === null ? reject(error as Error) : resolve(output),
     ),
   );
-  return replaceBlock(plain, 0, packed, codec, compute);
+  return replaceBlock(template, 0, compressed, codec, compute);
 }
 
 interface Outcome {
   readonly code: ErrorCode;
   readonly bytes: Buffer;
-  readonly turns: number;
-  readonly heldBytes: number;
+  readonly iterations: number;
+  readonly usedBytes: number;
   readonly errors: number;
 }
 
 function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = newBudget()): Promise<Outcome> {
-  let turns = 0;
+  let iterations = 0;
   const defer = (callback: () => void): void => {
-    turns++;
+    iterations++;
     setImmediate(callback);
   };
   const validator = new ProduceValidator({ compute, budget, defer });
@@ -91,14 +91,14 @@ function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = new
       { ...RULES, ...rules },
       () => {
         const { errorCode, buffer, start, end, recordErrors } = validator;
-        const { heldBytes } = budget;
+        const { usedBytes } = budget;
         budget.release(validator.release());
-        assert.equal(budget.heldBytes, 0, 'the budget must be fully released');
+        assert.equal(budget.usedBytes, 0, 'the budget must be fully released');
         resolve({
           code: errorCode,
           bytes: Buffer.from(buffer.subarray(start, end)),
-          turns,
-          heldBytes,
+          iterations,
+          usedBytes,
           errors: recordErrors.length,
         });
       },
@@ -107,7 +107,7 @@ function validate(bytes: Buffer, rules: Partial<ProduceRules> = {}, budget = new
 }
 
 function newBudget(): BlockBudget {
-  return new BlockBudget(MAX_BLOCK_BYTES_HELD);
+  return new BlockBudget(BLOCK_BUDGET_BYTES);
 }
 
 function offsetsOf(bytes: Buffer): Promise<number[]> {
@@ -124,20 +124,20 @@ for (const codec of [1, 2, 3, 4] as const) {
   test(`a large batch with codec ${codec} is validated incrementally and left unchanged`, async () => {
     const bytes = await batch(block({ count: COUNT, valueBytes: 20 }), COUNT, codec);
     const before = Buffer.from(bytes);
-    const { code, turns, heldBytes, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
+    const { code, iterations, usedBytes, bytes: after } = await validate(bytes, { maxMessageBytes: 1 << 24 });
     assert.equal(code, ErrorCode.NONE);
-    assert.ok(turns >= 5, `${turns} iterations`);
-    assert.equal(heldBytes, 0, 'an unchanged batch must not hold any budget');
+    assert.ok(iterations >= 5, `${iterations} iterations`);
+    assert.equal(usedBytes, 0, 'an unchanged batch must not hold any budget');
     assert.deepEqual(after, before);
   });
 }
 
 test('offset deltas of a large batch are renumbered incrementally into a valid batch', async () => {
   const bytes = await batch(block({ count: COUNT, delta: (i) => i % 7 }), COUNT, 4);
-  const { code, turns, heldBytes, bytes: after } = await validate(bytes);
+  const { code, iterations, usedBytes, bytes: after } = await validate(bytes);
   assert.equal(code, ErrorCode.NONE);
-  assert.ok(turns >= 70, `${turns} iterations`);
-  assert.equal(heldBytes, after.length, 'only the rebuilt batch remains reserved');
+  assert.ok(iterations >= 70, `${iterations} iterations`);
+  assert.equal(usedBytes, after.length, 'only the rebuilt batch remains reserved');
   assert.ok(isCrcValid(compute, after, 0, after.length));
   assert.deepEqual(
     await offsetsOf(after),
@@ -153,8 +153,8 @@ test('a wrong offset delta in a later chunk is detected', async () => {
 });
 
 test('the max timestamp is found in any chunk', async () => {
-  for (const at of [0, 150_000, COUNT - 1]) {
-    const records = block({ count: COUNT, timestampDelta: (i) => (i === at ? 777 : -(i % 50)) });
+  for (const maxIndex of [0, 150_000, COUNT - 1]) {
+    const records = block({ count: COUNT, timestampDelta: (i) => (i === maxIndex ? 777 : -(i % 50)) });
     const bytes = await batch(records, COUNT, 4);
     const { code, bytes: after } = await validate(bytes);
     assert.equal(code, ErrorCode.NONE);
@@ -178,10 +178,10 @@ test('malformed records and wrong record counts are detected in large blocks', a
 
 test('inspection stops after 1,000 record errors', async () => {
   const bytes = await batch(block({ count: COUNT }), COUNT, 4);
-  const { code, errors, turns } = await validate(bytes, { compacted: true });
+  const { code, errors, iterations } = await validate(bytes, { compacted: true });
   assert.equal(code, ErrorCode.INVALID_RECORD);
   assert.equal(errors, 1000);
-  assert.ok(turns < 10, `${turns} iterations`);
+  assert.ok(iterations < 10, `${iterations} iterations`);
 });
 
 test('a batch that decompresses beyond the limit is rejected and its budget is released', async () => {
@@ -205,18 +205,18 @@ test("a batch that would be too large in the topic's codec is rejected before it
 test('offset deltas are renumbered when the topic compresses an uncompressed batch', async () => {
   const records = block({ count: 3, delta: () => 9 });
   const bytes = await batch(records, 3, 0);
-  const { code, bytes: after, heldBytes } = await validate(bytes, { targetCodec: 1 });
+  const { code, bytes: after, usedBytes } = await validate(bytes, { targetCodec: 1 });
   assert.equal(code, ErrorCode.NONE);
-  assert.ok(heldBytes > 0);
+  assert.ok(usedBytes > 0);
   assert.deepEqual(await offsetsOf(after), [0, 1, 2]);
 });
 
 test('concurrent validators stay within the shared budget and all complete', async () => {
   const bytes = await batch(block({ count: COUNT, delta: () => 1 }), COUNT, 4);
   const budget = new BlockBudget(MAX_PRODUCED_BLOCK_BYTES);
-  let mostBytes = 0;
-  const watch = setInterval(() => {
-    mostBytes = Math.max(mostBytes, budget.heldBytes);
+  let peakBytes = 0;
+  const sampler = setInterval(() => {
+    peakBytes = Math.max(peakBytes, budget.usedBytes);
   }, 0);
   const runs = Array.from({ length: 12 }, async () => {
     const validator = new ProduceValidator({ compute, budget, defer: setImmediate });
@@ -227,9 +227,9 @@ test('concurrent validators stay within the shared budget and all complete', asy
     budget.release(validator.release());
   });
   await Promise.all(runs);
-  clearInterval(watch);
-  assert.ok(mostBytes <= MAX_PRODUCED_BLOCK_BYTES);
-  assert.equal(budget.heldBytes, 0);
+  clearInterval(sampler);
+  assert.ok(peakBytes <= MAX_PRODUCED_BLOCK_BYTES);
+  assert.equal(budget.usedBytes, 0);
 });
 
 test('a CRC mismatch is detected before decompression', async () => {

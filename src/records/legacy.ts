@@ -26,7 +26,7 @@ export interface LegacyEntry {
 }
 
 /** Reads the entry at `start`. At least 26 bytes must be available. */
-export function legacyEntryAt(buffer: Buffer, start: number): LegacyEntry {
+export function readLegacyEntry(buffer: Buffer, start: number): LegacyEntry {
   return {
     lastOffset: readInt64(buffer, start),
     sizeBytes: buffer.readInt32BE(start + 8) + BATCH_OVERHEAD_BYTES,

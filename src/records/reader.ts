@@ -108,7 +108,7 @@ export function readBlock(batch: BatchView, block: Buffer, start: number, end: n
  * Lazy version of `readRecords`, for large batches. The buffer must remain valid until iteration ends.
  * @throws RecordFormatError when iteration reaches a malformed record or finds the record count wrong.
  */
-export function* recordsOf(buffer: Buffer, start: number): Generator<RecordView, void, void> {
+export function* iterateRecords(buffer: Buffer, start: number): Generator<RecordView, void, void> {
   const view = new BatchView().at(buffer, start);
   if (view.codec !== 0) throw new RecordFormatError('the batch is compressed; use openRecords to read it');
   yield* recordsInBlock(view, buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
@@ -121,7 +121,7 @@ function* recordsInBlock(
   end: number,
 ): Generator<RecordView, void, void> {
   const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime, recordCount } = batch;
-  const cursor = new RecordCursor().over(block, start, end);
+  const cursor = new RecordCursor().reset(block, start, end);
   let count = 0;
   while (cursor.next()) {
     count++;

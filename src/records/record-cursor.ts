@@ -40,7 +40,7 @@ export class RecordCursor {
   #position = 0;
 
   /** Positions the cursor before the first record of the block `[start, end)`. */
-  over(buffer: Buffer, start: number, end: number): this {
+  reset(buffer: Buffer, start: number, end: number): this {
     this.buffer = buffer;
     this.#position = start;
     this.#end = end;

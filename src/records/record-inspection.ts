@@ -51,7 +51,7 @@ export function* inspectRecords(
 ): Steps<Inspection> {
   const base = batch.buffer.readBigInt64BE(batch.start + 27);
   const batchMax = batch.buffer.readBigInt64BE(batch.start + 35);
-  const cursor = new RecordCursor().over(block, 0, block.length);
+  const cursor = new RecordCursor().reset(block, 0, block.length);
   const recordErrors: RecordError[] = [];
   let max = -1n;
   let invalidTimestamp = false;
@@ -62,9 +62,9 @@ export function* inspectRecords(
     const timestamp = batch.isLogAppendTime ? batchMax : BigInt.asIntN(64, base + delta);
     if (timestamp > max) max = timestamp;
     if (cursor.offsetDelta !== index) sequentialOffsets = false;
-    let message = keyProblem(cursor, rules);
+    let message = checkKey(cursor, rules);
     if (message === null) {
-      message = timestampProblem(timestamp, batch.isLogAppendTime, rules, nowMs);
+      message = checkTimestamp(timestamp, batch.isLogAppendTime, rules, nowMs);
       if (message !== null) invalidTimestamp = true;
     }
     if (message !== null) recordErrors.push({ batchIndex: index, message });
@@ -78,22 +78,22 @@ export function* inspectRecords(
   };
 }
 
-function keyProblem(cursor: RecordCursor, rules: InspectionRules): string | null {
+function checkKey(cursor: RecordCursor, rules: InspectionRules): string | null {
   if (!rules.compacted || cursor.keyStart >= 0) return null;
   return `A record without a key cannot be written to the compacted topic of ${rules.name}`;
 }
 
-function timestampProblem(
+function checkTimestamp(
   timestamp: bigint,
   isLogAppendTime: boolean,
   rules: InspectionRules,
   nowMs: number,
 ): string | null {
   if (!rules.logAppendTime && timestamp !== BigInt(NONE)) {
-    const behindMs = Number(BigInt(nowMs) - timestamp);
-    if (behindMs <= rules.timestampBeforeMaxMs && -behindMs <= rules.timestampAfterMaxMs) return null;
+    const ageMs = Number(BigInt(nowMs) - timestamp);
+    if (ageMs <= rules.timestampBeforeMaxMs && -ageMs <= rules.timestampAfterMaxMs) return null;
     const limit =
-      behindMs > 0 ? `${rules.timestampBeforeMaxMs} ms before` : `${rules.timestampAfterMaxMs} ms after`;
+      ageMs > 0 ? `${rules.timestampBeforeMaxMs} ms before` : `${rules.timestampAfterMaxMs} ms after`;
     return `Timestamp ${timestamp} is out of range: more than ${limit} the broker's current time ${nowMs}`;
   }
   return isLogAppendTime ? 'A producer must not set the timestamp type to LogAppendTime' : null;
@@ -103,8 +103,8 @@ function timestampProblem(
  * Copies `count` well-formed records, renumbering their offset deltas to 0, 1, 2, … All other bytes are
  * preserved.
  */
-export function* resequence(block: Buffer, count: number): Steps<Buffer> {
-  const cursor = new RecordCursor().over(block, 0, block.length);
+export function* renumberOffsets(block: Buffer, count: number): Steps<Buffer> {
+  const cursor = new RecordCursor().reset(block, 0, block.length);
   const out = Buffer.allocUnsafe(block.length + MAX_GROWTH_BYTES * count);
   let position = 0;
   let stepStart = 0;

@@ -10,10 +10,10 @@ export interface TransactionMarker {
 }
 
 /** Returns the transaction marker in the complete batch under `view`, or null if it does not contain one. */
-export function markerOf(view: BatchView): TransactionMarker | null {
+export function readTransactionMarker(view: BatchView): TransactionMarker | null {
   if (!view.isControl || !view.hasProducerId) return null;
   const { buffer, start } = view;
-  const cursor = new RecordCursor().over(buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
+  const cursor = new RecordCursor().reset(buffer, start + BATCH_HEADER_BYTES, start + view.sizeBytes);
   if (!cursor.next()) return null;
   const key = cursor.key();
   if (key === null || key.length < 4 || key.readInt16BE(2) > ControlType.COMMIT) return null;

@@ -4,14 +4,14 @@ import fc from 'fast-check';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type BatchInput, type RecordInput } from './builder.ts';
-import { BlockBudget, MAX_BLOCK_BYTES_HELD } from './block-budget.ts';
-import { HeldCompute } from './held-compute.test.ts';
+import { BlockBudget, BLOCK_BUDGET_BYTES } from './block-budget.ts';
+import { PausableCompute } from './held-compute.test.ts';
 import { openRecords, type RecordView } from './reader.ts';
 import { ProduceValidator, type ProduceRules } from './validate.ts';
 
 const NOW = 1_700_000_000_000;
-const compute = new HeldCompute();
-const budget = new BlockBudget(MAX_BLOCK_BYTES_HELD);
+const compute = new PausableCompute();
+const budget = new BlockBudget(BLOCK_BUDGET_BYTES);
 const RULES: ProduceRules = {
   name: 'orders-3',
   maxMessageBytes: 1_048_588,
@@ -71,9 +71,9 @@ function validate(
 
 function readAll(bytes: Buffer): readonly RecordView[] {
   let records: readonly RecordView[] | null = null;
-  openRecords(bytes, 0, compute, (error, found) => {
+  openRecords(bytes, 0, compute, (error, result) => {
     assert.equal(error, null);
-    records = found;
+    records = result;
   });
   return records ?? [];
 }
@@ -89,7 +89,7 @@ test('a valid batch is accepted in place and left unchanged', () => {
   assert.deepEqual(bytes, before);
 });
 
-const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] = [
+const rejections: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] = [
   ['empty input', ErrorCode.INVALID_RECORD, Buffer.alloc(0)],
   ['a second batch', ErrorCode.INVALID_RECORD, Buffer.concat([batch(), batch()])],
   ['garbage after the batch', ErrorCode.CORRUPT_MESSAGE, Buffer.concat([batch(), Buffer.alloc(20)])],
@@ -161,7 +161,7 @@ const refusals: [string, ErrorCode, Buffer, Partial<ProduceRules>?, number?][] =
   ],
 ];
 
-for (const [name, code, bytes, rules, version] of refusals) {
+for (const [name, code, bytes, rules, version] of rejections) {
   test(`${name} is rejected with ${errorName(code)}`, () => {
     const result = validate(bytes, rules, version);
     assert.equal(errorName(result.errorCode), errorName(code));
@@ -188,9 +188,9 @@ test('records without a key are reported on a compacted topic', () => {
     [1, 3],
   );
   assert.equal(validate(bytes).errorCode, ErrorCode.NONE);
-  const packed = compressed(1, { records: [record(null), record('b')] });
+  const compressedBatch = compressed(1, { records: [record(null), record('b')] });
   assert.deepEqual(
-    validate(packed, { compacted: true }).recordErrors.map((e) => e.batchIndex),
+    validate(compressedBatch, { compacted: true }).recordErrors.map((e) => e.batchIndex),
     [0],
   );
 });
@@ -211,8 +211,8 @@ test('out-of-range timestamps are reported, and missing timestamps are allowed',
     result.recordErrors.map((e) => e.batchIndex),
     [1, 3],
   );
-  const right = batch({ records: [record('a', -1), record('b', NOW - 1000), record('c', NOW + 1000)] });
-  assert.equal(validate(right, { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }).errorCode, 0);
+  const valid = batch({ records: [record('a', -1), record('b', NOW - 1000), record('c', NOW + 1000)] });
+  assert.equal(validate(valid, { timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 1000 }).errorCode, 0);
 });
 
 test('on a LogAppendTime topic the append time is written to the header and the CRC is updated', () => {
@@ -262,16 +262,16 @@ test('timestamps beyond 2^53 are compared exactly and preserved', () => {
 });
 
 test('a compressed batch with non-sequential offset deltas is renumbered and otherwise unchanged', () => {
-  const wide = batch({ records: [record('a'), record('b', NOW + 5), record('c', NOW - 3)] });
-  const view = new BatchView().at(wide, 0);
+  const uncompressed = batch({ records: [record('a'), record('b', NOW + 5), record('c', NOW - 3)] });
+  const view = new BatchView().at(uncompressed, 0);
   assert.equal(view.codec, 0);
   // The second record's offset delta is a one-byte varint after its length, attributes and timestamp delta.
-  const second = 61 + 1 + wide.readInt8(61) / 2;
-  assert.equal(wide[second + 3], 2);
-  wide[second + 3] = 14;
-  compute.compress(1, wide.subarray(61), null, (_error, block) => {
+  const second = 61 + 1 + uncompressed.readInt8(61) / 2;
+  assert.equal(uncompressed[second + 3], 2);
+  uncompressed[second + 3] = 14;
+  compute.compress(1, uncompressed.subarray(61), null, (_error, block) => {
     assert.ok(block);
-    const bytes = edited(Buffer.concat([wide.subarray(0, 61), block]), (b) => {
+    const bytes = edited(Buffer.concat([uncompressed.subarray(0, 61), block]), (b) => {
       b.writeInt16BE(1, BatchField.attributes);
       b.writeInt32BE(b.length - 12, BatchField.batchLength);
     });
@@ -357,14 +357,14 @@ test('every built batch is valid and round-trips', () => {
 
 test('a batch with one corrupted byte is either rejected or still readable', () => {
   fc.assert(
-    fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), fc.boolean(), (at, flip, mendCrc) => {
+    fc.property(fc.nat(), fc.integer({ min: 1, max: 255 }), fc.boolean(), (seed, flip, fixCrc) => {
       const bytes = batch({ producerId: 4, producerEpoch: 0, baseSequence: 0 });
-      const position = at % bytes.length;
+      const position = seed % bytes.length;
       bytes[position] = (bytes[position] as number) ^ flip;
-      if (mendCrc) bytes.writeUInt32BE(computeBatchCrc(compute, bytes, 0, bytes.length), BatchField.crc);
+      if (fixCrc) bytes.writeUInt32BE(computeBatchCrc(compute, bytes, 0, bytes.length), BatchField.crc);
       const result = validate(bytes, { timestampAfterMaxMs: 2 ** 63 });
       if (result.errorCode === ErrorCode.NONE) {
-        assert.ok(mendCrc || position < BatchField.magic);
+        assert.ok(fixCrc || position < BatchField.magic);
         readAll(result.buffer.subarray(result.start, result.end));
       }
     }),

@@ -14,10 +14,10 @@ import {
 import type { BlockBudget } from './block-budget.ts';
 import { MAX_WALK_BYTES, walkLargeBlock } from './block-walk.ts';
 import { replaceBlock } from './builder.ts';
-import { frameProblem } from './framing.ts';
+import { checkFraming } from './framing.ts';
 import { highHalf, lowHalf } from './int64.ts';
 import type { RecordError } from './record-error.ts';
-import { inspectRecords, resequence } from './record-inspection.ts';
+import { inspectRecords, renumberOffsets } from './record-inspection.ts';
 
 /**
  * Validates a produced batch before the leader appends it, and applies in-place edits. The fast path makes
@@ -61,8 +61,8 @@ export const MAX_PRODUCED_BLOCK_BYTES = 128 * 1024 * 1024;
  * `EXPECTED_COMPRESSION_RATIO` times the input. The rare batch that exceeds it is decompressed again with the
  * maximum reservation.
  */
-const USUAL_BLOCK_BYTES = 1024 * 1024;
-const USUAL_EXPANSION = 8;
+const INITIAL_BLOCK_BYTES = 1024 * 1024;
+const EXPECTED_COMPRESSION_RATIO = 8;
 
 /** Resources shared by all validators of a broker. */
 export interface ValidationResources {
@@ -96,10 +96,10 @@ export class ProduceValidator {
   readonly #defer: Defer;
   readonly #view = new BatchView();
   /** Bytes currently reserved from the budget. */
-  #heldBytes = 0;
+  #reservedBytes = 0;
   #rules: ProduceRules | null = null;
   #nowMs = 0;
-  #done: () => void = nothing;
+  #done: () => void = noop;
 
   constructor({ compute, budget, defer }: ValidationResources) {
     this.#compute = compute;
@@ -131,37 +131,37 @@ export class ProduceValidator {
    * is done with the batch.
    */
   release(): number {
-    const heldBytes = this.#heldBytes;
-    this.#heldBytes = 0;
+    const reservedBytes = this.#reservedBytes;
+    this.#reservedBytes = 0;
     this.buffer = EMPTY;
     this.#block = EMPTY;
     this.#view.release();
-    return heldBytes;
+    return reservedBytes;
   }
 
   /** Shrinks the reservation to at most `bytes`. */
-  #keep(bytes: number): void {
-    const heldBytes = this.#heldBytes;
-    this.#heldBytes = Math.min(heldBytes, bytes);
-    if (heldBytes > bytes) this.#budget.release(heldBytes - bytes);
+  #shrinkReservation(bytes: number): void {
+    const reservedBytes = this.#reservedBytes;
+    this.#reservedBytes = Math.min(reservedBytes, bytes);
+    if (reservedBytes > bytes) this.#budget.release(reservedBytes - bytes);
   }
 
-  #hold(bytes: number, held: () => void): void {
-    assert(this.#heldBytes === 0, 'a validator must hold at most one reservation');
+  #reserve(bytes: number, onReserved: () => void): void {
+    assert(this.#reservedBytes === 0, 'a validator must hold at most one reservation');
     this.#budget.acquire(bytes, () => {
-      this.#heldBytes = bytes;
-      held();
+      this.#reservedBytes = bytes;
+      onReserved();
     });
   }
 
   /** Releases all memory and completes the validation after a rejection. */
-  #refused(): void {
+  #finishRejected(): void {
     this.#block = EMPTY;
-    this.#keep(0);
+    this.#shrinkReservation(0);
     this.#done();
   }
 
-  #refuse(code: ErrorCode, message: string): false {
+  #reject(code: ErrorCode, message: string): false {
     this.errorCode = code;
     this.errorMessage = message;
     return false;
@@ -169,11 +169,11 @@ export class ProduceValidator {
 
   /** Checks that the data is one complete batch with a magic and codec that the request version allows. */
   #checkFrame(bytes: ProducedBytes): boolean {
-    const problem = frameProblem(bytes.buffer, bytes.start, bytes.end);
-    if (problem !== null) return this.#refuse(problem.code, problem.message);
+    const problem = checkFraming(bytes.buffer, bytes.start, bytes.end);
+    if (problem !== null) return this.#reject(problem.code, problem.message);
     const view = this.#view.at(bytes.buffer, bytes.start);
     if (view.codec === ZSTD && bytes.produceVersion < 7) {
-      return this.#refuse(
+      return this.#reject(
         ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
         `Produce requests with version ${bytes.produceVersion} are not allowed to use ZStandard compression`,
       );
@@ -186,75 +186,75 @@ export class ProduceValidator {
     const view = this.#view;
     const sizeBytes = view.sizeBytes;
     if (view.baseOffset !== 0) {
-      return this.#refuse(
+      return this.#reject(
         ErrorCode.INVALID_RECORD,
         `The base offset of a produced batch should be 0, but it is ${view.baseOffset}`,
       );
     }
     if (sizeBytes > rules.maxMessageBytes) {
-      return this.#refuse(
+      return this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
         `The batch for ${rules.name} is ${sizeBytes} bytes, more than the allowed ${rules.maxMessageBytes}`,
       );
     }
     if (!isCrcValid(this.#compute, view.buffer, view.start, sizeBytes)) {
-      return this.#refuse(ErrorCode.CORRUPT_MESSAGE, `The batch for ${rules.name} has an invalid CRC`);
+      return this.#reject(ErrorCode.CORRUPT_MESSAGE, `The batch for ${rules.name} has an invalid CRC`);
     }
-    const problem = headerProblem(view);
-    if (problem !== null) return this.#refuse(ErrorCode.INVALID_RECORD, `${problem} (${rules.name})`);
+    const problem = checkHeaderFields(view);
+    if (problem !== null) return this.#reject(ErrorCode.INVALID_RECORD, `${problem} (${rules.name})`);
     if (!isKnownCodec(view.codec)) {
-      return this.#refuse(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `Unknown compression codec ${view.codec}`);
+      return this.#reject(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `Unknown compression codec ${view.codec}`);
     }
     return true;
   }
 
   #checkRecords(): void {
     const { buffer, start, end } = this;
-    if (this.#view.codec === 0) return this.#look(buffer, start + BATCH_HEADER_BYTES, end);
+    if (this.#view.codec === 0) return this.#validateBlock(buffer, start + BATCH_HEADER_BYTES, end);
     const inputBytes = end - start - BATCH_HEADER_BYTES;
-    const usualBytes = Math.max(USUAL_BLOCK_BYTES, USUAL_EXPANSION * inputBytes);
-    return this.#decompress(Math.min(usualBytes, MAX_PRODUCED_BLOCK_BYTES));
+    const initialBytes = Math.max(INITIAL_BLOCK_BYTES, EXPECTED_COMPRESSION_RATIO * inputBytes);
+    return this.#decompress(Math.min(initialBytes, MAX_PRODUCED_BLOCK_BYTES));
   }
 
-  #boundBytes = 0;
+  #maxOutputBytes = 0;
 
-  #decompress(boundBytes: number): void {
-    this.#boundBytes = boundBytes;
-    this.#hold(boundBytes, this.#onHeld);
+  #decompress(maxOutputBytes: number): void {
+    this.#maxOutputBytes = maxOutputBytes;
+    this.#reserve(maxOutputBytes, this.#onReserved);
   }
 
-  readonly #onHeld = (): void => {
+  readonly #onReserved = (): void => {
     const { buffer, start, end } = this;
     this.#compute.decompress(
       this.#view.codec as CompressionCodec,
       buffer,
       start + BATCH_HEADER_BYTES,
       end,
-      this.#boundBytes,
+      this.#maxOutputBytes,
       this.#onDecompressed,
     );
   };
 
   readonly #onDecompressed = (error: ComputeError | null, block: Buffer | null): void => {
-    if (block !== null) return this.#look(block, 0, block.length);
-    if (error?.reason === 'bounded' && this.#boundBytes < MAX_PRODUCED_BLOCK_BYTES) {
-      this.#keep(0);
+    if (block !== null) return this.#validateBlock(block, 0, block.length);
+    if (error?.reason === 'bounded' && this.#maxOutputBytes < MAX_PRODUCED_BLOCK_BYTES) {
+      this.#shrinkReservation(0);
       return this.#decompress(MAX_PRODUCED_BLOCK_BYTES);
     }
-    this.#refuseDecompression(error);
-    return this.#refused();
+    this.#rejectDecompression(error);
+    return this.#finishRejected();
   };
 
-  #refuseDecompression(error: ComputeError | null): void {
+  #rejectDecompression(error: ComputeError | null): void {
     if (error?.reason === 'bounded') {
-      this.#refuse(
+      this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
         `The batch decompresses to more than ${MAX_PRODUCED_BLOCK_BYTES} bytes`,
       );
     } else if (error?.reason === 'unsupported') {
-      this.#refuse(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, error.message);
+      this.#reject(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, error.message);
     } else {
-      this.#refuse(
+      this.#reject(
         ErrorCode.CORRUPT_MESSAGE,
         `The records cannot be decompressed: ${error?.message ?? 'no output'}`,
       );
@@ -271,15 +271,15 @@ export class ProduceValidator {
    * Validates the uncompressed records. Small valid blocks, the common case, are handled synchronously; all
    * others are processed in steps.
    */
-  #look(buffer: Buffer, start: number, end: number): void {
+  #validateBlock(buffer: Buffer, start: number, end: number): void {
     const rules = this.#rules as ProduceRules;
     if (end - start <= MAX_WALK_BYTES) {
       const walk = this.#compute.walkRecords(buffer, start, end, this.#view.recordCount);
-      if (this.#isPlain(rules, walk)) {
-        this.#takePlain(walk);
-        return this.#store(rules, buffer, start, end);
+      if (this.#passesFastPath(rules, walk)) {
+        this.#applyWalk(walk);
+        return this.#accept(rules, buffer, start, end);
       }
-      if (walk.status === 'corrupt') return this.#refuseMalformed(rules);
+      if (walk.status === 'corrupt') return this.#rejectMalformed(rules);
     }
     this.#block = start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end);
     return runStepsDeferred(this.#defer, this.#inspect(rules, this.#block), this.#onInspected);
@@ -287,17 +287,17 @@ export class ProduceValidator {
 
   readonly #onInspected = (error: unknown, isValid: boolean | undefined): void => {
     if (isValid === undefined) throw error;
-    if (!isValid) return this.#refused();
+    if (!isValid) return this.#finishRejected();
     const block = this.#block;
-    return this.#store(this.#rules as ProduceRules, block, 0, block.length);
+    return this.#accept(this.#rules as ProduceRules, block, 0, block.length);
   };
 
-  #refuseMalformed(rules: ProduceRules): void {
-    this.#refuse(ErrorCode.INVALID_RECORD, `The batch for ${rules.name} contains malformed records`);
-    this.#refused();
+  #rejectMalformed(rules: ProduceRules): void {
+    this.#reject(ErrorCode.INVALID_RECORD, `The batch for ${rules.name} contains malformed records`);
+    this.#finishRejected();
   }
 
-  #takePlain(walk: RecordWalk): void {
+  #applyWalk(walk: RecordWalk): void {
     const maxTimestamp = Math.max(this.#view.baseTimestamp + walk.maxTimestampDelta, NONE);
     this.#sequential = walk.sequentialOffsets;
     this.#maxHigh = highHalf(maxTimestamp);
@@ -311,34 +311,34 @@ export class ProduceValidator {
       const range = { start: 0, end: block.length };
       const walk = yield* walkLargeBlock(this.#compute, block, range, view.recordCount);
       if (walk.status === 'corrupt')
-        return this.#refuse(
+        return this.#reject(
           ErrorCode.INVALID_RECORD,
           `The batch for ${rules.name} contains malformed records`,
         );
-      if (this.#isPlain(rules, walk)) {
-        this.#takePlain(walk);
+      if (this.#passesFastPath(rules, walk)) {
+        this.#applyWalk(walk);
         return true;
       }
     }
-    const found = yield* inspectRecords(view, block, rules, this.#nowMs);
-    this.#sequential = found.sequentialOffsets;
-    this.#maxHigh = found.maxTimestampHigh;
-    this.#maxLow = found.maxTimestampLow;
-    if (found.recordErrors.length === 0) return true;
-    this.recordErrors = found.recordErrors;
-    return found.invalidTimestamp
-      ? this.#refuse(
+    const inspection = yield* inspectRecords(view, block, rules, this.#nowMs);
+    this.#sequential = inspection.sequentialOffsets;
+    this.#maxHigh = inspection.maxTimestampHigh;
+    this.#maxLow = inspection.maxTimestampLow;
+    if (inspection.recordErrors.length === 0) return true;
+    this.recordErrors = inspection.recordErrors;
+    return inspection.invalidTimestamp
+      ? this.#reject(
           ErrorCode.INVALID_TIMESTAMP,
           'One or more records have been rejected due to invalid timestamp',
         )
-      : this.#refuse(
+      : this.#reject(
           ErrorCode.INVALID_RECORD,
-          `One or more records have been rejected: ${found.recordErrors[0]?.message}`,
+          `One or more records have been rejected: ${inspection.recordErrors[0]?.message}`,
         );
   }
 
   /** Whether the walk alone proves that all records are valid and yields the exact max timestamp. */
-  #isPlain(rules: ProduceRules, walk: RecordWalk): boolean {
+  #passesFastPath(rules: ProduceRules, walk: RecordWalk): boolean {
     const view = this.#view;
     if (walk.status !== 'ok' || (rules.compacted && walk.hasNullKey) || view.isLogAppendTime) return false;
     const base = view.baseTimestamp;
@@ -353,25 +353,25 @@ export class ProduceValidator {
   }
 
   /** Accepts a valid batch, rebuilding it if the codec or the offset deltas must change. */
-  #store(rules: ProduceRules, buffer: Buffer, start: number, end: number): void {
+  #accept(rules: ProduceRules, buffer: Buffer, start: number, end: number): void {
     const source = this.#view.codec as CompressionCodec;
     const target = rules.targetCodec ?? source;
     // As in Apache Kafka, offset deltas are not corrected in a batch that stays uncompressed.
     if (target === source && (source === 0 || this.#sequential)) {
       this.#block = EMPTY;
-      this.#keep(0);
+      this.#shrinkReservation(0);
       return this.#finish(rules);
     }
     this.#block = buffer.subarray(start, end);
     if (source !== 0) return this.#rebuildAs(target);
-    return this.#hold(Math.min(end - start, MAX_PRODUCED_BLOCK_BYTES), () => this.#rebuildAs(target));
+    return this.#reserve(Math.min(end - start, MAX_PRODUCED_BLOCK_BYTES), () => this.#rebuildAs(target));
   }
 
   #rebuildAs(target: CompressionCodec): void {
     if (this.#sequential) return this.#recompress(target, this.#block);
     return runStepsDeferred(
       this.#defer,
-      resequence(this.#block, this.#view.recordCount),
+      renumberOffsets(this.#block, this.#view.recordCount),
       (error, records) => {
         if (records === undefined) throw error;
         this.#block = records;
@@ -385,23 +385,23 @@ export class ProduceValidator {
     if (codec === 0) return this.#rebuild(rules, 0, block);
     return this.#compute.compress(codec, block, rules.targetLevel, (error, output) => {
       if (output !== null) return this.#rebuild(rules, codec, output);
-      this.#refuse(ErrorCode.UNKNOWN_SERVER_ERROR, `The records cannot be compressed: ${error?.message}`);
-      return this.#refused();
+      this.#reject(ErrorCode.UNKNOWN_SERVER_ERROR, `The records cannot be compressed: ${error?.message}`);
+      return this.#finishRejected();
     });
   }
 
   #rebuild(rules: ProduceRules, codec: CompressionCodec, block: Buffer): void {
     const sizeBytes = BATCH_HEADER_BYTES + block.length;
     if (sizeBytes > rules.maxMessageBytes) {
-      this.#refuse(
+      this.#reject(
         ErrorCode.MESSAGE_TOO_LARGE,
         `The rebuilt batch for ${rules.name} is ${sizeBytes} bytes, more than the allowed ${rules.maxMessageBytes}`,
       );
-      return this.#refused();
+      return this.#finishRejected();
     }
     const batch = replaceBlock(this.buffer, this.start, block, codec, this.#compute);
     this.#block = EMPTY;
-    this.#keep(batch.length);
+    this.#shrinkReservation(batch.length);
     this.buffer = batch;
     this.start = 0;
     this.end = batch.length;
@@ -412,12 +412,12 @@ export class ProduceValidator {
   #finish(rules: ProduceRules): void {
     const sizeBytes = this.end - this.start;
     if (sizeBytes > rules.segmentBytes) {
-      this.#refuse(
+      this.#reject(
         ErrorCode.RECORD_LIST_TOO_LARGE,
         `The batch for ${rules.name} is ${sizeBytes} bytes, more than the segment size of ` +
           `${rules.segmentBytes}`,
       );
-      return this.#refused();
+      return this.#finishRejected();
     }
     const { logAppendTime } = rules;
     const high = logAppendTime ? highHalf(this.#nowMs) : this.#maxHigh;
@@ -430,10 +430,10 @@ export class ProduceValidator {
 const EMPTY = Buffer.alloc(0);
 const ZSTD = 4;
 
-function nothing(): void {}
+function noop(): void {}
 
 /** Returns an error message if the header of a client's batch is invalid, otherwise null. */
-function headerProblem(view: BatchView): string | null {
+function checkHeaderFields(view: BatchView): string | null {
   if (view.magic !== CURRENT_MAGIC) return `magic ${view.magic}`;
   const { recordCount, lastOffsetDelta } = view;
   if (recordCount <= 0) return `Invalid reported count for record batch: ${recordCount}`;

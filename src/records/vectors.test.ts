@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { BatchView, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type RecordInput } from './builder.ts';
 import { buildControlBatch, decodeControlRecord, type ControlRecord } from './control-records.ts';
-import { isLegacyCrcValid, legacyEntryAt } from './legacy.ts';
-import { HeldCompute } from './held-compute.test.ts';
+import { isLegacyCrcValid, readLegacyEntry } from './legacy.ts';
+import { PausableCompute } from './held-compute.test.ts';
 import { openRecords, type RecordView } from './reader.ts';
 
 interface VectorRecord {
@@ -35,7 +35,7 @@ interface Vector {
   records?: VectorRecord[];
 }
 
-const compute = new HeldCompute();
+const compute = new PausableCompute();
 const file = new URL('../../testdata/records/record-batches.jsonl', import.meta.url);
 const vectors = readFileSync(file, 'utf8')
   .trim()
@@ -49,9 +49,9 @@ function hex(text: string | null): Buffer | null {
 
 function readAll(batch: Buffer): readonly RecordView[] {
   let records: readonly RecordView[] | null = null;
-  openRecords(batch, 0, compute, (error, found) => {
+  openRecords(batch, 0, compute, (error, result) => {
     assert.equal(error, null);
-    records = found;
+    records = result;
   });
   assert.ok(records);
   return records;
@@ -237,8 +237,8 @@ for (const [name, maxTimestamp] of [
 ] as const) {
   test(`${name} can be scanned entry by entry`, () => {
     const bytes = Buffer.from((vectors.find((v) => v.case === name) as Vector).hex, 'hex');
-    const first = legacyEntryAt(bytes, 0);
-    const second = legacyEntryAt(bytes, first.sizeBytes);
+    const first = readLegacyEntry(bytes, 0);
+    const second = readLegacyEntry(bytes, first.sizeBytes);
     assert.deepEqual([first.lastOffset, second.lastOffset], [0, 1]);
     assert.equal(first.sizeBytes + second.sizeBytes, bytes.length);
     assert.equal(second.maxTimestampMs, maxTimestamp);

@@ -19,29 +19,29 @@ import { LOST_DIRECTORY } from '../metadata/directory-id.ts';
 import { directoryOf, NO_LEADER, type PartitionRegistration } from '../metadata/partition-registration.ts';
 
 /** See the table at the top of the file. */
-export type DamageStep = 'report' | 'alone' | 'repair' | 'wait' | 'return' | 'done';
+export type CorruptionStep = 'report' | 'alone' | 'repair' | 'wait' | 'return' | 'done';
 
-export interface DamagedLog {
+export interface CorruptLogState {
   /** Whether the log has no repairable corruption left. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   /** Whether acknowledged records may be missing from the end of the log. */
   readonly mayLackRecords: boolean;
 }
 
 /** Returns the next step for the replica on broker `localId`. */
-export function damageStep(
-  log: DamagedLog,
+export function nextCorruptionStep(
+  log: CorruptLogState,
   localId: number,
   registration: PartitionRegistration,
-): DamageStep {
+): CorruptionStep {
   const { isr, leader } = registration;
   const isInSync = isr.includes(localId);
   if (!isLost(directoryOf(registration, localId))) {
-    if (log.isWhole) return 'done';
+    if (log.isComplete) return 'done';
     return leader !== NO_LEADER && isr.some((id) => id !== localId) ? 'report' : 'alone';
   }
   if (leader === NO_LEADER) return mayHaveToLead(log, localId, registration) ? 'return' : 'wait';
-  if (log.isWhole) return isInSync ? 'return' : 'wait';
+  if (log.isComplete) return isInSync ? 'return' : 'wait';
   return isInSync ? 'report' : 'repair';
 }
 
@@ -54,7 +54,7 @@ export function isLost(directory: Uuid): boolean {
  * Whether the replica is eligible for a clean election and no other candidate is more likely to be complete.
  */
 function mayHaveToLead(
-  { mayLackRecords }: DamagedLog,
+  { mayLackRecords }: CorruptLogState,
   localId: number,
   { isr, elr, lastKnownElr }: PartitionRegistration,
 ): boolean {

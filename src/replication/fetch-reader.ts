@@ -42,44 +42,45 @@ export class FetchReader {
 
   /** A later fetch at `offset` may verify the records there; see `AbandonedReads`. */
   recordAbandonedRead(offset: number): void {
-    (this.#abandonedReads ??= new AbandonedReads()).left(offset);
+    (this.#abandonedReads ??= new AbandonedReads()).record(offset);
   }
 
   /**
    * The caller has checked the leader epoch and the role, and has cleared the previous contents of `result`.
    */
-  read(log: PartitionLog, fetchOffset: number, options: PartitionReadOptions, into: PartitionRead): void {
+  read(log: PartitionLog, fetchOffset: number, options: PartitionReadOptions, result: PartitionRead): void {
     const { state } = this.#leader;
     // The leader may have this offset already, and OFFSET_OUT_OF_RANGE would make the consumer reset.
     if (state === null && fetchOffset > log.logEndOffset)
-      return failRead(into, ErrorCode.OFFSET_NOT_AVAILABLE);
+      return failRead(result, ErrorCode.OFFSET_NOT_AVAILABLE);
     const follower = options.follower ?? null;
     if (follower !== null) {
-      const problem = (state as LeaderState).problemOf(follower, options.currentLeaderEpoch);
-      if (problem !== ErrorCode.NONE) return failRead(into, problem);
+      const errorCode = (state as LeaderState).validateFollowerFetch(follower, options.currentLeaderEpoch);
+      if (errorCode !== ErrorCode.NONE) return failRead(result, errorCode);
     }
     const { lastFetchedEpoch } = options;
-    if (lastFetchedEpoch >= 0 && this.#checkDivergence(log, fetchOffset, lastFetchedEpoch, into)) return;
+    if (lastFetchedEpoch >= 0 && this.#checkDivergence(log, fetchOffset, lastFetchedEpoch, result)) return;
     if (follower !== null && isInRange(log, fetchOffset))
       this.#leader.onFollowerFetch(follower, log.logEndOffset);
-    else if (this.#abandonedReads?.isTakenUp(fetchOffset)) log.damage.examine(fetchOffset, options.maxBytes);
+    else if (this.#abandonedReads?.shouldVerify(fetchOffset))
+      log.corruption.verifyInBackground(fetchOffset, options.maxBytes);
     if (options.maxBytes <= 0 && !options.minOneBatch) {
-      if (isInRange(log, fetchOffset)) this.#fillOffsets(log, into);
-      else failRead(into, ErrorCode.OFFSET_OUT_OF_RANGE);
+      if (isInRange(log, fetchOffset)) this.#fillOffsets(log, result);
+      else failRead(result, ErrorCode.OFFSET_OUT_OF_RANGE);
       return;
     }
     const read = log.read(fetchOffset, {
       maxBytes: Math.max(1, options.maxBytes),
       upperBoundOffset: Math.min(this.#bounds.upperBound(options.isolation), this.#withheldFrom),
       minOneBatch: options.minOneBatch,
-      skipsEmptyEnd: options.isolation !== 'log-end',
-      withoutWaiting: options.withoutWaiting === true,
+      skipEmptyLastBatch: options.isolation !== 'log-end',
+      nonBlocking: options.withoutWaiting === true,
     });
-    if (read.errorCode !== ErrorCode.NONE) return failRead(into, read.errorCode);
-    this.#fillOffsets(log, into);
-    into.range = read.range;
-    into.cold = read.cold;
-    into.lengthBytes = read.lengthBytes;
+    if (read.errorCode !== ErrorCode.NONE) return failRead(result, read.errorCode);
+    this.#fillOffsets(log, result);
+    result.range = read.range;
+    result.cold = read.cold;
+    result.lengthBytes = read.lengthBytes;
   }
 
   /** Returns true and fills in `result` if the fetcher's log diverges or its position is unknown. */
@@ -87,24 +88,24 @@ export class FetchReader {
     log: PartitionLog,
     fetchOffset: number,
     lastFetchedEpoch: number,
-    into: PartitionRead,
+    result: PartitionRead,
   ): boolean {
     const end = log.endOffsetForEpoch(lastFetchedEpoch);
     if (end === null || fetchOffset < log.logStartOffset) {
-      failRead(into, ErrorCode.OFFSET_OUT_OF_RANGE);
+      failRead(result, ErrorCode.OFFSET_OUT_OF_RANGE);
       return true;
     }
     if (end.epoch >= lastFetchedEpoch && end.endOffset >= fetchOffset) return false;
-    this.#fillOffsets(log, into);
-    into.divergingEpoch = end;
+    this.#fillOffsets(log, result);
+    result.divergingEpoch = end;
     return true;
   }
 
-  #fillOffsets(log: PartitionLog, into: PartitionRead): void {
-    into.errorCode = ErrorCode.NONE;
-    into.highWatermark = this.#bounds.highWatermark;
-    into.lastStableOffset = this.#bounds.lastStableOffset;
-    into.logStartOffset = log.logStartOffset;
+  #fillOffsets(log: PartitionLog, result: PartitionRead): void {
+    result.errorCode = ErrorCode.NONE;
+    result.highWatermark = this.#bounds.highWatermark;
+    result.lastStableOffset = this.#bounds.lastStableOffset;
+    result.logStartOffset = log.logStartOffset;
   }
 }
 

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendOutcome } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append-request.ts';
 import type { EpochEnd } from '../log/log-read.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { BatchField } from '../records/batch.ts';
@@ -27,12 +27,12 @@ export class Follower {
   /** Set by the fetcher. Called when the epoch ends. */
   onEnded: () => void = () => undefined;
   readonly #log: PartitionLog;
-  readonly #onMoved: () => void;
+  readonly #onProgress: () => void;
   #ended = false;
   #busy = false;
   /** The checkpointed log start offset. Only this value is reported to the leader. */
-  #savedStart: number;
-  #whenStill: (() => void)[] = [];
+  #durableLogStartOffset: number;
+  #idleCallbacks: (() => void)[] = [];
   /** Null unless the log is corrupt. */
   #repair: FollowerRepair | null = null;
 
@@ -40,11 +40,11 @@ export class Follower {
   constructor(
     log: PartitionLog,
     leader: { readonly leaderId: number; readonly leaderEpoch: number; readonly beganInSync: boolean },
-    onMoved: () => void = () => undefined,
+    onProgress: () => void = () => undefined,
   ) {
     this.#log = log;
-    this.#onMoved = onMoved;
-    this.#savedStart = log.logStartOffset;
+    this.#onProgress = onProgress;
+    this.#durableLogStartOffset = log.logStartOffset;
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.partition = log.partition;
@@ -63,8 +63,8 @@ export class Follower {
   }
 
   /** Repairs the log from the leader first if `task` is incomplete. Must be called before fetching starts. */
-  repairBy(task: RepairTask | null): void {
-    if (task !== null && !task.isWhole) this.#repair = new FollowerRepair(this.#log, task);
+  setRepairTask(task: RepairTask | null): void {
+    if (task !== null && !task.isComplete) this.#repair = new FollowerRepair(this.#log, task);
   }
 
   get #isRepairing(): boolean {
@@ -78,20 +78,20 @@ export class Follower {
 
   /** Determines the fetch position; see `isReady`. */
   prepare(done: FollowerCallback): void {
-    const finish = this.#begin(done);
+    const finish = this.#beginOperation(done);
     if (this.#isRepairing) this.#repair?.advance(finish);
     else finish(ErrorCode.NONE, null);
   }
 
   /** The position for the next Fetch request. */
   get position(): FollowerPosition {
-    const wanted = this.#isRepairing ? this.#repair?.position : null;
-    if (wanted) return wanted;
+    const repairPosition = this.#isRepairing ? this.#repair?.position : null;
+    if (repairPosition) return repairPosition;
     const { logEndOffset, latestEpoch, logStartOffset } = this.#log;
     return {
       fetchOffset: logEndOffset,
       lastFetchedEpoch: latestEpoch,
-      logStartOffset: Math.min(logStartOffset, this.#savedStart),
+      logStartOffset: Math.min(logStartOffset, this.#durableLogStartOffset),
     };
   }
 
@@ -107,17 +107,21 @@ export class Follower {
       this.#repair = null;
       done();
     };
-    if (this.#busy) this.#whenStill.push(finish);
+    if (this.#busy) this.#idleCallbacks.push(finish);
     else finish();
   }
 
   /** Processes the leader's response to a fetch at `position`. */
-  take(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
-    const finish = this.#begin(done);
+  processResponse(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
+    const finish = this.#beginOperation(done);
     if (fetched.divergingEpoch !== null)
-      return this.#log.truncateTo(this.#commonEnd(fetched.divergingEpoch), this.#cut(finish));
-    if (this.#isRepairing) return this.#repair?.take(fetched, finish);
-    if (fetched.records.length === 0) return this.#follow(fetched, () => finish(ErrorCode.NONE, null));
+      return this.#log.truncateTo(
+        this.#truncationOffset(fetched.divergingEpoch),
+        this.#afterTruncation(finish),
+      );
+    if (this.#isRepairing) return this.#repair?.processResponse(fetched, finish);
+    if (fetched.records.length === 0)
+      return this.#applyLeaderOffsets(fetched, () => finish(ErrorCode.NONE, null));
     return this.#append(fetched, nowMs, finish);
   }
 
@@ -125,37 +129,38 @@ export class Follower {
    * Handles a fetch position that is outside the leader's log.
    * @param leader the start and end offsets of the leader's log
    */
-  restart(
+  handleOffsetOutOfRange(
     leader: { readonly startOffset: number; readonly endOffset: number },
     done: FollowerCallback,
   ): void {
-    const finish = this.#begin(done);
+    const finish = this.#beginOperation(done);
     const { logEndOffset } = this.#log;
-    const told = this.#cut(finish);
+    const onTruncated = this.#afterTruncation(finish);
     if (this.#isRepairing) this.#log.advanceLogStart(Math.min(leader.startOffset, logEndOffset));
-    if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, told);
-    if (leader.startOffset > logEndOffset) return this.#log.truncateFullyAndStartAt(leader.startOffset, told);
-    if (this.#isRepairing) return told(null);
+    if (leader.endOffset < logEndOffset) return this.#log.truncateTo(leader.endOffset, onTruncated);
+    if (leader.startOffset > logEndOffset)
+      return this.#log.truncateFullyAndStartAt(leader.startOffset, onTruncated);
+    if (this.#isRepairing) return onTruncated(null);
     // Nothing has changed, so an immediate fetch would fail in the same way.
     return finish(ErrorCode.OFFSET_OUT_OF_RANGE, 'the leader rejected a fetch offset that is within its log');
   }
 
   /** Returns the callback for a truncation. A repair in progress restarts on the truncated log. */
-  #cut(done: FollowerCallback): (error: Error | null) => void {
+  #afterTruncation(done: FollowerCallback): (error: Error | null) => void {
     return (error) => {
-      this.#onMoved();
+      this.#onProgress();
       if (error !== null) done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
       else if (this.#isRepairing && !this.#ended) this.#repair?.restart(done);
       else done(ErrorCode.NONE, null);
     };
   }
 
-  #begin(done: FollowerCallback): FollowerCallback {
+  #beginOperation(done: FollowerCallback): FollowerCallback {
     this.#busy = true;
     return (errorCode, errorMessage) => {
       this.#busy = false;
       done(errorCode, errorMessage);
-      if (!this.#busy) for (const still of this.#whenStill.splice(0)) still();
+      if (!this.#busy) for (const callback of this.#idleCallbacks.splice(0)) callback();
     };
   }
 
@@ -163,9 +168,9 @@ export class Follower {
    * Returns an upper bound for the common prefix of both logs: the lower of their end offsets for `epoch`,
    * which is the leader's latest epoch that is not above the follower's.
    */
-  #commonEnd({ epoch, endOffset }: EpochEnd): number {
-    const own = this.#log.endOffsetForEpoch(epoch);
-    return Math.min(endOffset, own?.endOffset ?? endOffset, this.#log.logEndOffset);
+  #truncationOffset({ epoch, endOffset }: EpochEnd): number {
+    const localEnd = this.#log.endOffsetForEpoch(epoch);
+    return Math.min(endOffset, localEnd?.endOffset ?? endOffset, this.#log.logEndOffset);
   }
 
   #append(fetched: FetchedRecords, nowMs: number, done: FollowerCallback): void {
@@ -181,13 +186,13 @@ export class Follower {
         produceVersion: 0,
         nowMs,
       },
-      (outcome) => {
-        if (outcome.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && this.#beginsWithin(records))
+      (result) => {
+        if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && this.#startsInsideFirstBatch(records))
           return log.truncateFullyAndStartAt(firstOffset(records), (error) => {
             if (error === null) this.#append(fetched, nowMs, done);
             else done(ErrorCode.KAFKA_STORAGE_ERROR, error.message);
           });
-        return this.#appended(fetched, outcome, done);
+        return this.#onAppended(fetched, result, done);
       },
     );
   }
@@ -196,19 +201,19 @@ export class Follower {
    * Whether this log is empty and starts inside the leader's first batch, which can happen after
    * DeleteRecords.
    */
-  #beginsWithin(records: Buffer): boolean {
+  #startsInsideFirstBatch(records: Buffer): boolean {
     const { logStartOffset, logEndOffset } = this.#log;
     return !this.#ended && logStartOffset === logEndOffset && firstOffset(records) < logStartOffset;
   }
 
-  #appended(fetched: FetchedRecords, outcome: AppendOutcome, done: FollowerCallback): void {
-    const { errorCode, errorMessage } = outcome;
+  #onAppended(fetched: FetchedRecords, result: AppendResult, done: FollowerCallback): void {
+    const { errorCode, errorMessage } = result;
     // Following the leader's log start offset is how a full disk gets the space that DeleteRecords frees.
     if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR)
-      return this.#follow(fetched, () => done(errorCode, errorMessage));
+      return this.#applyLeaderOffsets(fetched, () => done(errorCode, errorMessage));
     if (errorCode !== ErrorCode.NONE) return done(errorCode, errorMessage);
     const log = this.#log;
-    return this.#follow(fetched, () => {
+    return this.#applyLeaderOffsets(fetched, () => {
       // The next fetch acknowledges these records, so flush them first if the topic requires it.
       if (log.acknowledgedEndOffset >= log.logEndOffset) return done(ErrorCode.NONE, null);
       return log.flush((error) =>
@@ -218,17 +223,17 @@ export class Follower {
   }
 
   /** Adopts the leader's high watermark and log start offset, capped at the local log end offset. */
-  #follow({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
+  #applyLeaderOffsets({ highWatermark, logStartOffset }: FetchedRecords, done: () => void): void {
     const log = this.#log;
     if (this.#ended || log.offline) return done();
     log.highWatermark = Math.max(log.highWatermark, Math.min(highWatermark, log.logEndOffset));
     log.advanceLogStart(Math.min(logStartOffset, log.highWatermark));
-    this.#onMoved();
+    this.#onProgress();
     const startOffset = log.logStartOffset;
-    if (logStartOffset <= this.#savedStart) return done();
+    if (logStartOffset <= this.#durableLogStartOffset) return done();
     return log.saveLogStart(log, (error) => {
       // If the checkpoint fails, the leader still sees the old offset, and DeleteRecords keeps waiting.
-      if (error === null) this.#savedStart = startOffset;
+      if (error === null) this.#durableLogStartOffset = startOffset;
       done();
     });
   }

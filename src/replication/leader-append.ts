@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../base/errors.ts';
-import type { AppendOutcome } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append-request.ts';
 import type { VerificationGuard } from '../log/verification-guard.ts';
 
 /** An append to the leader by a producer or a coordinator. */
@@ -20,7 +20,7 @@ export interface LeaderAppend {
 }
 
 /** Returns the result of an append that was rejected before it reached the log. */
-export function notAppended(errorCode: ErrorCode): AppendOutcome {
+export function rejectedAppend(errorCode: ErrorCode): AppendResult {
   return {
     errorCode,
     errorMessage: null,

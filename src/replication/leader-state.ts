@@ -20,10 +20,10 @@ import { sameList } from '../metadata/shared-lists.ts';
 import type { ReadReplica } from './read-replica.ts';
 
 /** Backoff before proposing to expand the ISR after the controller rejected a proposal. */
-const AFTER_REFUSAL_MS = 100;
+const EXPAND_BACKOFF_MS = 100;
 
 /** Number of times a follower must refetch the same records before the leader first verifies them. */
-const SUSPICIOUS_REPEATS = 4;
+const REPEATS_BEFORE_VERIFICATION = 4;
 
 /** The controller's decisions for a partition, taken from its metadata record. */
 export interface Assignment {
@@ -71,10 +71,10 @@ interface FollowerState {
   logStartOffset: number;
   brokerEpoch: number;
   /** When the follower was last caught up with the leader's log end offset. */
-  caughtUpMs: number;
+  lastCaughtUpMs: number;
   /** The time of the follower's last fetch, and the leader's log end offset at that time. */
-  fetchedMs: number;
-  leaderEndOffset: number;
+  lastFetchMs: number;
+  lastFetchLeaderEndOffset: number;
   /** The fetch offset of the last response with records, and how many times that response was repeated. */
   sentOffset: number;
   repeats: number;
@@ -96,7 +96,7 @@ export class LeaderState {
   #isr: readonly number[];
   /** The ISR in the pending AlterPartition request, or null if there is none. */
   #proposedIsr: readonly number[] | null = null;
-  #refusedMs = Number.NEGATIVE_INFINITY;
+  #lastRejectionMs = Number.NEGATIVE_INFINITY;
   #replicas: readonly number[];
   #followers = new Map<number, FollowerState>();
   #minInsyncReplicas = 1;
@@ -125,7 +125,7 @@ export class LeaderState {
     this.#highWatermark = Math.min(init.highWatermark, init.localEndOffset);
     this.#minInsyncReplicas = init.minInsyncReplicas;
     this.#updateFollowers();
-    this.#advance();
+    this.#advanceHighWatermark();
   }
 
   /** All in-sync replicas have the records below this offset. */
@@ -150,7 +150,7 @@ export class LeaderState {
       : this.#isr;
   }
 
-  get isChanging(): boolean {
+  get hasPendingIsrChange(): boolean {
     return this.#proposedIsr !== null;
   }
 
@@ -160,7 +160,7 @@ export class LeaderState {
   }
 
   /** Whether the ISR is large enough to accept appends with acks=all. */
-  get enoughInSync(): boolean {
+  get hasMinIsr(): boolean {
     return this.#isr.length >= this.effectiveMinInsyncReplicas;
   }
 
@@ -179,13 +179,13 @@ export class LeaderState {
   readReplicas(fetchOffset: number): ReadReplica[] {
     const nowMs = this.#rules.nowMs();
     const replicas: ReadReplica[] = [];
-    for (const [brokerId, { endOffset, logStartOffset, caughtUpMs }] of this.#followers)
+    for (const [brokerId, { endOffset, logStartOffset, lastCaughtUpMs }] of this.#followers)
       if (this.#isr.includes(brokerId) && endOffset >= fetchOffset && logStartOffset <= fetchOffset)
-        replicas.push({ brokerId, endOffset, behindMs: nowMs - caughtUpMs });
+        replicas.push({ brokerId, endOffset, lagMs: nowMs - lastCaughtUpMs });
     return replicas;
   }
 
-  get isAlone(): boolean {
+  get isOnlyReplica(): boolean {
     return this.#followers.size === 0;
   }
 
@@ -193,7 +193,7 @@ export class LeaderState {
    * Returns an error if the fetch comes from a broker that is not a known replica, or has a stale broker
    * epoch.
    */
-  problemOf({ replicaId, brokerEpoch }: FollowerFetch, currentLeaderEpoch: number): ErrorCode {
+  validateFollowerFetch({ replicaId, brokerEpoch }: FollowerFetch, currentLeaderEpoch: number): ErrorCode {
     if (!this.#followers.has(replicaId))
       return currentLeaderEpoch >= 0 ? ErrorCode.UNKNOWN_LEADER_EPOCH : ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const isStale = brokerEpoch >= 0 && this.#rules.eligibleEpoch(replicaId) > brokerEpoch;
@@ -201,80 +201,83 @@ export class LeaderState {
   }
 
   /** Applies a change of the replicas or the ISR within the same leader epoch. */
-  assigned(assignment: Assignment): boolean {
+  updateAssignment(assignment: Assignment): boolean {
     assert(assignment.leaderEpoch === this.leaderEpoch, 'a new leader epoch requires a new leader state');
     for (const id of this.#proposedIsr ?? this.#isr)
-      if (this.#isr.includes(id) && !assignment.isr.includes(id)) this.#removedByController(id);
+      if (this.#isr.includes(id) && !assignment.isr.includes(id)) this.#onRemovedByController(id);
     if (assignment.partitionEpoch > this.#partitionEpoch) this.#proposedIsr = null;
     this.#partitionEpoch = assignment.partitionEpoch;
     this.#isr = assignment.isr;
     this.#replicas = assignment.replicas;
     this.#updateFollowers();
-    return this.#advance();
+    return this.#advanceHighWatermark();
   }
 
-  minInsyncReplicasChanged(minInsyncReplicas: number): boolean {
+  updateMinInsyncReplicas(minInsyncReplicas: number): boolean {
     this.#minInsyncReplicas = minInsyncReplicas;
-    return this.#advance();
+    return this.#advanceHighWatermark();
   }
 
-  localEndAdvanced(endOffset: number): boolean {
+  onLocalEndAdvanced(endOffset: number): boolean {
     if (endOffset <= this.#localEndOffset) return false;
     this.#localEndOffset = endOffset;
-    return this.#advance();
+    return this.#advanceHighWatermark();
   }
 
   /**
    * Updates a follower's position, which may move backward if the follower lost records.
    * @param logEndOffset the leader's log end offset
    */
-  followerFetched(said: FollowerFetch, logEndOffset: number): boolean {
-    const follower = this.#followers.get(said.replicaId);
+  onFollowerFetch(request: FollowerFetch, logEndOffset: number): boolean {
+    const follower = this.#followers.get(request.replicaId);
     if (follower === undefined) return false;
     const nowMs = this.#rules.nowMs();
     // A restarted broker must catch up again before it is considered in sync.
-    if (follower.brokerEpoch !== said.brokerEpoch && follower.brokerEpoch !== -1)
-      follower.caughtUpMs = Number.NEGATIVE_INFINITY;
-    if (said.fetchOffset >= logEndOffset) follower.caughtUpMs = nowMs;
-    else if (said.fetchOffset >= follower.leaderEndOffset)
-      follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.fetchedMs);
-    if (follower.caughtUpMs > Number.NEGATIVE_INFINITY) follower.mustCatchUp = false;
-    follower.fetchedMs = nowMs;
-    follower.leaderEndOffset = logEndOffset;
-    follower.endOffset = said.fetchOffset;
-    follower.logStartOffset = said.logStartOffset;
-    follower.brokerEpoch = said.brokerEpoch;
-    return this.#advance();
+    if (follower.brokerEpoch !== request.brokerEpoch && follower.brokerEpoch !== -1)
+      follower.lastCaughtUpMs = Number.NEGATIVE_INFINITY;
+    if (request.fetchOffset >= logEndOffset) follower.lastCaughtUpMs = nowMs;
+    else if (request.fetchOffset >= follower.lastFetchLeaderEndOffset)
+      follower.lastCaughtUpMs = Math.max(follower.lastCaughtUpMs, follower.lastFetchMs);
+    if (follower.lastCaughtUpMs > Number.NEGATIVE_INFINITY) follower.mustCatchUp = false;
+    follower.lastFetchMs = nowMs;
+    follower.lastFetchLeaderEndOffset = logEndOffset;
+    follower.endOffset = request.fetchOffset;
+    follower.logStartOffset = request.logStartOffset;
+    follower.brokerEpoch = request.brokerEpoch;
+    return this.#advanceHighWatermark();
   }
 
   /**
    * Records that the follower is sent the records at `fetchOffset`. Returns true if they should be checked
    * for corruption, which is on the 4th, 8th, 16th, ... consecutive repeat.
    */
-  recordsSent(replicaId: number, fetchOffset: number): boolean {
+  onRecordsSent(replicaId: number, fetchOffset: number): boolean {
     const follower = this.#followers.get(replicaId);
     if (follower === undefined) return false;
     const repeats = fetchOffset === follower.sentOffset ? follower.repeats + 1 : 0;
     follower.repeats = repeats;
     follower.sentOffset = fetchOffset;
-    return repeats >= SUSPICIOUS_REPEATS && Number.isInteger(Math.log2(repeats / SUSPICIOUS_REPEATS));
+    return (
+      repeats >= REPEATS_BEFORE_VERIFICATION &&
+      Number.isInteger(Math.log2(repeats / REPEATS_BEFORE_VERIFICATION))
+    );
   }
 
   /**
    * Returns the ISR with `replicaId` added, or null if the follower cannot join yet. To join, it must have
    * reached both the high watermark and the start of this leader epoch.
    */
-  expansion(replicaId: number): readonly IsrMember[] | null {
+  expandedIsr(replicaId: number): readonly IsrMember[] | null {
     const follower = this.#followers.get(replicaId);
-    if (follower === undefined || this.isChanging || this.#isr.includes(replicaId)) return null;
-    if (this.#rules.nowMs() - this.#refusedMs < AFTER_REFUSAL_MS) return null;
+    if (follower === undefined || this.hasPendingIsrChange || this.#isr.includes(replicaId)) return null;
+    if (this.#rules.nowMs() - this.#lastRejectionMs < EXPAND_BACKOFF_MS) return null;
     if (follower.endOffset < Math.max(this.#highWatermark, this.epochStartOffset)) return null;
     return this.#isEligible(replicaId, follower) ? this.#members([...this.#isr, replicaId]) : null;
   }
 
   /** Returns the ISR without its lagging followers, or null if none is lagging. */
-  shrinkage(): readonly IsrMember[] | null {
-    if (this.isChanging || this.#isr.length === 1) return null;
+  shrunkIsr(): readonly IsrMember[] | null {
+    if (this.hasPendingIsrChange || this.#isr.length === 1) return null;
     const isr = this.#isr.filter((id) => {
       const follower = this.#followers.get(id);
       return follower === undefined || this.#isCaughtUp(follower);
@@ -283,8 +286,8 @@ export class LeaderState {
   }
 
   /** Marks `isr` as pending; see `maximalIsr`. Returns a token for `isProposed`. */
-  proposed(isr: readonly IsrMember[]): readonly number[] {
-    assert(!this.isChanging, 'only one ISR change may be pending');
+  propose(isr: readonly IsrMember[]): readonly number[] {
+    assert(!this.hasPendingIsrChange, 'only one ISR change may be pending');
     this.#proposedIsr = isr.map(({ brokerId }) => brokerId);
     return this.#proposedIsr;
   }
@@ -295,15 +298,15 @@ export class LeaderState {
   }
 
   /** Called when the controller has definitively rejected the pending proposal. */
-  proposalRefused(): boolean {
+  onProposalRejected(): boolean {
     this.#proposedIsr = null;
-    this.#refusedMs = this.#rules.nowMs();
-    return this.#advance();
+    this.#lastRejectionMs = this.#rules.nowMs();
+    return this.#advanceHighWatermark();
   }
 
   /** Called when time has passed or the set of live brokers has changed. */
-  reconsidered(): boolean {
-    return this.#advance();
+  reevaluate(): boolean {
+    return this.#advanceHighWatermark();
   }
 
   checkInvariants(): void {
@@ -329,11 +332,11 @@ export class LeaderState {
    * A follower that the controller removes from the ISR has failed. Its earlier progress must neither hold
    * back the high watermark nor qualify it to rejoin.
    */
-  #removedByController(replicaId: number): void {
+  #onRemovedByController(replicaId: number): void {
     const follower = this.#followers.get(replicaId);
     if (follower === undefined) return;
-    follower.caughtUpMs = Number.NEGATIVE_INFINITY;
-    follower.leaderEndOffset = Number.POSITIVE_INFINITY;
+    follower.lastCaughtUpMs = Number.NEGATIVE_INFINITY;
+    follower.lastFetchLeaderEndOffset = Number.POSITIVE_INFINITY;
     follower.endOffset = -1;
     follower.mustCatchUp = true;
   }
@@ -342,17 +345,17 @@ export class LeaderState {
     const followers = new Map<number, FollowerState>();
     for (const id of this.#replicas) {
       if (id === this.localId) continue;
-      const known = this.#followers.get(id);
-      const caughtUpMs = this.#isr.includes(id) ? this.#rules.nowMs() : Number.NEGATIVE_INFINITY;
+      const existing = this.#followers.get(id);
+      const lastCaughtUpMs = this.#isr.includes(id) ? this.#rules.nowMs() : Number.NEGATIVE_INFINITY;
       followers.set(
         id,
-        known ?? {
+        existing ?? {
           endOffset: -1,
           logStartOffset: -1,
           brokerEpoch: -1,
-          caughtUpMs,
-          fetchedMs: Number.NEGATIVE_INFINITY,
-          leaderEndOffset: Number.POSITIVE_INFINITY,
+          lastCaughtUpMs,
+          lastFetchMs: Number.NEGATIVE_INFINITY,
+          lastFetchLeaderEndOffset: Number.POSITIVE_INFINITY,
           sentOffset: -1,
           repeats: 0,
           mustCatchUp: false,
@@ -362,8 +365,8 @@ export class LeaderState {
     this.#followers = followers;
   }
 
-  #isCaughtUp({ endOffset, caughtUpMs }: FollowerState): boolean {
-    return endOffset >= this.#localEndOffset || this.#rules.nowMs() - caughtUpMs <= this.#rules.maxLagMs;
+  #isCaughtUp({ endOffset, lastCaughtUpMs }: FollowerState): boolean {
+    return endOffset >= this.#localEndOffset || this.#rules.nowMs() - lastCaughtUpMs <= this.#rules.maxLagMs;
   }
 
   #isEligible(replicaId: number, { brokerEpoch, mustCatchUp }: FollowerState): boolean {
@@ -375,16 +378,16 @@ export class LeaderState {
     return follower.endOffset >= 0 && this.#isCaughtUp(follower) && this.#isEligible(replicaId, follower);
   }
 
-  #advance(): boolean {
-    if (!this.enoughInSync) return false;
+  #advanceHighWatermark(): boolean {
+    if (!this.hasMinIsr) return false;
     const isr = this.maximalIsr;
-    let least = this.#localEndOffset;
+    let minEndOffset = this.#localEndOffset;
     for (const [id, follower] of this.#followers) {
-      if (follower.endOffset >= least) continue;
-      if (isr.includes(id) || this.#isAboutToJoin(id, follower)) least = follower.endOffset;
+      if (follower.endOffset >= minEndOffset) continue;
+      if (isr.includes(id) || this.#isAboutToJoin(id, follower)) minEndOffset = follower.endOffset;
     }
-    if (least <= this.#highWatermark) return false;
-    this.#highWatermark = least;
+    if (minEndOffset <= this.#highWatermark) return false;
+    this.#highWatermark = minEndOffset;
     return true;
   }
 }

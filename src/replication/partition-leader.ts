@@ -1,15 +1,15 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendOutcome } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
-import { type LeaderAppend, notAppended } from './leader-append.ts';
+import { type LeaderAppend, rejectedAppend } from './leader-append.ts';
 import { type Assignment, type FollowerFetch, type IsrMember, LeaderState } from './leader-state.ts';
-import type { IsrAnswer, ReplicaHost } from './replica-host.ts';
+import type { IsrProposalResult, ReplicaHost } from './replica-host.ts';
 
 /** What the leader role needs to know about its partition. */
-export interface LedPartition {
+export interface PartitionContext {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly localId: number;
@@ -27,12 +27,12 @@ export interface PartitionLeaderOptions {
   /** Called when delayed fetches should check the partition again. */
   readonly onProgress: () => void;
   /** Called when the controller accepts an ISR proposal. */
-  readonly onIsrCommitted: (result: Extract<IsrAnswer, { kind: 'changed' }>) => void;
+  readonly onIsrCommitted: (result: Extract<IsrProposalResult, { kind: 'changed' }>) => void;
 }
 
 interface PausedAppend {
   readonly append: LeaderAppend;
-  readonly done: (outcome: AppendOutcome) => void;
+  readonly done: (result: AppendResult) => void;
 }
 
 /**
@@ -40,7 +40,7 @@ interface PausedAppend {
  * watermark and the ISR, and completes the operations that wait for followers. It outlives leader epochs.
  */
 export class PartitionLeader {
-  readonly #partition: LedPartition;
+  readonly #partition: PartitionContext;
   readonly #host: ReplicaHost;
   readonly #onProgress: () => void;
   readonly #onIsrCommitted: PartitionLeaderOptions['onIsrCommitted'];
@@ -53,7 +53,7 @@ export class PartitionLeader {
   /** Operations waiting for the low watermark. */
   readonly #delayedDeletions = new WaiterQueue();
 
-  constructor(partition: LedPartition, options: PartitionLeaderOptions) {
+  constructor(partition: PartitionContext, options: PartitionLeaderOptions) {
     this.#partition = partition;
     this.#host = options.host;
     this.#onProgress = options.onProgress;
@@ -93,23 +93,23 @@ export class PartitionLeader {
 
   /** Applies a change of the replicas or the ISR within the current leader epoch. */
   updateAssignment(assignment: Assignment): void {
-    if (this.#state?.assigned(assignment)) this.#publishHighWatermark();
+    if (this.#state?.updateAssignment(assignment)) this.#publishHighWatermark();
   }
 
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
     this.#minInsyncReplicas = minInsyncReplicas;
-    if (this.#state?.minInsyncReplicasChanged(minInsyncReplicas)) this.#publishHighWatermark();
+    if (this.#state?.updateMinInsyncReplicas(minInsyncReplicas)) this.#publishHighWatermark();
   }
 
   /**
    * Returns an error code, without calling `done`, if the partition cannot accept the append. Otherwise calls
    * `done` once with the result, possibly synchronously.
    */
-  append(append: LeaderAppend, done: (outcome: AppendOutcome) => void): ErrorCode {
+  append(append: LeaderAppend, done: (result: AppendResult) => void): ErrorCode {
     const errorCode = this.#partition.checkLeader(-1);
     if (errorCode !== ErrorCode.NONE) return errorCode;
     const state = this.#state as LeaderState;
-    if (append.acks === -1 && !state.enoughInSync) return ErrorCode.NOT_ENOUGH_REPLICAS;
+    if (append.acks === -1 && !state.hasMinIsr) return ErrorCode.NOT_ENOUGH_REPLICAS;
     if (this.#pausedAppends !== null) {
       this.#pausedAppends.push({ append, done });
       return ErrorCode.NONE;
@@ -147,7 +147,7 @@ export class PartitionLeader {
     beforeRetry();
     for (const { append, done } of paused) {
       const errorCode = this.append(append, done);
-      if (errorCode !== ErrorCode.NONE) done(notAppended(errorCode));
+      if (errorCode !== ErrorCode.NONE) done(rejectedAppend(errorCode));
     }
   }
 
@@ -189,8 +189,8 @@ export class PartitionLeader {
     // Followers learn the new log start offset from their next fetch response.
     this.#onProgress();
     return log.saveLogStart(log, (error) => {
-      const problem = error === null ? this.#partition.checkLeader(-1) : ErrorCode.KAFKA_STORAGE_ERROR;
-      if (problem !== ErrorCode.NONE) return done(problem, -1);
+      const failure = error === null ? this.#partition.checkLeader(-1) : ErrorCode.KAFKA_STORAGE_ERROR;
+      if (failure !== ErrorCode.NONE) return done(failure, -1);
       const waiter = new CallbackWaiter(startOffset, (code) =>
         done(code, code === ErrorCode.NONE ? this.#lowWatermark : -1),
       );
@@ -208,25 +208,25 @@ export class PartitionLeader {
   onLocalProgress(): void {
     const { log } = this.#partition;
     if (log === null || this.#state === null) return;
-    if (this.#state.localEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
+    if (this.#state.onLocalEndAdvanced(log.acknowledgedEndOffset)) this.#publishHighWatermark();
     else this.#onProgress();
   }
 
   /** Records a follower's position, which may advance the watermarks or expand the ISR. */
   onFollowerFetch(follower: FollowerFetch, logEndOffset: number): void {
     const state = this.#state as LeaderState;
-    if (state.followerFetched(follower, logEndOffset)) this.#publishHighWatermark();
+    if (state.onFollowerFetch(follower, logEndOffset)) this.#publishHighWatermark();
     this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
-    this.#proposeIsr(state.expansion(follower.replicaId));
+    this.#proposeIsr(state.expandedIsr(follower.replicaId));
   }
 
   /** Proposes to remove lagging followers from the ISR, and stops waiting for them. */
   maybeShrinkIsr(): void {
     const state = this.#state;
     // Followers cannot fetch from an offline log, so their lag is not their fault.
-    if (state === null || state.isAlone || this.#partition.log?.offline === true) return;
-    this.#proposeIsr(state.shrinkage());
-    if (state.reconsidered()) this.#publishHighWatermark();
+    if (state === null || state.isOnlyReplica || this.#partition.log?.offline === true) return;
+    this.#proposeIsr(state.shrunkIsr());
+    if (state.reevaluate()) this.#publishHighWatermark();
     this.#delayedDeletions.complete(this.#lowWatermark, ErrorCode.NONE);
   }
 
@@ -234,17 +234,17 @@ export class PartitionLeader {
     const state = this.#state;
     if (isr === null || state === null) return;
     const { topicId, partition, leaderEpoch, partitionEpoch } = this.#partition;
-    const proposed = state.proposed(isr);
+    const proposed = state.propose(isr);
     this.#host.proposeIsr({
       topicId,
       partition,
       leaderEpoch,
       partitionEpoch,
       isr,
-      settle: (result) => {
+      onResult: (result) => {
         if (this.#state !== state || !state.isProposed(proposed)) return;
         if (result.kind === 'changed') this.#onIsrCommitted(result);
-        else if (state.proposalRefused()) this.#publishHighWatermark();
+        else if (state.onProposalRejected()) this.#publishHighWatermark();
       },
     });
   }

@@ -41,9 +41,9 @@ export interface PartitionRead {
   divergingEpoch: EpochEnd | null;
 }
 
-export function failRead(into: PartitionRead, errorCode: ErrorCode): void {
-  into.errorCode = errorCode;
-  into.highWatermark = -1;
-  into.lastStableOffset = -1;
-  into.logStartOffset = -1;
+export function failRead(result: PartitionRead, errorCode: ErrorCode): void {
+  result.errorCode = errorCode;
+  result.highWatermark = -1;
+  result.lastStableOffset = -1;
+  result.logStartOffset = -1;
 }

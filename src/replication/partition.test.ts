@@ -8,7 +8,7 @@ import { AcknowledgementWaiter } from './acknowledgement.ts';
 import type { PartitionRead } from './partition-read.ts';
 import { Partition } from './partition.ts';
 import { ProgressLink } from './progress.ts';
-import { TestRules } from './replica-harness.test.ts';
+import { FakeReplicaHost } from './replica-harness.test.ts';
 
 /** A log stub whose appends stay pending until the test calls `publish`. */
 class FakeLog {
@@ -20,12 +20,12 @@ class FakeLog {
   acknowledgedEndOffset = 0;
   highWatermark = 0;
   offline = false;
-  readonly damage = { lacksRecords: false };
+  readonly corruption = { lacksRecords: false };
   epochs: [number, number][] = [];
   epochEnd: EpochEnd | null = null;
   readonly appends: { request: AppendRequest; done: AppendCallback }[] = [];
-  #appended: (() => void) | null = null;
-  #flushed: (() => void) | null = null;
+  #appendListener: (() => void) | null = null;
+  #flushListener: (() => void) | null = null;
 
   append(request: AppendRequest, done: AppendCallback): void {
     this.appends.push({ request, done });
@@ -36,7 +36,7 @@ class FakeLog {
     const append = this.appends.shift();
     const baseOffset = this.logEndOffset++;
     if (flushed) this.acknowledgedEndOffset = this.logEndOffset;
-    this.#appended?.();
+    this.#appendListener?.();
     append?.done({
       errorCode: ErrorCode.NONE,
       errorMessage: null,
@@ -51,14 +51,14 @@ class FakeLog {
 
   flush(): void {
     this.acknowledgedEndOffset = this.logEndOffset;
-    this.#flushed?.();
+    this.#flushListener?.();
   }
 
   read() {
     return { errorCode: ErrorCode.NONE, range: null, lengthBytes: 0 };
   }
 
-  whenAppended(done: () => void): void {
+  whenAppendsDrained(done: () => void): void {
     done();
   }
 
@@ -71,11 +71,11 @@ class FakeLog {
   }
 
   onAppended(listener: (() => void) | null): void {
-    this.#appended = listener;
+    this.#appendListener = listener;
   }
 
   onFlushed(listener: (() => void) | null): void {
-    this.#flushed = listener;
+    this.#flushListener = listener;
   }
 }
 
@@ -86,7 +86,7 @@ class Waiter extends AcknowledgementWaiter {
   }
 }
 
-function lead(options: { isr?: number[]; replicas?: number[]; minInsyncReplicas?: number } = {}) {
+function createLeader(options: { isr?: number[]; replicas?: number[]; minInsyncReplicas?: number } = {}) {
   const log = new FakeLog();
   const partition = new Partition({
     topic: 't',
@@ -94,7 +94,7 @@ function lead(options: { isr?: number[]; replicas?: number[]; minInsyncReplicas?
     topicId: log.topicId,
     localId: 1,
     minInsyncReplicas: options.minInsyncReplicas ?? 1,
-    host: new TestRules(),
+    host: new FakeReplicaHost(),
   });
   // PartitionLog has private fields, which a fake cannot declare.
   partition.attach(log as unknown as PartitionLog);
@@ -144,7 +144,7 @@ const readOptions = {
 };
 
 test('a leader starts its epoch at the log end offset and stamps it on appends', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   assert.deepEqual(log.epochs, [[4, 0]]);
   assert.equal(
     partition.append({ ...append, acks: 1 }, () => {}),
@@ -155,7 +155,7 @@ test('a leader starts its epoch at the log end offset and stamps it on appends',
 });
 
 test('a sole replica acknowledges on publish, or on flush if the topic requires it', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   log.publish();
   assert.equal(wait(partition, 1).result, ErrorCode.NONE);
   log.publish(false);
@@ -169,14 +169,14 @@ test('a sole replica acknowledges on publish, or on flush if the topic requires 
 });
 
 test('waiters complete in offset order, including retries of older batches', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   log.publish(false);
   log.publish(false);
-  const told: number[] = [];
+  const completed: number[] = [];
   for (const end of [2, 1, 2]) {
     const waiter = new (class extends AcknowledgementWaiter {
       override onAcknowledged(): void {
-        told.push(this.endOffset);
+        completed.push(this.endOffset);
       }
     })();
     waiter.endOffset = end;
@@ -184,29 +184,29 @@ test('waiters complete in offset order, including retries of older batches', () 
   }
   partition.checkInvariants();
   log.flush();
-  assert.deepEqual(told, [1, 2, 2]);
+  assert.deepEqual(completed, [1, 2, 2]);
 });
 
 test('a canceled waiter is not completed', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   log.publish(false);
-  const gone = wait(partition, 1);
-  const stays = wait(partition, 1);
-  partition.giveUp(gone);
+  const canceled = wait(partition, 1);
+  const remaining = wait(partition, 1);
+  partition.cancelAcknowledgement(canceled);
   log.flush();
-  assert.equal(gone.result, null);
-  assert.equal(stays.result, ErrorCode.NONE);
+  assert.equal(canceled.result, null);
+  assert.equal(remaining.result, ErrorCode.NONE);
 });
 
 test('losing leadership fails waiters with NOT_LEADER_OR_FOLLOWER', () => {
-  const { log, partition, assign } = lead();
+  const { log, partition, assign } = createLeader();
   log.publish(false);
   const waiter = wait(partition, 1);
-  let woken = 0;
-  partition.watch(new ProgressLink({ onProgress: () => woken++ }, 0));
+  let notifications = 0;
+  partition.watch(new ProgressLink({ onProgress: () => notifications++ }, 0));
   assign({ leaderId: 2, leaderEpoch: 5, partitionEpoch: 1, replicas: [1, 2], isr: [1, 2] });
   assert.equal(waiter.result, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  assert.equal(woken, 1);
+  assert.equal(notifications, 1);
   assert.equal(
     partition.append({ ...append, acks: 1 }, () => {}),
     ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -215,7 +215,7 @@ test('losing leadership fails waiters with NOT_LEADER_OR_FOLLOWER', () => {
 });
 
 test('an append from an earlier leader epoch is not acknowledged in a later one', () => {
-  const { log, partition, assign } = lead();
+  const { log, partition, assign } = createLeader();
   log.publish();
   assign({ leaderEpoch: 5, partitionEpoch: 1 });
   assert.equal(wait(partition, 1, 4).result, ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -223,7 +223,7 @@ test('an append from an earlier leader epoch is not acknowledged in a later one'
 });
 
 test('a stale assignment is ignored', () => {
-  const { partition, assign } = lead();
+  const { partition, assign } = createLeader();
   assign({ leaderEpoch: 5, partitionEpoch: 3 });
   assign({ leaderId: 2, leaderEpoch: 4, partitionEpoch: 2 });
   assert.equal(partition.isLeader, true);
@@ -231,7 +231,7 @@ test('a stale assignment is ignored', () => {
 });
 
 test('an ISR below min.insync.replicas rejects acks=all but accepts acks=1', () => {
-  const { log, partition, assign } = lead({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2 });
+  const { log, partition, assign } = createLeader({ isr: [1], replicas: [1, 2], minInsyncReplicas: 2 });
   assert.equal(
     partition.append({ ...append, acks: -1 }, () => {}),
     ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -250,7 +250,7 @@ test('an ISR below min.insync.replicas rejects acks=all but accepts acks=1', () 
 });
 
 test('reads are rejected if the leader epoch is wrong or the replica is not the leader', () => {
-  const { partition, assign } = lead();
+  const { partition, assign } = createLeader();
   const read = newRead();
   const code = (currentLeaderEpoch: number) => {
     partition.read(0, { ...readOptions, currentLeaderEpoch }, read);
@@ -266,22 +266,22 @@ test('reads are rejected if the leader epoch is wrong or the replica is not the 
 });
 
 test('a fetch from a divergent log returns the diverging epoch', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   const read = newRead();
-  const at = (fetchOffset: number, end: EpochEnd | null) => {
+  const fetchAt = (fetchOffset: number, end: EpochEnd | null) => {
     log.epochEnd = end;
     partition.read(fetchOffset, { ...readOptions, lastFetchedEpoch: 3 }, read);
     return { errorCode: read.errorCode, divergingEpoch: read.divergingEpoch };
   };
   for (let i = 0; i < 10; i++) log.publish();
-  assert.deepEqual(at(5, { epoch: 3, endOffset: 8 }), { errorCode: 0, divergingEpoch: null });
-  assert.deepEqual(at(9, { epoch: 3, endOffset: 8 }).divergingEpoch, { epoch: 3, endOffset: 8 });
-  assert.deepEqual(at(5, { epoch: 2, endOffset: 8 }).divergingEpoch, { epoch: 2, endOffset: 8 });
-  assert.equal(at(5, null).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  assert.deepEqual(fetchAt(5, { epoch: 3, endOffset: 8 }), { errorCode: 0, divergingEpoch: null });
+  assert.deepEqual(fetchAt(9, { epoch: 3, endOffset: 8 }).divergingEpoch, { epoch: 3, endOffset: 8 });
+  assert.deepEqual(fetchAt(5, { epoch: 2, endOffset: 8 }).divergingEpoch, { epoch: 2, endOffset: 8 });
+  assert.equal(fetchAt(5, null).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
 });
 
 test('an offline log returns a storage error, and stopping a partition fails its waiters', () => {
-  const { log, partition } = lead();
+  const { log, partition } = createLeader();
   log.publish(false);
   log.offline = true;
   assert.equal(partition.checkLeader(-1), ErrorCode.KAFKA_STORAGE_ERROR);

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendOutcome } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { AcknowledgementWaiter } from './acknowledgement.ts';
 import { FetchReader } from './fetch-reader.ts';
@@ -151,15 +151,15 @@ export class Partition {
    * then calls `prepare`, which must call back with the fully caught-up future log, or with null to keep the
    * current log.
    */
-  exchangeLog(prepare: (done: (copy: PartitionLog | null) => void) => void): void {
+  replaceLog(prepare: (done: (futureLog: PartitionLog | null) => void) => void): void {
     assert(!this.#leader.areAppendsPaused, 'only one log replacement may be in progress');
-    const former = this.#log;
-    assert(former !== null, 'the partition must have a log to replace');
+    const previous = this.#log;
+    assert(previous !== null, 'the partition must have a log to replace');
     this.#leader.pauseAppends();
     this.#endFollower(() =>
-      former.whenIdle(() =>
-        prepare((copy) => {
-          if (copy !== null && this.#log === former) this.#takeCopy(former, copy);
+      previous.whenIdle(() =>
+        prepare((futureLog) => {
+          if (futureLog !== null && this.#log === previous) this.#switchLog(previous, futureLog);
           this.#leader.resumeAppends(() => {
             if (!this.isLeader && !this.#stopped) this.#changeRole();
           });
@@ -168,13 +168,13 @@ export class Partition {
     );
   }
 
-  #takeCopy(former: PartitionLog, copy: PartitionLog): void {
-    assert(copy.logEndOffset === former.logEndOffset, 'the future log must be caught up');
-    former.onAppended(null);
-    former.onFlushed(null);
-    copy.highWatermark = former.highWatermark;
-    this.#log = copy;
-    this.#listenTo(copy);
+  #switchLog(previous: PartitionLog, futureLog: PartitionLog): void {
+    assert(futureLog.logEndOffset === previous.logEndOffset, 'the future log must be caught up');
+    previous.onAppended(null);
+    previous.onFlushed(null);
+    futureLog.highWatermark = previous.highWatermark;
+    this.#log = futureLog;
+    this.#listenTo(futureLog);
     this.#watchers?.notify();
   }
 
@@ -184,10 +184,10 @@ export class Partition {
    */
   assign(assignment: Assignment): void {
     assert(!this.#stopped, 'a stopped partition cannot be assigned');
-    const former = this.#assignment;
-    if (former !== null && assignment.partitionEpoch < former.partitionEpoch) return;
+    const previous = this.#assignment;
+    if (previous !== null && assignment.partitionEpoch < previous.partitionEpoch) return;
     this.#assignment = assignment;
-    const isSameEpoch = former?.leaderEpoch === assignment.leaderEpoch;
+    const isSameEpoch = previous?.leaderEpoch === assignment.leaderEpoch;
     if (isSameEpoch && this.isLeader) {
       this.#leader.updateAssignment(assignment);
     } else if (!isSameEpoch || (this.#follower?.ended !== false && !this.#isChangingRole)) {
@@ -202,18 +202,18 @@ export class Partition {
     if (log === null) return;
     this.#isChangingRole = true;
     const assignment = this.#assignment;
-    const begin = (): void => {
+    const startRole = (): void => {
       // A newer role change or a log replacement has superseded this one.
       if (this.#assignment?.leaderEpoch !== assignment?.leaderEpoch || this.#log !== log) return;
       if (this.#leader.areAppendsPaused || !this.#isChangingRole) return;
       this.#isChangingRole = false;
       if (log.offline) return;
-      const mustYield = log.damage.lacksRecords && (this.#assignment?.isr.length ?? 0) > 1;
-      if (mustYield && this.#assignment?.leaderId === this.localId) return;
+      const mustDeclineLeadership = log.corruption.hasLostRecords && (this.#assignment?.isr.length ?? 0) > 1;
+      if (mustDeclineLeadership && this.#assignment?.leaderId === this.localId) return;
       if (this.#assignment?.leaderId === this.localId) this.#leader.beginEpoch(log, this.#assignment);
-      else this.#follow(log);
+      else this.#becomeFollower(log);
     };
-    this.#endFollower(() => log.whenAppended(begin));
+    this.#endFollower(() => log.whenAppendsDrained(startRole));
   }
 
   /** Stops replication and calls `done` when the follower has no operation in progress. */
@@ -222,14 +222,14 @@ export class Partition {
     else this.#follower.end(done);
   }
 
-  #follow(log: PartitionLog): void {
+  #becomeFollower(log: PartitionLog): void {
     const { leaderId, leaderEpoch } = this;
     if (leaderId < 0 || leaderId === this.localId) return;
     const beganInSync = this.isInSync(this.localId);
-    const onMoved = (): void => this.#watchers?.notify();
-    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, onMoved);
-    this.#follower.repairBy(this.#repair);
-    this.#host.follow(this.#follower);
+    const onProgress = (): void => this.#watchers?.notify();
+    this.#follower = new Follower(log, { leaderId, leaderEpoch, beganInSync }, onProgress);
+    this.#follower.setRepairTask(this.#repair);
+    this.#host.startFetching(this.#follower);
   }
 
   /**
@@ -254,11 +254,11 @@ export class Partition {
   /** Repairs the corrupt log from the leader, as soon as another broker is the leader. */
   repair(task: RepairTask): void {
     this.#repair = task;
-    this.retakeRole();
+    this.retryRoleChange();
   }
 
   /** Retries the role transition after a condition that blocked it has changed. Has no effect on a leader. */
-  retakeRole(): void {
+  retryRoleChange(): void {
     if (!this.isLeader && this.#assignment !== null && !this.#leader.areAppendsPaused) this.#changeRole();
   }
 
@@ -266,13 +266,14 @@ export class Partition {
    * Called when a consumer disconnects after receiving the records at `offset`, or refetches them. They may
    * be corrupt.
    */
-  readerLeft(offset: number): void {
+  onReadAbandoned(offset: number): void {
     this.#reader.recordAbandonedRead(offset);
   }
 
   /** Called when records are sent to a follower. Verifies them if the follower keeps refetching them. */
-  sentToFollower(replicaId: number, offset: number, lengthBytes: number): void {
-    if (this.#leader.state?.recordsSent(replicaId, offset)) this.#log?.damage.examine(offset, lengthBytes);
+  onSentToFollower(replicaId: number, offset: number, lengthBytes: number): void {
+    if (this.#leader.state?.onRecordsSent(replicaId, offset))
+      this.#log?.corruption.verifyInBackground(offset, lengthBytes);
   }
 
   updateMinInsyncReplicas(minInsyncReplicas: number): void {
@@ -295,15 +296,15 @@ export class Partition {
 
   /** Returns `NONE` if this broker is the leader and `currentLeaderEpoch` is current or -1. */
   checkLeader(currentLeaderEpoch: number): ErrorCode {
-    return this.#check(currentLeaderEpoch, this.isLeader);
+    return this.#checkRole(currentLeaderEpoch, this.isLeader);
   }
 
   /** Whether consumers may fetch from this replica while it is a follower. */
-  get #isServingReaders(): boolean {
+  get #canServeFollowerReads(): boolean {
     return this.#assignment !== null && !this.#reader.isWithholding;
   }
 
-  #check(currentLeaderEpoch: number, hasRole: boolean): ErrorCode {
+  #checkRole(currentLeaderEpoch: number, hasRole: boolean): ErrorCode {
     if (this.#stopped) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     if (currentLeaderEpoch >= 0 && this.#assignment !== null) {
       if (currentLeaderEpoch < this.#assignment.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
@@ -315,7 +316,7 @@ export class Partition {
   }
 
   /** See `PartitionLeader.append`. */
-  append(append: LeaderAppend, done: (outcome: AppendOutcome) => void): ErrorCode {
+  append(append: LeaderAppend, done: (outcome: AppendResult) => void): ErrorCode {
     return this.#leader.append(append, done);
   }
 
@@ -325,20 +326,20 @@ export class Partition {
   }
 
   /** Removes the waiter of a request that no longer waits for it. */
-  giveUp(waiter: AcknowledgementWaiter): void {
+  cancelAcknowledgement(waiter: AcknowledgementWaiter): void {
     this.#leader.cancelAcknowledgement(waiter);
   }
 
   /** Reads for a consumer or follower and fills in `result`. */
-  read(fetchOffset: number, options: PartitionReadOptions, into: PartitionRead): void {
-    into.range = null;
-    into.lengthBytes = 0;
-    into.cold = null;
-    into.divergingEpoch = null;
-    const isServed = this.isLeader || (options.anyReplica === true && this.#isServingReaders);
-    const errorCode = this.#check(options.currentLeaderEpoch, isServed);
-    if (errorCode !== ErrorCode.NONE) failRead(into, errorCode);
-    else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, into);
+  read(fetchOffset: number, options: PartitionReadOptions, result: PartitionRead): void {
+    result.range = null;
+    result.lengthBytes = 0;
+    result.cold = null;
+    result.divergingEpoch = null;
+    const canServe = this.isLeader || (options.anyReplica === true && this.#canServeFollowerReads);
+    const errorCode = this.#checkRole(options.currentLeaderEpoch, canServe);
+    if (errorCode !== ErrorCode.NONE) failRead(result, errorCode);
+    else this.#reader.read(this.#log as PartitionLog, fetchOffset, options, result);
   }
 
   /** See `PartitionLeader.deleteRecords`. */

@@ -26,11 +26,11 @@ export class ProgressLink {
   }
 }
 
-const nobody: ProgressWatcher = { onProgress() {} };
+const NO_OP_WATCHER: ProgressWatcher = { onProgress() {} };
 
 /** The watchers of one partition, as a circular doubly linked list with a sentinel head. */
 export class ProgressList {
-  readonly #head = new ProgressLink(nobody, -1);
+  readonly #head = new ProgressLink(NO_OP_WATCHER, -1);
 
   /** Appends `link`, which must not be in a list. */
   add(link: ProgressLink): void {

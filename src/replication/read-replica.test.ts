@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { replicaInRack, type ReadReplica } from './read-replica.ts';
+import { selectReplicaInRack, type ReadReplica } from './read-replica.ts';
 
 const RACKS = new Map([
   [1, 'a'],
@@ -10,10 +10,10 @@ const RACKS = new Map([
 ]);
 
 function choose(rack: string, followers: readonly (readonly [number, number, number])[]): number {
-  const replicas: ReadReplica[] = followers.map(([brokerId, endOffset, behindMs]) => {
-    return { brokerId, endOffset, behindMs };
+  const replicas: ReadReplica[] = followers.map(([brokerId, endOffset, lagMs]) => {
+    return { brokerId, endOffset, lagMs };
   });
-  return replicaInRack(rack, 1, replicas, (id) => RACKS.get(id) ?? null);
+  return selectReplicaInRack(rack, 1, replicas, (id) => RACKS.get(id) ?? null);
 }
 
 test('the leader is selected if it is in the rack, the consumer has no rack, or no follower is in the rack', () => {

@@ -4,14 +4,14 @@ export interface ReadReplica {
   /** The replica has all records below this offset. */
   readonly endOffset: number;
   /** Time since the replica was last caught up with the leader. */
-  readonly behindMs: number;
+  readonly lagMs: number;
 }
 
 /**
  * Selects the most caught-up follower in the consumer's `rack`. Returns -1 to use the leader if the leader is
  * in that rack or no follower is. Same policy as Kafka's RackAwareReplicaSelector (KIP-392).
  */
-export function replicaInRack(
+export function selectReplicaInRack(
   rack: string,
   leaderId: number,
   followers: readonly ReadReplica[],
@@ -26,5 +26,5 @@ export function replicaInRack(
 
 function isBetter(a: ReadReplica, b: ReadReplica): boolean {
   if (a.endOffset !== b.endOffset) return a.endOffset > b.endOffset;
-  return a.behindMs === b.behindMs ? a.brokerId > b.brokerId : a.behindMs < b.behindMs;
+  return a.lagMs === b.lagMs ? a.brokerId > b.brokerId : a.lagMs < b.lagMs;
 }

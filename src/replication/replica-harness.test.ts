@@ -2,7 +2,7 @@ import type { Follower } from './follower.ts';
 import type { IsrProposal, ReplicaHost } from './replica-host.ts';
 
 /** A host with a manual clock and brokers 1 to 9, whose epochs are 11 to 19. */
-export class TestRules implements ReplicaHost {
+export class FakeReplicaHost implements ReplicaHost {
   readonly maxLagMs = 1000;
   timeMs = 0;
   readonly epochs = new Map(Array.from({ length: 9 }, (_, i) => [i + 1, i + 11]));
@@ -13,7 +13,7 @@ export class TestRules implements ReplicaHost {
   readonly proposeIsr = (proposal: IsrProposal): void => {
     this.proposals.push(proposal);
   };
-  readonly follow = (follower: Follower): void => {
+  readonly startFetching = (follower: Follower): void => {
     this.followers.push(follower);
   };
 }

@@ -3,7 +3,7 @@ import type { Follower } from './follower.ts';
 import type { IsrMember, ReplicaRules } from './leader-state.ts';
 
 /** The controller's response to an ISR proposal: the new ISR and partition epoch, or a rejection. */
-export type IsrAnswer =
+export type IsrProposalResult =
   | { readonly kind: 'changed'; readonly isr: readonly number[]; readonly partitionEpoch: number }
   | { readonly kind: 'refused' };
 
@@ -18,7 +18,7 @@ export interface IsrProposal {
    * Called at most once. Not called if the partition may have changed in the meantime, because a metadata
    * update will then supersede the proposal.
    */
-  readonly settle: (answer: IsrAnswer) => void;
+  readonly onResult: (result: IsrProposalResult) => void;
 }
 
 /** The broker services that partitions use to reach the controller and other brokers. */
@@ -26,5 +26,5 @@ export interface ReplicaHost extends ReplicaRules {
   /** Sends the proposal to the controller. */
   readonly proposeIsr: (proposal: IsrProposal) => void;
   /** Fetches from the leader on behalf of `follower` until it ends. */
-  readonly follow: (follower: Follower) => void;
+  readonly startFetching: (follower: Follower) => void;
 }

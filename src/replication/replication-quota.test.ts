@@ -14,24 +14,24 @@ test('the throttled replicas config is parsed into the partitions of one broker'
 
 test("setting a topic's throttled partitions replaces the previous set", () => {
   const quota = new ReplicationQuota(11, 1000);
-  const covered = (): number[] => [0, 1, 2].filter((partition) => quota.covers('orders', partition));
-  assert.deepEqual(covered(), []);
-  quota.throttle('orders', new Set([0, 2]));
-  quota.throttle('bills', 'all');
-  assert.deepEqual(covered(), [0, 2]);
-  quota.throttle('orders', 'all');
-  assert.deepEqual(covered(), [0, 1, 2]);
+  const throttled = (): number[] => [0, 1, 2].filter((partition) => quota.isThrottled('orders', partition));
+  assert.deepEqual(throttled(), []);
+  quota.setThrottledPartitions('orders', new Set([0, 2]));
+  quota.setThrottledPartitions('bills', 'all');
+  assert.deepEqual(throttled(), [0, 2]);
+  quota.setThrottledPartitions('orders', 'all');
+  assert.deepEqual(throttled(), [0, 1, 2]);
   const { version } = quota;
-  quota.throttle('orders', new Set());
-  assert.deepEqual(covered(), []);
+  quota.setThrottledPartitions('orders', new Set());
+  assert.deepEqual(throttled(), []);
   assert.notEqual(quota.version, version);
-  assert.ok(quota.covers('bills', 3));
+  assert.ok(quota.isThrottled('bills', 3));
 });
 
 test('the average rate over a minute matches the limit', () => {
   for (const bytesPerSecond of [100_000, MB, 8 * MB]) {
     const quota = new ReplicationQuota(11, 1000);
-    quota.limit(bytesPerSecond);
+    quota.setLimit(bytesPerSecond);
     let bytes = 0;
     let nowMs = 0;
     let waits = 0;
@@ -54,7 +54,7 @@ test('without a limit nothing is throttled, and a limit of 0 throttles until a f
   quota.record(1e12, 0);
   assert.equal(quota.waitMs(0), 0);
   assert.equal(quota.byteRate(0), 1e12);
-  quota.limit(0);
+  quota.setLimit(0);
   assert.equal(quota.waitMs(0), 500);
   assert.equal(quota.waitMs(10_900), 100);
   assert.equal(quota.waitMs(11_000), 0);

@@ -23,18 +23,18 @@ export class ReplicationQuota {
     return this.#version;
   }
 
-  limit(bytesPerSecond: number): void {
+  setLimit(bytesPerSecond: number): void {
     this.#bytesPerSecond = bytesPerSecond;
   }
 
   /** Replaces the set of throttled partitions of `topic`. */
-  throttle(topic: string, partitions: ReadonlySet<number> | 'all'): void {
+  setThrottledPartitions(topic: string, partitions: ReadonlySet<number> | 'all'): void {
     if (partitions === 'all' || partitions.size > 0) this.#throttled.set(topic, partitions);
     else if (!this.#throttled.delete(topic)) return;
     this.#version++;
   }
 
-  covers(topic: string, partition: number): boolean {
+  isThrottled(topic: string, partition: number): boolean {
     const partitions = this.#throttled.get(topic);
     return partitions !== undefined && (partitions === 'all' || partitions.has(partition));
   }

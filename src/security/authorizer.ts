@@ -97,9 +97,9 @@ const OPERATIONS: Readonly<Record<number, readonly number[]>> = {
 };
 
 /** Returns a bit field of the resource type's operations for which `isAllowed` is true. */
-export function operationBits(resourceType: number, allows: (operation: number) => boolean): number {
+export function operationBits(resourceType: number, isAllowed: (operation: number) => boolean): number {
   let bits = 0;
-  for (const operation of OPERATIONS[resourceType] ?? []) if (allows(operation)) bits |= 1 << operation;
+  for (const operation of OPERATIONS[resourceType] ?? []) if (isAllowed(operation)) bits |= 1 << operation;
   return bits;
 }
 

@@ -2,11 +2,15 @@ import type { SecurityPorts } from '../io/secrets.ts';
 import { type PeerSecurity, UNSECURED } from './peer-security.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { parseProtocolMap, type SecurityProtocol } from '../config/listeners.ts';
-import { peerLogin } from './sasl/peer-login.ts';
+import { peerSaslClientFactory } from './sasl/peer-login.ts';
 import { isEncrypted, nodeTls } from './tls/node-tls.ts';
 
 /** Returns the security settings for connecting to the named listener on other nodes. */
-export function peerSecurity(ports: SecurityPorts, config: BrokerConfig, listenerName: string): PeerSecurity {
+export function createPeerSecurity(
+  ports: SecurityPorts,
+  config: BrokerConfig,
+  listenerName: string,
+): PeerSecurity {
   const protocol = protocolOf(config, listenerName);
   const setupTimeout = {
     initialMs: config.get('socket.connection.setup.timeout.ms'),
@@ -16,15 +20,15 @@ export function peerSecurity(ports: SecurityPorts, config: BrokerConfig, listene
   return {
     setupTimeout,
     tls: isEncrypted(protocol) ? nodeTls(config).client(listenerName) : null,
-    login: protocol === 'SSL' ? null : peerLogin(ports, config, listenerName),
+    createSaslClient: protocol === 'SSL' ? null : peerSaslClientFactory(ports, config, listenerName),
   };
 }
 
 /** The listener need not exist on this node, as when a broker connects to a controller. */
 function protocolOf(config: BrokerConfig, listenerName: string): SecurityProtocol {
   const { broker, controller } = config.listeners;
-  const own = [...broker, ...controller].find((endpoint) => endpoint.listenerName === listenerName);
-  if (own !== undefined) return own.securityProtocol;
+  const localEndpoint = [...broker, ...controller].find((endpoint) => endpoint.listenerName === listenerName);
+  if (localEndpoint !== undefined) return localEndpoint.securityProtocol;
   const protocols = parseProtocolMap(config.get('listener.security.protocol.map'));
   return (typeof protocols === 'string' ? undefined : protocols.get(listenerName)) ?? 'PLAINTEXT';
 }

@@ -4,10 +4,10 @@ import type { TlsClient } from '../io/tls.ts';
  * Called exactly once, possibly synchronously, with the next token to send, null if authentication is
  * complete, or an error.
  */
-export type LoginStep = (answer: Buffer | null | Error) => void;
+export type SaslResponseCallback = (response: Buffer | null | Error) => void;
 
 /** The client side of one SASL exchange. */
-export interface SaslLogin {
+export interface SaslClient {
   /** For example `SCRAM-SHA-256`. */
   readonly mechanism: string;
   /**
@@ -15,18 +15,18 @@ export interface SaslLogin {
    * synchronously.
    */
   prepare?(done: (error: Error | null) => void): void;
-  first(): Buffer;
+  initialResponse(): Buffer;
   /**
    * Responds to a challenge, which may be empty. Reports an error if the server fails to prove its identity.
    */
-  next(challenge: Buffer, done: LoginStep): void;
+  evaluateChallenge(challenge: Buffer, done: SaslResponseCallback): void;
 }
 
 /** How connections to a node are established and secured. */
 export interface PeerSecurity {
   readonly tls: TlsClient | null;
   /** Creates the SASL client for one exchange. Null if SASL is not used. */
-  readonly login: (() => SaslLogin) | null;
+  readonly createSaslClient: (() => SaslClient) | null;
   /**
    * `socket.connection.setup.timeout.ms` and its maximum. The timeout doubles with each consecutive failure
    * to connect to an address. If omitted, only request timeouts apply.
@@ -35,4 +35,4 @@ export interface PeerSecurity {
 }
 
 /** Plaintext without SASL. */
-export const UNSECURED: PeerSecurity = { tls: null, login: null };
+export const UNSECURED: PeerSecurity = { tls: null, createSaslClient: null };

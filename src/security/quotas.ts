@@ -15,7 +15,7 @@ export interface MeteredRequest extends Requester {
     /** True for a follower's connection, which is exempt from client quotas. */
     readonly isReplica: boolean;
     /** Opaque per-connection cache of the resolved quotas, owned by the `Quotas` implementation. */
-    quotaLimits?: unknown;
+    quotaCache?: unknown;
   };
 }
 
@@ -44,12 +44,12 @@ export interface Quotas {
    */
   requestThrottleMs(request: MeteredRequest): number | null;
   /** Charges the CPU time that a request's handler used. */
-  requestHandled(request: MeteredRequest, processorMs: number): void;
+  recordRequestTime(request: MeteredRequest, cpuMs: number): void;
   /**
    * Returns the mutation quota for an authorized CreateTopics, DeleteTopics or CreatePartitions request, or
    * null if none applies.
    */
-  topicChanges(request: MeteredRequest): TopicChanges | null;
+  mutationQuota(request: MeteredRequest): MutationQuota | null;
 }
 
 /**
@@ -57,7 +57,7 @@ export interface Quotas {
  * THROTTLING_QUOTA_EXCEEDED have their topics rejected once the quota is exhausted. Older versions always
  * succeed and are throttled afterwards.
  */
-export interface TopicChanges {
+export interface MutationQuota {
   /**
    * Like the other two methods, returns false if the topic must be rejected with THROTTLING_QUOTA_EXCEEDED.
    */
@@ -68,7 +68,7 @@ export interface TopicChanges {
   }): boolean;
   mayDelete(topic: { readonly name: string | null; readonly topicId: string | undefined }): boolean;
   /** `count` is the topic's new total partition count. */
-  mayExtend(topic: { readonly name: string; readonly count: number }): boolean;
+  mayAddPartitions(topic: { readonly name: string; readonly count: number }): boolean;
   /** The throttle time to report in the response and to mute the connection for. */
   readonly throttleMs: number;
 }
@@ -79,6 +79,6 @@ export const unlimited: Quotas = {
   maxFetchBytes: () => Number.POSITIVE_INFINITY,
   fetchThrottleMs: () => 0,
   requestThrottleMs: () => null,
-  requestHandled: () => {},
-  topicChanges: () => null,
+  recordRequestTime: () => {},
+  mutationQuota: () => null,
 };

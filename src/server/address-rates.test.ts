@@ -7,7 +7,7 @@ import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ConnectionAdmission } from './connection-admission.ts';
-import { AddressRates } from './address-rates.ts';
+import { IpConnectionRates } from './address-rates.ts';
 import { ConnectionQuotas } from './connection-quotas.ts';
 import { Connection } from './connection.ts';
 import { Counters } from './counters.ts';
@@ -21,10 +21,10 @@ const HOSTS = new Map([
 ]);
 
 /** Creates rates whose host lookups complete when `resolveHosts` is called. */
-function someRates() {
+function createRates() {
   let image = MetadataImage.EMPTY;
-  const asked: (() => void)[] = [];
-  const rates = new AddressRates((host, done) => asked.push(() => done(HOSTS.get(host) ?? null)));
+  const lookups: (() => void)[] = [];
+  const rates = new IpConnectionRates((host, done) => lookups.push(() => done(HOSTS.get(host) ?? null)));
   return {
     rates,
     set: (ip: string | null, value: number | null): void => {
@@ -33,16 +33,16 @@ function someRates() {
       const quota = { entity, key: 'connection_creation_rate', value: value ?? 0, remove: value === null };
       delta.replay(metadataRecord('ClientQuotaRecord', quota));
       image = delta.apply(image.provenance);
-      rates.follow(delta, image);
+      rates.applyDelta(delta, image);
     },
-    answer: (): void => {
-      for (const complete of asked.splice(0)) complete();
+    resolveHosts: (): void => {
+      for (const complete of lookups.splice(0)) complete();
     },
   };
 }
 
 test('an address uses the quota of any host that resolves to it, or else the default quota', () => {
-  const { rates, set, answer } = someRates();
+  const { rates, set, resolveHosts } = createRates();
   assert.equal(rates.of('127.0.0.1'), null);
   set(null, 50);
   set('localhost', 5);
@@ -50,7 +50,7 @@ test('an address uses the quota of any host that resolves to it, or else the def
   set('0:0:0:0:0:0:0:1', 9);
   set('unknown.example', 1);
   assert.equal(rates.of('127.0.0.1'), 50, 'the host is not resolved yet');
-  answer();
+  resolveHosts();
   assert.deepEqual([rates.of('127.0.0.1'), rates.of('::1'), rates.of('10.0.0.1')], [5, 9, 50]);
   set('localhost', null);
   assert.equal(rates.of('127.0.0.1'), 7);
@@ -61,21 +61,21 @@ test('an address uses the quota of any host that resolves to it, or else the def
   assert.equal(rates.of('127.0.0.1'), null);
   set('localhost', 5);
   set('localhost', null);
-  answer();
+  resolveHosts();
   assert.equal(rates.of('127.0.0.1'), null, 'the quota was removed before the host was resolved');
 });
 
 test("connections over their IP's rate quota are closed after a delay while other IPs are admitted", () => {
   const clock = new ManualClock();
-  const { rates, set, answer } = someRates();
+  const { rates, set, resolveHosts } = createRates();
   set('127.0.0.1', 1);
-  answer();
+  resolveHosts();
   const settings = {
     maxConnections: UNLIMITED,
     maxRate: UNLIMITED,
     listeners: new Map(),
     maxPerAddress: UNLIMITED,
-    maxOfAddress: new Map(),
+    maxPerAddressOverrides: new Map(),
     addressRates: rates,
   };
   const quotas = new ConnectionQuotas({
@@ -94,24 +94,24 @@ test("connections over their IP's rate quota are closed after a delay while othe
     monotonicMs,
     setAccepting: () => assert.fail('the listener must keep accepting'),
     admit: ({ id }) => admitted.push(id),
-    refuse: () => assert.fail('no address exceeds its connection limit'),
+    reject: () => assert.fail('no address exceeds its connection limit'),
     network: { close: (id) => closed.push(id) },
     peerLogger: nullLogger,
   });
-  const arrive = (id: number, host: string) => {
+  const connect = (id: number, host: string) => {
     const connection = new Connection(id, 'PLAINTEXT', { host, port: 1 }, table, clock.monotonicMs());
-    admission.arrived(connection);
+    admission.onOpened(connection);
     return connection;
   };
-  for (let id = 0; id < 10; id++) arrive(id, '127.0.0.1');
+  for (let id = 0; id < 10; id++) connect(id, '127.0.0.1');
   assert.equal(admitted.length, 10, "ten seconds' worth of quota");
-  const refused = [10, 11].map((id) => arrive(id, '127.0.0.1'));
-  arrive(12, '::1');
+  const throttled = [10, 11].map((id) => connect(id, '127.0.0.1'));
+  connect(12, '::1');
   assert.deepEqual([admitted.length, closed], [11, []]);
-  admission.left(refused[0] as Connection);
+  admission.onClosed(throttled[0] as Connection);
   clock.advance(1001);
   assert.deepEqual(closed, [11], 'connection 10 had already closed');
   clock.advance(11_000);
-  arrive(13, '127.0.0.1');
+  connect(13, '127.0.0.1');
   assert.equal(admitted.at(-1), 13);
 });

@@ -5,7 +5,7 @@ import type { ConnectionQuotas } from './connection-quotas.ts';
 import type { Connection } from './connection.ts';
 
 /** Maximum throttled connections held open until their delay expires. Any more are closed immediately. */
-const MAX_DELAYED = 1000;
+const MAX_DELAYED_CLOSES = 1000;
 
 export interface ConnectionAdmissionOptions {
   readonly quotas: ConnectionQuotas;
@@ -18,7 +18,7 @@ export interface ConnectionAdmissionOptions {
   /** Called when a connection may be served. */
   readonly admit: (connection: Connection) => void;
   /** Closes a connection that exceeds the per-IP limit. */
-  readonly refuse: (connection: Connection) => void;
+  readonly reject: (connection: Connection) => void;
   /** Used to close connections that exceed the per-IP rate quota. */
   readonly network: Pick<Network, 'close'>;
   /** Rate-limited logger for errors caused by peers. */
@@ -36,14 +36,14 @@ interface PendingHandshake {
   counted: boolean;
 }
 
-type Applicant = Connection | PendingHandshake;
+type Candidate = Connection | PendingHandshake;
 
 /**
  * A listener's accepted connections that are waiting for admission. The queue stays short because the
  * listener stops accepting while it is non-empty.
  */
-interface Line {
-  readonly waiting: Applicant[];
+interface AdmissionQueue {
+  readonly waiting: Candidate[];
   readonly timer: CallbackTimer;
   /** When the connection rate quota lets the head of the queue proceed, or null if not yet computed. */
   readyMs: number | null;
@@ -53,9 +53,9 @@ interface Line {
 /** Admits new connections in order, subject to the connection quotas. */
 export class ConnectionAdmission {
   readonly #options: ConnectionAdmissionOptions;
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, AdmissionQueue>();
   /** Connections over their IP's rate quota. Closing them only after a delay makes the client back off. */
-  readonly #delayed = new Map<Applicant, CallbackTimer>();
+  readonly #delayedCloses = new Map<Candidate, CallbackTimer>();
   readonly #handshakes = new Map<Handshake, PendingHandshake>();
 
   constructor(options: ConnectionAdmissionOptions) {
@@ -73,7 +73,7 @@ export class ConnectionAdmission {
       onHandshakeClosed: (handshake) => {
         const pending = this.#handshakes.get(handshake);
         this.#handshakes.delete(handshake);
-        if (pending !== undefined) this.left(pending);
+        if (pending !== undefined) this.onClosed(pending);
       },
     };
   }
@@ -82,29 +82,29 @@ export class ConnectionAdmission {
    * Called when a connection opens. It is admitted or rejected, immediately or after waiting in the queue.
    * @param handshake the already admitted TLS handshake whose slot the connection takes over.
    */
-  arrived(connection: Connection, handshake?: Handshake): void {
+  onOpened(connection: Connection, handshake?: Handshake): void {
     if (handshake === undefined || !this.#handshakes.delete(handshake)) return this.#enqueue(connection);
     connection.counted = true;
     return this.#options.admit(connection);
   }
 
-  #enqueue(connection: Applicant): void {
-    const line = this.#lineOf(connection.listener);
-    line.waiting.push(connection);
-    if (line.waiting.length === 1) this.#proceed(connection.listener, line);
+  #enqueue(connection: Candidate): void {
+    const queue = this.#queueFor(connection.listener);
+    queue.waiting.push(connection);
+    if (queue.waiting.length === 1) this.#processQueue(connection.listener, queue);
   }
 
   /** Called when a connection closes, whether or not it was admitted. */
-  left(connection: Applicant): void {
-    const delayed = this.#delayed.get(connection);
+  onClosed(connection: Candidate): void {
+    const delayed = this.#delayedCloses.get(connection);
     if (delayed !== undefined) this.#options.wheel.cancel(delayed);
-    this.#delayed.delete(connection);
-    const line = this.#lineOf(connection.listener);
-    const place = line.waiting.indexOf(connection);
-    if (place > 0) line.waiting.splice(place, 1);
-    if (place === 0) {
-      line.waiting.shift();
-      line.readyMs = null;
+    this.#delayedCloses.delete(connection);
+    const queue = this.#queueFor(connection.listener);
+    const index = queue.waiting.indexOf(connection);
+    if (index > 0) queue.waiting.splice(index, 1);
+    if (index === 0) {
+      queue.waiting.shift();
+      queue.readyMs = null;
     }
     if (connection.counted) this.#options.quotas.remove(connection.listener, connection.peerHost);
     this.retry();
@@ -112,74 +112,75 @@ export class ConnectionAdmission {
 
   /** Retries the waiting connections after the limits changed or a slot became free. */
   retry(): void {
-    for (const [listener, line] of this.#lines) if (line.waiting.length > 0) this.#proceed(listener, line);
+    for (const [listener, queue] of this.#queues)
+      if (queue.waiting.length > 0) this.#processQueue(listener, queue);
   }
 
   /** Drops the waiting connections and cancels their timers. */
   close(): void {
-    for (const { timer, waiting } of this.#lines.values()) {
+    for (const { timer, waiting } of this.#queues.values()) {
       this.#options.wheel.cancel(timer);
       waiting.length = 0;
     }
-    for (const timer of this.#delayed.values()) this.#options.wheel.cancel(timer);
-    this.#delayed.clear();
+    for (const timer of this.#delayedCloses.values()) this.#options.wheel.cancel(timer);
+    this.#delayedCloses.clear();
   }
 
-  #lineOf(listener: string): Line {
-    let line = this.#lines.get(listener);
-    if (line === undefined) {
-      const made: Line = {
+  #queueFor(listener: string): AdmissionQueue {
+    let queue = this.#queues.get(listener);
+    if (queue === undefined) {
+      const created: AdmissionQueue = {
         waiting: [],
-        timer: new CallbackTimer(() => this.#proceed(listener, made)),
+        timer: new CallbackTimer(() => this.#processQueue(listener, created)),
         readyMs: null,
         accepting: true,
       };
-      this.#lines.set(listener, (line = made));
+      this.#queues.set(listener, (queue = created));
     }
-    return line;
+    return queue;
   }
 
-  #proceed(listener: string, line: Line): void {
+  #processQueue(listener: string, queue: AdmissionQueue): void {
     const { quotas, monotonicMs, wheel } = this.#options;
-    for (let first = line.waiting[0]; first !== undefined; first = line.waiting[0]) {
+    for (let first = queue.waiting[0]; first !== undefined; first = queue.waiting[0]) {
       const nowMs = monotonicMs();
-      line.readyMs ??= nowMs + quotas.delayMs(listener, nowMs);
-      if (line.readyMs > nowMs || !quotas.hasPlace(listener)) {
-        this.#setAccepting(listener, line, false);
-        if (line.readyMs > nowMs && !line.timer.scheduled) wheel.schedule(line.timer, line.readyMs);
+      queue.readyMs ??= nowMs + quotas.recordConnection(listener, nowMs);
+      if (queue.readyMs > nowMs || !quotas.hasCapacity(listener)) {
+        this.#setAccepting(listener, queue, false);
+        if (queue.readyMs > nowMs && !queue.timer.scheduled) wheel.schedule(queue.timer, queue.readyMs);
         return;
       }
-      line.readyMs = null;
-      line.waiting.shift();
-      const refusedMs = quotas.refusedMs(listener, first.peerHost, nowMs);
-      if (refusedMs > 0) {
-        this.#closeIn(refusedMs, first);
+      queue.readyMs = null;
+      queue.waiting.shift();
+      const throttleMs = quotas.recordForAddress(listener, first.peerHost, nowMs);
+      if (throttleMs > 0) {
+        this.#closeAfter(throttleMs, first);
         continue;
       }
       first.counted = true;
-      if (!quotas.add(listener, first.peerHost)) this.#refuse(first);
+      if (!quotas.add(listener, first.peerHost)) this.#reject(first);
       else if ('handshake' in first) first.handshake.start();
       else this.#options.admit(first);
     }
-    this.#setAccepting(listener, line, true);
+    this.#setAccepting(listener, queue, true);
   }
 
-  #refuse(connection: Applicant): void {
+  #reject(connection: Candidate): void {
     const { listener, peerHost } = connection;
     this.#options.peerLogger.info(
       'Rejected connection: too many connections from this address (max.connections.per.ip)',
       {
         event: 'connection.limit_exceeded',
         address: peerHost,
-        allowed: this.#options.quotas.maxOf(peerHost),
+        allowed: this.#options.quotas.maxConnectionsFor(peerHost),
         listener,
       },
     );
     if ('handshake' in connection) connection.handshake.abort();
-    else this.#options.refuse(connection);
+    else this.#options.reject(connection);
   }
 
-  #closeIn(delayMs: number, connection: Applicant): void {
+  #closeAfter(delayMs: number, connection: Candidate): void {
     const { network, peerLogger, wheel, monotonicMs } = this.#options;
     const { listener, peerHost } = connection;
     const close = (): void =>
@@ -189,18 +190,18 @@ export class ConnectionAdmission {
       address: peerHost,
       listener,
     });
-    if (this.#delayed.size >= MAX_DELAYED) {
+    if (this.#delayedCloses.size >= MAX_DELAYED_CLOSES) {
       close();
       return;
     }
     const timer = new CallbackTimer(close);
-    this.#delayed.set(connection, timer);
+    this.#delayedCloses.set(connection, timer);
     wheel.schedule(timer, monotonicMs() + delayMs);
   }
 
-  #setAccepting(listener: string, line: Line, accepting: boolean): void {
-    if (line.accepting === accepting) return;
-    line.accepting = accepting;
+  #setAccepting(listener: string, queue: AdmissionQueue, accepting: boolean): void {
+    if (queue.accepting === accepting) return;
+    queue.accepting = accepting;
     this.#options.setAccepting(listener, accepting);
   }
 }
@@ -209,7 +210,10 @@ export class ConnectionAdmission {
  * Selects the least recently active connections to close so that the broker gets back within
  * `max.connections`.
  */
-export function excessOf(quotas: ConnectionQuotas, connections: Iterable<Connection>): Connection[] {
+export function selectExcessConnections(
+  quotas: ConnectionQuotas,
+  connections: Iterable<Connection>,
+): Connection[] {
   const counted = [...connections].filter((connection) => connection.counted);
   const open = counted.filter(({ closing, listener }) => !closing && !quotas.isProtected(listener));
   const closingCount = counted.filter(({ closing }) => closing).length;

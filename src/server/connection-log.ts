@@ -3,7 +3,7 @@ import type { Logger } from '../base/logger.ts';
 import type { Connection } from './connection.ts';
 import type { RequestContext } from './request-context.ts';
 
-const BEFORE_LOGIN =
+const PRE_AUTHENTICATION_HINT =
   'sasl.server.max.receive.size limits requests before authentication; the client may not be configured for SASL';
 
 /** Logs a frame that is not a valid request. */
@@ -11,7 +11,7 @@ export function logMalformed(logger: Logger, connection: Connection, reason: str
   logger.warn('Closing connection after a malformed request', {
     event: 'connection.malformed_request',
     reason,
-    ...placeOf(connection),
+    ...peerFields(connection),
   });
 }
 
@@ -22,14 +22,15 @@ export function logMalformed(logger: Logger, connection: Connection, reason: str
 export function logClosed(
   logger: Logger,
   connection: Connection,
-  why: { readonly reason: string; readonly detail: string },
+  cause: { readonly reason: string; readonly detail: string },
 ): void {
-  const hint = connection.awaitsLogin && why.reason === 'frame-size' ? { hint: BEFORE_LOGIN } : {};
+  const hint =
+    connection.awaitsAuthentication && cause.reason === 'frame-size' ? { hint: PRE_AUTHENTICATION_HINT } : {};
   logger.warn('Closed connection after a protocol or transfer error', {
     event: 'connection.aborted',
-    ...why,
+    ...cause,
     ...hint,
-    ...placeOf(connection),
+    ...peerFields(connection),
   });
 }
 
@@ -49,11 +50,11 @@ export function logHandlerFailure(
     apiVersion: context?.apiVersion,
     correlationId: context?.correlationId,
     clientId: context?.clientId,
-    peer: placeOf(connection).peer,
+    peer: peerFields(connection).peer,
     error,
   });
 }
 
-function placeOf({ listener, peerHost, peerPort }: Connection) {
+function peerFields({ listener, peerHost, peerPort }: Connection) {
   return { peer: `${peerHost}:${peerPort}`, listener };
 }

@@ -1,11 +1,11 @@
 import { SampledRate } from '../base/sampled-rate.ts';
 import { RecentMap } from '../security/quota/recent-map.ts';
-import type { AddressRates } from './address-rates.ts';
+import type { IpConnectionRates } from './address-rates.ts';
 
 /**
  * Maximum number of addresses whose connection rate is tracked. The least recently used are evicted first.
  */
-const MAX_MEASURED_ADDRESSES = 100_000;
+const MAX_TRACKED_ADDRESSES = 100_000;
 
 /** The connection limits of one listener. */
 export interface ListenerQuota {
@@ -21,9 +21,9 @@ export interface ConnectionQuotaSettings extends ListenerQuota {
   /** `max.connections.per.ip` */
   readonly maxPerAddress: number;
   /** `max.connections.per.ip.overrides`, keyed by resolved address. */
-  readonly maxOfAddress: ReadonlyMap<string, number>;
+  readonly maxPerAddressOverrides: ReadonlyMap<string, number>;
   /** Per-IP `connection_creation_rate` quotas, if any. */
-  readonly addressRates?: AddressRates;
+  readonly addressRates?: IpConnectionRates;
 }
 
 export interface ConnectionQuotasOptions {
@@ -40,18 +40,18 @@ export class ConnectionQuotas {
   readonly #options: ConnectionQuotasOptions;
   #settings: ConnectionQuotaSettings;
   #total = 0;
-  readonly #ofListener = new Map<string, number>();
-  readonly #ofAddress = new Map<string, number>();
-  readonly #rate: SampledRate;
-  readonly #rates = new Map<string, SampledRate>();
-  readonly #ratesOfAddress: RecentMap<SampledRate>;
+  readonly #countByListener = new Map<string, number>();
+  readonly #countByAddress = new Map<string, number>();
+  readonly #brokerRate: SampledRate;
+  readonly #rateByListener = new Map<string, SampledRate>();
+  readonly #rateByAddress: RecentMap<SampledRate>;
 
   constructor(options: ConnectionQuotasOptions) {
     this.#options = options;
     this.#settings = options.settings;
-    this.#rate = this.#newRate();
+    this.#brokerRate = this.#newRate();
     const idleMs = options.sampleCount * options.sampleMs;
-    this.#ratesOfAddress = new RecentMap({ idleMs, maxValues: MAX_MEASURED_ADDRESSES });
+    this.#rateByAddress = new RecentMap({ idleMs, maxEntries: MAX_TRACKED_ADDRESSES });
   }
 
   /**
@@ -65,11 +65,13 @@ export class ConnectionQuotas {
    * Records a new connection and returns how long it must wait to satisfy the broker and listener rate
    * limits.
    */
-  delayMs(listener: string, nowMs: number): number {
-    const broker = this.isProtected(listener) ? 0 : this.#recordMs(this.#rate, this.#settings.maxRate, nowMs);
-    let rate = this.#rates.get(listener);
-    if (rate === undefined) this.#rates.set(listener, (rate = this.#newRate()));
-    return Math.max(broker, this.#recordMs(rate, this.#quotaOf(listener).maxRate, nowMs));
+  recordConnection(listener: string, nowMs: number): number {
+    const brokerDelayMs = this.isProtected(listener)
+      ? 0
+      : this.#recordAndGetDelayMs(this.#brokerRate, this.#settings.maxRate, nowMs);
+    let rate = this.#rateByListener.get(listener);
+    if (rate === undefined) this.#rateByListener.set(listener, (rate = this.#newRate()));
+    return Math.max(brokerDelayMs, this.#recordAndGetDelayMs(rate, this.#quotaOf(listener).maxRate, nowMs));
   }
 
   /**
@@ -77,22 +79,22 @@ export class ConnectionQuotas {
    * @returns 0 if the connection is within the quota. Otherwise the delay after which to close it; the
    * connection is then removed from all rate measurements.
    */
-  refusedMs(listener: string, address: string, nowMs: number): number {
+  recordForAddress(listener: string, address: string, nowMs: number): number {
     const maxRate = this.#settings.addressRates?.of(address) ?? null;
     if (maxRate === null) return 0;
     const rate =
-      this.#ratesOfAddress.get(address, nowMs) ?? this.#ratesOfAddress.add(address, this.#newRate(), nowMs);
-    const delayMs = this.#recordMs(rate, maxRate, nowMs);
-    if (delayMs === 0) return 0;
+      this.#rateByAddress.get(address, nowMs) ?? this.#rateByAddress.add(address, this.#newRate(), nowMs);
+    const throttleMs = this.#recordAndGetDelayMs(rate, maxRate, nowMs);
+    if (throttleMs === 0) return 0;
     rate.record(-1, nowMs);
-    this.#rates.get(listener)?.record(-1, nowMs);
-    if (!this.isProtected(listener)) this.#rate.record(-1, nowMs);
-    return delayMs;
+    this.#rateByListener.get(listener)?.record(-1, nowMs);
+    if (!this.isProtected(listener)) this.#brokerRate.record(-1, nowMs);
+    return throttleMs;
   }
 
   /** Whether both the listener and the broker can take another connection. */
-  hasPlace(listener: string): boolean {
-    if ((this.#ofListener.get(listener) ?? 0) >= this.#quotaOf(listener).maxConnections) return false;
+  hasCapacity(listener: string): boolean {
+    if ((this.#countByListener.get(listener) ?? 0) >= this.#quotaOf(listener).maxConnections) return false;
     return this.isProtected(listener) || this.#total < this.#settings.maxConnections;
   }
 
@@ -101,24 +103,24 @@ export class ConnectionQuotas {
    * be closed.
    */
   add(listener: string, address: string): boolean {
-    const count = this.#ofAddress.get(address) ?? 0;
-    this.#ofAddress.set(address, count + 1);
-    this.#ofListener.set(listener, (this.#ofListener.get(listener) ?? 0) + 1);
+    const count = this.#countByAddress.get(address) ?? 0;
+    this.#countByAddress.set(address, count + 1);
+    this.#countByListener.set(listener, (this.#countByListener.get(listener) ?? 0) + 1);
     this.#total++;
-    return count < this.maxOf(address);
+    return count < this.maxConnectionsFor(address);
   }
 
   remove(listener: string, address: string): void {
-    const count = this.#ofAddress.get(address) ?? 0;
-    if (count > 1) this.#ofAddress.set(address, count - 1);
-    else this.#ofAddress.delete(address);
-    this.#ofListener.set(listener, (this.#ofListener.get(listener) ?? 1) - 1);
+    const count = this.#countByAddress.get(address) ?? 0;
+    if (count > 1) this.#countByAddress.set(address, count - 1);
+    else this.#countByAddress.delete(address);
+    this.#countByListener.set(listener, (this.#countByListener.get(listener) ?? 1) - 1);
     this.#total--;
   }
 
   /** Maximum concurrent connections from an address. */
-  maxOf(address: string): number {
-    return this.#settings.maxOfAddress.get(address) ?? this.#settings.maxPerAddress;
+  maxConnectionsFor(address: string): number {
+    return this.#settings.maxPerAddressOverrides.get(address) ?? this.#settings.maxPerAddress;
   }
 
   /**
@@ -142,7 +144,7 @@ export class ConnectionQuotas {
     return new SampledRate(this.#options.sampleCount, this.#options.sampleMs);
   }
 
-  #recordMs(rate: SampledRate, maxRate: number, nowMs: number): number {
+  #recordAndGetDelayMs(rate: SampledRate, maxRate: number, nowMs: number): number {
     rate.record(1, nowMs);
     return Math.min(rate.delayMs(maxRate, nowMs), this.#options.sampleMs);
   }

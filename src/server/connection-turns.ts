@@ -1,7 +1,7 @@
 import type { Connection } from './connection.ts';
 
 /** The two steps that run for each dirty connection at the end of an iteration. */
-export interface TurnEndSteps {
+export interface IterationEndSteps {
   /** Runs while the connection is still marked dirty, so that its own changes do not queue it again. */
   readonly advance: (connection: Connection) => void;
   /** Runs after the dirty flag is cleared. */
@@ -12,13 +12,13 @@ export interface TurnEndSteps {
  * Batches connection work per event loop iteration, that is, per wakeup of the network. Changed connections
  * are marked dirty and processed at the end of the iteration, so that their responses are sent together.
  */
-export class ConnectionTurns {
-  readonly #steps: TurnEndSteps;
+export class ConnectionScheduler {
+  readonly #steps: IterationEndSteps;
   readonly #dirty: Connection[] = [];
   readonly #endListeners: (() => void)[] = [];
   #depth = 0;
 
-  constructor(steps: TurnEndSteps) {
+  constructor(steps: IterationEndSteps) {
     this.#steps = steps;
   }
 
@@ -37,7 +37,7 @@ export class ConnectionTurns {
     try {
       work();
     } finally {
-      if (this.#depth === 1) this.#visitDirty();
+      if (this.#depth === 1) this.#processDirty();
       this.#depth--;
     }
   }
@@ -48,7 +48,7 @@ export class ConnectionTurns {
   }
 
   end(): void {
-    this.#visitDirty();
+    this.#processDirty();
     this.#depth--;
   }
 
@@ -61,15 +61,15 @@ export class ConnectionTurns {
   /** Processes the connection at the end of the active iteration, or immediately if there is none. */
   resume(connection: Connection): void {
     this.markDirty(connection);
-    if (this.#depth === 0) this.#visitDirty();
+    if (this.#depth === 0) this.#processDirty();
   }
 
   /** Processes connections that were marked dirty outside an iteration. */
   resumeDirty(): void {
-    if (this.#depth === 0 && this.#dirty.length > 0) this.#visitDirty();
+    if (this.#depth === 0 && this.#dirty.length > 0) this.#processDirty();
   }
 
-  #visitDirty(): void {
+  #processDirty(): void {
     this.#depth++;
     try {
       for (const listener of this.#endListeners) listener();

@@ -20,9 +20,9 @@ export class Connection implements ConnectionInfo {
    * True until the final SASL response has been sent. Meanwhile the network accepts only small frames, one at
    * a time.
    */
-  awaitsLogin = false;
+  awaitsAuthentication = false;
   /** Whether a principal has been established. */
-  isIdentified = false;
+  isAuthenticated = false;
   /**
    * Dispatches this connection's frames: the SASL session until authentication completes, then the shared
    * table.
@@ -38,26 +38,26 @@ export class Connection implements ConnectionInfo {
   #head: RequestContext | null = null;
   #tail: RequestContext | null = null;
   #pendingCount = 0;
-  #serial = false;
+  #hasSerialRequest = false;
   /**
    * Received frames that cannot be processed yet; the connection owns their bytes. Null when empty, to keep
    * idle connections small.
    */
-  waiting: Buffer[] | null = null;
+  queuedFrames: Buffer[] | null = null;
   credits = 0;
   /** Responses produced in the current event loop iteration, or null if there are none. */
   outbox: SendPart[] | null = null;
   dirty = false;
-  pumping = false;
-  backedUp = false;
+  isAdvancing = false;
+  isBackpressured = false;
   muteTimer: CallbackTimer | null = null;
-  onEnded: (() => void) | null = null;
+  onClosed: (() => void) | null = null;
   isReplica = false;
   /** Whether the network has been asked to prioritize this replica connection. */
-  isFavoured = false;
+  isPrioritized = false;
   closing = false;
   /** Whether the last request was large. */
-  sendsLarge = false;
+  lastRequestWasLarge = false;
   /**
    * Whether the quotas count this connection, which happens on admission or on rejection by the per-IP limit.
    */
@@ -88,7 +88,7 @@ export class Connection implements ConnectionInfo {
   /** Set once the client has authenticated. */
   set principal(principal: string) {
     this.#principal = principal;
-    this.isIdentified = true;
+    this.isAuthenticated = true;
   }
 
   /** Number of requests whose responses have not been passed to the network. */
@@ -100,8 +100,8 @@ export class Connection implements ConnectionInfo {
    * Whether new requests must wait because a non-overlapping request is in flight or the last request is
    * blocking them.
    */
-  get serial(): boolean {
-    return this.#serial || this.#tail?.holdsLater === true;
+  get isSerialized(): boolean {
+    return this.#hasSerialRequest || this.#tail?.blocksLaterRequests === true;
   }
 
   pushRequest(context: RequestContext): void {
@@ -109,21 +109,21 @@ export class Connection implements ConnectionInfo {
     else this.#tail.next = context;
     this.#tail = context;
     this.#pendingCount++;
-    if (!context.overlaps) this.#serial = true;
+    if (!context.overlaps) this.#hasSerialRequest = true;
   }
 
   /**
    * Dequeues the oldest request if it has completed, otherwise returns null. Later requests wait even if they
    * have completed.
    */
-  shiftSettled(): RequestContext | null {
+  shiftCompleted(): RequestContext | null {
     const context = this.#head;
     if (context === null || context.outcome === 'pending') return null;
     this.#head = context.next;
     if (this.#head === null) this.#tail = null;
     context.next = null;
     this.#pendingCount--;
-    if (!context.overlaps) this.#serial = false;
+    if (!context.overlaps) this.#hasSerialRequest = false;
     return context;
   }
 
@@ -149,8 +149,8 @@ export class Connection implements ConnectionInfo {
   }
 
   /** Whether something other than in-flight requests is preventing new frames from being processed. */
-  get held(): boolean {
-    return this.backedUp || this.muteTimer !== null || this.closing;
+  get isPaused(): boolean {
+    return this.isBackpressured || this.muteTimer !== null || this.closing;
   }
 }
 

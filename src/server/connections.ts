@@ -1,13 +1,13 @@
 import type { CloseReason, ConnectionId, NetworkHandler, Peer } from '../io/network.ts';
-import { ConnectionAdmission, excessOf } from './connection-admission.ts';
+import { ConnectionAdmission, selectExcessConnections } from './connection-admission.ts';
 import { logClosed } from './connection-log.ts';
 import type { ConnectionQuotas, ConnectionQuotaSettings } from './connection-quotas.ts';
 import { Connection } from './connection.ts';
 import type { Counters } from './counters.ts';
-import { IdleConnections } from './idle-connections.ts';
+import { IdleConnectionReaper } from './idle-connections.ts';
 import { RequestPipeline, type RequestPipelineOptions } from './request-pipeline.ts';
 
-export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connections' | 'close'> {
+export interface ConnectionManagerOptions extends Omit<RequestPipelineOptions, 'connections' | 'close'> {
   /**
    * Idle connections are closed after this long (`connections.max.idle.ms`). A negative value disables the
    * timeout.
@@ -15,7 +15,7 @@ export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connec
   readonly maxIdleMs: number;
   readonly quotas: ConnectionQuotas;
   /** Starts authenticating a new connection. Returns false if it must be closed. */
-  readonly identify?: (connection: Connection, peer: Peer) => boolean;
+  readonly authenticate?: (connection: Connection, peer: Peer) => boolean;
   /** Pauses or resumes accepting on a listener. */
   readonly setAccepting: (listener: string, accepting: boolean) => void;
 }
@@ -24,17 +24,17 @@ export interface ConnectionsOptions extends Omit<RequestPipelineOptions, 'connec
  * Manages the connections on a node's listeners from accept to close. `RequestPipeline` processes their
  * requests.
  */
-export class Connections {
-  readonly #options: ConnectionsOptions;
+export class ConnectionManager {
+  readonly #options: ConnectionManagerOptions;
   readonly #counters: Counters;
   readonly #byId = new Map<ConnectionId, Connection>();
   readonly #pipeline: RequestPipeline;
   readonly #admission: ConnectionAdmission;
-  readonly #idle: IdleConnections;
+  readonly #idle: IdleConnectionReaper;
   #serving = false;
-  #drained: (() => void) | null = null;
+  #onDrained: (() => void) | null = null;
 
-  constructor(options: ConnectionsOptions) {
+  constructor(options: ConnectionManagerOptions) {
     this.#options = options;
     this.#counters = options.counters;
     this.#pipeline = new RequestPipeline({
@@ -44,10 +44,10 @@ export class Connections {
     });
     this.#admission = new ConnectionAdmission({
       ...options,
-      admit: (connection) => this.#admitted(connection),
-      refuse: (connection) => this.#close(connection, 'now'),
+      admit: (connection) => this.#onAdmitted(connection),
+      reject: (connection) => this.#close(connection, 'now'),
     });
-    this.#idle = new IdleConnections({
+    this.#idle = new IdleConnectionReaper({
       ...options,
       connections: this.#byId,
       close: (connection) => this.#close(connection, 'now'),
@@ -67,9 +67,9 @@ export class Connections {
   handlerFor(listener: string): NetworkHandler {
     return {
       ...this.#admission.handshakeHandler(listener),
-      onOpen: (id, peer) => this.#opened(id, listener, peer),
+      onOpen: (id, peer) => this.#onOpened(id, listener, peer),
       onFrames: (frames) => this.#pipeline.onFrames(frames),
-      onClose: (id, reason, detail) => this.#closed(id, reason, detail),
+      onClose: (id, reason, detail) => this.#onClosed(id, reason, detail),
       onDrain: (id) => this.#pipeline.onSent(id),
       onAcceptFailed: (detail) =>
         this.#options.peerLogger.warn(
@@ -98,17 +98,17 @@ export class Connections {
   }
 
   /** Runs `work` as one event loop iteration, so that its responses are sent together at the end. */
-  inTurn(work: () => void): void {
-    this.#pipeline.turns.run(work);
+  runInIteration(work: () => void): void {
+    this.#pipeline.scheduler.run(work);
   }
 
   /** Calls `callback` at the end of every iteration, before responses are sent. */
-  onTurnEnd(callback: () => void): void {
-    this.#pipeline.turns.onEnd(callback);
+  onIterationEnd(callback: () => void): void {
+    this.#pipeline.scheduler.onEnd(callback);
   }
 
-  get turning(): boolean {
-    return this.#pipeline.turns.isActive;
+  get isInIteration(): boolean {
+    return this.#pipeline.scheduler.isActive;
   }
 
   /**
@@ -117,7 +117,7 @@ export class Connections {
    */
   drain(done: () => void): void {
     this.#pipeline.drain();
-    this.#drained = done;
+    this.#onDrained = done;
     this.#admission.close();
     for (const connection of this.#byId.values()) {
       if (connection.pendingCount === 0) this.#close(connection, 'drain');
@@ -132,22 +132,22 @@ export class Connections {
     for (const connection of this.#byId.values()) this.#close(connection, 'now');
   }
 
-  #opened(id: ConnectionId, listener: string, peer: Peer): void {
-    const { dispatcher, identify, monotonicMs } = this.#options;
+  #onOpened(id: ConnectionId, listener: string, peer: Peer): void {
+    const { dispatcher, authenticate, monotonicMs } = this.#options;
     const connection = new Connection(id, listener, peer, dispatcher, monotonicMs());
     this.#byId.set(id, connection);
     this.#counters.connectionsAccepted++;
     this.#counters.connectionsOpen++;
-    if (this.#pipeline.isDraining || identify?.(connection, peer) === false) {
+    if (this.#pipeline.isDraining || authenticate?.(connection, peer) === false) {
       this.#close(connection, 'now');
       return;
     }
-    connection.awaitsLogin = connection.sasl !== null;
-    this.#idle.opened(connection);
-    this.#admission.arrived(connection, peer.handshake);
+    connection.awaitsAuthentication = connection.sasl !== null;
+    this.#idle.onOpened(connection);
+    this.#admission.onOpened(connection, peer.handshake);
   }
 
-  #admitted(connection: Connection): void {
+  #onAdmitted(connection: Connection): void {
     if (this.#serving) this.#pipeline.grantCredits(connection);
     this.#closeExcess();
   }
@@ -159,10 +159,11 @@ export class Connections {
   #closeExcess(): void {
     const { quotas } = this.#options;
     if (quotas.excess > 0)
-      for (const connection of excessOf(quotas, this.#byId.values())) this.#close(connection, 'now');
+      for (const connection of selectExcessConnections(quotas, this.#byId.values()))
+        this.#close(connection, 'now');
   }
 
-  #closed(id: ConnectionId, reason: CloseReason, detail: string): void {
+  #onClosed(id: ConnectionId, reason: CloseReason, detail: string): void {
     const connection = this.#byId.get(id);
     if (connection === undefined) return;
     this.#counters.connectionClosed(reason);
@@ -170,29 +171,29 @@ export class Connections {
       logClosed(this.#options.peerLogger, connection, { reason, detail });
     this.#abandon(connection);
     this.#byId.delete(id);
-    this.#admission.left(connection);
+    this.#admission.onClosed(connection);
     this.#reportDrained();
   }
 
-  #close(connection: Connection, how: 'drain' | 'now'): void {
+  #close(connection: Connection, mode: 'drain' | 'now'): void {
     if (connection.closing) return;
     this.#abandon(connection);
-    this.#options.network.close(connection.id, how);
+    this.#options.network.close(connection.id, mode);
   }
 
   /** Discards all pending work for a closing connection. */
   #abandon(connection: Connection): void {
     if (connection.closing) return;
     connection.closing = true;
-    connection.onEnded?.();
+    connection.onClosed?.();
     this.#pipeline.discard(connection);
   }
 
   #reportDrained(): void {
-    if (this.#drained === null || this.#byId.size > 0) return;
-    const done = this.#drained;
-    this.#drained = null;
-    this.#idle.drained();
+    if (this.#onDrained === null || this.#byId.size > 0) return;
+    const done = this.#onDrained;
+    this.#onDrained = null;
+    this.#idle.onDrained();
     done();
   }
 }

@@ -7,13 +7,13 @@ const API_SLOTS = 128;
  */
 export class ApiCounters {
   requests = 0;
-  answers = 0;
+  responses = 0;
   /** Nonzero error codes at any level of a response, as reported by the handler. */
   errors = 0;
   durationMsSum = 0;
 
-  answered(durationMs: number): void {
-    this.answers++;
+  recordResponse(durationMs: number): void {
+    this.responses++;
     this.durationMsSum += durationMs;
   }
 }
@@ -37,8 +37,8 @@ export class Counters {
   /**
    * The longest time spent on the frames of one network wakeup, and how often that exceeded the 5 ms budget.
    */
-  longestTurnMs = 0;
-  longTurns = 0;
+  longestIterationMs = 0;
+  longIterations = 0;
   recordsAppended = 0;
   recordBytesAppended = 0;
   failedAppends = 0;
@@ -46,7 +46,7 @@ export class Counters {
   fetchesDelayed = 0;
   /** Fetch offset lookups that needed a disk read. */
   coldLookups = 0;
-  acknowledgementsDelayed = 0;
+  acksDelayed = 0;
   sessionsCreated = 0;
   sessionsEvicted = 0;
   topicsAutoCreated = 0;
@@ -59,7 +59,7 @@ export class Counters {
   /** Follower fetches that got no response, plus partition errors in the responses received. */
   failedReplicaFetches = 0;
   /** Local replicas in which a corrupt batch was found. */
-  damagedReplicas = 0;
+  corruptReplicas = 0;
   /** ISR changes requested by this broker and committed by the controller. */
   isrExpands = 0;
   isrShrinks = 0;
@@ -88,8 +88,8 @@ export class Counters {
     this.closed.set(reason, (this.closed.get(reason) ?? 0) + 1);
   }
 
-  turn(durationMs: number): void {
-    if (durationMs > this.longestTurnMs) this.longestTurnMs = durationMs;
-    if (durationMs > 5) this.longTurns++;
+  recordIteration(durationMs: number): void {
+    if (durationMs > this.longestIterationMs) this.longestIterationMs = durationMs;
+    if (durationMs > 5) this.longIterations++;
   }
 }

@@ -15,7 +15,7 @@ import { type Quotas, unlimited } from '../security/quotas.ts';
 import type { Dispatcher, ParsedRequest } from './dispatcher.ts';
 import type { Counters } from './counters.ts';
 import type { Frame } from './frame.ts';
-import { type AnswerSink, type ConnectionInfo, RequestContext } from './request-context.ts';
+import { type ResponseSink, type ConnectionInfo, RequestContext } from './request-context.ts';
 
 /** Size of the shortest request header: API key, version, correlation id and client id length. */
 const MIN_HEADER_BYTES = 10;
@@ -86,7 +86,7 @@ export class DispatchTable implements Dispatcher {
   readonly #codecs: (Codec<MessageSpec> | undefined)[][] = [];
   readonly #counters: Counters;
   readonly #monotonicMs: () => number;
-  readonly #deadlineMs: number;
+  readonly #requestTimeoutMs: number;
   readonly #config: BrokerConfig | undefined;
 
   /** @param deadlineMs how long a client is assumed to wait for a response (`request.timeout.ms`). */
@@ -100,7 +100,7 @@ export class DispatchTable implements Dispatcher {
     this.#config = options.config;
     this.#counters = options.counters;
     this.#monotonicMs = options.monotonicMs;
-    this.#deadlineMs = options.deadlineMs;
+    this.#requestTimeoutMs = options.deadlineMs;
   }
 
   /** Registers a handler. Throws if its API key already has one. */
@@ -139,7 +139,7 @@ export class DispatchTable implements Dispatcher {
     return this.#entries[apiKey]?.overlaps ?? false;
   }
 
-  parse(connection: ConnectionInfo, frame: Frame, sink: AnswerSink): ParsedRequest | string {
+  parse(connection: ConnectionInfo, frame: Frame, sink: ResponseSink): ParsedRequest | string {
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes < MIN_HEADER_BYTES) return `request of ${lengthBytes} bytes is too short for a header`;
     const apiKey = frame.buffer.readInt16BE(frame.start);
@@ -151,14 +151,14 @@ export class DispatchTable implements Dispatcher {
       return `version ${apiVersion} of API ${apiKey} is not supported`;
     }
     try {
-      return this.#read({ connection, frame, sink, handler, isSupported });
+      return this.#decode({ connection, frame, sink, handler, isSupported });
     } catch (error) {
       if (error instanceof ProtocolError) return `API ${apiKey} version ${apiVersion}: ${error.message}`;
       throw error;
     }
   }
 
-  #read({ connection, frame, sink, handler, isSupported }: Incoming): ParsedRequest {
+  #decode({ connection, frame, sink, handler, isSupported }: IncomingFrame): ParsedRequest {
     const keepsFrame = isSupported && handler.keepsFrame;
     if (keepsFrame) frame.own();
     const header = decodeRequestHeader(frame.buffer, frame.start, frame.end);
@@ -171,7 +171,7 @@ export class DispatchTable implements Dispatcher {
       clientId: header.clientId,
       requestBytes: frame.end - frame.start,
       receivedMs,
-      deadlineMs: receivedMs + this.#deadlineMs,
+      deadlineMs: receivedMs + this.#requestTimeoutMs,
     });
     context.overlaps = handler.overlaps;
     let body: object | null = null;
@@ -197,7 +197,7 @@ export class DispatchTable implements Dispatcher {
       context.throttleMs = throttleMs;
       const startedMs = this.#monotonicMs();
       handler.handle(context, body);
-      return this.quotas.requestHandled(context, this.#monotonicMs() - startedMs);
+      return this.quotas.recordRequestTime(context, this.#monotonicMs() - startedMs);
     } catch (error) {
       return context.fail(error);
     }
@@ -216,15 +216,15 @@ export class DispatchTable implements Dispatcher {
   encode(context: RequestContext, body: object): SendPart[] {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     const { throttleMs, apiVersion, correlationId } = context;
-    const answer = throttleMs > 0 ? { ...body, throttleTimeMs: throttleMs } : body;
-    return encodeResponse(handler, apiVersion, correlationId, answer) as SendPart[];
+    const response = throttleMs > 0 ? { ...body, throttleTimeMs: throttleMs } : body;
+    return encodeResponse(handler, apiVersion, correlationId, response) as SendPart[];
   }
 }
 
-interface Incoming {
+interface IncomingFrame {
   readonly connection: ConnectionInfo;
   readonly frame: Frame;
-  readonly sink: AnswerSink;
+  readonly sink: ResponseSink;
   readonly handler: ApiHandler;
   readonly isSupported: boolean;
 }

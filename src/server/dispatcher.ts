@@ -1,6 +1,6 @@
 import type { SendPart } from '../io/network.ts';
 import type { Frame } from './frame.ts';
-import type { AnswerSink, ConnectionInfo, RequestContext } from './request-context.ts';
+import type { ResponseSink, ConnectionInfo, RequestContext } from './request-context.ts';
 
 /** A request decoded from its frame. */
 export interface ParsedRequest {
@@ -19,7 +19,7 @@ export interface Dispatcher {
    * Parses a frame. If it is malformed, returns the reason and the connection must be closed. `sink` receives
    * the request's outcome.
    */
-  parse(connection: ConnectionInfo, frame: Frame, sink: AnswerSink): ParsedRequest | string;
+  parse(connection: ConnectionInfo, frame: Frame, sink: ResponseSink): ParsedRequest | string;
   /** Invokes the API's handler. The request must already be in its connection's queue. */
   handle(request: ParsedRequest): void;
   encode(context: RequestContext, body: object): SendPart[];

@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import type {
-  ControllerAnswer,
+  ControllerCallback,
   ControllerChannel,
   ForwardContext,
 } from '../metadata/channel/controller-channel.ts';
@@ -26,13 +26,13 @@ export function forward<K extends ControllerApiKey>(
   apiKey: K,
   context: RequestContext,
   request: ControllerApis[K]['request'],
-  done: ControllerAnswer<K>,
+  done: ControllerCallback<K>,
   apiVersion: number = context.apiVersion,
 ): void {
-  let answered = false;
-  const answer: ControllerAnswer<K> = (errorCode, response) => {
-    if (answered) return;
-    answered = true;
+  let isDone = false;
+  const complete: ControllerCallback<K> = (errorCode, response) => {
+    if (isDone) return;
+    isDone = true;
     services.wheel.cancel(timer);
     try {
       done(errorCode, response);
@@ -40,14 +40,14 @@ export function forward<K extends ControllerApiKey>(
       context.fail(error);
     }
   };
-  const timer = new CallbackTimer(() => answer(ErrorCode.REQUEST_TIMED_OUT, null));
+  const timer = new CallbackTimer(() => complete(ErrorCode.REQUEST_TIMED_OUT, null));
   const deadlineMs = deadlineOf(context, request);
   services.wheel.schedule(timer, deadlineMs);
-  services.channel.forward(apiKey, apiVersion, request, clientOf(context, deadlineMs), answer);
+  services.channel.forward(apiKey, apiVersion, request, forwardContextOf(context, deadlineMs), complete);
 }
 
 /** Returns the client's identity for forwarding to the controller. */
-export function clientOf({ connection }: RequestContext, deadlineMs: number): ForwardContext {
+export function forwardContextOf({ connection }: RequestContext, deadlineMs: number): ForwardContext {
   const { principal, peerHost: clientHost, isTokenAuthenticated = false } = connection;
   return { principal, clientHost, isTokenAuthenticated, deadlineMs };
 }

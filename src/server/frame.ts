@@ -1,6 +1,6 @@
 import type { FrameTable } from '../io/network.ts';
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
 /** A request frame. Instances are reused for the next frame; call `own` to keep the bytes. */
 export interface Frame {
@@ -15,7 +15,7 @@ export interface Frame {
 export class TableFrame implements Frame {
   #table: FrameTable | null = null;
   #index = 0;
-  buffer: Buffer = NOTHING;
+  buffer: Buffer = EMPTY_BUFFER;
   start = 0;
   end = 0;
 
@@ -32,7 +32,7 @@ export class TableFrame implements Frame {
   /** Drops the references to the table and the bytes. */
   clear(): void {
     this.#table = null;
-    this.buffer = NOTHING;
+    this.buffer = EMPTY_BUFFER;
   }
 
   own(): void {
@@ -46,7 +46,7 @@ export class TableFrame implements Frame {
 
 /** A frame whose bytes are already owned. */
 export class OwnedFrame implements Frame {
-  buffer: Buffer = NOTHING;
+  buffer: Buffer = EMPTY_BUFFER;
   start = 0;
   end = 0;
 
@@ -59,7 +59,7 @@ export class OwnedFrame implements Frame {
   }
 
   clear(): void {
-    this.buffer = NOTHING;
+    this.buffer = EMPTY_BUFFER;
   }
 
   own(): void {}

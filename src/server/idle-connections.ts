@@ -7,7 +7,7 @@ const DRAIN_IDLE_MS = 500;
 /** Minimum interval between sweeps for idle connections. */
 const IDLE_SWEEP_MS = 1000;
 
-export interface IdleConnectionsOptions {
+export interface IdleConnectionReaperOptions {
   readonly network: Network;
   readonly wheel: TimerWheel;
   readonly monotonicMs: () => number;
@@ -19,16 +19,16 @@ export interface IdleConnectionsOptions {
 }
 
 /** Closes idle connections. */
-export class IdleConnections {
-  readonly #options: IdleConnectionsOptions;
+export class IdleConnectionReaper {
+  readonly #options: IdleConnectionReaperOptions;
   readonly #idleTimer = new CallbackTimer(() => this.#closeIdle());
-  readonly #drainTimer = new CallbackTimer(() => this.#cutUnread());
+  readonly #drainTimer = new CallbackTimer(() => this.#abortStalled());
 
-  constructor(options: IdleConnectionsOptions) {
+  constructor(options: IdleConnectionReaperOptions) {
     this.#options = options;
   }
 
-  opened(connection: Connection): void {
+  onOpened(connection: Connection): void {
     if (!this.#idleTimer.scheduled) this.#scheduleSweep(connection.lastActiveMs);
   }
 
@@ -37,11 +37,11 @@ export class IdleConnections {
    */
   drain(): void {
     this.#options.wheel.cancel(this.#idleTimer);
-    this.#cutUnread();
+    this.#abortStalled();
   }
 
   /** Called when all connections have closed. */
-  drained(): void {
+  onDrained(): void {
     this.#options.wheel.cancel(this.#drainTimer);
   }
 
@@ -49,8 +49,8 @@ export class IdleConnections {
   #scheduleSweep(oldestMs: number): void {
     const { maxIdleMs, wheel, monotonicMs } = this.#options;
     if (maxIdleMs < 0) return;
-    const soonestMs = monotonicMs() + Math.min(IDLE_SWEEP_MS, maxIdleMs / 4 + 1);
-    wheel.schedule(this.#idleTimer, Math.max(soonestMs, oldestMs + maxIdleMs));
+    const earliestMs = monotonicMs() + Math.min(IDLE_SWEEP_MS, maxIdleMs / 4 + 1);
+    wheel.schedule(this.#idleTimer, Math.max(earliestMs, oldestMs + maxIdleMs));
   }
 
   /**
@@ -72,7 +72,7 @@ export class IdleConnections {
     if (connections.size > 0) this.#scheduleSweep(oldestMs);
   }
 
-  #cutUnread(): void {
+  #abortStalled(): void {
     const { connections, monotonicMs, network, wheel } = this.#options;
     for (const { closing, id } of connections.values())
       if (closing && network.idleMs(id) >= DRAIN_IDLE_MS) network.close(id, 'now');

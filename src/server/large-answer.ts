@@ -1,14 +1,14 @@
 /** Incremental encoding of responses that may be too large for one event loop iteration. */
 import type { StepRunner } from '../base/step-runner.ts';
 import { type Steps, stepsWhile } from '../base/steps.ts';
-import { responseHead } from '../protocol/headers.ts';
+import { encodeResponseHeader } from '../protocol/headers.ts';
 import type { MessageSpec } from '../protocol/schema.ts';
-import { elementSpec, SplitEncoding, type SplitSpec } from '../protocol/split-encoding.ts';
+import { elementSpec, SplitEncoder, type SplitSpec } from '../protocol/split-encoding.ts';
 import type { RequestContext } from './request-context.ts';
-import { GatheredParts } from './gathered-parts.ts';
+import { ChunkCoalescer } from './gathered-parts.ts';
 
 /** Elements of the innermost array to encode before yielding; a few hundred microseconds of work. */
-const ELEMENTS_AT_ONCE = 256;
+const ELEMENTS_PER_STEP = 256;
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -16,16 +16,16 @@ type Fields = Readonly<Record<string, unknown>>;
 export class SteppedEncoding {
   readonly #response: MessageSpec;
   readonly #path: readonly string[];
-  readonly #levels: readonly SplitEncoding[];
+  readonly #levels: readonly SplitEncoder[];
 
-  /** @param path array field names, outermost first. See `SplitEncoding` for which arrays can be split. */
+  /** @param path array field names, outermost first. See `SplitEncoder` for which arrays can be split. */
   constructor(response: MessageSpec, path: readonly string[]) {
     this.#response = response;
     this.#path = path;
     let spec: SplitSpec = response;
     this.#levels = path.map((array, i) => {
       if (i > 0) spec = elementSpec(spec, path[i - 1] as string);
-      return new SplitEncoding(spec, array);
+      return new SplitEncoder(spec, array);
     });
   }
 
@@ -34,26 +34,26 @@ export class SteppedEncoding {
    * @throws ProtocolError if the body cannot be represented in this version.
    */
   *frame(version: number, correlationId: number, body: object): Steps<Buffer[]> {
-    const parts = new GatheredParts();
+    const parts = new ChunkCoalescer();
     yield* this.#encode(0, { version, value: body as Fields, parts });
     const bytes = parts.finish();
     const bodyBytes = bytes.reduce((sum, { length }) => sum + length, 0);
-    return [responseHead({ response: this.#response }, version, correlationId, bodyBytes), ...bytes];
+    return [encodeResponseHeader({ response: this.#response }, version, correlationId, bodyBytes), ...bytes];
   }
 
   *#encode(
     level: number,
-    what: { readonly version: number; readonly value: Fields; readonly parts: GatheredParts },
+    state: { readonly version: number; readonly value: Fields; readonly parts: ChunkCoalescer },
   ): Steps<void> {
-    const { version, value, parts } = what;
-    const encoding = this.#levels[level] as SplitEncoding;
+    const { version, value, parts } = state;
+    const encoding = this.#levels[level] as SplitEncoder;
     const elements = value[this.#path[level] as string] as readonly Fields[];
     parts.add(encoding.head(version, value, elements.length));
     if (level < this.#levels.length - 1) {
       for (const element of elements) yield* this.#encode(level + 1, { version, value: element, parts });
     } else {
-      for (let from = 0; from < elements.length; from += ELEMENTS_AT_ONCE) {
-        parts.add(encoding.elements(version, elements.slice(from, from + ELEMENTS_AT_ONCE)));
+      for (let from = 0; from < elements.length; from += ELEMENTS_PER_STEP) {
+        parts.add(encoding.elements(version, elements.slice(from, from + ELEMENTS_PER_STEP)));
         yield;
       }
     }
@@ -74,12 +74,12 @@ export function respondLarge<R extends object>(
 export function respondInSteps<R extends object>(
   runner: StepRunner,
   context: RequestContext<R>,
-  answer: { readonly body: Steps<R>; readonly encoding: SteppedEncoding },
+  response: { readonly body: Steps<R>; readonly encoding: SteppedEncoding },
 ): void {
   const { apiVersion, correlationId } = context;
   const steps = function* (): Steps<Buffer[]> {
-    const body = yield* answer.body;
-    return yield* answer.encoding.frame(apiVersion, correlationId, body);
+    const body = yield* response.body;
+    return yield* response.encoding.frame(apiVersion, correlationId, body);
   };
   send(runner, context, steps());
 }
@@ -89,8 +89,8 @@ function send<R extends object>(
   context: RequestContext<R>,
   frame: Steps<Buffer[]>,
 ): void {
-  const isWanted = (): boolean => !context.cancelled;
-  runner.run(stepsWhile(isWanted, frame), (error, parts) => {
+  const isActive = (): boolean => !context.cancelled;
+  runner.run(stepsWhile(isActive, frame), (error, parts) => {
     if (error !== null) context.fail(error);
     else if (parts !== undefined) context.respondEncoded(parts);
   });

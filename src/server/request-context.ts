@@ -27,7 +27,7 @@ export interface ConnectionInfo {
   /** True for a follower. Its responses are prioritized because acks=all producers wait on replication. */
   isReplica: boolean;
   /** Called when the connection closes. At most one handler may set it. */
-  onEnded: (() => void) | null;
+  onClosed: (() => void) | null;
 }
 
 /** The SASL session as seen by the API handlers. `handshake` and `authenticate` respond to their request. */
@@ -36,26 +36,26 @@ export interface SaslExchange {
    * Called before a successful ApiVersions response. Returns false if the request is not allowed in the
    * current state.
    */
-  versionsAsked(): boolean;
+  onApiVersionsRequest(): boolean;
   handshake(context: RequestContext<InputOf<typeof SaslHandshakeResponse>>, mechanism: string): void;
   authenticate(context: RequestContext<InputOf<typeof SaslAuthenticateResponse>>, authBytes: Buffer): void;
 }
 
 /** Receives the outcomes of requests on behalf of their connections. */
-export interface AnswerSink {
+export interface ResponseSink {
   /**
    * Called when a request completes. Its response is sent after those of all earlier requests on the
    * connection.
    */
-  settled(context: RequestContext): void;
+  onCompleted(context: RequestContext): void;
   /** Encodes a complete response frame for the context's API and version. */
   encode(context: RequestContext, body: object): SendPart[];
   /** Called when a pending request no longer needs its frame. */
-  frameReleased(context: RequestContext): void;
+  onFrameReleased(context: RequestContext): void;
   /** Called when a request stops blocking later requests on its connection. */
-  laterMayPass(context: RequestContext): void;
+  onUnblocked(context: RequestContext): void;
   /** Called when a handler throws. The error is logged and counted, and the connection is closed. */
-  failed(context: RequestContext, error: unknown): void;
+  onFailed(context: RequestContext, error: unknown): void;
 }
 
 /** With `silent`, no response is sent. With `close`, the connection is closed after the response, if any. */
@@ -81,7 +81,7 @@ export class RequestContext<Response extends object = object> {
    * Monotonic time after which the client no longer waits for a response. Handlers must not wait beyond it.
    */
   readonly deadlineMs: number;
-  readonly #sink: AnswerSink;
+  readonly #sink: ResponseSink;
 
   /** How long the connection is muted after the response. Set by quota enforcement before `respond`. */
   throttleMs = 0;
@@ -95,13 +95,13 @@ export class RequestContext<Response extends object = object> {
    * While true, later requests on the connection must wait, even if they overlap. Set when starting the
    * request takes several event loop iterations.
    */
-  holdsLater = false;
+  blocksLaterRequests = false;
   cancelled = false;
   /** The request frame, if it is retained while the request is pending. */
   frame: Buffer | null = null;
   next: RequestContext | null = null;
 
-  constructor(sink: AnswerSink, init: RequestInit) {
+  constructor(sink: ResponseSink, init: RequestInit) {
     this.#sink = sink;
     this.connection = init.connection;
     this.apiKey = init.apiKey;
@@ -134,24 +134,24 @@ export class RequestContext<Response extends object = object> {
       this.fail(error);
       return;
     }
-    this.#settle(outcome);
+    this.#complete(outcome);
   }
 
   /** Sends a complete frame that is already encoded for the request's API and version. */
   respondEncoded(parts: SendPart[]): void {
     if (this.outcome !== 'pending') throw new Error(`duplicate response to a request of API ${this.apiKey}`);
     this.parts = parts;
-    this.#settle('answered');
+    this.#complete('answered');
   }
 
   /** Used for Produce with acks=0. */
-  settleSilently(): void {
-    this.#settle('silent');
+  completeWithoutResponse(): void {
+    this.#complete('silent');
   }
 
   /** Closes the connection instead of responding, once earlier responses have been sent. */
   closeConnection(): void {
-    this.#settle('close');
+    this.#complete('close');
   }
 
   /**
@@ -159,13 +159,13 @@ export class RequestContext<Response extends object = object> {
    * limit. Nothing may refer to its bytes afterward.
    */
   releaseFrame(): void {
-    this.#sink.frameReleased(this);
+    this.#sink.onFrameReleased(this);
   }
 
   /** Clears `blocksLaterRequests` once later requests can no longer overtake this one. */
-  letLaterPass(): void {
-    this.holdsLater = false;
-    this.#sink.laterMayPass(this);
+  unblockLaterRequests(): void {
+    this.blocksLaterRequests = false;
+    this.#sink.onUnblocked(this);
   }
 
   /** Runs an asynchronous continuation of the request. An exception closes only this connection. */
@@ -179,14 +179,14 @@ export class RequestContext<Response extends object = object> {
 
   /** Reports a handler bug that surfaced after the handler returned. */
   fail(error: unknown): void {
-    this.#sink.failed(this, error);
+    this.#sink.onFailed(this, error);
   }
 
-  #settle(outcome: Outcome): void {
+  #complete(outcome: Outcome): void {
     if (this.outcome !== 'pending') throw new Error(`request of API ${this.apiKey} completed twice`);
     this.outcome = outcome;
     this.onCancelled = null;
-    this.#sink.settled(this);
+    this.#sink.onCompleted(this);
   }
 }
 

@@ -22,14 +22,14 @@ export class RequestMemory {
   readonly #options: RequestMemoryOptions;
   readonly #starved = new Set<Connection>();
   #pendingBytes = 0;
-  #waitingBytes = 0;
+  #queuedBytes = 0;
 
   constructor(options: RequestMemoryOptions) {
     this.#options = options;
   }
 
   get retainedBytes(): number {
-    return this.#pendingBytes + this.#waitingBytes;
+    return this.#pendingBytes + this.#queuedBytes;
   }
 
   /** Whether a large request may start. If not, the connection is starved until `onAvailable`. */
@@ -39,7 +39,7 @@ export class RequestMemory {
 
   /** Whether more large frames may be received. If not, the connection is starved until `onAvailable`. */
   admitLargeFrames(connection: Connection): boolean {
-    return this.#admit(connection, Math.max(this.#pendingBytes, this.#waitingBytes));
+    return this.#admit(connection, Math.max(this.#pendingBytes, this.#queuedBytes));
   }
 
   #admit(connection: Connection, usedBytes: number): boolean {
@@ -58,23 +58,23 @@ export class RequestMemory {
   }
 
   /** Queued frames also count against the receive budget, which blocks large frames but not small ones. */
-  retainWaiting(sizeBytes: number): void {
-    this.#countWaiting(sizeBytes);
+  retainQueued(sizeBytes: number): void {
+    this.#adjustQueued(sizeBytes);
   }
 
-  releaseWaiting(sizeBytes: number): void {
-    this.#countWaiting(-sizeBytes);
+  releaseQueued(sizeBytes: number): void {
+    this.#adjustQueued(-sizeBytes);
     this.#wakeStarved();
   }
 
   /** Releases the queued frames of a closing connection. */
   remove(connection: Connection): void {
     this.#starved.delete(connection);
-    for (const buffer of connection.waiting ?? []) this.#countWaiting(-buffer.length);
+    for (const buffer of connection.queuedFrames ?? []) this.#adjustQueued(-buffer.length);
   }
 
-  #countWaiting(deltaBytes: number): void {
-    this.#waitingBytes += deltaBytes;
+  #adjustQueued(deltaBytes: number): void {
+    this.#queuedBytes += deltaBytes;
     this.#options.budget.usedBytes += deltaBytes;
   }
 
@@ -86,7 +86,7 @@ export class RequestMemory {
     const lowWaterBytes = this.#options.maxRetainedBytes / 2;
     if (this.#starved.size === 0 || this.#pendingBytes > lowWaterBytes) return;
     for (const connection of this.#starved) {
-      if (connection.waiting === null && this.#waitingBytes > lowWaterBytes) continue;
+      if (connection.queuedFrames === null && this.#queuedBytes > lowWaterBytes) continue;
       this.#starved.delete(connection);
       this.#options.onAvailable(connection);
     }

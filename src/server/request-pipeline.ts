@@ -13,12 +13,12 @@
 import type { Logger } from '../base/logger.ts';
 import { type ConnectionId, type FrameTable, type SendPart, SMALL_FRAME_BYTES } from '../io/network.ts';
 import { logHandlerFailure, logMalformed } from './connection-log.ts';
-import { ConnectionTurns } from './connection-turns.ts';
+import { ConnectionScheduler } from './connection-turns.ts';
 import { type Connection, releaseParts } from './connection.ts';
 import type { Counters } from './counters.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { type Frame, OwnedFrame, TableFrame } from './frame.ts';
-import type { AnswerSink, RequestContext } from './request-context.ts';
+import type { ResponseSink, RequestContext } from './request-context.ts';
 import { RequestMemory, type RequestMemoryOptions } from './request-memory.ts';
 import { ResponseSender, type ResponseSenderOptions } from './response-sender.ts';
 
@@ -42,8 +42,8 @@ export interface RequestPipelineOptions
   readonly close: (connection: Connection) => void;
 }
 
-export class RequestPipeline implements AnswerSink {
-  readonly turns: ConnectionTurns;
+export class RequestPipeline implements ResponseSink {
+  readonly scheduler: ConnectionScheduler;
   readonly #options: RequestPipelineOptions;
   readonly #counters: Counters;
   readonly #memory: RequestMemory;
@@ -55,16 +55,19 @@ export class RequestPipeline implements AnswerSink {
   constructor(options: RequestPipelineOptions) {
     this.#options = options;
     this.#counters = options.counters;
-    const turns = new ConnectionTurns({
+    const scheduler = new ConnectionScheduler({
       advance: (connection) => this.#advance(connection),
-      finish: (connection) => this.#finishTurn(connection),
+      finish: (connection) => this.#finishIteration(connection),
     });
-    this.turns = turns;
+    this.scheduler = scheduler;
     this.#memory = new RequestMemory({
       ...options,
-      onAvailable: (connection) => turns.markDirty(connection),
+      onAvailable: (connection) => scheduler.markDirty(connection),
     });
-    this.#sender = new ResponseSender({ ...options, onUnblocked: (connection) => turns.resume(connection) });
+    this.#sender = new ResponseSender({
+      ...options,
+      onUnblocked: (connection) => scheduler.resume(connection),
+    });
   }
 
   /** Bytes retained by pending requests and queued frames. */
@@ -83,7 +86,7 @@ export class RequestPipeline implements AnswerSink {
 
   /** Lets the network deliver frames; one at a time until the client has authenticated. */
   grantCredits(connection: Connection): void {
-    this.#setCredits(connection, connection.awaitsLogin ? 1 : CREDITS);
+    this.#setCredits(connection, connection.awaitsAuthentication ? 1 : CREDITS);
   }
 
   revokeCredits(connection: Connection): void {
@@ -93,7 +96,7 @@ export class RequestPipeline implements AnswerSink {
   /** Processes the frames of one network wakeup as a single iteration. */
   onFrames(frames: FrameTable): void {
     const startedMs = this.#options.monotonicMs();
-    this.turns.begin();
+    this.scheduler.begin();
     this.#options.cork();
     try {
       for (let i = 0; i < frames.count; i++) {
@@ -101,20 +104,20 @@ export class RequestPipeline implements AnswerSink {
         if (connection === undefined || connection.closing) continue;
         connection.credits--;
         connection.lastActiveMs = startedMs;
-        connection.sendsLarge = frames.end(i) - frames.start(i) > SMALL_FRAME_BYTES;
+        connection.lastRequestWasLarge = frames.end(i) - frames.start(i) > SMALL_FRAME_BYTES;
         this.#counters.framesReceived++;
         this.#counters.bytesReceived += frames.end(i) - frames.start(i) + 4;
-        this.turns.markDirty(connection);
+        this.scheduler.markDirty(connection);
         const frame = this.#frame.set(frames, i);
-        if (connection.waiting === null && this.#mayActivate(connection, frame))
-          this.#activate(connection, frame);
+        if (connection.queuedFrames === null && this.#canStart(connection, frame))
+          this.#startRequest(connection, frame);
         else this.#enqueue(connection, frame);
       }
     } finally {
       this.#frame.clear();
       this.#options.uncork();
-      this.turns.end();
-      this.#counters.turn(this.#options.monotonicMs() - startedMs);
+      this.scheduler.end();
+      this.#counters.recordIteration(this.#options.monotonicMs() - startedMs);
     }
   }
 
@@ -127,7 +130,7 @@ export class RequestPipeline implements AnswerSink {
   /** Drops the frames, requests and responses of a closing connection. */
   discard(connection: Connection): void {
     this.#memory.remove(connection);
-    connection.waiting = null;
+    connection.queuedFrames = null;
     this.#sender.discard(connection);
     connection.cancelRequests();
   }
@@ -136,7 +139,7 @@ export class RequestPipeline implements AnswerSink {
     return this.#options.dispatcher.encode(context, body);
   }
 
-  settled(context: RequestContext): void {
+  onCompleted(context: RequestContext): void {
     this.#recycleFrame(context);
     const connection = context.connection as Connection;
     if (context.cancelled || connection.closing) {
@@ -145,24 +148,24 @@ export class RequestPipeline implements AnswerSink {
       return;
     }
     if (!this.#sender.collect(connection)) this.#flushAndClose(connection);
-    this.turns.resume(connection);
+    this.scheduler.resume(connection);
   }
 
-  failed(context: RequestContext, error: unknown): void {
-    this.#handlerFailed(context.connection as Connection, context, error);
+  onFailed(context: RequestContext, error: unknown): void {
+    this.#onHandlerFailure(context.connection as Connection, context, error);
   }
 
-  frameReleased(context: RequestContext): void {
+  onFrameReleased(context: RequestContext): void {
     this.#recycleFrame(context);
-    this.turns.resumeDirty();
+    this.scheduler.resumeDirty();
   }
 
-  laterMayPass(context: RequestContext): void {
-    if (!context.cancelled) this.turns.resume(context.connection as Connection);
+  onUnblocked(context: RequestContext): void {
+    if (!context.cancelled) this.scheduler.resume(context.connection as Connection);
   }
 
-  #mayActivate(connection: Connection, frame: Frame): boolean {
-    if (connection.held || connection.serial || this.#isDraining) return false;
+  #canStart(connection: Connection, frame: Frame): boolean {
+    if (connection.isPaused || connection.isSerialized || this.#isDraining) return false;
     const isSmall = frame.end - frame.start <= SMALL_FRAME_BYTES;
     if (!isSmall && !this.#memory.admitLargeRequest(connection)) return false;
     if (connection.pendingCount === 0) return true;
@@ -172,16 +175,16 @@ export class RequestPipeline implements AnswerSink {
 
   #enqueue(connection: Connection, frame: TableFrame): void {
     frame.own();
-    connection.waiting ??= [];
-    connection.waiting.push(frame.buffer);
-    this.#memory.retainWaiting(frame.buffer.length);
+    connection.queuedFrames ??= [];
+    connection.queuedFrames.push(frame.buffer);
+    this.#memory.retainQueued(frame.buffer.length);
   }
 
-  #activate(connection: Connection, frame: Frame): void {
+  #startRequest(connection: Connection, frame: Frame): void {
     const { dispatcher } = connection;
     try {
       const request = dispatcher.parse(connection, frame, this);
-      if (typeof request === 'string') return this.#malformed(connection, request);
+      if (typeof request === 'string') return this.#onMalformedRequest(connection, request);
       connection.pushRequest(request.context);
       if (request.keepsFrame) {
         request.context.frame = frame.buffer;
@@ -189,29 +192,29 @@ export class RequestPipeline implements AnswerSink {
       }
       return dispatcher.handle(request);
     } catch (error) {
-      return this.#handlerFailed(connection, null, error);
+      return this.#onHandlerFailure(connection, null, error);
     }
   }
 
   /** Sends the completed responses, then starts as many queued frames as possible. */
   #advance(connection: Connection): void {
     this.#sender.flush(connection);
-    if (connection.pumping) return;
-    connection.pumping = true;
-    while (connection.waiting !== null) {
-      const buffer = connection.waiting[0] as Buffer;
+    if (connection.isAdvancing) return;
+    connection.isAdvancing = true;
+    while (connection.queuedFrames !== null) {
+      const buffer = connection.queuedFrames[0] as Buffer;
       const frame = this.#ownedFrame.set(buffer);
-      if (!this.#mayActivate(connection, frame)) break;
-      if (connection.waiting.length === 1) connection.waiting = null;
-      else connection.waiting.shift();
-      this.#memory.releaseWaiting(buffer.length);
-      this.#activate(connection, frame);
+      if (!this.#canStart(connection, frame)) break;
+      if (connection.queuedFrames.length === 1) connection.queuedFrames = null;
+      else connection.queuedFrames.shift();
+      this.#memory.releaseQueued(buffer.length);
+      this.#startRequest(connection, frame);
     }
     this.#ownedFrame.clear();
-    connection.pumping = false;
+    connection.isAdvancing = false;
   }
 
-  #finishTurn(connection: Connection): void {
+  #finishIteration(connection: Connection): void {
     if (connection.outbox !== null) this.#sender.flush(connection);
     this.#renewCredits(connection);
     if (this.#isDraining && connection.pendingCount === 0) this.#options.close(connection);
@@ -219,12 +222,12 @@ export class RequestPipeline implements AnswerSink {
 
   #renewCredits(connection: Connection): void {
     if (connection.closing) return;
-    const isStarved = connection.sendsLarge && !this.#memory.admitLargeFrames(connection);
+    const isStarved = connection.lastRequestWasLarge && !this.#memory.admitLargeFrames(connection);
     const isBlocked =
       isStarved ||
-      connection.held ||
-      connection.serial ||
-      connection.waiting !== null ||
+      connection.isPaused ||
+      connection.isSerialized ||
+      connection.queuedFrames !== null ||
       connection.pendingCount >= MAX_OVERLAPPING ||
       this.#isDraining;
     if (isBlocked) {
@@ -254,13 +257,13 @@ export class RequestPipeline implements AnswerSink {
     return frame;
   }
 
-  #malformed(connection: Connection, reason: string): void {
+  #onMalformedRequest(connection: Connection, reason: string): void {
     this.#counters.malformedFrames++;
     logMalformed(this.#options.peerLogger, connection, reason);
     this.#flushAndClose(connection);
   }
 
-  #handlerFailed(connection: Connection, context: RequestContext | null, error: unknown): void {
+  #onHandlerFailure(connection: Connection, context: RequestContext | null, error: unknown): void {
     this.#counters.handlerFailures++;
     // Not recycled: work that the failed handler started may still be using the buffer.
     if (context !== null) this.#releaseFrame(context);

@@ -8,13 +8,13 @@ import type { SecurityPorts } from '../io/secrets.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { ConfigurationsImage } from '../metadata/configurations-image.ts';
 import { saslApis } from './api/sasl.ts';
-import { Authentication } from './authentication/authentication.ts';
+import { ConnectionAuthenticator } from './authentication/authentication.ts';
 import { ConnectionConfigs } from './connection-configs.ts';
 import { ConnectionQuotas } from './connection-quotas.ts';
-import { Connections } from './connections.ts';
+import { ConnectionManager } from './connections.ts';
 import type { Counters } from './counters.ts';
 import { DispatchTable } from './dispatch.ts';
-import { Faults } from './faults/faults.ts';
+import { FaultInjector } from './faults/faults.ts';
 
 /**
  * Default limit across all connections, applied separately to frames being received and to frames retained by
@@ -25,9 +25,9 @@ const MAX_FRAME_BYTES_IN_FLIGHT = 256 << 20;
  * Separate receive budget for unauthenticated clients, so that they cannot exhaust the memory of
  * authenticated ones.
  */
-const MAX_LOGIN_BYTES_IN_FLIGHT = 16 << 20;
+const MAX_UNAUTHENTICATED_BYTES_IN_FLIGHT = 16 << 20;
 /** Rate limit for identical log messages about misbehaving peers. */
-const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
+const PEER_LOG_LIMIT = { maxPerInterval: 10, intervalMs: 10_000 };
 
 export interface RequestServerOptions {
   readonly config: BrokerConfig;
@@ -51,13 +51,13 @@ export interface BoundListener {
 /** Serves requests on a node's listeners. Owns the connections and the dispatch table. */
 export class RequestServer {
   readonly table: DispatchTable;
-  readonly connections: Connections;
-  readonly faults: Faults;
+  readonly connections: ConnectionManager;
+  readonly faults: FaultInjector;
   readonly #options: RequestServerOptions;
   readonly #peerLog: RepeatLimiter;
-  readonly #authentication: Authentication;
+  readonly #authenticator: ConnectionAuthenticator;
   readonly #budget: ReceiveBudget;
-  readonly #loginBudget: ReceiveBudget;
+  readonly #unauthenticatedBudget: ReceiveBudget;
   readonly #listeners = new Map<string, Listener>();
   /** Tracks the connection limit configs. The owner must subscribe it to metadata updates. */
   readonly connectionConfigs: ConnectionConfigs;
@@ -73,27 +73,31 @@ export class RequestServer {
     const isBounded = config.isSet('queued.max.requests');
     const maxFrames = isBounded ? config.get('queued.max.requests') : Number.POSITIVE_INFINITY;
     this.#budget = { maxBytes, maxFrames, usedBytes: 0 };
-    this.#loginBudget = { maxBytes: Math.min(maxBytes, MAX_LOGIN_BYTES_IN_FLIGHT), maxFrames, usedBytes: 0 };
-    this.#peerLog = limitRepeats(logger, { ...PEER_LINES, monotonicMs });
+    this.#unauthenticatedBudget = {
+      maxBytes: Math.min(maxBytes, MAX_UNAUTHENTICATED_BYTES_IN_FLIGHT),
+      maxFrames,
+      usedBytes: 0,
+    };
+    this.#peerLog = limitRepeats(logger, { ...PEER_LOG_LIMIT, monotonicMs });
     const deadlineMs = config.get('request.timeout.ms');
     this.table = new DispatchTable({ counters, monotonicMs, deadlineMs, config });
     for (const handler of saslApis()) this.table.add(handler);
-    this.faults = new Faults({ table: this.table, wheel: options.wheel, monotonicMs });
+    this.faults = new FaultInjector({ table: this.table, wheel: options.wheel, monotonicMs });
     this.connectionConfigs = new ConnectionConfigs({
       config,
       network: options.network,
-      changed: (settings) => this.connections.configureQuotas(settings),
+      onChange: (settings) => this.connections.configureQuotas(settings),
     });
-    this.#authentication = new Authentication({
+    this.#authenticator = new ConnectionAuthenticator({
       ...options,
       table: this.table,
       nowMs: () => options.securityPorts.clock.wallMs(),
       peerLogger: this.#peerLog.logger,
     });
-    this.connections = new Connections({
+    this.connections = new ConnectionManager({
       ...options,
-      identify: (connection, peer) => this.#authentication.identify(connection, peer),
-      limitsAfterLogin: (listener) => this.#limits(listener),
+      authenticate: (connection, peer) => this.#authenticator.authenticate(connection, peer),
+      authenticatedLimits: (listener) => this.#limits(listener),
       quotas: new ConnectionQuotas({
         settings: this.connectionConfigs.settings,
         interBrokerListener: config.listeners.interBrokerName,
@@ -107,7 +111,7 @@ export class RequestServer {
       budget: this.#budget,
       maxIdleMs: config.get('connections.max.idle.ms'),
     });
-    this.connectionConfigs.follow(ConfigurationsImage.EMPTY);
+    this.connectionConfigs.applyConfigs(ConfigurationsImage.EMPTY);
   }
 
   /**
@@ -119,19 +123,19 @@ export class RequestServer {
     const { config } = this.#options;
     // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
     const isSet = config.isSet('socket.listen.backlog.size');
-    const queue = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
-    const withSasl = endpoints.filter((endpoint) => this.#authentication.add(endpoint));
+    const backlogOption = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
+    const saslEndpoints = endpoints.filter((endpoint) => this.#authenticator.addListener(endpoint));
     for (const endpoint of endpoints) {
       const { listenerName, host, port } = endpoint;
       const listener = this.#options.network.listen({
         host,
         port,
-        limits: withSasl.includes(endpoint)
-          ? this.#limitsBeforeLogin(listenerName)
+        limits: saslEndpoints.includes(endpoint)
+          ? this.#unauthenticatedLimits(listenerName)
           : this.#limits(listenerName),
         handler: this.connections.handlerFor(listenerName),
         tls: listenerTls(config, endpoint),
-        ...queue,
+        ...backlogOption,
       });
       this.#listeners.set(listenerName, listener);
       bound.push({ listenerName, host: listener.host, port: listener.port });
@@ -149,11 +153,11 @@ export class RequestServer {
     };
   }
 
-  #limitsBeforeLogin(listenerName: string): ConnectionLimits {
+  #unauthenticatedLimits(listenerName: string): ConnectionLimits {
     const limits = this.#limits(listenerName);
     const maxTokenBytes = this.#options.config.get('sasl.server.max.receive.size');
     const maxFrameBytes = Math.min(limits.maxFrameBytes, maxTokenBytes);
-    return { ...limits, maxFrameBytes, budget: this.#loginBudget };
+    return { ...limits, maxFrameBytes, budget: this.#unauthenticatedBudget };
   }
 
   /**
@@ -175,7 +179,7 @@ export class RequestServer {
    */
   drain(stopWaiting: () => void, done: () => void): void {
     this.#closeListeners();
-    this.connections.inTurn(() => {
+    this.connections.runInIteration(() => {
       this.faults.stop();
       stopWaiting();
     });

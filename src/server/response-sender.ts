@@ -13,7 +13,7 @@ export interface ResponseSenderOptions {
   readonly monotonicMs: () => number;
   readonly counters: Counters;
   /** Returns the limits that apply to a listener's connections after SASL authentication. */
-  readonly limitsAfterLogin?: (listener: string) => ConnectionLimits;
+  readonly authenticatedLimits?: (listener: string) => ConnectionLimits;
   /** Called when the connection's throttle time has elapsed or its backlog has been sent. */
   readonly onUnblocked: (connection: Connection) => void;
 }
@@ -37,9 +37,9 @@ export class ResponseSender {
   collect(connection: Connection): boolean {
     const nowMs = this.#options.monotonicMs();
     for (;;) {
-      const context = connection.shiftSettled();
+      const context = connection.shiftCompleted();
       if (context === null) return true;
-      this.#counters.api(context.apiKey).answered(nowMs - context.receivedMs);
+      this.#counters.api(context.apiKey).recordResponse(nowMs - context.receivedMs);
       if (context.parts !== null) {
         if (connection.outbox === null) connection.outbox = context.parts;
         else for (const part of context.parts) connection.outbox.push(part);
@@ -59,21 +59,22 @@ export class ResponseSender {
       releaseParts(parts);
       return;
     }
-    if (connection.isReplica && !connection.isFavoured) {
-      connection.isFavoured = true;
-      this.#network.favour?.(connection.id);
+    if (connection.isReplica && !connection.isPrioritized) {
+      connection.isPrioritized = true;
+      this.#network.prioritize?.(connection.id);
     }
     // Raise the limits before the response is sent: the client's next request may be large.
-    if (connection.awaitsLogin && connection.isIdentified) this.#liftAuthenticationLimits(connection);
+    if (connection.awaitsAuthentication && connection.isAuthenticated)
+      this.#liftAuthenticationLimits(connection);
     for (const part of parts) this.#counters.bytesSent += isBytes(part) ? part.length : part.lengthBytes;
     const unsentBytes = this.#network.send(connection.id, parts);
-    if (unsentBytes > MAX_UNSENT_BYTES) connection.backedUp = true;
+    if (unsentBytes > MAX_UNSENT_BYTES) connection.isBackpressured = true;
   }
 
   /** Called when the network has sent all queued bytes of the connection. */
   onSent(connection: Connection): void {
-    if (!connection.backedUp) return;
-    connection.backedUp = false;
+    if (!connection.isBackpressured) return;
+    connection.isBackpressured = false;
     this.#options.onUnblocked(connection);
   }
 
@@ -86,10 +87,10 @@ export class ResponseSender {
   }
 
   #liftAuthenticationLimits(connection: Connection): void {
-    const { limitsAfterLogin } = this.#options;
-    connection.awaitsLogin = false;
-    if (limitsAfterLogin !== undefined)
-      this.#network.setLimits?.(connection.id, limitsAfterLogin(connection.listener));
+    const { authenticatedLimits } = this.#options;
+    connection.awaitsAuthentication = false;
+    if (authenticatedLimits !== undefined)
+      this.#network.setLimits?.(connection.id, authenticatedLimits(connection.listener));
   }
 
   #mute(connection: Connection, untilMs: number): void {

@@ -1,7 +1,7 @@
 /** Builders for malformed and unusual record batches. */
 import { writeVarint } from '../../src/base/varint.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { compressNow } from '../../src/io/node/compression.ts';
+import { compressSync } from '../../src/io/node/compression.ts';
 import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
@@ -12,7 +12,7 @@ import type { BatchInput } from '../../src/records/builder.ts';
 import { batchOf, compute } from './records.ts';
 
 /** Applies `change` to the batch in place and recomputes its CRC. */
-export function sealed(batch: Buffer, change: (batch: Buffer) => void): Buffer {
+export function patchBatch(batch: Buffer, change: (batch: Buffer) => void): Buffer {
   change(batch);
   batch.writeUInt32BE(computeBatchCrc(compute, batch, 0, batch.length), BatchField.crc);
   return batch;
@@ -22,7 +22,7 @@ export function sealed(batch: Buffer, change: (batch: Buffer) => void): Buffer {
  * Builds a batch from the header of `batchOf(['x'])` and an arbitrary records block. The block is compressed
  * with `codec` unless `raw` is set.
  */
-export function forged(
+export function forgeBatch(
   block: Buffer,
   options: {
     readonly codec?: CompressionCodec;
@@ -34,8 +34,8 @@ export function forged(
 ): Buffer {
   const { codec = 0, count = 1, raw = false, input = {}, timestampMs } = options;
   const header = batchOf(['x'], input, timestampMs).subarray(0, BATCH_HEADER_BYTES);
-  const packed = raw ? block : compressNow(codec, block, null);
-  return sealed(Buffer.concat([header, packed]), (batch) => {
+  const payload = raw ? block : compressSync(codec, block, null);
+  return patchBatch(Buffer.concat([header, payload]), (batch) => {
     batch.writeInt32BE(batch.length - BATCH_OVERHEAD_BYTES, BatchField.batchLength);
     batch.writeInt16BE(codec, BatchField.attributes);
     batch.writeInt32BE(count - 1, BatchField.lastOffsetDelta);
@@ -44,12 +44,12 @@ export function forged(
 }
 
 /** Returns the records block of an uncompressed batch. */
-export function blockOf(batch: Buffer): Buffer {
+export function recordsBlockOf(batch: Buffer): Buffer {
   return batch.subarray(BATCH_HEADER_BYTES);
 }
 
 /** Concatenates the parts, encoding numbers as varints. */
-export function bytesOf(...parts: readonly (number | Buffer)[]): Buffer {
+export function encodeFields(...parts: readonly (number | Buffer)[]): Buffer {
   const out = Buffer.alloc(10);
   return Buffer.concat(
     parts.map((part) =>
@@ -59,7 +59,7 @@ export function bytesOf(...parts: readonly (number | Buffer)[]): Buffer {
 }
 
 /** Encodes a record as its length, a zero attributes byte, and `body`. */
-export function recordOf(...body: readonly (number | Buffer)[]): Buffer {
-  const bytes = Buffer.concat([Buffer.alloc(1), bytesOf(...body)]);
-  return bytesOf(bytes.length, bytes);
+export function rawRecord(...body: readonly (number | Buffer)[]): Buffer {
+  const bytes = Buffer.concat([Buffer.alloc(1), encodeFields(...body)]);
+  return encodeFields(bytes.length, bytes);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeConfigs, IncrementalAlterConfigs } from './apis.ts';
-import { Bench } from './records.ts';
+import { BrokerHarness } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const BROKER = 4;
@@ -11,49 +11,54 @@ const TOPIC = 2;
 type Change = readonly [type: number, resource: string, config: string, value: string | null];
 
 /** Sets configs, or deletes those whose value is null. Returns the error codes. */
-async function alter(bench: Bench, ...changes: readonly Change[]): Promise<number[]> {
+async function alter(harness: BrokerHarness, ...changes: readonly Change[]): Promise<number[]> {
   const resources = changes.map(([resourceType, resourceName, name, value]) => ({
     resourceType,
     resourceName,
     configs: [{ name, configOperation: value === null ? 1 : 0, value }],
   }));
-  const call = bench.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
-  return (await bench.world.wait(call)).responses.map(({ errorCode }) => errorCode);
+  const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
+  return (await harness.world.wait(call)).responses.map(({ errorCode }) => errorCode);
 }
 
-async function describe(bench: Bench, resourceType: number, resourceName: string, ...names: string[]) {
+async function describe(
+  harness: BrokerHarness,
+  resourceType: number,
+  resourceName: string,
+  ...names: string[]
+) {
   const resources = [{ resourceType, resourceName, configurationKeys: names.length === 0 ? null : names }];
-  const call = bench.client.call(DescribeConfigs, 4, {
+  const call = harness.client.call(DescribeConfigs, 4, {
     resources,
     includeSynonyms: true,
     includeDocumentation: true,
   });
-  return (await bench.world.wait(call)).results[0]?.configs ?? [];
+  return (await harness.world.wait(call)).results[0]?.configs ?? [];
 }
 
 testInWorlds('DescribeConfigs hides the values of sensitive and unknown configs', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   const secret = 'open-sesame';
   const names = ['listener.name.plaintext.ssl.keystore.password', 'some.plugin.password'] as const;
-  const of = (broker: string) => names.map((name): Change => [BROKER, broker, name, secret]);
-  assert.deepEqual(await alter(bench, of('')[0] as Change), [ErrorCode.INVALID_REQUEST]);
-  assert.deepEqual(await alter(bench, of('')[1] as Change), [ErrorCode.NONE]);
-  for (const change of of('1')) assert.deepEqual(await alter(bench, change), [ErrorCode.NONE]);
+  const changesFor = (broker: string) => names.map((name): Change => [BROKER, broker, name, secret]);
+  assert.deepEqual(await alter(harness, changesFor('')[0] as Change), [ErrorCode.INVALID_REQUEST]);
+  assert.deepEqual(await alter(harness, changesFor('')[1] as Change), [ErrorCode.NONE]);
+  for (const change of changesFor('1')) assert.deepEqual(await alter(harness, change), [ErrorCode.NONE]);
   for (const broker of ['', '1']) {
-    const configs = await describe(bench, BROKER, broker);
+    const configs = await describe(harness, BROKER, broker);
     assert.ok(!JSON.stringify(configs).includes(secret));
-    const told = configs.find(({ name }) => name === 'some.plugin.password');
-    assert.equal(told?.isSensitive, true);
-    assert.equal(told.value, null);
+    const pluginPassword = configs.find(({ name }) => name === 'some.plugin.password');
+    assert.equal(pluginPassword?.isSensitive, true);
+    assert.equal(pluginPassword.value, null);
   }
-  const [ofListener] = await describe(bench, BROKER, '1', names[0]);
-  assert.equal(ofListener?.isSensitive, true);
-  assert.equal(ofListener.configSource, 2);
+  const [listenerPassword] = await describe(harness, BROKER, '1', names[0]);
+  assert.equal(listenerPassword?.isSensitive, true);
+  assert.equal(listenerPassword.configSource, 2);
 });
 
 testInWorlds('broker.id is described with the value of node.id', async (world) => {
-  const bench = await Bench.open(world);
-  const configs = await describe(bench, BROKER, '1', 'broker.id', 'node.id');
+  const harness = await BrokerHarness.open(world);
+  const configs = await describe(harness, BROKER, '1', 'broker.id', 'node.id');
   assert.deepEqual(
     configs.map(({ value }) => value),
     ['1', '1'],
@@ -61,11 +66,11 @@ testInWorlds('broker.id is described with the value of node.id', async (world) =
 });
 
 testInWorlds('invalid config changes are rejected, and results follow the request order', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1);
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1);
   assert.deepEqual(
     await alter(
-      bench,
+      harness,
       [BROKER, '1', 'num.io.threads', '1000'],
       [TOPIC, 't', 'retention.ms', '5'],
       [BROKER, '9', 'log.retention.ms', '5'],
@@ -80,11 +85,11 @@ testInWorlds('invalid config changes are rejected, and results follow the reques
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ],
   );
-  assert.deepEqual(await alter(bench, [TOPIC, 't', 'retention.ms', '6'], [TOPIC, 't', 'flush.ms', '6']), [
+  assert.deepEqual(await alter(harness, [TOPIC, 't', 'retention.ms', '6'], [TOPIC, 't', 'flush.ms', '6']), [
     ErrorCode.INVALID_REQUEST,
     ErrorCode.INVALID_REQUEST,
   ]);
-  const [retention] = await describe(bench, TOPIC, 't', 'retention.ms');
+  const [retention] = await describe(harness, TOPIC, 't', 'retention.ms');
   assert.equal(retention?.value, '5');
 });
 

@@ -4,29 +4,34 @@ import { ApiVersions, IncrementalAlterConfigs } from './apis.ts';
 import type { TestClient } from './test-client.ts';
 import { type TestWorld, testInWorlds } from './worlds.ts';
 
-const PLAIN = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
+const API_VERSIONS_REQUEST = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 
-function ask(client: TestClient): Promise<unknown> {
-  return client.call(ApiVersions, 3, PLAIN);
+function sendRequest(client: TestClient): Promise<unknown> {
+  return client.call(ApiVersions, 3, API_VERSIONS_REQUEST);
 }
 
 /** Whether a request on the connection gets a response within 200 ms. */
 async function isServed(world: TestWorld, client: TestClient): Promise<boolean> {
   let served = false;
-  ask(client).then(
+  sendRequest(client).then(
     () => (served = true),
     () => {},
   );
-  for (let i = 0; i < 20 && !served; i++) await world.pass(10);
+  for (let i = 0; i < 20 && !served; i++) await world.advance(10);
   return served;
 }
 
-async function setForAll(world: TestWorld, client: TestClient, name: string, value: string): Promise<void> {
+async function setClusterDefault(
+  world: TestWorld,
+  client: TestClient,
+  name: string,
+  value: string,
+): Promise<void> {
   const resource = { resourceType: 4, resourceName: '', configs: [{ name, configOperation: 0, value }] };
-  const answer = await world.wait(
+  const response = await world.wait(
     client.call(IncrementalAlterConfigs, 1, { resources: [resource], validateOnly: false }),
   );
-  assert.equal(answer.responses[0]?.errorCode, 0, answer.responses[0]?.errorMessage ?? '');
+  assert.equal(response.responses[0]?.errorCode, 0, response.responses[0]?.errorMessage ?? '');
 }
 
 const connect = (world: TestWorld, broker: Broker, count: number, listenerName?: string) =>
@@ -41,10 +46,10 @@ testInWorlds(
     const third = await world.connect(broker);
     await world.wait(third.ended());
     first.close();
-    await world.pass(50);
+    await world.advance(50);
     assert.ok(await isServed(world, await world.connect(broker)), 'closing a connection frees a slot');
-    await setForAll(world, second, 'max.connections.per.ip', '3');
-    await world.pass(50);
+    await setClusterDefault(world, second, 'max.connections.per.ip', '3');
+    await world.advance(50);
     assert.ok(await isServed(world, await world.connect(broker)), 'the new limit allows three connections');
     await world.wait((await world.connect(broker)).ended());
   },
@@ -66,19 +71,19 @@ testInWorlds('connections over max.connections wait for a free slot', async (wor
   const waiting = await connect(world, broker, 3);
   const served = [false, false, false];
   for (const [i, client] of waiting.entries()) {
-    ask(client).then(
+    sendRequest(client).then(
       () => (served[i] = true),
       () => {},
     );
   }
-  await world.pass(200);
+  await world.advance(200);
   assert.deepEqual(served, [false, false, false]);
-  assert.ok(waiting.every((client) => client.closed === null));
+  assert.ok(waiting.every((client) => client.closeReason === null));
   first.close();
-  await world.pass(200);
+  await world.advance(200);
   assert.equal(served.filter(Boolean).length, 1);
-  await setForAll(world, second, 'max.connections', '5');
-  await world.pass(200);
+  await setClusterDefault(world, second, 'max.connections', '5');
+  await world.advance(200);
   assert.deepEqual(served, [true, true, true]);
 });
 
@@ -94,7 +99,7 @@ testInWorlds(
     });
     const idle = await world.connect(broker, 'PUBLIC');
     assert.ok(await isServed(world, idle));
-    await world.pass(20);
+    await world.advance(20);
     const busy = await world.connect(broker, 'PUBLIC');
     assert.ok(await isServed(world, busy));
     assert.ok(await isServed(world, await world.connect(broker, 'INTERNAL')));
@@ -109,12 +114,12 @@ testInWorlds('connections over max.connection.creation.rate are delayed', async 
   const clients = await connect(world, broker, 22);
   let served = 0;
   for (const client of clients)
-    ask(client).then(
+    sendRequest(client).then(
       () => served++,
       () => {},
     );
-  await world.pass(200);
+  await world.advance(200);
   assert.equal(served, 20);
-  await world.pass(1500);
+  await world.advance(1500);
   assert.equal(served, 22);
 });

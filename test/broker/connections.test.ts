@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { LogFields, Logger } from '../../src/base/logger.ts';
 import { TimerWheel } from '../../src/base/timer-wheel.ts';
 import { ConnectionQuotas } from '../../src/server/connection-quotas.ts';
-import { Connections } from '../../src/server/connections.ts';
+import { ConnectionManager } from '../../src/server/connections.ts';
 import { Counters } from '../../src/server/counters.ts';
 import { type ApiHandler, api, DispatchTable } from '../../src/server/dispatch.ts';
 import type { RequestContext } from '../../src/server/request-context.ts';
@@ -16,7 +16,7 @@ import { FakeNetwork } from './fake-network.ts';
 import { ManualClock } from './manual-clock.ts';
 
 /** Heartbeat serves as the serial API and Produce as the overlapping one. Tests respond to both manually. */
-function listening() {
+function recordingLogger() {
   const lines: { level: string; message: string; fields: LogFields | undefined }[] = [];
   const write = (level: string) => (message: string, fields?: LogFields) => {
     lines.push({ level, message, fields });
@@ -32,23 +32,23 @@ function listening() {
   return { logger, lines };
 }
 
-function fewConnections(): ConnectionQuotas {
+function createQuotas(): ConnectionQuotas {
   const settings = {
     maxConnections: 10,
     maxRate: 1000,
     listeners: new Map(),
     maxPerAddress: 10,
-    maxOfAddress: new Map(),
+    maxPerAddressOverrides: new Map(),
   };
   return new ConnectionQuotas({ settings, interBrokerListener: null, sampleCount: 11, sampleMs: 1000 });
 }
 
-function set(maxRetainedBytes = 1 << 20) {
+function createFixture(maxRetainedBytes = 1 << 20) {
   const clock = new ManualClock();
   const network = new FakeNetwork();
   const wheel = new TimerWheel(clock);
   const counters = new Counters();
-  const { logger, lines } = listening();
+  const { logger, lines } = recordingLogger();
   const monotonicMs = () => clock.monotonicMs();
   const table = new DispatchTable({ counters, monotonicMs, deadlineMs: 30_000 });
   const serial: RequestContext<{ errorCode: number }>[] = [];
@@ -81,7 +81,7 @@ function set(maxRetainedBytes = 1 << 20) {
     }),
   ];
   for (const handler of handlers) table.add(handler);
-  const connections = new Connections({
+  const connections = new ConnectionManager({
     network,
     wheel,
     monotonicMs,
@@ -92,7 +92,7 @@ function set(maxRetainedBytes = 1 << 20) {
     maxRetainedBytes,
     budget: { maxBytes: 1 << 20, usedBytes: 0 },
     maxIdleMs: 600_000,
-    quotas: fewConnections(),
+    quotas: createQuotas(),
     setAccepting() {},
     cork() {},
     uncork() {},
@@ -129,7 +129,7 @@ function produce(connection: number, correlationId: number, records: Buffer) {
   return { connection, bytes: Buffer.concat(parts as Buffer[]).subarray(4) };
 }
 
-function answers(sent: readonly Buffer[]): number[] {
+function correlationIdsOf(sent: readonly Buffer[]): number[] {
   const bytes = Buffer.concat(sent);
   const ids: number[] = [];
   for (let position = 0; position < bytes.length; position += 4 + bytes.readInt32BE(position)) {
@@ -138,33 +138,33 @@ function answers(sent: readonly Buffer[]): number[] {
   return ids;
 }
 
-const produced = { responses: [] };
+const produceResponse = { responses: [] };
 
 test('a serial request mutes the connection and blocks the next request until it completes', () => {
-  const { network, serial, open } = set();
+  const { network, serial, open } = createFixture();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once'), heartbeat(id, 3, 'at-once')]);
   assert.equal(serial.length, 1);
-  assert.equal(network.of(id).credits, 0);
+  assert.equal(network.stateOf(id).credits, 0);
   serial[0]?.respond({ errorCode: 0 });
-  assert.deepEqual(answers(network.of(id).sent), [1, 2, 3]);
-  assert.ok(network.of(id).credits > 0);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1, 2, 3]);
+  assert.ok(network.stateOf(id).credits > 0);
 });
 
 test('overlapping requests are handled concurrently, and responses are sent in request order', () => {
-  const { network, overlapping, open } = set();
+  const { network, overlapping, open } = createFixture();
   const id = open();
   network.wakeUp([1, 2, 3].map((n) => produce(id, n, Buffer.from(`records ${n}`))));
   assert.equal(overlapping.length, 3);
-  overlapping[2]?.context.respond(produced);
-  overlapping[1]?.context.respond(produced);
-  assert.deepEqual(answers(network.of(id).sent), []);
-  overlapping[0]?.context.respond(produced);
-  assert.deepEqual(answers(network.of(id).sent), [1, 2, 3]);
+  overlapping[2]?.context.respond(produceResponse);
+  overlapping[1]?.context.respond(produceResponse);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), []);
+  overlapping[0]?.context.respond(produceResponse);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1, 2, 3]);
 });
 
 test('a serial request waits for all earlier overlapping requests', () => {
-  const { network, overlapping, serial, open } = set();
+  const { network, overlapping, serial, open } = createFixture();
   const id = open();
   network.wakeUp([
     produce(id, 1, Buffer.from('x')),
@@ -173,15 +173,15 @@ test('a serial request waits for all earlier overlapping requests', () => {
   ]);
   assert.equal(overlapping.length, 1);
   assert.equal(serial.length, 0);
-  overlapping[0]?.context.respond(produced);
+  overlapping[0]?.context.respond(produceResponse);
   assert.equal(serial.length, 1);
   assert.equal(overlapping.length, 2);
-  overlapping[1]?.context.respond(produced);
-  assert.deepEqual(answers(network.of(id).sent), [1, 2, 3]);
+  overlapping[1]?.context.respond(produceResponse);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1, 2, 3]);
 });
 
 test('records remain readable after the receive buffer is overwritten', () => {
-  const { network, overlapping, open } = set();
+  const { network, overlapping, open } = createFixture();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('second'))]);
   network.wakeUp([]);
@@ -191,17 +191,17 @@ test('records remain readable after the receive buffer is overwritten', () => {
 });
 
 test('a slow request does not block other connections', () => {
-  const { network, open } = set();
+  const { network, open } = createFixture();
   const slow = open();
   const quick = open();
   network.wakeUp([heartbeat(slow, 1, 'slow'), heartbeat(quick, 7, 'at-once')]);
-  assert.deepEqual(answers(network.of(slow).sent), []);
-  assert.deepEqual(answers(network.of(quick).sent), [7]);
+  assert.deepEqual(correlationIdsOf(network.stateOf(slow).sent), []);
+  assert.deepEqual(correlationIdsOf(network.stateOf(quick).sent), [7]);
 });
 
 test('a handler that throws closes only its own connection and logs one error', () => {
   expectErrors('request.handler_failed');
-  const { network, counters, lines, open } = set();
+  const { network, counters, lines, open } = createFixture();
   const bad = open();
   const good = open();
   network.wakeUp([
@@ -210,9 +210,9 @@ test('a handler that throws closes only its own connection and logs one error', 
     heartbeat(bad, 2, 'at-once'),
     heartbeat(good, 3, 'at-once'),
   ]);
-  assert.equal(network.of(bad).closed, 'drain');
-  assert.deepEqual(answers(network.of(bad).sent), [0]);
-  assert.deepEqual(answers(network.of(good).sent), [3]);
+  assert.equal(network.stateOf(bad).closed, 'drain');
+  assert.deepEqual(correlationIdsOf(network.stateOf(bad).sent), [0]);
+  assert.deepEqual(correlationIdsOf(network.stateOf(good).sent), [3]);
   assert.equal(counters.handlerFailures, 1);
   assert.equal(lines.filter(({ level }) => level === 'error').length, 1);
 });
@@ -225,7 +225,7 @@ test('a malformed request closes the connection and logs one line', () => {
     bytes.writeInt16BE(-1, 8);
     return bytes;
   };
-  const whole = heartbeat(0, 1, 'at-once').bytes;
+  const validFrame = heartbeat(0, 1, 'at-once').bytes;
   const cases: [string, Buffer][] = [
     ['an empty frame', Buffer.alloc(0)],
     ['a partial header', Buffer.alloc(9)],
@@ -234,97 +234,101 @@ test('a malformed request closes the connection and logs one line', () => {
     ['an API without a handler', header(3, 0)],
     ['a version above the maximum', header(ApiKey.HEARTBEAT, 5)],
     ['a version below the minimum', header(ApiKey.PRODUCE, 2)],
-    ['a truncated body', whole.subarray(0, whole.length - 3)],
+    ['a truncated body', validFrame.subarray(0, validFrame.length - 3)],
     ['a client ID longer than the frame', Buffer.from('000c0000000000017fff', 'hex')],
   ];
-  for (const [what, bytes] of cases) {
-    const { network, counters, lines, serial, open } = set();
+  for (const [description, bytes] of cases) {
+    const { network, counters, lines, serial, open } = createFixture();
     const id = open();
     const other = open();
     network.wakeUp([{ connection: id, bytes }, heartbeat(other, 9, 'at-once')]);
-    assert.equal(network.of(id).closed, 'drain', what);
-    assert.equal(counters.malformedFrames, 1, what);
-    assert.equal(lines.length, 1, what);
-    assert.equal(serial.length, 1, what);
-    assert.deepEqual(answers(network.of(other).sent), [9], what);
+    assert.equal(network.stateOf(id).closed, 'drain', description);
+    assert.equal(counters.malformedFrames, 1, description);
+    assert.equal(lines.length, 1, description);
+    assert.equal(serial.length, 1, description);
+    assert.deepEqual(correlationIdsOf(network.stateOf(other).sent), [9], description);
   }
 });
 
 test('a request truncated at any length closes the connection', () => {
-  const whole = produce(0, 1, Buffer.from('some records')).bytes;
-  for (let length = 0; length < whole.length; length++) {
-    const { network, counters, overlapping, open } = set();
+  const validFrame = produce(0, 1, Buffer.from('some records')).bytes;
+  for (let length = 0; length < validFrame.length; length++) {
+    const { network, counters, overlapping, open } = createFixture();
     const id = open();
-    network.wakeUp([{ connection: id, bytes: whole.subarray(0, length) }]);
-    assert.equal(network.of(id).closed, 'drain', `${length} bytes`);
+    network.wakeUp([{ connection: id, bytes: validFrame.subarray(0, length) }]);
+    assert.equal(network.stateOf(id).closed, 'drain', `${length} bytes`);
     assert.equal(counters.malformedFrames, 1);
     assert.equal(overlapping.length, 0);
   }
 });
 
 test('trailing bytes are ignored and counted', () => {
-  const { network, counters, open } = set();
+  const { network, counters, open } = createFixture();
   const id = open();
   const { bytes } = heartbeat(id, 5, 'at-once');
   network.wakeUp([{ connection: id, bytes: Buffer.concat([bytes, Buffer.from('tail')]) }]);
-  assert.deepEqual(answers(network.of(id).sent), [5]);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [5]);
   assert.equal(counters.trailingBytes, 4);
   assert.equal(counters.trailingBytesFrames, 1);
 });
 
 test('a throttled response is sent immediately, then the connection is muted for the throttle time', () => {
-  const { clock, network, serial, open } = set();
+  const { clock, network, serial, open } = createFixture();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), heartbeat(id, 2, 'at-once')]);
   const context = serial[0] as RequestContext<{ errorCode: number }>;
   context.throttleMs = 500;
   context.respond({ errorCode: 0 });
-  assert.deepEqual(answers(network.of(id).sent), [1]);
-  assert.equal(network.of(id).credits, 0);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1]);
+  assert.equal(network.stateOf(id).credits, 0);
   clock.advance(499);
-  assert.deepEqual(answers(network.of(id).sent), [1]);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1]);
   clock.advance(2);
-  assert.deepEqual(answers(network.of(id).sent), [1, 2]);
-  assert.ok(network.of(id).credits > 0);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1, 2]);
+  assert.ok(network.stateOf(id).credits > 0);
 });
 
 test('a connection with too many unsent bytes is muted until they drain', () => {
-  const { network, open } = set();
+  const { network, open } = createFixture();
   const id = open();
-  network.of(id).unsentBytes = 2 << 20;
+  network.stateOf(id).unsentBytes = 2 << 20;
   network.wakeUp([heartbeat(id, 1, 'at-once')]);
-  assert.equal(network.of(id).credits, 0);
+  assert.equal(network.stateOf(id).credits, 0);
   network.drained(id);
-  assert.ok(network.of(id).credits > 0);
+  assert.ok(network.stateOf(id).credits > 0);
 });
 
 test('retained bytes are bounded across all connections', () => {
-  const { network, overlapping, connections, open } = set(100_000);
+  const { network, overlapping, connections, open } = createFixture(100_000);
   const first = open();
   const second = open();
   const big = Buffer.alloc(90_000);
   network.wakeUp([produce(first, 1, big), produce(first, 2, big), produce(second, 3, big)]);
   assert.equal(overlapping.length, 2);
   assert.ok(connections.retainedBytes > 100_000);
-  assert.equal(network.of(first).credits, 0);
-  assert.equal(network.of(second).credits, 0);
+  assert.equal(network.stateOf(first).credits, 0);
+  assert.equal(network.stateOf(second).credits, 0);
   const small = open();
   network.wakeUp([heartbeat(small, 4, 'at-once'), produce(small, 5, Buffer.alloc(60_000))]);
-  assert.deepEqual(answers(network.of(small).sent), [4], 'small requests do not wait for large ones');
+  assert.deepEqual(
+    correlationIdsOf(network.stateOf(small).sent),
+    [4],
+    'small requests do not wait for large ones',
+  );
   assert.equal(overlapping.length, 3);
-  overlapping.pop()?.context.respond(produced);
-  assert.ok(network.of(small).credits > 0);
+  overlapping.pop()?.context.respond(produceResponse);
+  assert.ok(network.stateOf(small).credits > 0);
   overlapping[0]?.context.releaseFrame();
-  overlapping[1]?.context.respond(produced);
+  overlapping[1]?.context.respond(produceResponse);
   assert.equal(overlapping.length, 3);
-  assert.ok(network.of(first).credits > 0);
-  overlapping[0]?.context.respond(produced);
-  overlapping[2]?.context.respond(produced);
+  assert.ok(network.stateOf(first).credits > 0);
+  overlapping[0]?.context.respond(produceResponse);
+  overlapping[2]?.context.respond(produceResponse);
   assert.equal(connections.retainedBytes, 0);
 });
 
 test('closing a connection cancels its pending requests and discards late responses', () => {
-  const { network, serial, overlapping, connections, open } = set();
+  const { network, serial, overlapping, connections, open } = createFixture();
   const id = open();
   network.wakeUp([heartbeat(id, 1, 'slow'), produce(id, 2, Buffer.from('x'))]);
   let canceled = 0;
@@ -339,49 +343,49 @@ test('closing a connection cancels its pending requests and discards late respon
 });
 
 test("a handler's closeConnection takes effect after earlier responses are sent", () => {
-  const { network, overlapping, open } = set();
+  const { network, overlapping, open } = createFixture();
   const id = open();
   network.wakeUp([produce(id, 1, Buffer.from('x')), produce(id, 2, Buffer.from('y'))]);
   overlapping[1]?.context.closeConnection();
-  assert.equal(network.of(id).closed, null);
-  overlapping[0]?.context.respond(produced);
-  assert.deepEqual(answers(network.of(id).sent), [1]);
-  assert.equal(network.of(id).closed, 'drain');
+  assert.equal(network.stateOf(id).closed, null);
+  overlapping[0]?.context.respond(produceResponse);
+  assert.deepEqual(correlationIdsOf(network.stateOf(id).sent), [1]);
+  assert.equal(network.stateOf(id).closed, 'drain');
 });
 
 test('an idle connection times out unless it has a pending request or is still transferring data', () => {
-  const { clock, network, open } = set();
+  const { clock, network, open } = createFixture();
   const [idle, busy, slow] = [open(), open(), open()];
   network.wakeUp([heartbeat(busy, 1, 'slow')]);
-  network.of(slow).idleMs = 1000;
-  network.of(idle).idleMs = 600_000;
+  network.stateOf(slow).idleMs = 1000;
+  network.stateOf(idle).idleMs = 600_000;
   clock.advance(599_000);
-  assert.equal(network.of(idle).closed, null);
+  assert.equal(network.stateOf(idle).closed, null);
   clock.advance(2000);
   assert.deepEqual(
-    [idle, busy, slow].map((id) => network.of(id).closed),
+    [idle, busy, slow].map((id) => network.stateOf(id).closed),
     ['now', null, null],
   );
-  network.of(slow).idleMs = 600_000;
+  network.stateOf(slow).idleMs = 600_000;
   clock.advance(600_000);
-  assert.equal(network.of(slow).closed, 'now');
+  assert.equal(network.stateOf(slow).closed, 'now');
 });
 
 test('shutdown closes a client that has stopped reading and waits for one that is still reading', () => {
-  const { clock, connections, network, open } = set();
-  const [unread, slow] = [open(), open()];
+  const { clock, connections, network, open } = createFixture();
+  const [stalled, slow] = [open(), open()];
   connections.drain(() => {});
-  network.of(unread).idleMs = 100;
+  network.stateOf(stalled).idleMs = 100;
   clock.advance(300);
-  assert.equal(network.of(unread).closed, 'drain');
-  network.of(unread).idleMs = 600;
+  assert.equal(network.stateOf(stalled).closed, 'drain');
+  network.stateOf(stalled).idleMs = 600;
   clock.advance(300);
-  assert.equal(network.of(unread).closed, 'now');
-  assert.equal(network.of(slow).closed, 'drain');
+  assert.equal(network.stateOf(stalled).closed, 'now');
+  assert.equal(network.stateOf(slow).closed, 'drain');
 });
 
 test('draining closes idle connections immediately and busy ones after their responses', () => {
-  const { network, serial, connections, open } = set();
+  const { network, serial, connections, open } = createFixture();
   const idle = open();
   const busy = open();
   network.wakeUp([heartbeat(busy, 1, 'slow'), heartbeat(busy, 2, 'at-once')]);
@@ -389,11 +393,11 @@ test('draining closes idle connections immediately and busy ones after their res
   connections.drain(() => {
     drained = true;
   });
-  assert.equal(network.of(idle).closed, 'drain');
-  assert.equal(network.of(busy).closed, null);
+  assert.equal(network.stateOf(idle).closed, 'drain');
+  assert.equal(network.stateOf(busy).closed, null);
   serial[0]?.respond({ errorCode: 0 });
-  assert.deepEqual(answers(network.of(busy).sent), [1]);
-  assert.equal(network.of(busy).closed, 'drain');
+  assert.deepEqual(correlationIdsOf(network.stateOf(busy).sent), [1]);
+  assert.equal(network.stateOf(busy).closed, 'drain');
   assert.equal(drained, false);
   network.end(idle, 'local');
   network.end(busy, 'local');

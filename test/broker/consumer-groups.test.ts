@@ -19,7 +19,7 @@ import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages
 import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/list-groups.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/sync-group.ts';
 import {
-  ConsumerGroupHeartbeat as BEAT,
+  ConsumerGroupHeartbeat as HEARTBEAT,
   FindCoordinator as FIND,
   OffsetCommit as COMMIT,
   OffsetFetch as FETCH,
@@ -55,20 +55,20 @@ async function start(world: TestWorld) {
   return { broker, client, topicId };
 }
 
-function join(client: TestClient, memberId: string, apiVersion = 1, said: object = {}) {
-  return client.call(BEAT, apiVersion, {
+function join(client: TestClient, memberId: string, apiVersion = 1, fields: object = {}) {
+  return client.call(HEARTBEAT, apiVersion, {
     groupId: 'g',
     memberId,
     memberEpoch: 0,
     rebalanceTimeoutMs: 60_000,
     subscribedTopicNames: ['t'],
     topicPartitions: [],
-    ...said,
+    ...fields,
   });
 }
 
-function beat(client: TestClient, memberId: string, memberEpoch: number, said: object = {}) {
-  return client.call(BEAT, 1, { groupId: 'g', memberId, memberEpoch, ...said });
+function heartbeat(client: TestClient, memberId: string, memberEpoch: number, fields: object = {}) {
+  return client.call(HEARTBEAT, 1, { groupId: 'g', memberId, memberEpoch, ...fields });
 }
 
 testInWorlds(
@@ -79,10 +79,14 @@ testInWorlds(
     assert.equal(joined.errorCode, ErrorCode.NONE);
     assert.equal(joined.memberEpoch, 1);
     assert.deepEqual(joined.assignment?.topicPartitions, [{ topicId, partitions: [0, 1, 2, 3] }]);
-    const made = await world.wait(join(client, '', 0, { rackId: 'r' }));
-    assert.match(made.memberId ?? '', /^[A-Za-z0-9_-]{22}$/, 'the coordinator generates a missing member ID');
-    const left = await world.wait(beat(client, made.memberId ?? '', -1));
-    assert.equal(left.memberEpoch, -1);
+    const withoutId = await world.wait(join(client, '', 0, { rackId: 'r' }));
+    assert.match(
+      withoutId.memberId ?? '',
+      /^[A-Za-z0-9_-]{22}$/,
+      'the coordinator generates a missing member ID',
+    );
+    const leaveResponse = await world.wait(heartbeat(client, withoutId.memberId ?? '', -1));
+    assert.equal(leaveResponse.memberEpoch, -1);
     const topics = [
       {
         topicId,
@@ -91,28 +95,28 @@ testInWorlds(
         ],
       },
     ];
-    const now = await world.wait(
-      beat(client, 'a', 1, { topicPartitions: [{ topicId, partitions: [0, 1, 2, 3] }] }),
+    const response = await world.wait(
+      heartbeat(client, 'a', 1, { topicPartitions: [{ topicId, partitions: [0, 1, 2, 3] }] }),
     );
     const commit = (epoch: number) =>
       client.call(COMMIT, 10, { groupId: 'g', memberId: 'a', generationIdOrMemberEpoch: epoch, topics });
     const stale = await world.wait(commit(99));
     assert.equal(stale.topics[0]?.partitions[0]?.errorCode, ErrorCode.STALE_MEMBER_EPOCH);
-    const done = await world.wait(commit(now.memberEpoch));
-    assert.equal(done.topics[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
+    const committed = await world.wait(commit(response.memberEpoch));
+    assert.equal(committed.topics[0]?.partitions[0]?.errorCode, ErrorCode.NONE);
     await world.wait(broker.close());
 
-    const again = await world.start(SETTINGS);
-    const other = await world.connect(again);
-    let kept = await world.wait(beat(other, 'a', now.memberEpoch));
-    while (kept.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
-      await world.pass(10);
-      kept = await world.wait(beat(other, 'a', now.memberEpoch));
+    const restarted = await world.start(SETTINGS);
+    const other = await world.connect(restarted);
+    let resumed = await world.wait(heartbeat(other, 'a', response.memberEpoch));
+    while (resumed.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
+      await world.advance(10);
+      resumed = await world.wait(heartbeat(other, 'a', response.memberEpoch));
     }
-    assert.equal(kept.errorCode, ErrorCode.NONE);
+    assert.equal(resumed.errorCode, ErrorCode.NONE);
     const fetched = await world.wait(
       other.call(FETCH, 9, {
-        groups: [{ groupId: 'g', memberId: 'a', memberEpoch: kept.memberEpoch, topics: null }],
+        groups: [{ groupId: 'g', memberId: 'a', memberEpoch: resumed.memberEpoch, topics: null }],
       }),
     );
     assert.equal(fetched.groups[0]?.topics[0]?.partitions[0]?.committedOffset, 7);
@@ -128,7 +132,7 @@ testInWorlds(
   async (world) => {
     const { client } = await start(world);
     await world.wait(join(client, 'a', 1, { instanceId: 'i', subscribedTopicRegex: 't.*' }));
-    await world.pass(50);
+    await world.advance(50);
     const { groups } = await world.wait(
       client.call(DESCRIBE, 1, { groupIds: ['g', 'nobody', ''], includeAuthorizedOperations: false }),
     );
@@ -153,9 +157,9 @@ testInWorlds(
     const classic = await world.wait(client.call(DESCRIBE_CLASSIC, 6, { groups: ['g'] }));
     assert.equal(classic.groups[0]?.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
     assert.equal(classic.groups[0]?.errorMessage, 'Group g is not a classic group.');
-    const refused = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
-    assert.equal(refused.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
-    await world.wait(beat(client, 'a', -1, { instanceId: 'i' }));
+    const rejected = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
+    assert.equal(rejected.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
+    await world.wait(heartbeat(client, 'a', -1, { instanceId: 'i' }));
     const deleted = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
     assert.equal(deleted.results[0]?.errorCode, ErrorCode.NONE);
   },
@@ -176,7 +180,7 @@ testInWorlds(
         protocols: [{ name: 'range', metadata }],
       });
     const { memberId } = await world.wait(joinClassic(''));
-    for (const [assignment, why] of [
+    for (const [assignment, reason] of [
       [
         '0000000000010001740000000100000000' + '00000003616263',
         'an unsupported custom assignor is in use. Please refer to the documentation or switch to a default assignor before re-attempting the upgrade.',
@@ -189,9 +193,12 @@ testInWorlds(
         client.call(SYNC, 3, { groupId: 'g', generationId, memberId, assignments }),
       );
       assert.equal(synced.errorCode, ErrorCode.NONE);
-      const refused = await world.wait(join(client, 'modern'));
-      assert.equal(refused.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
-      assert.equal(refused.errorMessage, `Cannot upgrade classic group g to consumer group because ${why}`);
+      const rejected = await world.wait(join(client, 'modern'));
+      assert.equal(rejected.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+      assert.equal(
+        rejected.errorMessage,
+        `Cannot upgrade classic group g to consumer group because ${reason}`,
+      );
     }
   },
 );
@@ -211,26 +218,26 @@ testInWorlds('group configs override the heartbeat interval and session timeout'
     }),
   );
   assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE, altered.responses[0]?.errorMessage ?? '');
-  await world.pass(50);
-  const now = await world.wait(beat(client, 'a', 1));
-  assert.equal(now.heartbeatIntervalMs, 7_000);
+  await world.advance(50);
+  const response = await world.wait(heartbeat(client, 'a', 1));
+  assert.equal(response.heartbeatIntervalMs, 7_000);
   // The rest waits for the session timeout, which takes too long in real time.
   if (world.name !== 'virtual') return;
-  await world.pass(47_000);
-  assert.equal((await world.wait(beat(client, 'a', 1))).errorCode, ErrorCode.NONE);
-  await world.pass(51_000);
-  assert.equal((await world.wait(beat(client, 'a', 1))).errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
+  await world.advance(47_000);
+  assert.equal((await world.wait(heartbeat(client, 'a', 1))).errorCode, ErrorCode.NONE);
+  await world.advance(51_000);
+  assert.equal((await world.wait(heartbeat(client, 'a', 1))).errorCode, ErrorCode.UNKNOWN_MEMBER_ID);
 });
 
 testInWorlds('a newly created topic is assigned on the next heartbeat', async (world) => {
   const { client, topicId } = await start(world);
   await world.wait(join(client, 'a', 1, { subscribedTopicNames: ['t', 'u'] }));
   const other = await createTopic(world, client, 'u');
-  await world.pass(50);
-  const now = await world.wait(beat(client, 'a', 1));
-  assert.equal(now.memberEpoch, 2);
+  await world.advance(50);
+  const response = await world.wait(heartbeat(client, 'a', 1));
+  assert.equal(response.memberEpoch, 2);
   const topics = new Map(
-    now.assignment?.topicPartitions.map((each) => [each.topicId, each.partitions.length]),
+    response.assignment?.topicPartitions.map((topic) => [topic.topicId, topic.partitions.length]),
   );
   assert.deepEqual([topics.get(topicId), topics.get(other)], [4, 4]);
 });
@@ -239,24 +246,24 @@ testInWorlds(
   'a new topic that matches a regex subscription is assigned within seconds',
   async (world) => {
     const { client, topicId } = await start(world);
-    const said = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };
-    let epoch = (await world.wait(join(client, 'a', 1, said))).memberEpoch;
-    const held = new Set<string>();
+    const fields = { subscribedTopicNames: [], subscribedTopicRegex: 't.*' };
+    let epoch = (await world.wait(join(client, 'a', 1, fields))).memberEpoch;
+    const assignedTopicIds = new Set<string>();
     /** Heartbeats at the regular interval until the member is assigned `count` topics. */
-    const untilTopics = async (count: number): Promise<void> => {
-      for (let i = 0; i < 6 && held.size < count; i++) {
-        await world.pass(5_000);
-        const now = await world.wait(beat(client, 'a', epoch));
-        assert.equal(now.errorCode, ErrorCode.NONE);
-        epoch = now.memberEpoch;
-        for (const each of now.assignment?.topicPartitions ?? []) held.add(each.topicId);
+    const heartbeatUntilAssigned = async (count: number): Promise<void> => {
+      for (let i = 0; i < 6 && assignedTopicIds.size < count; i++) {
+        await world.advance(5_000);
+        const response = await world.wait(heartbeat(client, 'a', epoch));
+        assert.equal(response.errorCode, ErrorCode.NONE);
+        epoch = response.memberEpoch;
+        for (const topic of response.assignment?.topicPartitions ?? []) assignedTopicIds.add(topic.topicId);
       }
     };
-    await untilTopics(1);
-    assert.deepEqual([...held], [topicId]);
-    const another = await createTopic(world, client, 'tt');
-    await untilTopics(2);
-    assert.deepEqual([...held], [topicId, another]);
+    await heartbeatUntilAssigned(1);
+    assert.deepEqual([...assignedTopicIds], [topicId]);
+    const newTopicId = await createTopic(world, client, 'tt');
+    await heartbeatUntilAssigned(2);
+    assert.deepEqual([...assignedTopicIds], [topicId, newTopicId]);
   },
   ['virtual'],
 );
@@ -276,12 +283,12 @@ testInWorlds(
 
 testInWorlds('invalid heartbeats are rejected with specific errors', async (world) => {
   const { client } = await start(world);
-  const refused = await world.wait(join(client, 'a', 1, { rebalanceTimeoutMs: -1 }));
-  assert.equal(refused.errorCode, ErrorCode.INVALID_REQUEST);
-  assert.match(refused.errorMessage ?? '', /RebalanceTimeoutMs/);
+  const rejected = await world.wait(join(client, 'a', 1, { rebalanceTimeoutMs: -1 }));
+  assert.equal(rejected.errorCode, ErrorCode.INVALID_REQUEST);
+  assert.match(rejected.errorMessage ?? '', /RebalanceTimeoutMs/);
   const pattern = await world.wait(join(client, 'a', 1, { subscribedTopicRegex: '(' }));
   assert.equal(pattern.errorCode, ErrorCode.INVALID_REGULAR_EXPRESSION);
   const assignor = await world.wait(join(client, 'a', 1, { serverAssignor: 'mine' }));
   assert.equal(assignor.errorCode, ErrorCode.UNSUPPORTED_ASSIGNOR);
-  assert.equal((await world.wait(beat(client, 'a', 3))).errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  assert.equal((await world.wait(heartbeat(client, 'a', 3))).errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
 });

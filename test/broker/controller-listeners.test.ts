@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
@@ -51,9 +51,9 @@ testInWorlds(
     for (const apiKey of [ApiKey.PRODUCE, ApiKey.METADATA, ApiKey.OFFSET_COMMIT])
       assert.ok(!served.has(apiKey), `API ${apiKey}`);
     const [address] = broker.controllerAddresses;
-    await world.pass(50);
-    const asked = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };
-    const cluster = await world.wait(client.call(DescribeCluster, 2, { ...asked, endpointType: 2 }));
+    await world.advance(50);
+    const request = { includeClusterAuthorizedOperations: false, includeFencedBrokers: false };
+    const cluster = await world.wait(client.call(DescribeCluster, 2, { ...request, endpointType: 2 }));
     assert.equal(cluster.errorCode, ErrorCode.NONE);
     assert.equal(cluster.endpointType, 2);
     assert.equal(cluster.controllerId, broker.nodeId);
@@ -61,8 +61,8 @@ testInWorlds(
       cluster.brokers.map(({ brokerId, host, port }) => [brokerId, host, port]),
       [[broker.nodeId, '127.0.0.1', address?.port]],
     );
-    const wrong = await world.wait(client.call(DescribeCluster, 2, { ...asked, endpointType: 1 }));
-    assert.equal(wrong.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
+    const mismatched = await world.wait(client.call(DescribeCluster, 2, { ...request, endpointType: 1 }));
+    assert.equal(mismatched.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   },
 );
 
@@ -72,11 +72,11 @@ testInWorlds('FetchSnapshot includes node endpoints only from v1', async (world)
   const partitions = [{ partition: 0, currentLeaderEpoch: 1, snapshotId, position: 0 }];
   const topics = [{ name: '__cluster_metadata', partitions }];
   for (const version of [0, 1]) {
-    const answer = await world.wait(
+    const response = await world.wait(
       client.call(FETCH_SNAPSHOT, version, { replicaId: 5, maxBytes: 1, topics }),
     );
-    assert.equal(answer.topics[0]?.partitions[0]?.errorCode, ErrorCode.SNAPSHOT_NOT_FOUND);
-    assert.equal(answer.nodeEndpoints.length, version);
+    assert.equal(response.topics[0]?.partitions[0]?.errorCode, ErrorCode.SNAPSHOT_NOT_FOUND);
+    assert.equal(response.nodeEndpoints.length, version);
   }
 });
 
@@ -94,15 +94,15 @@ testInWorlds('a controller registers its supported features on every startup', a
   for (let starts = 1; starts <= 2; starts++) {
     const broker = await world.start(LISTENERS);
     const client = await world.connect(broker, 'CONTROLLER');
-    await world.pass(50);
+    await world.advance(50);
     const upgrade = { feature: 'group.version', maxVersionLevel: 99, upgradeType: 1 };
-    const refused = await world.wait(
+    const rejected = await world.wait(
       client.call(UpdateFeatures, 2, { timeoutMs: 1_000, featureUpdates: [upgrade], validateOnly: false }),
     );
-    assert.notEqual(refused.errorCode, ErrorCode.NONE);
+    assert.notEqual(rejected.errorCode, ErrorCode.NONE);
     await world.wait(broker.close());
     const log = world.segmentBytes('__cluster_metadata-0');
-    assert.equal(countOf(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
+    assert.equal(countOccurrences(log, Buffer.from('CONTROLLER\x0a127.0.0.1')), starts);
   }
 });
 
@@ -111,8 +111,8 @@ testInWorlds(
   async (world) => {
     const broker = await world.start(LISTENERS);
     const client = await world.connect(broker, 'CONTROLLER');
-    const call = callOf(CreateTopics.request, CreateTopics.response);
-    const creationOf = (names: readonly string[]) => {
+    const call = defineCall(CreateTopics.request, CreateTopics.response);
+    const encodeCreateTopics = (names: readonly string[]) => {
       const topics = names.map((name) => ({
         name,
         numPartitions: 1,
@@ -123,46 +123,46 @@ testInWorlds(
       const body = { topics, timeoutMs: 5_000, validateOnly: true };
       return Buffer.concat(call.encode(7, 77, 'anna', body) as Buffer[]).subarray(4);
     };
-    const send = (requestData: Buffer, others: object = {}) =>
+    const send = (requestData: Buffer, overrides: object = {}) =>
       world.wait(
         client.call(Envelope, 0, {
           requestData,
           requestPrincipal: encodePrincipal('User:anna'),
           clientHostAddress: encodeAddress('127.0.0.1'),
-          ...others,
+          ...overrides,
         }),
       );
     for (const count of [1, 2_000]) {
       const names = Array.from({ length: count }, (_, i) => `topic-${i}`);
-      const { errorCode, responseData } = await send(creationOf(names));
+      const { errorCode, responseData } = await send(encodeCreateTopics(names));
       assert.equal(errorCode, ErrorCode.NONE);
       assert.ok(responseData);
       assert.equal(responseData.readInt32BE(0), 77);
-      const answer = call.decode(7, responseData, 0, responseData.length);
+      const response = call.decode(7, responseData, 0, responseData.length);
       assert.deepEqual(
-        answer.topics.map((topic) => [topic.name, topic.errorCode]),
+        response.topics.map((topic) => [topic.name, topic.errorCode]),
         names.map((name) => [name, ErrorCode.INVALID_CONFIG]),
       );
     }
-    const good = creationOf(['a']);
-    const produce = Buffer.from(good);
+    const valid = encodeCreateTopics(['a']);
+    const produce = Buffer.from(valid);
     produce.writeInt16BE(ApiKey.PRODUCE, 0);
-    const future = Buffer.from(good);
-    future.writeInt16BE(99, 2);
-    for (const [requestData, others, expected] of [
-      [good, { requestPrincipal: null }, ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE],
-      [good, { clientHostAddress: Buffer.alloc(3) }, ErrorCode.INVALID_REQUEST],
+    const futureVersion = Buffer.from(valid);
+    futureVersion.writeInt16BE(99, 2);
+    for (const [requestData, overrides, expected] of [
+      [valid, { requestPrincipal: null }, ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE],
+      [valid, { clientHostAddress: Buffer.alloc(3) }, ErrorCode.INVALID_REQUEST],
       [produce, {}, ErrorCode.INVALID_REQUEST],
       [Buffer.alloc(0), {}, ErrorCode.INVALID_REQUEST],
-      [future, {}, ErrorCode.UNSUPPORTED_VERSION],
-      [good.subarray(0, good.length - 3), {}, ErrorCode.UNSUPPORTED_VERSION],
+      [futureVersion, {}, ErrorCode.UNSUPPORTED_VERSION],
+      [valid.subarray(0, valid.length - 3), {}, ErrorCode.UNSUPPORTED_VERSION],
     ] as const)
-      assert.deepEqual(await send(requestData, others), { responseData: null, errorCode: expected });
+      assert.deepEqual(await send(requestData, overrides), { responseData: null, errorCode: expected });
   },
 );
 
-function countOf(bytes: Buffer, part: Buffer): number {
+function countOccurrences(bytes: Buffer, part: Buffer): number {
   let count = 0;
-  for (let at = bytes.indexOf(part); at >= 0; at = bytes.indexOf(part, at + 1)) count++;
+  for (let index = bytes.indexOf(part); index >= 0; index = bytes.indexOf(part, index + 1)) count++;
   return count;
 }

@@ -3,125 +3,136 @@ import { test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { DeleteRecords, ListOffsets } from './apis.ts';
-import { batchOf, Bench } from './records.ts';
+import { batchOf, BrokerHarness } from './records.ts';
 import { testInWorlds, virtualWorld } from './worlds.ts';
 
 /** Sends DeleteRecords for one partition and returns its error code and low watermark. */
 async function deleteBelow(
-  bench: Bench,
+  harness: BrokerHarness,
   offset: number,
   options: { topic?: string; partition?: number; version?: number; timeoutMs?: number } = {},
 ): Promise<[number, number]> {
   const { topic = 't', partition = 0, version = 2, timeoutMs = 10_000 } = options;
-  const answer = await bench.world.wait(
-    bench.client.call(DeleteRecords, version, {
+  const response = await harness.world.wait(
+    harness.client.call(DeleteRecords, version, {
       topics: [{ name: topic, partitions: [{ partitionIndex: partition, offset }] }],
       timeoutMs,
     }),
   );
-  const result = answer.topics[0]?.partitions[0];
+  const result = response.topics[0]?.partitions[0];
   assert.ok(result);
   return [result.errorCode, result.lowWatermark];
 }
 
-async function earliest(bench: Bench): Promise<number> {
-  const answer = await bench.world.wait(
-    bench.client.call(ListOffsets, 7, {
+async function earliestOffset(harness: BrokerHarness): Promise<number> {
+  const response = await harness.world.wait(
+    harness.client.call(ListOffsets, 7, {
       replicaId: -1,
       topics: [{ name: 't', partitions: [{ partitionIndex: 0, timestamp: -2n, currentLeaderEpoch: -1 }] }],
     }),
   );
-  return answer.topics[0]?.partitions[0]?.offset ?? -1;
+  return response.topics[0]?.partitions[0]?.offset ?? -1;
 }
 
 testInWorlds('DeleteRecords advances the log start offset, which survives a restart', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  for (let i = 0; i < 5; i++) await bench.produce('t', batchOf(['a', 'b']));
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  for (let i = 0; i < 5; i++) await harness.produce('t', batchOf(['a', 'b']));
   for (const version of [0, 1, 2]) {
     assert.deepEqual(
-      await deleteBelow(bench, 3, { version }),
+      await deleteBelow(harness, 3, { version }),
       [ErrorCode.NONE, 3],
       'the request is idempotent',
     );
   }
-  assert.equal(await earliest(bench), 3);
-  assert.deepEqual(await deleteBelow(bench, 1), [ErrorCode.NONE, 3], 'the log start offset never decreases');
-  assert.equal((await bench.fetch('t', 2)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
-  assert.equal((await bench.fetch('t', 3)).errorCode, ErrorCode.NONE);
-  await bench.restart();
-  assert.equal(await earliest(bench), 3);
-  assert.deepEqual(await deleteBelow(bench, -1), [ErrorCode.NONE, 10]);
-  assert.equal(await earliest(bench), 10);
-  await bench.produce('t', batchOf(['c']));
-  assert.equal((await bench.fetch('t', 10)).errorCode, ErrorCode.NONE);
+  assert.equal(await earliestOffset(harness), 3);
+  assert.deepEqual(
+    await deleteBelow(harness, 1),
+    [ErrorCode.NONE, 3],
+    'the log start offset never decreases',
+  );
+  assert.equal((await harness.fetch('t', 2)).errorCode, ErrorCode.OFFSET_OUT_OF_RANGE);
+  assert.equal((await harness.fetch('t', 3)).errorCode, ErrorCode.NONE);
+  await harness.restart();
+  assert.equal(await earliestOffset(harness), 3);
+  assert.deepEqual(await deleteBelow(harness, -1), [ErrorCode.NONE, 10]);
+  assert.equal(await earliestOffset(harness), 10);
+  await harness.produce('t', batchOf(['c']));
+  assert.equal((await harness.fetch('t', 10)).errorCode, ErrorCode.NONE);
 });
 
 testInWorlds(
   "invalid DeleteRecords requests fail with Kafka's error codes and delete nothing",
   async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
-    await bench.createTopic('compacted', 1, { 'cleanup.policy': 'compact' });
-    await bench.createTopic('kept', 1, { 'cleanup.policy': '' });
-    await bench.produce('kept', batchOf(['a', 'b']));
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t');
+    await harness.createTopic('compacted', 1, { 'cleanup.policy': 'compact' });
+    await harness.createTopic('kept', 1, { 'cleanup.policy': '' });
+    await harness.produce('kept', batchOf(['a', 'b']));
     assert.deepEqual(
-      await deleteBelow(bench, 1, { topic: 'kept' }),
+      await deleteBelow(harness, 1, { topic: 'kept' }),
       [ErrorCode.NONE, 1],
       'an empty cleanup policy allows deletion',
     );
-    await bench.produce('t', batchOf(['a', 'b']));
-    assert.deepEqual(await deleteBelow(bench, 3), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
-    assert.deepEqual(await deleteBelow(bench, -2), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
-    assert.deepEqual(await deleteBelow(bench, 0, { partition: 7 }), [
+    await harness.produce('t', batchOf(['a', 'b']));
+    assert.deepEqual(await deleteBelow(harness, 3), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
+    assert.deepEqual(await deleteBelow(harness, -2), [ErrorCode.OFFSET_OUT_OF_RANGE, -1]);
+    assert.deepEqual(await deleteBelow(harness, 0, { partition: 7 }), [
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       -1,
     ]);
-    assert.deepEqual(await deleteBelow(bench, 0, { topic: 'x' }), [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1]);
-    assert.deepEqual(await deleteBelow(bench, 0, { topic: 'compacted' }), [ErrorCode.POLICY_VIOLATION, -1]);
-    assert.deepEqual(await deleteBelow(bench, 0, { topic: '__consumer_offsets' }), [
+    assert.deepEqual(await deleteBelow(harness, 0, { topic: 'x' }), [
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      -1,
+    ]);
+    assert.deepEqual(await deleteBelow(harness, 0, { topic: 'compacted' }), [ErrorCode.POLICY_VIOLATION, -1]);
+    assert.deepEqual(await deleteBelow(harness, 0, { topic: '__consumer_offsets' }), [
       ErrorCode.INVALID_TOPIC_EXCEPTION,
       -1,
     ]);
-    assert.equal(await earliest(bench), 0);
+    assert.equal(await earliestOffset(harness), 0);
   },
 );
 
 test('DeleteRecords succeeds with any timeout when there are no followers to wait for', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [100, 120] });
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  await bench.produce('t', batchOf(['a', 'b', 'c', 'd', 'e']));
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['a', 'b', 'c', 'd', 'e']));
   for (const [i, timeoutMs] of [0, 1, -1, -0x80000000, 0x7fffffff].entries()) {
-    assert.deepEqual(await deleteBelow(bench, i + 1, { timeoutMs }), [ErrorCode.NONE, i + 1], `${timeoutMs}`);
+    assert.deepEqual(
+      await deleteBelow(harness, i + 1, { timeoutMs }),
+      [ErrorCode.NONE, i + 1],
+      `${timeoutMs}`,
+    );
   }
   await world.end();
 });
 
 test('DeleteRecords times out on a slow disk but still deletes the records', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [100, 120] });
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  await bench.produce('t', batchOf(['a', 'b', 'c']));
-  await bench.restart({ 'request.timeout.ms': '50' });
-  assert.deepEqual(await deleteBelow(bench, 2, { timeoutMs: 20 }), [ErrorCode.REQUEST_TIMED_OUT, -1]);
-  assert.equal(await earliest(bench), 2);
-  assert.deepEqual(await deleteBelow(bench, 2, { timeoutMs: 1000 }), [ErrorCode.NONE, 2]);
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['a', 'b', 'c']));
+  await harness.restart({ 'request.timeout.ms': '50' });
+  assert.deepEqual(await deleteBelow(harness, 2, { timeoutMs: 20 }), [ErrorCode.REQUEST_TIMED_OUT, -1]);
+  assert.equal(await earliestOffset(harness), 2);
+  assert.deepEqual(await deleteBelow(harness, 2, { timeoutMs: 1000 }), [ErrorCode.NONE, 2]);
   await world.end();
 });
 
 test('DeleteRecords fails if the log start offset cannot be checkpointed', { timeout: 60_000 }, async () => {
   const world = virtualWorld();
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  for (let i = 0; i < 3; i++) await bench.produce('t', batchOf(['a']));
-  const lift = world.disk.faults.add({
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  for (let i = 0; i < 3; i++) await harness.produce('t', batchOf(['a']));
+  const clearFault = world.disk.faults.add({
     operation: 'open',
     pathPrefix: '/data/log-start-offset-checkpoint',
     code: 'ENOSPC',
   });
-  assert.deepEqual(await deleteBelow(bench, 2), [ErrorCode.KAFKA_STORAGE_ERROR, -1]);
-  lift();
-  assert.deepEqual(await deleteBelow(bench, 2), [ErrorCode.NONE, 2]);
+  assert.deepEqual(await deleteBelow(harness, 2), [ErrorCode.KAFKA_STORAGE_ERROR, -1]);
+  clearFault();
+  assert.deepEqual(await deleteBelow(harness, 2), [ErrorCode.NONE, 2]);
   await world.end();
 });

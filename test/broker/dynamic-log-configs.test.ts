@@ -2,67 +2,67 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DescribeProducers, IncrementalAlterConfigs } from './apis.ts';
-import { batchOf, Bench, compute, recordsIn, valuesOf } from './records.ts';
+import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './records.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { testInWorlds } from './worlds.ts';
 
 const BROKER_RESOURCE = 4;
 
 /** Sets a dynamic cluster-wide default config. */
-async function set(bench: Bench, name: string, value: string): Promise<ErrorCode> {
+async function setClusterDefault(harness: BrokerHarness, name: string, value: string): Promise<ErrorCode> {
   const configs = [{ name, configOperation: 0, value }];
   const resources = [{ resourceType: BROKER_RESOURCE, resourceName: '', configs }];
-  const answer = await bench.world.wait(
-    bench.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }),
+  const response = await harness.world.wait(
+    harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false }),
   );
-  return answer.responses[0]?.errorCode as ErrorCode;
+  return response.responses[0]?.errorCode as ErrorCode;
 }
 
 testInWorlds('dynamic log.cleaner.* configs take effect immediately', async (world) => {
-  const bench = await Bench.open(world, { 'log.cleaner.backoff.ms': '86400000' });
-  await bench.createTopic('t', 1, {
+  const harness = await BrokerHarness.open(world, { 'log.cleaner.backoff.ms': '86400000' });
+  await harness.createTopic('t', 1, {
     'cleanup.policy': 'compact',
     'segment.ms': '1',
     'min.cleanable.dirty.ratio': '0',
   });
   for (const text of ['old', 'older', 'new']) {
     const record = { key: Buffer.from('k'), value: Buffer.from(text), timestampMs: world.wallMs() };
-    await bench.produce('t', buildBatch({ records: [record] }, compute));
-    await world.pass(20);
+    await harness.produce('t', buildBatch({ records: [record] }, compute));
+    await world.advance(20);
   }
   const values = (): string[] => valuesOf(recordsIn(world.segmentBytes('t-0')));
   assert.deepEqual(values(), ['old', 'older', 'new']);
-  assert.equal(await set(bench, 'log.cleaner.threads', '0'), ErrorCode.INVALID_REQUEST);
-  assert.equal(await set(bench, 'log.cleaner.enable', 'false'), ErrorCode.INVALID_REQUEST);
-  assert.equal(await set(bench, 'log.cleaner.backoff.ms', '5'), ErrorCode.NONE);
+  assert.equal(await setClusterDefault(harness, 'log.cleaner.threads', '0'), ErrorCode.INVALID_REQUEST);
+  assert.equal(await setClusterDefault(harness, 'log.cleaner.enable', 'false'), ErrorCode.INVALID_REQUEST);
+  assert.equal(await setClusterDefault(harness, 'log.cleaner.backoff.ms', '5'), ErrorCode.NONE);
   // Poll for the exact result, because no .log file has the segment's name during the swap.
-  for (let i = 0; i < 200 && values().join() !== 'older,new'; i++) await world.pass(20);
+  for (let i = 0; i < 200 && values().join() !== 'older,new'; i++) await world.advance(20);
   assert.deepEqual(values(), ['older', 'new'], 'the active segment is not cleaned');
 });
 
 testInWorlds('a dynamic producer.id.expiration.ms takes effect immediately', async (world) => {
-  const bench = await Bench.open(world, { 'producer.id.expiration.check.interval.ms': '50' });
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world, { 'producer.id.expiration.check.interval.ms': '50' });
+  await harness.createTopic('t');
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
-  const { errorCode } = await bench.produce('t', batchOf(['a'], producer, world.wallMs()));
+  const { errorCode } = await harness.produce('t', batchOf(['a'], producer, world.wallMs()));
   assert.equal(errorCode, ErrorCode.NONE);
-  const producers = async (): Promise<number> => {
+  const countProducers = async (): Promise<number> => {
     const topics = [{ name: 't', partitionIndexes: [0] }];
-    const answer = await world.wait(bench.client.call(DescribeProducers, 0, { topics }));
-    return answer.topics[0]?.partitions[0]?.activeProducers.length ?? -1;
+    const response = await world.wait(harness.client.call(DescribeProducers, 0, { topics }));
+    return response.topics[0]?.partitions[0]?.activeProducers.length ?? -1;
   };
-  await world.pass(200);
-  assert.equal(await producers(), 1);
-  assert.equal(await set(bench, 'producer.id.expiration.ms', '100'), ErrorCode.NONE);
-  for (let i = 0; i < 100 && (await producers()) > 0; i++) await world.pass(20);
-  assert.equal(await producers(), 0);
+  await world.advance(200);
+  assert.equal(await countProducers(), 1);
+  assert.equal(await setClusterDefault(harness, 'producer.id.expiration.ms', '100'), ErrorCode.NONE);
+  for (let i = 0; i < 100 && (await countProducers()) > 0; i++) await world.advance(20);
+  assert.equal(await countProducers(), 0);
 });
 
 testInWorlds('setting an ignored config dynamically logs one warning that omits the value', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   for (const value of ['1234567', '7654321'])
-    assert.equal(await set(bench, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
-  await world.pass(20);
+    assert.equal(await setClusterDefault(harness, 'remote.fetch.max.wait.ms', value), ErrorCode.NONE);
+  await world.advance(20);
   const warnings = world.lines.filter(isEvent('config.dynamic_ignored'));
   assert.deepEqual(
     warnings.map(({ fields }) => fields['setting']),

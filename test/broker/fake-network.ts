@@ -46,38 +46,38 @@ export class FakeNetwork implements Network {
 
   /** Delivers frames in a single wake-up, up to each connection's credits. Returns the undelivered frames. */
   wakeUp(frames: readonly FakeFrame[]): FakeFrame[] {
-    const given: FakeFrame[] = [];
-    const kept: FakeFrame[] = [];
+    const delivered: FakeFrame[] = [];
+    const undelivered: FakeFrame[] = [];
     for (const frame of frames) {
-      const connection = this.of(frame.connection);
+      const connection = this.stateOf(frame.connection);
       if (connection.credits > 0 && connection.closed === null) {
         connection.credits--;
-        given.push(frame);
+        delivered.push(frame);
       } else {
-        kept.push(frame);
+        undelivered.push(frame);
       }
     }
     const padding = 7;
     const shared = Buffer.concat(
-      given.map(({ bytes }) => Buffer.concat([Buffer.alloc(padding, 0xee), bytes])),
+      delivered.map(({ bytes }) => Buffer.concat([Buffer.alloc(padding, 0xee), bytes])),
     );
     const starts: number[] = [];
     let position = 0;
-    for (const { bytes } of given) {
+    for (const { bytes } of delivered) {
       starts.push(position + padding);
       position += padding + bytes.length;
     }
     const table: FrameTable = {
-      count: given.length,
-      connection: (i) => (given[i] as FakeFrame).connection,
+      count: delivered.length,
+      connection: (i) => (delivered[i] as FakeFrame).connection,
       buffer: () => shared,
       start: (i) => starts[i] as number,
-      end: (i) => (starts[i] as number) + (given[i] as FakeFrame).bytes.length,
-      retain: (i) => Buffer.from((given[i] as FakeFrame).bytes),
+      end: (i) => (starts[i] as number) + (delivered[i] as FakeFrame).bytes.length,
+      retain: (i) => Buffer.from((delivered[i] as FakeFrame).bytes),
     };
     this.#handler?.onFrames(table);
     shared.fill(0xdd);
-    return kept;
+    return undelivered;
   }
 
   /** Reports the connection as closed to the handler. */
@@ -88,11 +88,11 @@ export class FakeNetwork implements Network {
 
   /** Reports that all unsent bytes have been written. */
   drained(id: ConnectionId): void {
-    this.of(id).unsentBytes = 0;
+    this.stateOf(id).unsentBytes = 0;
     this.#handler?.onDrain(id);
   }
 
-  of(id: ConnectionId): FakeConnection {
+  stateOf(id: ConnectionId): FakeConnection {
     const connection = this.connections.get(id);
     if (connection === undefined) throw new Error(`unknown connection ${id}`);
     return connection;
@@ -107,13 +107,13 @@ export class FakeNetwork implements Network {
   }
 
   send(id: ConnectionId, parts: readonly SendPart[]): number {
-    const connection = this.of(id);
+    const connection = this.stateOf(id);
     for (const part of parts) if (Buffer.isBuffer(part)) connection.sent.push(part);
     return connection.unsentBytes;
   }
 
   setCredits(id: ConnectionId, credits: number): void {
-    this.of(id).credits = credits;
+    this.stateOf(id).credits = credits;
   }
 
   recycle(frame: Buffer): void {
@@ -121,19 +121,19 @@ export class FakeNetwork implements Network {
   }
 
   unsentBytes(id: ConnectionId): number {
-    return this.of(id).unsentBytes;
+    return this.stateOf(id).unsentBytes;
   }
 
-  addressOf(): never {
+  resolveHost(): never {
     throw new Error('not supported by FakeNetwork');
   }
 
   idleMs(id: ConnectionId): number {
-    return this.of(id).idleMs;
+    return this.stateOf(id).idleMs;
   }
 
-  close(id: ConnectionId, how: 'drain' | 'now'): void {
-    this.of(id).closed = how;
+  close(id: ConnectionId, mode: 'drain' | 'now'): void {
+    this.stateOf(id).closed = mode;
   }
 
   shutdown(done: () => void): void {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { InitProducerId } from './apis.ts';
-import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -19,130 +19,141 @@ testWithDisk(
   'a full disk rejects writes, stays readable, and accepts writes again once space is freed',
   async (world) => {
     expectErrors('log.append_failed');
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
-    await bench.produce('t', batchOf(['before']));
-    const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0', code: 'ENOSPC' });
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t');
+    await harness.produce('t', batchOf(['before']));
+    const clearFault = world.disk.faults.add({
+      operation: 'append',
+      pathPrefix: '/data/t-0',
+      code: 'ENOSPC',
+    });
     for (let i = 0; i < 3; i++) {
-      const refused = await bench.produce('t', batchOf(['full']));
-      assert.equal(refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-      assert.equal(refused.baseOffset, -1);
+      const rejected = await harness.produce('t', batchOf(['full']));
+      assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+      assert.equal(rejected.baseOffset, -1);
     }
-    assert.deepEqual(await bench.readAll('t'), ['before']);
-    lift();
-    assert.equal((await bench.produce('t', batchOf(['after']))).baseOffset, 1);
-    assert.deepEqual(await bench.readAll('t'), ['before', 'after']);
-    bench.broker.checkInvariants();
+    assert.deepEqual(await harness.readAll('t'), ['before']);
+    clearFault();
+    assert.equal((await harness.produce('t', batchOf(['after']))).baseOffset, 1);
+    assert.deepEqual(await harness.readAll('t'), ['before', 'after']);
+    harness.broker.checkInvariants();
   },
 );
 
 testWithDisk('a failed write neither loses acknowledged records nor reuses their offsets', async (world) => {
   expectErrors('log.append_failed');
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
   const acknowledged = new Map<number, string>();
   for (let round = 0; round < 20; round++) {
-    const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/data/t-0', probability: 0.5 });
+    const clearFault = world.disk.faults.add({
+      operation: 'append',
+      pathPrefix: '/data/t-0',
+      probability: 0.5,
+    });
     const values = Array.from({ length: 10 }, (_, i) => `${round}.${i}`);
-    const answers = await world.wait(
-      Promise.all(values.map((value) => bench.produceLater('t', batchOf([value]), { acks: 1 }))),
+    const responses = await world.wait(
+      Promise.all(values.map((value) => harness.sendProduce('t', batchOf([value]), { acks: 1 }))),
     );
-    lift();
-    for (const [i, answer] of answers.entries()) {
-      const result = answer.responses[0]?.partitionResponses[0];
+    clearFault();
+    for (const [i, response] of responses.entries()) {
+      const result = response.responses[0]?.partitionResponses[0];
       if (result?.errorCode !== ErrorCode.NONE) continue;
       assert.equal(acknowledged.has(result.baseOffset), false, 'each offset is acknowledged only once');
       acknowledged.set(result.baseOffset, values[i] as string);
     }
-    bench.broker.checkInvariants();
+    harness.broker.checkInvariants();
   }
   assert.ok(acknowledged.size > 20);
-  const read = await bench.readAll('t');
-  for (const [offset, value] of acknowledged) assert.equal(read[offset], value);
+  const stored = await harness.readAll('t');
+  for (const [offset, value] of acknowledged) assert.equal(stored[offset], value);
 });
 
 testWithDisk(
   'a failed flush takes the directory offline, fails pending requests and fails the health check',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
-    const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata', 'odradek.admin.port': '0' });
-    await bench.createTopic('t', 1, { 'flush.messages': '1' });
-    await bench.produce('t', batchOf(['before']));
-    const reader = await world.connect(bench.broker);
-    const waiting = bench.fetchLater('t', 1, { maxWaitMs: 30_000 }, reader);
+    const harness = await BrokerHarness.open(world, {
+      'metadata.log.dir': '/metadata',
+      'odradek.admin.port': '0',
+    });
+    await harness.createTopic('t', 1, { 'flush.messages': '1' });
+    await harness.produce('t', batchOf(['before']));
+    const reader = await world.connect(harness.broker);
+    const waiting = harness.sendFetch('t', 1, { maxWaitMs: 30_000 }, reader);
     world.disk.faults.add({ operation: 'flush', pathPrefix: '/data' });
     const startMs = world.nowMs();
-    const refused = await bench.produce('t', batchOf(['not durable']), { timeoutMs: 30_000 });
-    assert.equal(refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    const answer = await world.wait(waiting);
-    assert.equal(answer.responses[0]?.partitions[0]?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    const rejected = await harness.produce('t', batchOf(['not durable']), { timeoutMs: 30_000 });
+    assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    const response = await world.wait(waiting);
+    assert.equal(response.responses[0]?.partitions[0]?.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
     assert.ok(world.nowMs() - startMs < 5000, 'requests fail without waiting for their timeout');
     assert.equal(
-      (await bench.produce('t', batchOf(['x']), { acks: 1 })).errorCode,
+      (await harness.produce('t', batchOf(['x']), { acks: 1 })).errorCode,
       ErrorCode.KAFKA_STORAGE_ERROR,
     );
-    assert.equal((await world.http(bench.broker, '/healthz')).status, 503);
+    assert.equal((await world.http(harness.broker, '/healthz')).status, 503);
     world.disk.faults.clear();
     world.kill();
-    await bench.startAgain({ 'metadata.log.dir': '/metadata' });
-    assert.equal((await bench.readAll('t'))[0], 'before');
+    await harness.startAgain({ 'metadata.log.dir': '/metadata' });
+    assert.equal((await harness.readAll('t'))[0], 'before');
   },
 );
 
 testWithDisk("acks=all waits for the flush regardless of the request's timeout", async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1, { 'flush.messages': '1' });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1, { 'flush.messages': '1' });
   for (const timeoutMs of [0, 1, -1, 0x7fffffff]) {
-    const result = await bench.produce('t', batchOf([`${timeoutMs}`]), { timeoutMs });
+    const result = await harness.produce('t', batchOf([`${timeoutMs}`]), { timeoutMs });
     assert.equal(result.errorCode, ErrorCode.NONE);
   }
-  assert.deepEqual(await bench.readAll('t'), ['0', '1', '-1', '2147483647']);
+  assert.deepEqual(await harness.readAll('t'), ['0', '1', '-1', '2147483647']);
 });
 
 test('acks=all times out if the flush takes longer than request.timeout.ms', async () => {
   const world = virtualWorld(1, { ...SSD_LATENCY, flushMs: [200, 220] });
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1, { 'flush.messages': '1' });
-  await bench.restart({ 'request.timeout.ms': '50' });
-  const result = await bench.produce('t', batchOf(['x']), { timeoutMs: 0 });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1, { 'flush.messages': '1' });
+  await harness.restart({ 'request.timeout.ms': '50' });
+  const result = await harness.produce('t', batchOf(['x']), { timeoutMs: 0 });
   assert.equal(result.errorCode, ErrorCode.REQUEST_TIMED_OUT);
-  await world.pass(1000);
-  assert.deepEqual(await bench.readAll('t'), ['x']);
+  await world.advance(1000);
+  assert.deepEqual(await harness.readAll('t'), ['x']);
   await world.end();
 });
 
 testWithDisk('records flushed before their acknowledgment survive a power loss', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('durable', 1, { 'flush.messages': '1' });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('durable', 1, { 'flush.messages': '1' });
   const values: string[] = [];
   for (let i = 0; i < 50; i++) {
-    assert.equal((await bench.produce('durable', batchOf([`${i}`]))).errorCode, ErrorCode.NONE);
+    assert.equal((await harness.produce('durable', batchOf([`${i}`]))).errorCode, ErrorCode.NONE);
     values.push(`${i}`);
   }
   world.kill();
   world.disk.crash('power');
-  await bench.startAgain();
-  assert.deepEqual(await bench.readAll('durable'), values);
+  await harness.startAgain();
+  assert.deepEqual(await harness.readAll('durable'), values);
 });
 
 testWithDisk('producer state survives a process kill', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
   const { producerId } = await world.wait(
-    bench.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
+    harness.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
   );
   const send = (baseSequence: number) =>
-    bench.produce(
+    harness.produce(
       't',
       batchOf([`${baseSequence}`], { producerId, producerEpoch: 0, baseSequence }, world.wallMs()),
     );
   for (let i = 0; i < 10; i++) assert.equal((await send(i)).baseOffset, i);
   world.kill();
-  await bench.startAgain();
+  await harness.startAgain();
   assert.equal((await send(9)).baseOffset, 9);
   assert.equal((await send(10)).baseOffset, 10);
   assert.equal((await send(12)).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
-  const { records } = await bench.fetch('t', 0);
+  const { records } = await harness.fetch('t', 0);
   assert.deepEqual(
     valuesOf(recordsIn(records)),
     Array.from({ length: 11 }, (_, i) => `${i}`),
@@ -151,14 +162,14 @@ testWithDisk('producer state survives a process kill', async (world) => {
 
 testWithDisk('topic creation fails instead of hanging when the metadata log is unwritable', async (world) => {
   expectErrors('log.append_failed');
-  const bench = await Bench.open(world, { 'metadata.log.dir': '/metadata' });
-  await bench.createTopic('t');
-  const lift = world.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
-  const refused = await bench.metadata(['new'], true);
-  assert.notEqual(refused.topics[0]?.errorCode, ErrorCode.NONE);
-  assert.equal((await bench.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);
-  lift();
-  await world.pass(15_000);
-  const made = await bench.metadata(['new'], true);
-  assert.equal(made.topics[0]?.errorCode, ErrorCode.NONE);
+  const harness = await BrokerHarness.open(world, { 'metadata.log.dir': '/metadata' });
+  await harness.createTopic('t');
+  const clearFault = world.disk.faults.add({ operation: 'append', pathPrefix: '/metadata' });
+  const rejected = await harness.metadata(['new'], true);
+  assert.notEqual(rejected.topics[0]?.errorCode, ErrorCode.NONE);
+  assert.equal((await harness.produce('t', batchOf(['data still flows']))).errorCode, ErrorCode.NONE);
+  clearFault();
+  await world.advance(15_000);
+  const created = await harness.metadata(['new'], true);
+  assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE);
 });

@@ -16,11 +16,18 @@ for (const limit of [72, 200]) {
   test(`with at most ${limit} open files, all partitions accept writes and excess clients wait`, async (t) => {
     const temporary = temporaryDirectory('few');
     const port = await freePort();
-    const start = [ODRADEK_PROGRAM, 'start', '--port', String(port), '--data-dir', `${temporary.path}/data`];
+    const startArgs = [
+      ODRADEK_PROGRAM,
+      'start',
+      '--port',
+      String(port),
+      '--data-dir',
+      `${temporary.path}/data`,
+    ];
     const broker = new BrokerProcess({
       name: 'Odradek',
       command: 'sh',
-      args: ['-c', `ulimit -n ${limit} && exec "$0" "$@"`, process.execPath, ...start],
+      args: ['-c', `ulimit -n ${limit} && exec "$0" "$@"`, process.execPath, ...startArgs],
       port,
       startTimeoutMs: 20_000,
     });
@@ -42,18 +49,18 @@ for (const limit of [72, 200]) {
       configs: [],
     };
     await client.call(CreateTopics, 7, { topics: [topic] });
-    const crowd = Array.from({ length: 240 }, () => new TestClient(network, address));
-    await Promise.all(crowd.map((one) => one.open()));
+    const idleClients = Array.from({ length: 240 }, () => new TestClient(network, address));
+    await Promise.all(idleClients.map((idleClient) => idleClient.open()));
     for (let index = 0; index < PARTITIONS; index++) {
       const partitionData = [{ index, records: batchOf(['a record']) }];
       const request = { acks: -1, timeoutMs: 20_000, topicData: [{ name: 'many', partitionData }] };
-      const answer = await client.call(Produce, 9, request);
-      assert.equal(answer.responses[0]?.partitionResponses[0]?.errorCode, 0, `partition ${index}`);
+      const response = await client.call(Produce, 9, request);
+      assert.equal(response.responses[0]?.partitionResponses[0]?.errorCode, 0, `partition ${index}`);
     }
-    for (const one of crowd) one.close();
+    for (const idleClient of idleClients) idleClient.close();
     assert.deepEqual(await broker.stop(), { code: 0, signal: null });
-    const told = broker.lines.filter((line) => /"level":"(warn|error)"/.test(line));
-    assert.ok(told.length > 0);
-    for (const line of told) assert.match(line, new RegExp(`the open file limit is ${limit}`));
+    const warnings = broker.lines.filter((line) => /"level":"(warn|error)"/.test(line));
+    assert.ok(warnings.length > 0);
+    for (const line of warnings) assert.match(line, new RegExp(`the open file limit is ${limit}`));
   });
 }

@@ -67,19 +67,19 @@ function commit(client: TestClient, groupId: string, partition: number, offset: 
 }
 
 /** Fetches a group's committed offsets, retrying while the coordinator is loading. */
-async function committed(world: TestWorld, client: TestClient, groupId: string) {
-  const ask = () => world.wait(client.call(FETCH, 8, { groups: [{ groupId, topics: null }] }));
-  let { groups } = await ask();
+async function fetchCommitted(world: TestWorld, client: TestClient, groupId: string) {
+  const fetchOffsets = () => world.wait(client.call(FETCH, 8, { groups: [{ groupId, topics: null }] }));
+  let { groups } = await fetchOffsets();
   while (groups[0]?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
-    await world.pass(10);
-    ({ groups } = await ask());
+    await world.advance(10);
+    ({ groups } = await fetchOffsets());
   }
-  const found: Record<string, number> = {};
+  const offsets: Record<string, number> = {};
   for (const { name, partitions } of groups[0]?.topics ?? []) {
     for (const { partitionIndex, committedOffset } of partitions)
-      found[`${name}-${partitionIndex}`] = committedOffset;
+      offsets[`${name}-${partitionIndex}`] = committedOffset;
   }
-  return found;
+  return offsets;
 }
 
 function join(client: TestClient, memberId: string, fields: Partial<JoinGroupRequest> = {}, version = 9) {
@@ -127,8 +127,8 @@ testInWorlds(
     const client = await world.connect(broker);
     for (let version = 0; version <= 6; version++) {
       const request = version >= 4 ? { keyType: 0, coordinatorKeys: ['a', 'b'] } : { key: 'a', keyType: 0 };
-      const answer = await world.wait(client.call(FIND, version, request));
-      const found = version >= 4 ? answer.coordinators : [answer];
+      const response = await world.wait(client.call(FIND, version, request));
+      const found = version >= 4 ? response.coordinators : [response];
       assert.deepEqual(
         found.map(({ errorCode, nodeId, port }) => [errorCode, nodeId, port]),
         found.map(() => [ErrorCode.NONE, 1, broker.addresses[0]?.port]),
@@ -144,8 +144,8 @@ testInWorlds("FindCoordinator returns the leader of the transactional ID's parti
   const [found] = (await world.wait(client.call(FIND, 4, { keyType: 1, coordinatorKeys: ['x'] })))
     .coordinators;
   assert.deepEqual([found?.errorCode, found?.port], [ErrorCode.NONE, port]);
-  const former = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
-  assert.deepEqual([former.errorCode, former.port], [ErrorCode.NONE, port]);
+  const legacy = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
+  assert.deepEqual([legacy.errorCode, legacy.port], [ErrorCode.NONE, port]);
 });
 
 testInWorlds('committed offsets can be fetched with every version and after a restart', async (world) => {
@@ -157,8 +157,8 @@ testInWorlds('committed offsets can be fetched with every version and after a re
   await world.wait(commit(client, 'g', 3, 7));
   for (let version = 1; version <= 7; version++) {
     const topics = [{ name: 't', partitionIndexes: [0, 1] }];
-    const answer = await world.wait(client.call(FETCH, version, { groupId: 'g', topics }));
-    const partitions = answer.topics[0]?.partitions;
+    const response = await world.wait(client.call(FETCH, version, { groupId: 'g', topics }));
+    const partitions = response.topics[0]?.partitions;
     assert.deepEqual(
       partitions?.map(({ committedOffset, metadata, errorCode }) => [committedOffset, metadata, errorCode]),
       [
@@ -167,11 +167,11 @@ testInWorlds('committed offsets can be fetched with every version and after a re
       ],
     );
   }
-  assert.deepEqual(await committed(world, client, 'g'), { 't-0': 42, 't-3': 7 });
-  assert.deepEqual(await committed(world, client, 'unknown'), {});
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), { 't-0': 42, 't-3': 7 });
+  assert.deepEqual(await fetchCommitted(world, client, 'unknown'), {});
   await world.wait(broker.close());
-  const again = await world.connect(await world.start(SETTINGS));
-  assert.deepEqual(await committed(world, again, 'g'), { 't-0': 42, 't-3': 7 });
+  const reconnected = await world.connect(await world.start(SETTINGS));
+  assert.deepEqual(await fetchCommitted(world, reconnected, 'g'), { 't-0': 42, 't-3': 7 });
 });
 
 testInWorlds(
@@ -182,12 +182,13 @@ testInWorlds(
     for (const group of groups) await world.wait(commit(client, group, 0, 42));
     const topics = [{ name: '__consumer_offsets', count: 7, assignments: null }];
     const request = { topics, timeoutMs: 10_000, validateOnly: false };
-    const answer = await world.wait(client.call(CREATE_PARTITIONS, 3, request));
-    assert.equal(answer.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
-    for (const group of groups) assert.deepEqual(await committed(world, client, group), { 't-0': 42 });
+    const response = await world.wait(client.call(CREATE_PARTITIONS, 3, request));
+    assert.equal(response.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
+    for (const group of groups) assert.deepEqual(await fetchCommitted(world, client, group), { 't-0': 42 });
     await world.wait(broker.close());
-    const again = await world.connect(await world.start(SETTINGS));
-    for (const group of groups) assert.deepEqual(await committed(world, again, group), { 't-0': 42 });
+    const reconnected = await world.connect(await world.start(SETTINGS));
+    for (const group of groups)
+      assert.deepEqual(await fetchCommitted(world, reconnected, group), { 't-0': 42 });
   },
 );
 
@@ -197,8 +198,13 @@ test('acknowledged commits survive a broker kill', async () => {
     const { client } = await start(world);
     for (let offset = 1; offset <= 20; offset++) await world.wait(commit(client, 'g', offset % 4, offset));
     world.kill();
-    const again = await world.connect(await world.start(SETTINGS));
-    assert.deepEqual(await committed(world, again, 'g'), { 't-0': 20, 't-1': 17, 't-2': 18, 't-3': 19 });
+    const reconnected = await world.connect(await world.start(SETTINGS));
+    assert.deepEqual(await fetchCommitted(world, reconnected, 'g'), {
+      't-0': 20,
+      't-1': 17,
+      't-2': 18,
+      't-3': 19,
+    });
   } finally {
     await world.end();
   }
@@ -214,7 +220,7 @@ testInWorlds('invalid commits are rejected and change nothing', async (world) =>
     [8, ErrorCode.ILLEGAL_GENERATION],
     [9, ErrorCode.GROUP_ID_NOT_FOUND],
   ] as const) {
-    const answer = await world.wait(
+    const response = await world.wait(
       client.call(COMMIT, version, {
         groupId: 'nobody',
         memberId: 'm',
@@ -224,9 +230,9 @@ testInWorlds('invalid commits are rejected and change nothing', async (world) =>
         ],
       }),
     );
-    assert.equal(answer.topics[0]?.partitions[0]?.errorCode, expected);
+    assert.equal(response.topics[0]?.partitions[0]?.errorCode, expected);
   }
-  assert.deepEqual(await committed(world, client, 'g'), {});
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), {});
 });
 
 testInWorlds('an OffsetFetch response with thousands of partitions is complete', async (world) => {
@@ -239,20 +245,20 @@ testInWorlds('an OffsetFetch response with thousands of partitions is complete',
   }));
   for (const topics of [wide, many]) {
     for (const requireStable of [false, true]) {
-      const old = await world.wait(client.call(FETCH, 7, { groupId: 'g', topics, requireStable }));
+      const singleGroup = await world.wait(client.call(FETCH, 7, { groupId: 'g', topics, requireStable }));
       const groups = ['g', 'h'].map((groupId) => ({ groupId, topics }));
-      const { groups: answers } = await world.wait(client.call(FETCH, 8, { groups, requireStable }));
-      for (const [answer, count] of [
-        [old, 2],
-        [answers[0], 2],
-        [answers[1], 0],
+      const { groups: groupResponses } = await world.wait(client.call(FETCH, 8, { groups, requireStable }));
+      for (const [response, count] of [
+        [singleGroup, 2],
+        [groupResponses[0], 2],
+        [groupResponses[1], 0],
       ] as const) {
-        const told = (answer?.topics ?? []).map(({ name, partitions }) => ({
+        const returned = (response?.topics ?? []).map(({ name, partitions }) => ({
           name,
           partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex),
         }));
-        assert.deepEqual(told, topics);
-        const found = answer?.topics.flatMap(({ partitions }) => partitions) ?? [];
+        assert.deepEqual(returned, topics);
+        const found = response?.topics.flatMap(({ partitions }) => partitions) ?? [];
         assert.equal(found.filter(({ committedOffset }) => committedOffset === 7).length, count);
       }
     }
@@ -268,8 +274,8 @@ testInWorlds('offsets can be committed and fetched by topic ID', async (world) =
       partitions: [{ partitionIndex: 1, committedOffset: 5, committedMetadata: null }],
     },
   ];
-  const answer = await world.wait(client.call(COMMIT, 10, { groupId: 'g', memberId: '', topics }));
-  const codes = new Map(answer.topics.map((topic) => [topic.topicId, topic.partitions[0]?.errorCode]));
+  const response = await world.wait(client.call(COMMIT, 10, { groupId: 'g', memberId: '', topics }));
+  const codes = new Map(response.topics.map((topic) => [topic.topicId, topic.partitions[0]?.errorCode]));
   assert.equal(codes.get(topicId), ErrorCode.NONE);
   assert.equal(codes.get('AAAAAAAAAAAAAAAAAAAABQ'), ErrorCode.UNKNOWN_TOPIC_ID);
   const fetched = await world.wait(
@@ -287,18 +293,18 @@ testInWorlds('offsets can be deleted individually or with their group', async (w
     deleted.topics[0]?.partitions.map(({ errorCode }) => errorCode),
     [ErrorCode.NONE, ErrorCode.NONE],
   );
-  assert.deepEqual(await committed(world, client, 'g'), { 't-0': 10, 't-2': 12 });
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), { 't-0': 10, 't-2': 12 });
   const unknown = await world.wait(client.call(DELETE_OFFSETS, 0, { groupId: 'nobody', topics }));
   assert.equal(unknown.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
-  const gone = await world.wait(client.call(DELETE, 2, { groupsNames: ['g', 'nobody'] }));
+  const groupDeletion = await world.wait(client.call(DELETE, 2, { groupsNames: ['g', 'nobody'] }));
   assert.deepEqual(
-    new Map(gone.results.map(({ groupId, errorCode }) => [groupId, errorCode])),
+    new Map(groupDeletion.results.map(({ groupId, errorCode }) => [groupId, errorCode])),
     new Map([
       ['g', ErrorCode.NONE],
       ['nobody', ErrorCode.GROUP_ID_NOT_FOUND],
     ]),
   );
-  assert.deepEqual(await committed(world, client, 'g'), {});
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), {});
   assert.deepEqual(
     (await world.wait(client.call(LIST, 5, { statesFilter: [], typesFilter: [] }))).groups,
     [],
@@ -311,13 +317,13 @@ testInWorlds('two members join, rebalance, receive assignments and leave', async
   assert.equal(leader.errorCode, ErrorCode.NONE);
   assert.equal(leader.leader, leader.memberId);
   assert.equal(leader.generationId, 1);
-  const alone = await world.wait(sync(client, leader.memberId, 1, { [leader.memberId]: 'all' }));
-  assert.equal(alone.assignment.toString(), 'all');
+  const firstSync = await world.wait(sync(client, leader.memberId, 1, { [leader.memberId]: 'all' }));
+  assert.equal(firstSync.assignment.toString(), 'all');
 
   const other = await world.connect(broker);
   const { memberId } = await world.wait(join(other, ''));
   const joining = join(other, memberId);
-  await world.pass(50);
+  await world.advance(50);
   const heartbeat = { groupId: 'g', generationId: 1, memberId: leader.memberId };
   assert.equal(
     (await world.wait(client.call(HEARTBEAT, 4, heartbeat))).errorCode,
@@ -331,10 +337,10 @@ testInWorlds('two members join, rebalance, receive assignments and leave', async
   );
   assert.deepEqual(follower?.members, []);
   const waiting = sync(other, memberId, 2);
-  const own = await world.wait(
+  const leaderSync = await world.wait(
     sync(client, leader.memberId, 2, { [leader.memberId]: 'one', [memberId]: 'two' }),
   );
-  assert.equal(own.assignment.toString(), 'one');
+  assert.equal(leaderSync.assignment.toString(), 'one');
   assert.equal((await world.wait(waiting)).assignment.toString(), 'two');
 
   const described = await world.wait(
@@ -347,13 +353,13 @@ testInWorlds('two members join, rebalance, receive assignments and leave', async
     described.groups[0]?.members.map(({ memberAssignment }) => memberAssignment.toString()).sort(),
     ['one', 'two'],
   );
-  const busy = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
-  assert.equal(busy.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
+  const nonEmpty = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
+  assert.equal(nonEmpty.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
 
   const members = [{ memberId: leader.memberId }, { memberId }];
-  const left = await world.wait(client.call(LEAVE, 5, { groupId: 'g', members }));
+  const leaveResponse = await world.wait(client.call(LEAVE, 5, { groupId: 'g', members }));
   assert.deepEqual(
-    left.members.map(({ errorCode }) => errorCode),
+    leaveResponse.members.map(({ errorCode }) => errorCode),
     [ErrorCode.NONE, ErrorCode.NONE],
   );
   const listed = await world.wait(
@@ -385,9 +391,9 @@ testInWorlds('a member that lists a protocol twice can join and rebalance', asyn
   const first = await world.wait(join(client, '', { protocols }, 3));
   assert.equal(first.errorCode, ErrorCode.NONE);
   assert.equal(first.protocolName, 'range');
-  const late = await world.connect(broker);
-  const second = join(late, '', { protocols: protocols.slice(1) }, 3);
-  await world.pass(20);
+  const secondClient = await world.connect(broker);
+  const second = join(secondClient, '', { protocols: protocols.slice(1) }, 3);
+  await world.advance(20);
   const rejoined = await world.wait(join(client, first.memberId, { protocols }, 3));
   assert.deepEqual(
     [rejoined.errorCode, (await world.wait(second)).errorCode],
@@ -403,16 +409,16 @@ test('after a kill during a rebalance, the group recovers within a session timeo
     const leader = await joinNew(world, client);
     await world.wait(sync(client, leader.memberId, 1, { [leader.memberId]: 'all' }));
     await world.wait(commit(client, 'other', 0, 9));
-    const late = await world.connect(broker);
-    const { memberId } = await world.wait(join(late, ''));
-    join(late, memberId).catch(() => undefined);
-    await world.pass(20);
+    const secondClient = await world.connect(broker);
+    const { memberId } = await world.wait(join(secondClient, ''));
+    join(secondClient, memberId).catch(() => undefined);
+    await world.advance(20);
     world.kill();
 
     const restarted = await world.start(SETTINGS);
     const survivor = await world.connect(restarted);
     const newcomer = await world.connect(restarted);
-    assert.deepEqual(await committed(world, survivor, 'other'), { 't-0': 9 });
+    assert.deepEqual(await fetchCommitted(world, survivor, 'other'), { 't-0': 9 });
     const first = await world.wait(join(newcomer, ''));
     const startMs = world.nowMs();
     // The old leader never rejoins, so its session expires and the new member becomes leader.
@@ -435,10 +441,10 @@ testInWorlds('a delayed JoinGroup does not block shutdown', async (world) => {
   await world.wait(sync(client, leader.memberId, leader.generationId, { [leader.memberId]: 'all' }));
   const other = await world.connect(broker);
   const { memberId } = await world.wait(join(other, ''));
-  const parked = join(other, memberId);
-  await world.pass(20);
+  const delayedJoin = join(other, memberId);
+  await world.advance(20);
   const startMs = world.nowMs();
-  const [answer] = await world.wait(Promise.all([parked, broker.close()]));
-  assert.equal(answer?.errorCode, ErrorCode.NOT_COORDINATOR);
+  const [response] = await world.wait(Promise.all([delayedJoin, broker.close()]));
+  assert.equal(response?.errorCode, ErrorCode.NOT_COORDINATOR);
   assert.ok(world.nowMs() - startMs < 5_000);
 });

@@ -5,32 +5,34 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { nullLogger } from '../../src/base/logger.ts';
 import { TimerWheel } from '../../src/base/timer-wheel.ts';
 import type { ControllerChannel } from '../../src/metadata/channel/controller-channel.ts';
-import { Lifecycle } from '../../src/broker/cluster/broker-lifecycle.ts';
-import { ProducerIds } from '../../src/broker/cluster/producer-ids.ts';
+import { BrokerLifecycle } from '../../src/broker/cluster/broker-lifecycle.ts';
+import { ProducerIdManager } from '../../src/broker/cluster/producer-ids.ts';
 import { ManualClock } from './manual-clock.ts';
 
 type HeartbeatRequest = Parameters<ControllerChannel['heartbeat']>[0];
-type HeartbeatAnswer = Parameters<ControllerChannel['heartbeat']>[1];
-type RegisterAnswer = Parameters<ControllerChannel['register']>[1];
+type HeartbeatCallback = Parameters<ControllerChannel['heartbeat']>[1];
+type RegisterCallback = Parameters<ControllerChannel['register']>[1];
 
 /** A controller whose responses are supplied by the test. */
-class HandController {
-  readonly registrations: RegisterAnswer[] = [];
-  readonly heartbeats: { request: HeartbeatRequest; done: HeartbeatAnswer }[] = [];
+class FakeController {
+  readonly registrations: RegisterCallback[] = [];
+  readonly heartbeats: { request: HeartbeatRequest; done: HeartbeatCallback }[] = [];
 
-  register(_request: unknown, done: RegisterAnswer): void {
+  register(_request: unknown, done: RegisterCallback): void {
     this.registrations.push(done);
   }
 
-  heartbeat(request: HeartbeatRequest, done: HeartbeatAnswer): void {
+  heartbeat(request: HeartbeatRequest, done: HeartbeatCallback): void {
     this.heartbeats.push({ request, done });
   }
 
-  answerRegistration(errorCode: number, brokerEpoch = 7): void {
+  respondToRegistration(errorCode: number, brokerEpoch = 7): void {
     this.registrations.shift()?.(ErrorCode.NONE, { throttleTimeMs: 0, errorCode, brokerEpoch });
   }
 
-  answerHeartbeat(fields: { isFenced?: boolean; shouldShutDown?: boolean; errorCode?: number } = {}): void {
+  respondToHeartbeat(
+    fields: { isFenced?: boolean; shouldShutDown?: boolean; errorCode?: number } = {},
+  ): void {
     this.heartbeats.shift()?.done(ErrorCode.NONE, {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
@@ -41,12 +43,12 @@ class HandController {
   }
 }
 
-function set() {
+function createFixture() {
   const clock = new ManualClock();
   const wheel = new TimerWheel(clock);
-  const controller = new HandController();
+  const controller = new FakeController();
   let results: (BrokerError | null)[] = [];
-  const lifecycle = new Lifecycle({
+  const lifecycle = new BrokerLifecycle({
     brokerId: 1,
     clusterId: 'c',
     incarnationId: 'AAAAAAAAAAAAAAAAAAAAAg',
@@ -72,16 +74,16 @@ function set() {
 }
 
 test('a broker becomes active once it is registered and unfenced', () => {
-  const { clock, controller, lifecycle, results } = set();
+  const { clock, controller, lifecycle, results } = createFixture();
   assert.equal(lifecycle.state, 'starting');
-  controller.answerRegistration(ErrorCode.NONE);
+  controller.respondToRegistration(ErrorCode.NONE);
   assert.equal(lifecycle.state, 'registered');
   assert.equal(lifecycle.brokerEpoch, 7);
   assert.equal(controller.heartbeats[0]?.request.currentMetadataOffset, 42);
-  controller.answerHeartbeat({ isFenced: true });
+  controller.respondToHeartbeat({ isFenced: true });
   assert.deepEqual(results(), []);
   clock.advance(200);
-  controller.answerHeartbeat();
+  controller.respondToHeartbeat();
   assert.deepEqual(results(), [null]);
   assert.equal(lifecycle.state, 'active');
   clock.advance(1899);
@@ -91,138 +93,140 @@ test('a broker becomes active once it is registered and unfenced', () => {
 });
 
 test('an acknowledged heartbeat is recent for 1.5 heartbeat intervals', () => {
-  const { clock, controller, lifecycle } = set();
-  controller.answerRegistration(ErrorCode.NONE);
-  assert.equal(lifecycle.isInTouch, false);
+  const { clock, controller, lifecycle } = createFixture();
+  controller.respondToRegistration(ErrorCode.NONE);
+  assert.equal(lifecycle.isSessionCurrent, false);
   clock.advance(500);
-  controller.answerHeartbeat();
+  controller.respondToHeartbeat();
   clock.advance(2499);
-  assert.equal(lifecycle.isInTouch, true, 'measured from the time it was sent');
+  assert.equal(lifecycle.isSessionCurrent, true, 'measured from the time it was sent');
   clock.advance(1);
-  assert.equal(lifecycle.isInTouch, false);
-  controller.answerHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });
-  assert.equal(lifecycle.isInTouch, false);
+  assert.equal(lifecycle.isSessionCurrent, false);
+  controller.respondToHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });
+  assert.equal(lifecycle.isSessionCurrent, false);
   clock.advance(101);
-  controller.answerHeartbeat();
+  controller.respondToHeartbeat();
   assert.equal(
-    lifecycle.isInTouch,
+    lifecycle.isSessionCurrent,
     false,
     'the broker may have been fenced without seeing it in its metadata yet',
   );
   clock.advance(2000);
-  assert.equal(lifecycle.isInTouch, true);
+  assert.equal(lifecycle.isSessionCurrent, true);
 });
 
 test('retriable registration errors are retried, while other errors and timeouts fail startup', () => {
-  for (const passing of [ErrorCode.DUPLICATE_BROKER_REGISTRATION, ErrorCode.NOT_CONTROLLER]) {
-    const { clock, controller, results } = set();
-    controller.answerRegistration(passing);
+  for (const retriable of [ErrorCode.DUPLICATE_BROKER_REGISTRATION, ErrorCode.NOT_CONTROLLER]) {
+    const { clock, controller, results } = createFixture();
+    controller.respondToRegistration(retriable);
     clock.advance(200);
     assert.equal(controller.registrations.length, 1);
     assert.deepEqual(results(), []);
   }
-  const refused = set();
-  refused.controller.answerRegistration(ErrorCode.INCONSISTENT_CLUSTER_ID);
-  assert.equal(refused.results()[0]?.code, 'REGISTRATION_FAILED');
-  const slow = set();
+  const rejected = createFixture();
+  rejected.controller.respondToRegistration(ErrorCode.INCONSISTENT_CLUSTER_ID);
+  assert.equal(rejected.results()[0]?.code, 'REGISTRATION_FAILED');
+  const slow = createFixture();
   for (let i = 0; i < 1000 && slow.results().length === 0; i++) {
-    slow.controller.answerRegistration(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
+    slow.controller.respondToRegistration(ErrorCode.DUPLICATE_BROKER_REGISTRATION);
     slow.clock.advance(150);
   }
   assert.equal(slow.results()[0]?.code, 'REGISTRATION_FAILED');
 });
 
 test('a fenced broker keeps sending heartbeats until it is unfenced', () => {
-  const { clock, controller, lifecycle } = set();
-  controller.answerRegistration(ErrorCode.NONE);
-  controller.answerHeartbeat();
+  const { clock, controller, lifecycle } = createFixture();
+  controller.respondToRegistration(ErrorCode.NONE);
+  controller.respondToHeartbeat();
   clock.advance(2001);
-  controller.answerHeartbeat({ isFenced: true });
+  controller.respondToHeartbeat({ isFenced: true });
   assert.equal(lifecycle.state, 'registered');
   clock.advance(101);
-  controller.answerHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });
+  controller.respondToHeartbeat({ errorCode: ErrorCode.NOT_CONTROLLER });
   clock.advance(101);
-  controller.answerHeartbeat();
+  controller.respondToHeartbeat();
   assert.equal(lifecycle.state, 'active');
 });
 
 test('at most one heartbeat is in flight', () => {
-  const { clock, controller } = set();
-  controller.answerRegistration(ErrorCode.NONE);
+  const { clock, controller } = createFixture();
+  controller.respondToRegistration(ErrorCode.NONE);
   clock.advance(10_000);
   assert.equal(controller.heartbeats.length, 1);
 });
 
 test('controlled shutdown completes when the controller allows it', () => {
-  const { clock, controller, lifecycle } = set();
-  controller.answerRegistration(ErrorCode.NONE);
-  controller.answerHeartbeat();
-  let gone = false;
-  lifecycle.leave(() => {
-    gone = true;
+  const { clock, controller, lifecycle } = createFixture();
+  controller.respondToRegistration(ErrorCode.NONE);
+  controller.respondToHeartbeat();
+  let completed = false;
+  lifecycle.beginControlledShutdown(() => {
+    completed = true;
   });
   assert.equal(controller.heartbeats[0]?.request.wantShutDown, true);
-  controller.answerHeartbeat({ isFenced: true });
-  assert.equal(gone, false);
+  controller.respondToHeartbeat({ isFenced: true });
+  assert.equal(completed, false);
   clock.advance(101);
-  controller.answerHeartbeat({ isFenced: true, shouldShutDown: true });
-  assert.equal(gone, true);
+  controller.respondToHeartbeat({ isFenced: true, shouldShutDown: true });
+  assert.equal(completed, true);
   assert.equal(lifecycle.state, 'gone');
   clock.advance(60_000);
   assert.equal(controller.heartbeats.length, 0);
 });
 
 test('controlled shutdown times out if the controller does not respond', () => {
-  const { clock, controller, lifecycle } = set();
-  controller.answerRegistration(ErrorCode.NONE);
-  controller.answerHeartbeat();
-  let gone = 0;
-  lifecycle.leave(() => gone++);
+  const { clock, controller, lifecycle } = createFixture();
+  controller.respondToRegistration(ErrorCode.NONE);
+  controller.respondToHeartbeat();
+  let completed = 0;
+  lifecycle.beginControlledShutdown(() => completed++);
   clock.advance(8900);
-  assert.equal(gone, 0);
+  assert.equal(completed, 0);
   clock.advance(400);
-  assert.equal(gone, 1);
-  controller.answerHeartbeat({ shouldShutDown: true });
-  assert.equal(gone, 1);
+  assert.equal(completed, 1);
+  controller.respondToHeartbeat({ shouldShutDown: true });
+  assert.equal(completed, 1);
 });
 
 test('producer IDs are allocated in blocks, and the next block is prefetched', () => {
-  const asked: Parameters<ControllerChannel['allocateProducerIds']>[1][] = [];
+  const pendingRequests: Parameters<ControllerChannel['allocateProducerIds']>[1][] = [];
   const channel: Pick<ControllerChannel, 'allocateProducerIds'> = {
     allocateProducerIds: (_request, done) => {
-      asked.push(done);
+      pendingRequests.push(done);
     },
   };
-  const ids = new ProducerIds(1, () => 7, channel);
-  const given: number[] = [];
+  const ids = new ProducerIdManager(1, () => 7, channel);
+  const allocated: number[] = [];
   const errors: number[] = [];
-  const take = () =>
-    ids.allocate((errorCode, id) => (errorCode === ErrorCode.NONE ? given.push(id) : errors.push(errorCode)));
-  const block = (producerIdStart: number) =>
-    asked.shift()?.(ErrorCode.NONE, {
+  const allocate = () =>
+    ids.allocate((errorCode, id) =>
+      errorCode === ErrorCode.NONE ? allocated.push(id) : errors.push(errorCode),
+    );
+  const grantBlock = (producerIdStart: number) =>
+    pendingRequests.shift()?.(ErrorCode.NONE, {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,
       producerIdStart,
       producerIdLen: 10,
     });
-  take();
-  take();
-  assert.equal(asked.length, 1);
-  block(100);
-  assert.deepEqual(given, [100, 101]);
-  for (let i = 0; i < 6; i++) take();
-  assert.equal(asked.length, 0);
-  take();
-  assert.equal(asked.length, 1);
-  block(500);
-  for (let i = 0; i < 3; i++) take();
-  assert.deepEqual(given, [100, 101, 102, 103, 104, 105, 106, 107, 108, 109, 500, 501]);
-  for (let i = 0; i < 8; i++) take();
-  take();
-  asked.shift()?.(ErrorCode.NOT_CONTROLLER, null);
+  allocate();
+  allocate();
+  assert.equal(pendingRequests.length, 1);
+  grantBlock(100);
+  assert.deepEqual(allocated, [100, 101]);
+  for (let i = 0; i < 6; i++) allocate();
+  assert.equal(pendingRequests.length, 0);
+  allocate();
+  assert.equal(pendingRequests.length, 1);
+  grantBlock(500);
+  for (let i = 0; i < 3; i++) allocate();
+  assert.deepEqual(allocated, [100, 101, 102, 103, 104, 105, 106, 107, 108, 109, 500, 501]);
+  for (let i = 0; i < 8; i++) allocate();
+  allocate();
+  pendingRequests.shift()?.(ErrorCode.NOT_CONTROLLER, null);
   assert.deepEqual(errors, [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]);
-  take();
-  block(900);
-  assert.equal(given.at(-1), 900);
-  assert.equal(new Set(given).size, given.length);
+  allocate();
+  grantBlock(900);
+  assert.equal(allocated.at(-1), 900);
+  assert.equal(new Set(allocated).size, allocated.length);
 });

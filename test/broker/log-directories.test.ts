@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { DeleteTopics, DescribeLogDirs } from './apis.ts';
-import { batchOf, Bench } from './records.ts';
+import { batchOf, BrokerHarness } from './records.ts';
 import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
@@ -19,9 +19,9 @@ function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<v
 }
 
 /** Returns the partitions of topic `t` by log directory, or null for an offline directory. */
-async function partitionsByDirectory(bench: Bench): Promise<Map<string, number[] | null>> {
-  const { errorCode, results } = await bench.world.wait(
-    bench.client.call(DescribeLogDirs, 4, { topics: null }),
+async function partitionsByDirectory(harness: BrokerHarness): Promise<Map<string, number[] | null>> {
+  const { errorCode, results } = await harness.world.wait(
+    harness.client.call(DescribeLogDirs, 4, { topics: null }),
   );
   assert.equal(errorCode, ErrorCode.NONE);
   return new Map(
@@ -36,29 +36,31 @@ async function partitionsByDirectory(bench: Bench): Promise<Map<string, number[]
   );
 }
 
-async function leaders(bench: Bench): Promise<Map<number, number>> {
-  const { topics } = await bench.metadata(['t']);
+async function leaders(harness: BrokerHarness): Promise<Map<number, number>> {
+  const { topics } = await harness.metadata(['t']);
   return new Map(topics[0]?.partitions.map(({ partitionIndex, leaderId }) => [partitionIndex, leaderId]));
 }
 
 testWithDisk(
   'new logs go to the directory with the fewest logs, as DescribeLogDirs reports',
   async (world) => {
-    const bench = await Bench.open(world, SETTINGS);
-    await bench.createTopic('t', 6);
-    const placed = await partitionsByDirectory(bench);
-    assert.deepEqual([...placed.keys()], DIRECTORIES);
-    for (const partitions of placed.values()) assert.equal(partitions?.length, 2);
-    await bench.produce('t', batchOf(['some bytes']), { partition: 3 });
-    const answer = await world.wait(
-      bench.client.call(DescribeLogDirs, 2, { topics: [{ topic: 't', partitions: [3, 99] }] }),
+    const harness = await BrokerHarness.open(world, SETTINGS);
+    await harness.createTopic('t', 6);
+    const placement = await partitionsByDirectory(harness);
+    assert.deepEqual([...placement.keys()], DIRECTORIES);
+    for (const partitions of placement.values()) assert.equal(partitions?.length, 2);
+    await harness.produce('t', batchOf(['some bytes']), { partition: 3 });
+    const response = await world.wait(
+      harness.client.call(DescribeLogDirs, 2, { topics: [{ topic: 't', partitions: [3, 99] }] }),
     );
-    const found = answer.results.flatMap(({ topics }) => topics.flatMap(({ partitions }) => partitions));
+    const described = response.results.flatMap(({ topics }) =>
+      topics.flatMap(({ partitions }) => partitions),
+    );
     assert.deepEqual(
-      found.map(({ partitionIndex, offsetLag, isFutureKey }) => [partitionIndex, offsetLag, isFutureKey]),
+      described.map(({ partitionIndex, offsetLag, isFutureKey }) => [partitionIndex, offsetLag, isFutureKey]),
       [[3, 0, false]],
     );
-    assert.ok((found[0]?.partitionSize ?? 0) > 60);
+    assert.ok((described[0]?.partitionSize ?? 0) > 60);
   },
 );
 
@@ -66,37 +68,40 @@ testWithDisk(
   'a failed directory takes only its own partitions offline, and they return after a restart',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
-    const bench = await Bench.open(world, SETTINGS);
-    await bench.createTopic('t', 6, { 'flush.messages': '1' });
+    const harness = await BrokerHarness.open(world, SETTINGS);
+    await harness.createTopic('t', 6, { 'flush.messages': '1' });
     for (let partition = 0; partition < 6; partition++) {
-      assert.equal((await bench.produce('t', batchOf(['before']), { partition })).errorCode, ErrorCode.NONE);
+      assert.equal(
+        (await harness.produce('t', batchOf(['before']), { partition })).errorCode,
+        ErrorCode.NONE,
+      );
     }
-    const lost = (await partitionsByDirectory(bench)).get('/data/b') ?? [];
+    const lost = (await partitionsByDirectory(harness)).get('/data/b') ?? [];
     assert.equal(lost.length, 2);
-    await world.pass(3000);
-    const lift = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/b' });
+    await world.advance(3000);
+    const clearFault = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/b' });
     const [first] = lost as [number, number];
-    const refused = await bench.produce('t', batchOf(['lost']), { partition: first });
-    assert.equal(refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    await world.pass(3000);
-    assert.equal((await partitionsByDirectory(bench)).get('/data/b'), null);
-    const offline = (await bench.metadata(['t'])).topics[0]?.partitions.filter(
+    const rejected = await harness.produce('t', batchOf(['lost']), { partition: first });
+    assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    await world.advance(3000);
+    assert.equal((await partitionsByDirectory(harness)).get('/data/b'), null);
+    const offline = (await harness.metadata(['t'])).topics[0]?.partitions.filter(
       ({ offlineReplicas }) => offlineReplicas.length > 0,
     );
     assert.deepEqual(offline?.map(({ partitionIndex }) => partitionIndex).sort(), lost);
-    for (const [partition, leaderId] of await leaders(bench)) {
+    for (const [partition, leaderId] of await leaders(harness)) {
       assert.equal(leaderId, lost.includes(partition) ? -1 : 1, `partition ${partition}`);
-      const { errorCode } = await bench.produce('t', batchOf(['after']), { partition });
+      const { errorCode } = await harness.produce('t', batchOf(['after']), { partition });
       if (lost.includes(partition)) assert.notEqual(errorCode, ErrorCode.NONE);
       else assert.equal(errorCode, ErrorCode.NONE);
     }
-    assert.equal(bench.world.lines.filter(isEvent('log_dir.failed')).length, 1);
-    lift();
-    await bench.restart(SETTINGS);
-    await world.pass(1000);
-    for (const [partition, leaderId] of await leaders(bench)) {
+    assert.equal(harness.world.lines.filter(isEvent('log_dir.failed')).length, 1);
+    clearFault();
+    await harness.restart(SETTINGS);
+    await world.advance(1000);
+    for (const [partition, leaderId] of await leaders(harness)) {
       assert.equal(leaderId, 1, `partition ${partition}`);
-      assert.equal((await bench.readAll('t', partition))[0], 'before');
+      assert.equal((await harness.readAll('t', partition))[0], 'before');
     }
   },
 );
@@ -105,36 +110,36 @@ testWithDisk(
   'partitions lose their leader even if their directory fails before the controller knows the assignment',
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline');
-    const bench = await Bench.open(world, SETTINGS);
-    const lift = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/c/t-' });
-    await bench.createTopic('t', 3, { 'flush.messages': '1' });
-    const sent = [0, 1, 2].map((partition) => bench.produceLater('t', batchOf(['x']), { partition }));
+    const harness = await BrokerHarness.open(world, SETTINGS);
+    const clearFault = world.disk.faults.add({ operation: 'flush', pathPrefix: '/data/c/t-' });
+    await harness.createTopic('t', 3, { 'flush.messages': '1' });
+    const sent = [0, 1, 2].map((partition) => harness.sendProduce('t', batchOf(['x']), { partition }));
     await world.wait(Promise.all(sent));
-    await world.pass(5000);
-    assert.equal((await partitionsByDirectory(bench)).get('/data/c'), null);
+    await world.advance(5000);
+    assert.equal((await partitionsByDirectory(harness)).get('/data/c'), null);
     assert.deepEqual(
-      [...(await leaders(bench)).values()].sort((a, b) => a - b),
+      [...(await leaders(harness)).values()].sort((a, b) => a - b),
       [-1, 1, 1],
     );
-    lift();
+    clearFault();
   },
 );
 
 testWithDisk('a log that belongs to no topic is renamed as a stray', async (world) => {
-  const bench = await Bench.open(world, SETTINGS);
-  await bench.createTopic('t', 3);
-  await world.wait(bench.broker.close());
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  await harness.createTopic('t', 3);
+  await world.wait(harness.broker.close());
   const directory = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
   world.disk.rename(`${directory}/t-0`, `${directory}/gone-0`);
-  await bench.startAgain(SETTINGS);
+  await harness.startAgain(SETTINGS);
   const names = world.disk.list(directory).map(({ name }) => name);
   assert.ok(!names.includes('gone-0'));
   assert.ok(
     names.some((name) => /^gone-0\.[0-9a-f]{32}-stray$/.test(name)),
     names.join(' '),
   );
-  assert.equal((await leaders(bench)).get(0), 1, 'the partition gets a new, empty log');
-  await bench.restart(SETTINGS);
+  assert.equal((await leaders(harness)).get(0), 1, 'the partition gets a new, empty log');
+  await harness.restart(SETTINGS);
   assert.ok(
     world.disk.list(directory).some(({ name }) => name.endsWith('-stray')),
     'the stray log is kept',
@@ -142,8 +147,8 @@ testWithDisk('a log that belongs to no topic is renamed as a stray', async (worl
 });
 
 testWithDisk('startup fails if two directories have the same ID, and the error names both', async (world) => {
-  const bench = await Bench.open(world, SETTINGS);
-  await world.wait(bench.broker.close());
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  await world.wait(harness.broker.close());
   const text = world.disk.readFile('/data/a/meta.properties');
   await world.wait(
     new Promise<void>((resolve) => world.disk.replaceFile('/data/b/meta.properties', text, () => resolve())),
@@ -152,15 +157,15 @@ testWithDisk('startup fails if two directories have the same ID, and the error n
 });
 
 testWithDisk('startup fails if a partition has two logs, and the error names both paths', async (world) => {
-  const bench = await Bench.open(world, SETTINGS);
-  await bench.createTopic('t');
-  await world.wait(bench.broker.close());
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  await harness.createTopic('t');
+  await world.wait(harness.broker.close());
   const directory = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
   const other = DIRECTORIES.find((path) => path !== directory) as string;
   world.disk.makeDirectory(`${other}/t-0`);
-  const identity = world.disk.readFile(`${directory}/t-0/partition.metadata`);
+  const partitionMetadata = world.disk.readFile(`${directory}/t-0/partition.metadata`);
   await world.wait(
-    new Promise((done) => world.disk.replaceFile(`${other}/t-0/partition.metadata`, identity, done)),
+    new Promise((done) => world.disk.replaceFile(`${other}/t-0/partition.metadata`, partitionMetadata, done)),
   );
   await assert.rejects(world.start(SETTINGS), (error: Error) => {
     assert.match(error.message, /t-0 and .*t-0 are logs of the same partition/);
@@ -169,60 +174,63 @@ testWithDisk('startup fails if a partition has two logs, and the error names bot
 });
 
 testWithDisk('a re-added disk with the old log of a recreated topic is accepted', async (world) => {
-  const bench = await Bench.open(world, SETTINGS);
-  await bench.createTopic('t');
-  await bench.produce('t', batchOf(['old']));
-  const away = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
-  await bench.restart({ ...SETTINGS, 'log.dirs': DIRECTORIES.filter((path) => path !== away).join(',') });
-  await world.wait(bench.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
-  await bench.createTopic('t');
-  await bench.produce('t', batchOf(['new']));
-  await bench.restart(SETTINGS);
-  assert.deepEqual(await bench.readAll('t'), ['new']);
-  assert.ok(world.disk.list(away).some(({ name }) => name.endsWith('-stray')));
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['old']));
+  const removedDirectory = DIRECTORIES.find((path) => world.disk.exists(`${path}/t-0`)) as string;
+  await harness.restart({
+    ...SETTINGS,
+    'log.dirs': DIRECTORIES.filter((path) => path !== removedDirectory).join(','),
+  });
+  await world.wait(harness.client.call(DeleteTopics, 5, { topicNames: ['t'], topics: [], timeoutMs: 5000 }));
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['new']));
+  await harness.restart(SETTINGS);
+  assert.deepEqual(await harness.readAll('t'), ['new']);
+  assert.ok(world.disk.list(removedDirectory).some(({ name }) => name.endsWith('-stray')));
 });
 
 testWithDisk('a new, empty directory is formatted and receives new logs', async (world) => {
-  const bench = await Bench.open(world, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
-  await bench.createTopic('t', 2);
-  await bench.produce('t', batchOf(['old']));
-  await bench.restart(SETTINGS);
-  await bench.createTopic('u', 1);
+  const harness = await BrokerHarness.open(world, { ...SETTINGS, 'log.dirs': '/data/a,/data/b' });
+  await harness.createTopic('t', 2);
+  await harness.produce('t', batchOf(['old']));
+  await harness.restart(SETTINGS);
+  await harness.createTopic('u', 1);
   assert.ok(world.disk.exists('/data/c/u-0'), 'the new directory has the fewest logs');
-  assert.deepEqual(await bench.readAll('t'), ['old']);
+  assert.deepEqual(await harness.readAll('t'), ['old']);
 });
 
-for (const [what, fault] of [
+for (const [description, fault] of [
   ['whose logs cannot be read', { operation: 'read', pathPrefix: '/data/b/t-' }],
   ['that cannot be opened', { operation: 'open', pathPrefix: '/data/b/' }],
   ['that cannot be listed', { operation: 'list', pathPrefix: '/data/b' }],
 ] as const) {
   testWithDisk(
-    `a directory ${what} at startup goes offline, and its partitions are not recreated elsewhere`,
+    `a directory ${description} at startup goes offline, and its partitions are not recreated elsewhere`,
     async (world) => {
       expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline', 'log_dir.open_failed');
-      const bench = await Bench.open(world, SETTINGS);
-      await bench.createTopic('t', 6);
+      const harness = await BrokerHarness.open(world, SETTINGS);
+      await harness.createTopic('t', 6);
       for (let partition = 0; partition < 6; partition++)
-        await bench.produce('t', batchOf(['before']), { partition });
-      const lost = (await partitionsByDirectory(bench)).get('/data/b') ?? [];
-      await world.pass(3000);
-      await world.wait(bench.broker.close());
-      const lift = world.disk.faults.add(fault);
-      await bench.startAgain(SETTINGS);
-      await world.pass(3000);
-      for (const [partition, leaderId] of await leaders(bench)) {
+        await harness.produce('t', batchOf(['before']), { partition });
+      const lost = (await partitionsByDirectory(harness)).get('/data/b') ?? [];
+      await world.advance(3000);
+      await world.wait(harness.broker.close());
+      const clearFault = world.disk.faults.add(fault);
+      await harness.startAgain(SETTINGS);
+      await world.advance(3000);
+      for (const [partition, leaderId] of await leaders(harness)) {
         const isLost = lost.includes(partition);
         assert.equal(leaderId, isLost ? -1 : 1, `partition ${partition}`);
-        const { errorCode } = await bench.produce('t', batchOf(['after']), { partition });
+        const { errorCode } = await harness.produce('t', batchOf(['after']), { partition });
         assert.equal(errorCode === ErrorCode.NONE, !isLost, `partition ${partition}: ${errorCode}`);
       }
-      lift();
-      await bench.restart(SETTINGS);
-      await world.pass(3000);
-      for (const [partition, leaderId] of await leaders(bench)) {
+      clearFault();
+      await harness.restart(SETTINGS);
+      await world.advance(3000);
+      for (const [partition, leaderId] of await leaders(harness)) {
         assert.equal(leaderId, 1, `partition ${partition}`);
-        const values = await bench.readAll('t', partition);
+        const values = await harness.readAll('t', partition);
         assert.deepEqual(
           values,
           lost.includes(partition) ? ['before'] : ['before', 'after'],
@@ -236,81 +244,91 @@ for (const [what, fault] of [
 testWithDisk(
   'running out of file descriptors either fails startup or delays partitions until some are free',
   async (world) => {
-    const bench = await Bench.open(world, SETTINGS);
-    await bench.createTopic('t', 6);
+    const harness = await BrokerHarness.open(world, SETTINGS);
+    await harness.createTopic('t', 6);
     for (let partition = 0; partition < 6; partition++)
-      await bench.produce('t', batchOf(['before']), { partition });
-    await world.wait(bench.broker.close());
-    const liftAll = world.disk.faults.add({ operation: 'open', pathPrefix: '/data/b/', code: 'EMFILE' });
+      await harness.produce('t', batchOf(['before']), { partition });
+    await world.wait(harness.broker.close());
+    const clearOpenFault = world.disk.faults.add({
+      operation: 'open',
+      pathPrefix: '/data/b/',
+      code: 'EMFILE',
+    });
     await assert.rejects(world.start(SETTINGS), /EMFILE: too many open files/);
-    liftAll();
+    clearOpenFault();
     // After the next clean shutdown, the logs are loaded lazily.
-    await bench.startAgain(SETTINGS);
-    await world.wait(bench.broker.close());
-    const lift = world.disk.faults.add({ operation: 'read', pathPrefix: '/data/b/t-', code: 'ENFILE' });
-    await bench.startAgain(SETTINGS);
-    await world.pass(3000);
-    lift();
-    await world.pass(3000);
+    await harness.startAgain(SETTINGS);
+    await world.wait(harness.broker.close());
+    const clearFault = world.disk.faults.add({ operation: 'read', pathPrefix: '/data/b/t-', code: 'ENFILE' });
+    await harness.startAgain(SETTINGS);
+    await world.advance(3000);
+    clearFault();
+    await world.advance(3000);
     for (let partition = 0; partition < 6; partition++)
-      assert.deepEqual(await bench.readAll('t', partition), ['before']);
-    bench.broker.checkInvariants();
+      assert.deepEqual(await harness.readAll('t', partition), ['before']);
+    harness.broker.checkInvariants();
   },
 );
 
 testWithDisk('a log that cannot be created on a full disk is created once space is freed', async (world) => {
   expectErrors('replica.offline');
-  const bench = await Bench.open(world);
-  const liftFault = world.disk.faults.add({
+  const harness = await BrokerHarness.open(world);
+  const clearFault = world.disk.faults.add({
     operation: 'makeDirectory',
     code: 'ENOSPC',
     pathPrefix: '/data/late-',
   });
-  await bench.createTopic('late', 3);
-  await world.pass(5000);
-  const refused = await bench.produce('late', batchOf(['too early']), { partition: 1 });
-  assert.equal(refused.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-  liftFault();
-  await world.pass(1500);
+  await harness.createTopic('late', 3);
+  await world.advance(5000);
+  const rejected = await harness.produce('late', batchOf(['too early']), { partition: 1 });
+  assert.equal(rejected.errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+  clearFault();
+  await world.advance(1500);
   for (let partition = 0; partition < 3; partition++)
     assert.equal(
-      (await bench.produce('late', batchOf(['in time']), { partition })).errorCode,
+      (await harness.produce('late', batchOf(['in time']), { partition })).errorCode,
       ErrorCode.NONE,
     );
   assert.equal(world.lines.filter(isEvent('replica.offline')).length, 3);
-  bench.broker.checkInvariants();
+  harness.broker.checkInvariants();
 });
 
 testWithDisk('errors about a full disk are rate-limited', async (world) => {
   expectErrors('log.append_failed');
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 3);
-  await bench.produce('t', batchOf(['before']));
-  const liftFault = world.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: '/data/t-0' });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 3);
+  await harness.produce('t', batchOf(['before']));
+  const clearFault = world.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: '/data/t-0' });
   for (let i = 0; i < 50; i++)
-    assert.equal((await bench.produce('t', batchOf([`${i}`]))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-  const told = world.lines.filter(isEvent('log.append_failed'));
-  assert.ok(told.length > 0 && told.length <= 10, `${told.length} lines`);
-  liftFault();
-  assert.equal((await bench.produce('t', batchOf(['after']))).errorCode, ErrorCode.NONE);
-  assert.deepEqual(await bench.readAll('t'), ['before', 'after']);
+    assert.equal((await harness.produce('t', batchOf([`${i}`]))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+  const logged = world.lines.filter(isEvent('log.append_failed'));
+  assert.ok(logged.length > 0 && logged.length <= 10, `${logged.length} lines`);
+  clearFault();
+  assert.equal((await harness.produce('t', batchOf(['after']))).errorCode, ErrorCode.NONE);
+  assert.deepEqual(await harness.readAll('t'), ['before', 'after']);
 });
 
 testWithDisk(
   'a partition whose directory is deleted externally rejects writes without affecting others',
   async (world) => {
     expectErrors('log.offline');
-    const bench = await Bench.open(world, { 'log.dirs': '/data' });
-    await bench.createTopic('t', 2);
+    const harness = await BrokerHarness.open(world, { 'log.dirs': '/data' });
+    await harness.createTopic('t', 2);
     for (let partition = 0; partition < 2; partition++)
-      assert.equal((await bench.produce('t', batchOf(['before']), { partition })).errorCode, ErrorCode.NONE);
+      assert.equal(
+        (await harness.produce('t', batchOf(['before']), { partition })).errorCode,
+        ErrorCode.NONE,
+      );
     world.disk.removeTree('/data/t-0');
-    await bench.produce('t', batchOf(['lost with it']));
-    await world.pass(10_000);
-    assert.equal((await bench.produce('t', batchOf(['nowhere']))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
-    assert.equal((await bench.produce('t', batchOf(['after']), { partition: 1 })).errorCode, ErrorCode.NONE);
-    await bench.restart();
-    assert.deepEqual(await bench.readAll('t', 1), ['before', 'after']);
+    await harness.produce('t', batchOf(['lost with it']));
+    await world.advance(10_000);
+    assert.equal((await harness.produce('t', batchOf(['nowhere']))).errorCode, ErrorCode.KAFKA_STORAGE_ERROR);
+    assert.equal(
+      (await harness.produce('t', batchOf(['after']), { partition: 1 })).errorCode,
+      ErrorCode.NONE,
+    );
+    await harness.restart();
+    assert.deepEqual(await harness.readAll('t', 1), ['before', 'after']);
   },
 );
 
@@ -319,36 +337,37 @@ testWithDisk(
   async (world) => {
     expectErrors('log_dir.failed', 'broker.log_dir_offline', 'replica.offline');
     const settings = { ...SETTINGS, 'log.dirs': '/data/a,/data/b' };
-    const bench = await Bench.open(world, settings);
-    await bench.createTopic('t', 2);
-    for (const partition of [0, 1]) await bench.produce('t', batchOf(['before']), { partition });
-    await world.pass(3000);
-    await world.wait(bench.broker.close());
+    const harness = await BrokerHarness.open(world, settings);
+    await harness.createTopic('t', 2);
+    for (const partition of [0, 1]) await harness.produce('t', batchOf(['before']), { partition });
+    await world.advance(3000);
+    await world.wait(harness.broker.close());
     // Simulate a move that the broker did not report to the controller before it stopped.
     const [moved, other] = world.disk.exists('/data/a/t-0') ? [0, 1] : [1, 0];
     world.disk.rename(`/data/a/t-${moved}`, `/data/b/t-${moved}`);
-    const lift = world.disk.faults.add({ operation: 'list', pathPrefix: '/data/b' });
-    await bench.startAgain(settings);
-    await world.pass(3000);
-    assert.deepEqual([...(await leaders(bench)).values()], [-1, -1]);
+    const clearFault = world.disk.faults.add({ operation: 'list', pathPrefix: '/data/b' });
+    await harness.startAgain(settings);
+    await world.advance(3000);
+    assert.deepEqual([...(await leaders(harness)).values()], [-1, -1]);
     assert.equal(world.disk.exists(`/data/a/t-${moved}`), false);
-    lift();
-    await bench.restart(settings);
-    await world.pass(3000);
-    for (const partition of [moved, other]) assert.deepEqual(await bench.readAll('t', partition), ['before']);
+    clearFault();
+    await harness.restart(settings);
+    await world.advance(3000);
+    for (const partition of [moved, other])
+      assert.deepEqual(await harness.readAll('t', partition), ['before']);
   },
 );
 
 testWithDisk('log creation falls back to another directory if the first one fails', async (world) => {
   expectErrors('log_dir.failed', 'broker.log_dir_offline');
-  const bench = await Bench.open(world, SETTINGS);
-  const lift = world.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });
-  await bench.createTopic('t', 6);
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  const clearFault = world.disk.faults.add({ operation: 'makeDirectory', pathPrefix: '/data/b/' });
+  await harness.createTopic('t', 6);
   for (let partition = 0; partition < 6; partition++)
-    assert.equal((await bench.produce('t', batchOf(['taken']), { partition })).errorCode, ErrorCode.NONE);
-  assert.equal((await partitionsByDirectory(bench)).get('/data/b'), null);
-  lift();
-  await bench.restart(SETTINGS);
+    assert.equal((await harness.produce('t', batchOf(['taken']), { partition })).errorCode, ErrorCode.NONE);
+  assert.equal((await partitionsByDirectory(harness)).get('/data/b'), null);
+  clearFault();
+  await harness.restart(SETTINGS);
   for (let partition = 0; partition < 6; partition++)
-    assert.deepEqual(await bench.readAll('t', partition), ['taken']);
+    assert.deepEqual(await harness.readAll('t', partition), ['taken']);
 });

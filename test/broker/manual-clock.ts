@@ -28,7 +28,7 @@ export class ManualClock implements Clock {
     this.#deferred.push(callback);
   }
 
-  turn(): void {
+  runDeferred(): void {
     for (const callback of this.#deferred.splice(0)) callback();
   }
 
@@ -36,7 +36,7 @@ export class ManualClock implements Clock {
   advance(ms: number): void {
     const endMs = this.nowMs + ms;
     for (;;) {
-      this.turn();
+      this.runDeferred();
       this.#timers.sort((a, b) => a.deadlineMs - b.deadlineMs);
       const next = this.#timers[0];
       if (next === undefined || next.deadlineMs > endMs) break;
@@ -45,6 +45,6 @@ export class ManualClock implements Clock {
       next.callback();
     }
     this.nowMs = endMs;
-    this.turn();
+    this.runDeferred();
   }
 }

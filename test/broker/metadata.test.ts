@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { DescribeTopicPartitionsResponse } from '../../src/protocol/messages/describe-topic-partitions.ts';
 import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './apis.ts';
-import { batchOf, Bench } from './records.ts';
+import { batchOf, BrokerHarness } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
@@ -10,75 +10,80 @@ const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 testInWorlds(
   'an unknown topic is auto-created if both client and broker allow it, and is usable immediately',
   async (world) => {
-    const bench = await Bench.open(world, { 'num.partitions': '3' });
-    const refused = await bench.metadata(['t'], false);
-    assert.equal(refused.topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    const made = await bench.metadata(['t', 'u'], true);
+    const harness = await BrokerHarness.open(world, { 'num.partitions': '3' });
+    const rejected = await harness.metadata(['t'], false);
+    assert.equal(rejected.topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const created = await harness.metadata(['t', 'u'], true);
     assert.deepEqual(
-      made.topics.map(({ name, errorCode, partitions }) => [name, errorCode, partitions.length]),
+      created.topics.map(({ name, errorCode, partitions }) => [name, errorCode, partitions.length]),
       [
         ['t', 0, 3],
         ['u', 0, 3],
       ],
     );
     for (const partition of [0, 1, 2]) {
-      assert.equal((await bench.produce('t', batchOf(['x']), { partition })).errorCode, ErrorCode.NONE);
+      assert.equal((await harness.produce('t', batchOf(['x']), { partition })).errorCode, ErrorCode.NONE);
     }
-    assert.equal(bench.broker.counters.topicsAutoCreated, 2);
-    await bench.restart({ 'auto.create.topics.enable': 'false' });
-    const off = await bench.metadata(['v'], true);
-    assert.equal(off.topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    assert.equal(harness.broker.counters.topicsAutoCreated, 2);
+    await harness.restart({ 'auto.create.topics.enable': 'false' });
+    const disabled = await harness.metadata(['v'], true);
+    assert.equal(disabled.topics[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   },
 );
 
 testInWorlds('__consumer_offsets is auto-created with its own settings', async (world) => {
   const settings = { 'offsets.topic.num.partitions': '7', 'num.partitions': '2' };
-  const bench = await Bench.open(world, settings);
+  const harness = await BrokerHarness.open(world, settings);
   const name = '__consumer_offsets';
-  const made = await bench.metadata([name], true);
+  const created = await harness.metadata([name], true);
   assert.deepEqual(
-    made.topics.map(({ errorCode, isInternal, partitions }) => [errorCode, isInternal, partitions.length]),
+    created.topics.map(({ errorCode, isInternal, partitions }) => [errorCode, isInternal, partitions.length]),
     [[ErrorCode.NONE, true, 7]],
   );
-  const written = await bench.produce(name, batchOf(['x']));
+  const written = await harness.produce(name, batchOf(['x']));
   assert.equal(written.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
 });
 
 testInWorlds(
   'missing topics include authorized operations, and an invalid request returns no brokers',
   async (world) => {
-    const bench = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const topics = [{ name: 'missing' }, { name: 'not valid' }];
-    const asked = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
-    const missing = await world.wait(bench.client.call(Metadata, 9, asked));
+    const request = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
+    const missing = await world.wait(harness.client.call(Metadata, 9, request));
     for (const { topicAuthorizedOperations } of missing.topics) assert.ok(topicAuthorizedOperations > 0);
     const described = await world.wait(
-      bench.client.call(DescribeTopicPartitions, 0, { topics, responsePartitionLimit: 10 }),
+      harness.client.call(DescribeTopicPartitions, 0, { topics, responsePartitionLimit: 10 }),
     );
     for (const { topicAuthorizedOperations } of described.topics) assert.ok(topicAuthorizedOperations > 0);
-    const illegal = await world.wait(bench.client.call(Metadata, 10, { topics: [{ name: null }] }));
-    assert.equal(illegal.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
-    assert.deepEqual([illegal.brokers, illegal.clusterId, illegal.controllerId], [[], null, -1]);
+    const invalid = await world.wait(harness.client.call(Metadata, 10, { topics: [{ name: null }] }));
+    assert.equal(invalid.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
+    assert.deepEqual([invalid.brokers, invalid.clusterId, invalid.controllerId], [[], null, -1]);
   },
 );
 
 testInWorlds('concurrent requests that auto-create the same topic all succeed', async (world) => {
-  const bench = await Bench.open(world);
-  const other = await world.connect(bench.broker);
-  const ask = (client: typeof other) =>
+  const harness = await BrokerHarness.open(world);
+  const other = await world.connect(harness.broker);
+  const requestMetadata = (client: typeof other) =>
     client.call(Metadata, 9, { topics: [{ name: 'same' }], allowAutoTopicCreation: true });
-  const answers = await world.wait(Promise.all([ask(bench.client), ask(other), ask(other)]));
-  for (const { topics } of answers) {
+  const responses = await world.wait(
+    Promise.all([requestMetadata(harness.client), requestMetadata(other), requestMetadata(other)]),
+  );
+  for (const { topics } of responses) {
     assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
     assert.equal(topics[0]?.partitions[0]?.leaderId, 1);
   }
 });
 
 testInWorlds('auto-creation rejects invalid topic names and skips __transaction_state', async (world) => {
-  const bench = await Bench.open(world);
-  const answer = await bench.metadata(['bad name', '..', 'x'.repeat(250), '', '__transaction_state'], true);
+  const harness = await BrokerHarness.open(world);
+  const response = await harness.metadata(
+    ['bad name', '..', 'x'.repeat(250), '', '__transaction_state'],
+    true,
+  );
   assert.deepEqual(
-    answer.topics.map(({ errorCode }) => errorCode),
+    response.topics.map(({ errorCode }) => errorCode),
     [
       ErrorCode.INVALID_TOPIC_EXCEPTION,
       ErrorCode.INVALID_TOPIC_EXCEPTION,
@@ -87,21 +92,21 @@ testInWorlds('auto-creation rejects invalid topic names and skips __transaction_
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     ],
   );
-  assert.equal(answer.topics[4]?.isInternal, true);
+  assert.equal(response.topics[4]?.isInternal, true);
 });
 
 testInWorlds('every Metadata version returns the brokers, cluster and topics', async (world) => {
-  const bench = await Bench.open(world);
-  const topicId = await bench.createTopic('t', 2);
+  const harness = await BrokerHarness.open(world);
+  const topicId = await harness.createTopic('t', 2);
   for (let version = 0; version <= 13; version++) {
-    const answer = await bench.metadata(['t'], false, version);
+    const response = await harness.metadata(['t'], false, version);
     assert.deepEqual(
-      answer.brokers.map(({ nodeId, port }) => [nodeId, port]),
-      [[1, bench.broker.addresses[0]?.port]],
+      response.brokers.map(({ nodeId, port }) => [nodeId, port]),
+      [[1, harness.broker.addresses[0]?.port]],
     );
-    if (version >= 1) assert.equal(answer.controllerId, 1);
-    if (version >= 2) assert.equal(answer.clusterId, bench.broker.clusterId);
-    const [topic] = answer.topics;
+    if (version >= 1) assert.equal(response.controllerId, 1);
+    if (version >= 2) assert.equal(response.clusterId, harness.broker.clusterId);
+    const [topic] = response.topics;
     assert.equal(topic?.name, 't');
     if (version >= 10) assert.equal(topic?.topicId, topicId);
     assert.deepEqual(
@@ -121,17 +126,17 @@ testInWorlds('every Metadata version returns the brokers, cluster and topics', a
 });
 
 testInWorlds('Metadata can request all topics, no topics, or topics by name or ID', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   const ids = new Map<string, string>();
-  for (const name of ['a', 'b', 'c']) ids.set(name, await bench.createTopic(name));
-  const names = async (topics: Parameters<Bench['metadata']>[0], version: number) =>
-    (await bench.metadata(topics, false, version)).topics.map(({ name }) => name ?? '').sort();
+  for (const name of ['a', 'b', 'c']) ids.set(name, await harness.createTopic(name));
+  const names = async (topics: Parameters<BrokerHarness['metadata']>[0], version: number) =>
+    (await harness.metadata(topics, false, version)).topics.map(({ name }) => name ?? '').sort();
   assert.deepEqual(await names(null, 12), ['a', 'b', 'c']);
   assert.deepEqual(await names([], 12), []);
   assert.deepEqual(await names([], 0), ['a', 'b', 'c']);
   assert.deepEqual(await names(['b', 'b'], 12), ['b']);
   const byId = await world.wait(
-    bench.client.call(Metadata, 12, {
+    harness.client.call(Metadata, 12, {
       topics: [
         { topicId: ids.get('c'), name: null },
         { topicId: UNKNOWN_ID, name: null },
@@ -145,16 +150,16 @@ testInWorlds('Metadata can request all topics, no topics, or topics by name or I
       [null, ErrorCode.UNKNOWN_TOPIC_ID],
     ],
   );
-  const tooEarly = await world.wait(
-    bench.client.call(Metadata, 10, { topics: [{ topicId: ids.get('c'), name: 'c' }] }),
+  const oldVersion = await world.wait(
+    harness.client.call(Metadata, 10, { topics: [{ topicId: ids.get('c'), name: 'c' }] }),
   );
-  assert.equal(tooEarly.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
+  assert.equal(oldVersion.topics[0]?.errorCode, ErrorCode.INVALID_REQUEST);
 });
 
 testInWorlds(
   'a large response built incrementally matches a small one and keeps the response order',
   async (world) => {
-    const bench = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const topics = [
       { name: 'large', numPartitions: 1201, replicationFactor: 1, assignments: [], configs: [] },
       ...Array.from({ length: 150 }, (_, i) => ({
@@ -165,24 +170,24 @@ testInWorlds(
         configs: [],
       })),
     ];
-    await world.wait(bench.client.call(CreateTopics, 7, { topics, timeoutMs: 60_000 }));
+    await world.wait(harness.client.call(CreateTopics, 7, { topics, timeoutMs: 60_000 }));
     for (let version = 0; version <= 13; version++) {
       const all = version === 0 ? [] : null;
-      const settled: string[] = [];
-      const first = bench.client.call(Metadata, version, { topics: all }).then((answer) => {
-        settled.push('large');
-        return answer;
+      const completionOrder: string[] = [];
+      const first = harness.client.call(Metadata, version, { topics: all }).then((response) => {
+        completionOrder.push('large');
+        return response;
       });
-      const second = bench.client.call(Metadata, version, { topics: [{ name: 't3' }] }).then((answer) => {
-        settled.push('small');
-        return answer;
+      const second = harness.client.call(Metadata, version, { topics: [{ name: 't3' }] }).then((response) => {
+        completionOrder.push('small');
+        return response;
       });
       const [large, small] = await world.wait(Promise.all([first, second]));
-      assert.deepEqual(settled, ['large', 'small']);
+      assert.deepEqual(completionOrder, ['large', 'small']);
       assert.equal(large.topics.length, 151);
       const indexes = large.topics
         .find(({ name }) => name === 'large')
-        ?.partitions.map((one) => one.partitionIndex);
+        ?.partitions.map((partition) => partition.partitionIndex);
       assert.deepEqual(
         indexes,
         Array.from({ length: 1201 }, (_, i) => i),
@@ -195,7 +200,7 @@ testInWorlds(
     }
     const named = [...topics, { name: 'none' }].map(({ name }) => ({ name }));
     const mixed = await world.wait(
-      bench.client.call(Metadata, 12, { topics: named, allowAutoTopicCreation: false }),
+      harness.client.call(Metadata, 12, { topics: named, allowAutoTopicCreation: false }),
     );
     assert.deepEqual(
       mixed.topics.map(({ name }) => name),
@@ -206,47 +211,47 @@ testInWorlds(
 );
 
 testInWorlds('authorized operations are returned only when requested', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const ask = (include: boolean) =>
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const requestMetadata = (include: boolean) =>
     world.wait(
-      bench.client.call(Metadata, 9, {
+      harness.client.call(Metadata, 9, {
         topics: [{ name: 't' }],
         includeClusterAuthorizedOperations: include,
         includeTopicAuthorizedOperations: include,
       }),
     );
-  const without = await ask(false);
-  assert.equal(without.clusterAuthorizedOperations, -2147483648);
-  assert.equal(without.topics[0]?.topicAuthorizedOperations, -2147483648);
-  const withThem = await ask(true);
-  assert.ok((withThem.topics[0]?.topicAuthorizedOperations ?? 0) & (1 << 4), 'write');
-  assert.ok(withThem.clusterAuthorizedOperations & (1 << 5), 'create');
+  const omitted = await requestMetadata(false);
+  assert.equal(omitted.clusterAuthorizedOperations, -2147483648);
+  assert.equal(omitted.topics[0]?.topicAuthorizedOperations, -2147483648);
+  const included = await requestMetadata(true);
+  assert.ok((included.topics[0]?.topicAuthorizedOperations ?? 0) & (1 << 4), 'write');
+  assert.ok(included.clusterAuthorizedOperations & (1 << 5), 'create');
 });
 
 testInWorlds(
   'topics survive a restart with their IDs, configs and records, and deleted topics stay deleted',
   async (world) => {
-    const bench = await Bench.open(world);
-    const keptId = await bench.createTopic('kept', 2, { 'max.message.bytes': '1000' });
-    await bench.createTopic('deleted');
-    await bench.produce('kept', batchOf(['x']), { partition: 1 });
-    await bench.produce('deleted', batchOf(['y']));
+    const harness = await BrokerHarness.open(world);
+    const keptId = await harness.createTopic('kept', 2, { 'max.message.bytes': '1000' });
+    await harness.createTopic('deleted');
+    await harness.produce('kept', batchOf(['x']), { partition: 1 });
+    await harness.produce('deleted', batchOf(['y']));
     const deleted = await world.wait(
-      bench.client.call(DeleteTopics, 5, { topicNames: ['deleted', 'unknown'], timeoutMs: 1000 }),
+      harness.client.call(DeleteTopics, 5, { topicNames: ['deleted', 'unknown'], timeoutMs: 1000 }),
     );
     assert.deepEqual(deleted.responses.map(({ name, errorCode }) => `${name} ${errorCode}`).sort(), [
       `deleted ${ErrorCode.NONE}`,
       `unknown ${ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}`,
     ]);
-    await bench.restart();
-    const { topics } = await bench.metadata(null);
+    await harness.restart();
+    const { topics } = await harness.metadata(null);
     assert.deepEqual(
       topics.map(({ name, topicId }) => [name, topicId]),
       [['kept', keptId]],
     );
-    assert.deepEqual(await bench.readAll('kept', 1), ['x']);
-    const tooLarge = await bench.produce('kept', batchOf(['x'.repeat(1000)]));
+    assert.deepEqual(await harness.readAll('kept', 1), ['x']);
+    const tooLarge = await harness.produce('kept', batchOf(['x'.repeat(1000)]));
     assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
   },
 );
@@ -254,37 +259,37 @@ testInWorlds(
 testInWorlds(
   'a topic with many partitions is usable as soon as CreateTopics returns, and is deleted completely',
   async (world) => {
-    const bench = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const count = 150;
-    await bench.createTopic('many', count);
+    await harness.createTopic('many', count);
     const results = await world.wait(
       Promise.all(
         Array.from({ length: count }, (_, partition) =>
-          bench.produceLater('many', batchOf([`${partition}`]), { partition, acks: 1 }),
+          harness.sendProduce('many', batchOf([`${partition}`]), { partition, acks: 1 }),
         ),
       ),
     );
-    for (const answer of results)
-      assert.equal(answer.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
-    assert.deepEqual(await bench.readAll('many', count - 1), [`${count - 1}`]);
-    await world.wait(bench.client.call(DeleteTopics, 4, { topicNames: ['many'], timeoutMs: 1000 }));
-    await bench.createTopic('many', 1);
-    assert.deepEqual(await bench.readAll('many', 0), []);
-    bench.broker.checkInvariants();
+    for (const response of results)
+      assert.equal(response.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
+    assert.deepEqual(await harness.readAll('many', count - 1), [`${count - 1}`]);
+    await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['many'], timeoutMs: 1000 }));
+    await harness.createTopic('many', 1);
+    assert.deepEqual(await harness.readAll('many', 0), []);
+    harness.broker.checkInvariants();
   },
 );
 
 testInWorlds('invalid CreateTopics requests return specific errors', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const make = async (
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const create = async (
     name: string,
     numPartitions: number,
     replicationFactor: number,
     configs: [string, string][] = [],
   ) => {
-    const answer = await world.wait(
-      bench.client.call(CreateTopics, 5, {
+    const response = await world.wait(
+      harness.client.call(CreateTopics, 5, {
         topics: [
           {
             name,
@@ -296,37 +301,37 @@ testInWorlds('invalid CreateTopics requests return specific errors', async (worl
         ],
       }),
     );
-    return answer.topics[0]?.errorCode;
+    return response.topics[0]?.errorCode;
   };
-  assert.equal(await make('t', 1, 1), ErrorCode.TOPIC_ALREADY_EXISTS);
-  assert.equal(await make('bad name', 1, 1), ErrorCode.INVALID_TOPIC_EXCEPTION);
-  assert.equal(await make('u', 0, 1), ErrorCode.INVALID_PARTITIONS);
-  assert.equal(await make('u', 1, 2), ErrorCode.INVALID_REPLICATION_FACTOR);
-  assert.equal(await make('u', 1, 1, [['no.such.config', 'x']]), ErrorCode.INVALID_CONFIG);
-  assert.equal(await make('u', 1, 1, [['segment.bytes', 'many']]), ErrorCode.INVALID_CONFIG);
-  assert.equal(await make('u', 1, 1), ErrorCode.NONE);
+  assert.equal(await create('t', 1, 1), ErrorCode.TOPIC_ALREADY_EXISTS);
+  assert.equal(await create('bad name', 1, 1), ErrorCode.INVALID_TOPIC_EXCEPTION);
+  assert.equal(await create('u', 0, 1), ErrorCode.INVALID_PARTITIONS);
+  assert.equal(await create('u', 1, 2), ErrorCode.INVALID_REPLICATION_FACTOR);
+  assert.equal(await create('u', 1, 1, [['no.such.config', 'x']]), ErrorCode.INVALID_CONFIG);
+  assert.equal(await create('u', 1, 1, [['segment.bytes', 'many']]), ErrorCode.INVALID_CONFIG);
+  assert.equal(await create('u', 1, 1), ErrorCode.NONE);
 });
 
 testInWorlds('DescribeTopicPartitions paginates topics in name order', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   for (const [name, partitions] of [
     ['b', 3],
     ['a', 2],
     ['c', 1],
   ] as const)
-    await bench.createTopic(name, partitions);
+    await harness.createTopic(name, partitions);
   const pages: string[][] = [];
   let cursor: { topicName: string; partitionIndex: number } | null = null;
   do {
-    const answer: DescribeTopicPartitionsResponse = await world.wait(
-      bench.client.call(DescribeTopicPartitions, 0, { topics: [], responsePartitionLimit: 2, cursor }),
+    const response: DescribeTopicPartitionsResponse = await world.wait(
+      harness.client.call(DescribeTopicPartitions, 0, { topics: [], responsePartitionLimit: 2, cursor }),
     );
     pages.push(
-      answer.topics.flatMap(({ name, partitions }) =>
+      response.topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, leaderId }) => `${name}-${partitionIndex}@${leaderId}`),
       ),
     );
-    cursor = answer.nextCursor;
+    cursor = response.nextCursor;
   } while (cursor !== null);
   assert.deepEqual(pages, [
     ['a-0@1', 'a-1@1'],
@@ -334,7 +339,7 @@ testInWorlds('DescribeTopicPartitions paginates topics in name order', async (wo
     ['b-2@1', 'c-0@1'],
   ]);
   const named = await world.wait(
-    bench.client.call(DescribeTopicPartitions, 0, { topics: [{ name: 'zzz' }, { name: 'a' }] }),
+    harness.client.call(DescribeTopicPartitions, 0, { topics: [{ name: 'zzz' }, { name: 'a' }] }),
   );
   assert.deepEqual(
     named.topics.map(({ name, errorCode }) => [name, errorCode]),
@@ -348,7 +353,7 @@ testInWorlds('DescribeTopicPartitions paginates topics in name order', async (wo
 testInWorlds(
   'topics created in bulk are usable as soon as CreateTopics returns and after a restart',
   async (world) => {
-    const bench = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const names = Array.from({ length: 90 }, (_, i) => `many-${i}`);
     const topics = names.map((name) => ({
       name,
@@ -357,20 +362,23 @@ testInWorlds(
       assignments: [],
       configs: [{ name: 'retention.ms', value: '1000000' }],
     }));
-    const made = await world.wait(bench.client.call(CreateTopics, 7, { topics }));
-    for (const { errorCode } of made.topics) assert.equal(errorCode, ErrorCode.NONE);
+    const created = await world.wait(harness.client.call(CreateTopics, 7, { topics }));
+    for (const { errorCode } of created.topics) assert.equal(errorCode, ErrorCode.NONE);
     for (const topic of names) {
-      assert.equal((await bench.produce(topic, batchOf(['x']), { partition: 3 })).errorCode, ErrorCode.NONE);
+      assert.equal(
+        (await harness.produce(topic, batchOf(['x']), { partition: 3 })).errorCode,
+        ErrorCode.NONE,
+      );
     }
-    await bench.restart();
+    await harness.restart();
     for (const topic of names) {
-      assert.equal((await bench.produce(topic, batchOf(['y']), { partition: 3 })).baseOffset, 1);
+      assert.equal((await harness.produce(topic, batchOf(['y']), { partition: 3 })).baseOffset, 1);
     }
-    const gone = await world.wait(
-      bench.client.call(DeleteTopics, 6, { topics: names.map((name) => ({ name })), timeoutMs: 10_000 }),
+    const deletion = await world.wait(
+      harness.client.call(DeleteTopics, 6, { topics: names.map((name) => ({ name })), timeoutMs: 10_000 }),
     );
-    for (const { errorCode } of gone.responses) assert.equal(errorCode, ErrorCode.NONE);
-    const late = await bench.produce('many-89', batchOf(['z']), { partition: 3 });
+    for (const { errorCode } of deletion.responses) assert.equal(errorCode, ErrorCode.NONE);
+    const late = await harness.produce('many-89', batchOf(['z']), { partition: 3 });
     assert.equal(late.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   },
 );

@@ -15,10 +15,10 @@ import {
   computeBatchCrc,
   isCrcValid,
 } from '../../src/records/batch.ts';
-import { MAX_BLOCK_BYTES_HELD } from '../../src/records/block-budget.ts';
+import { BLOCK_BUDGET_BYTES } from '../../src/records/block-budget.ts';
 import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
-import { Bench, compute } from './records.ts';
+import { BrokerHarness, compute } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
@@ -33,7 +33,7 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 /** Acceptable error codes for a corrupted batch. */
-const REFUSALS: ReadonlySet<ErrorCode> = new Set([
+const EXPECTED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.INVALID_RECORD,
   ErrorCode.MESSAGE_TOO_LARGE,
@@ -47,65 +47,70 @@ const REFUSALS: ReadonlySet<ErrorCode> = new Set([
 testInWorlds(
   `${BATCHES} corrupted batches are either rejected or stored intact (seed ${SEED})`,
   async (world) => {
-    const bench = await Bench.open(world);
-    for (const [name, configs] of Object.entries(TOPICS)) await bench.createTopic(name, 1, configs);
+    const harness = await BrokerHarness.open(world);
+    for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
     const random = new Random(SEED);
-    const taken = new Map<string, Map<number, number>>(Object.keys(TOPICS).map((name) => [name, new Map()]));
-    let refused = 0;
+    const accepted = new Map<string, Map<number, number>>(
+      Object.keys(TOPICS).map((name) => [name, new Map()]),
+    );
+    let rejected = 0;
     for (let sent = 0; sent < BATCHES; sent += IN_FLIGHT) {
       const calls = Array.from({ length: IN_FLIGHT }, async () => {
         const topic = random.pick(Object.keys(TOPICS));
-        const records = damaged(random, validBatch(random, world.wallMs()));
-        const { responses } = await bench.produceLater(topic, records);
+        const records = corrupt(random, validBatch(random, world.wallMs()));
+        const { responses } = await harness.sendProduce(topic, records);
         const result = responses[0]?.partitionResponses[0];
         assert.ok(result !== undefined);
         if (result.errorCode === ErrorCode.NONE) {
           // A duplicate batch returns the offset of the original.
-          taken.get(topic)?.set(result.baseOffset, records.length);
+          accepted.get(topic)?.set(result.baseOffset, records.length);
           return;
         }
-        refused++;
-        assert.ok(REFUSALS.has(result.errorCode), `error ${result.errorCode}: ${result.errorMessage}`);
+        rejected++;
+        assert.ok(EXPECTED_ERRORS.has(result.errorCode), `error ${result.errorCode}: ${result.errorMessage}`);
         assert.equal(result.baseOffset, -1);
       });
       await world.wait(Promise.all(calls));
     }
-    assert.ok(refused > BATCHES / 3 && refused < BATCHES, `${refused} batches were rejected`);
-    for (const [topic, offsets] of taken) {
-      const found = await readBack(world.segmentBytes(`${topic}-0`));
+    assert.ok(rejected > BATCHES / 3 && rejected < BATCHES, `${rejected} batches were rejected`);
+    for (const [topic, offsets] of accepted) {
+      const baseOffsets = await validateLog(world.segmentBytes(`${topic}-0`));
       assert.deepEqual(
-        found,
+        baseOffsets,
         [...offsets.keys()].sort((a, b) => a - b),
         `${topic}: the log contains exactly the accepted batches`,
       );
     }
-    assert.ok(process.memoryUsage().rss < MAX_BLOCK_BYTES_HELD * 4);
+    assert.ok(process.memoryUsage().rss < BLOCK_BUDGET_BYTES * 4);
   },
 );
 
 /** Validates every batch and its records, and returns the base offsets. */
-async function readBack(bytes: Buffer): Promise<number[]> {
+async function validateLog(bytes: Buffer): Promise<number[]> {
   const view = new BatchView();
-  const found: number[] = [];
-  let next = 0;
-  for (let at = 0; at < bytes.length; ) {
-    view.at(bytes, at);
+  const baseOffsets: number[] = [];
+  let nextOffset = 0;
+  for (let position = 0; position < bytes.length; ) {
+    view.at(bytes, position);
     const { sizeBytes, baseOffset, recordCount } = view;
     assert.ok(
-      sizeBytes >= BATCH_HEADER_BYTES && at + sizeBytes <= bytes.length,
-      `the batch at position ${at} is complete`,
+      sizeBytes >= BATCH_HEADER_BYTES && position + sizeBytes <= bytes.length,
+      `the batch at position ${position} is complete`,
     );
-    assert.ok(isCrcValid(compute, bytes, at, sizeBytes), `the batch at position ${at} has a valid CRC`);
-    assert.equal(baseOffset, next, 'offsets are contiguous');
-    const records = await recordsAt(bytes, at);
+    assert.ok(
+      isCrcValid(compute, bytes, position, sizeBytes),
+      `the batch at position ${position} has a valid CRC`,
+    );
+    assert.equal(baseOffset, nextOffset, 'offsets are contiguous');
+    const records = await recordsAt(bytes, position);
     assert.equal(records.length, recordCount);
     if (view.codec !== 0)
       for (const [i, { offset }] of records.entries()) assert.equal(offset, baseOffset + i);
-    found.push(baseOffset);
-    next = view.at(bytes, at).endOffset;
-    at += sizeBytes;
+    baseOffsets.push(baseOffset);
+    nextOffset = view.at(bytes, position).endOffset;
+    position += sizeBytes;
   }
-  return found;
+  return baseOffsets;
 }
 
 function recordsAt(bytes: Buffer, start: number): Promise<RecordView[]> {
@@ -141,10 +146,10 @@ function validBatch(random: Random, nowMs: number): Buffer {
  * Changes, removes or inserts some bytes. Usually repairs the length and CRC afterward, so that the
  * corruption reaches the deeper validation.
  */
-function damaged(random: Random, batch: Buffer): Buffer {
+function corrupt(random: Random, batch: Buffer): Buffer {
   if (random.chance(0.1)) return batch;
   let bytes = batch;
-  for (let i = random.between(1, 3); i > 0; i--) bytes = wound(random, bytes);
+  for (let i = random.between(1, 3); i > 0; i--) bytes = mutateOnce(random, bytes);
   if (bytes.length < BATCH_HEADER_BYTES || random.chance(0.15)) return bytes;
   if (random.chance(0.8)) {
     bytes.writeInt32BE(bytes.length - 12, BatchField.batchLength);
@@ -155,30 +160,34 @@ function damaged(random: Random, batch: Buffer): Buffer {
   return bytes;
 }
 
-function wound(random: Random, bytes: Buffer): Buffer {
+function mutateOnce(random: Random, bytes: Buffer): Buffer {
   if (bytes.length === 0) return bytes;
   // Favor the records block over the header.
   const from = random.chance(0.7) && bytes.length > BATCH_HEADER_BYTES ? BATCH_HEADER_BYTES : 0;
-  const at = random.between(from, bytes.length - 1);
+  const position = random.between(from, bytes.length - 1);
   switch (random.below(6)) {
     case 0:
-      return bytes.subarray(0, at);
+      return bytes.subarray(0, position);
     case 1:
-      return Buffer.concat([bytes.subarray(0, at), random.bytes(random.between(1, 20)), bytes.subarray(at)]);
+      return Buffer.concat([
+        bytes.subarray(0, position),
+        random.bytes(random.between(1, 20)),
+        bytes.subarray(position),
+      ]);
     case 2:
       return Buffer.concat([
-        bytes.subarray(0, at),
-        bytes.subarray(Math.min(bytes.length, at + random.between(1, 9))),
+        bytes.subarray(0, position),
+        bytes.subarray(Math.min(bytes.length, position + random.between(1, 9))),
       ]);
     case 3: {
       // Create a maximal varint or length.
       const out = Buffer.from(bytes);
-      out.fill(0xff, at, Math.min(bytes.length, at + random.between(1, 5)));
+      out.fill(0xff, position, Math.min(bytes.length, position + random.between(1, 5)));
       return out;
     }
     default: {
       const out = Buffer.from(bytes);
-      out.writeUInt8((out.readUInt8(at) ^ (1 << random.below(8))) & 0xff, at);
+      out.writeUInt8((out.readUInt8(position) ^ (1 << random.below(8))) & 0xff, position);
       return out;
     }
   }

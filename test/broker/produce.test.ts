@@ -4,13 +4,13 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce } from './apis.ts';
-import { batchOf, Bench, compute, valuesOf, recordsIn } from './records.ts';
+import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './records.ts';
 import { testInWorlds, virtualWorld } from './worlds.ts';
 
 const NOW = 1_767_225_600_000;
 
 /** Applies `change` to the batch in place and recomputes its CRC. */
-function tampered(batch: Buffer, change: (batch: Buffer) => void): Buffer {
+function patchBatch(batch: Buffer, change: (batch: Buffer) => void): Buffer {
   change(batch);
   batch.writeUInt32BE(compute.crc32c(batch, 21, batch.length), 17);
   return batch;
@@ -19,32 +19,32 @@ function tampered(batch: Buffer, change: (batch: Buffer) => void): Buffer {
 testInWorlds(
   'an invalid batch is rejected without appending anything or closing the connection',
   async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t', 1, { 'max.message.bytes': '2000' });
-    await bench
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t', 1, { 'max.message.bytes': '2000' });
+    await harness
       .createTopic('small', 1, { 'internal.segment.bytes': '1000', 'max.message.bytes': '5000' })
       .catch(() => {});
     const cases: [string, Buffer | null, number][] = [
       ['no records', null, ErrorCode.INVALID_RECORD],
       ['empty records', Buffer.alloc(0), ErrorCode.INVALID_RECORD],
       ['two batches', Buffer.concat([batchOf(['a']), batchOf(['b'])]), ErrorCode.INVALID_RECORD],
-      ['a wrong checksum', flip(batchOf(['a']), BATCH_HEADER_BYTES + 3), ErrorCode.CORRUPT_MESSAGE],
-      ['magic 1', tampered(batchOf(['a']), (b) => b.writeInt8(1, 16)), ErrorCode.INVALID_RECORD],
-      ['magic 3', tampered(batchOf(['a']), (b) => b.writeInt8(3, 16)), ErrorCode.CORRUPT_MESSAGE],
+      ['a wrong checksum', flipByte(batchOf(['a']), BATCH_HEADER_BYTES + 3), ErrorCode.CORRUPT_MESSAGE],
+      ['magic 1', patchBatch(batchOf(['a']), (b) => b.writeInt8(1, 16)), ErrorCode.INVALID_RECORD],
+      ['magic 3', patchBatch(batchOf(['a']), (b) => b.writeInt8(3, 16)), ErrorCode.CORRUPT_MESSAGE],
       ['a nonzero base offset', batchOf(['a'], { baseOffset: 5 }), ErrorCode.INVALID_RECORD],
       [
         'a record count of 0',
-        tampered(batchOf(['a']), (b) => b.writeInt32BE(0, 57)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(0, 57)),
         ErrorCode.INVALID_RECORD,
       ],
       [
         'a record count that is too high',
-        tampered(batchOf(['a']), (b) => b.writeInt32BE(2, 57)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(2, 57)),
         ErrorCode.INVALID_RECORD,
       ],
       [
         'an inconsistent last offset delta',
-        tampered(batchOf(['a']), (b) => b.writeInt32BE(7, 23)),
+        patchBatch(batchOf(['a']), (b) => b.writeInt32BE(7, 23)),
         ErrorCode.INVALID_RECORD,
       ],
       ['a control batch', batchOf(['a'], { control: true }), ErrorCode.INVALID_RECORD],
@@ -58,60 +58,60 @@ testInWorlds(
       ['half a batch', batchOf(['abcdef']).subarray(0, 70), ErrorCode.INVALID_RECORD],
       ['a partial header', batchOf(['abcdef']).subarray(0, 30), ErrorCode.INVALID_RECORD],
     ];
-    for (const [what, records, errorCode] of cases) {
-      const result = await bench.produce('t', records);
-      assert.equal(result.errorCode, errorCode, what);
-      assert.equal(result.baseOffset, -1, what);
+    for (const [description, records, errorCode] of cases) {
+      const result = await harness.produce('t', records);
+      assert.equal(result.errorCode, errorCode, description);
+      assert.equal(result.baseOffset, -1, description);
     }
-    assert.deepEqual(await bench.readAll('t'), []);
-    assert.equal((await bench.produce('t', batchOf(['good']))).baseOffset, 0);
-    assert.equal(bench.broker.counters.malformedFrames, 0);
-    assert.equal(bench.broker.counters.handlerFailures, 0);
+    assert.deepEqual(await harness.readAll('t'), []);
+    assert.equal((await harness.produce('t', batchOf(['good']))).baseOffset, 0);
+    assert.equal(harness.broker.counters.malformedFrames, 0);
+    assert.equal(harness.broker.counters.handlerFailures, 0);
   },
 );
 
-function flip(batch: Buffer, position: number): Buffer {
+function flipByte(batch: Buffer, position: number): Buffer {
   batch[position] = (batch[position] as number) ^ 0xff;
   return batch;
 }
 
 testInWorlds('a compacted topic reports an error for each record without a key', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('c', 1, { 'cleanup.policy': 'compact' });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('c', 1, { 'cleanup.policy': 'compact' });
   const records = [Buffer.from('k'), null, Buffer.from('k'), null].map((key) => ({
     key,
     value: Buffer.from('v'),
     timestampMs: NOW,
   }));
-  const result = await bench.produce('c', buildBatch({ records }, compute));
+  const result = await harness.produce('c', buildBatch({ records }, compute));
   assert.equal(result.errorCode, ErrorCode.INVALID_RECORD);
   assert.deepEqual(
     result.recordErrors.map(({ batchIndex }) => batchIndex),
     [1, 3],
   );
-  assert.deepEqual(await bench.readAll('c'), []);
+  assert.deepEqual(await harness.readAll('c'), []);
 });
 
 testInWorlds('unknown partitions, invalid acks and internal topics are rejected', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const code = async (topic: string, options: Parameters<Bench['produce']>[2] = {}) =>
-    (await bench.produce(topic, batchOf(['x']), options)).errorCode;
-  assert.equal(await code('unknown'), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal(await code('t', { partition: 1 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal(await code('t', { partition: -1 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  assert.equal(await code('t', { acks: 2 }), ErrorCode.INVALID_REQUIRED_ACKS);
-  assert.equal(await code('t', { acks: -2 }), ErrorCode.INVALID_REQUIRED_ACKS);
-  assert.equal(await code('__consumer_offsets'), ErrorCode.INVALID_TOPIC_EXCEPTION);
-  assert.deepEqual(await bench.readAll('t'), []);
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const errorCodeOf = async (topic: string, options: Parameters<BrokerHarness['produce']>[2] = {}) =>
+    (await harness.produce(topic, batchOf(['x']), options)).errorCode;
+  assert.equal(await errorCodeOf('unknown'), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal(await errorCodeOf('t', { partition: 1 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal(await errorCodeOf('t', { partition: -1 }), ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  assert.equal(await errorCodeOf('t', { acks: 2 }), ErrorCode.INVALID_REQUIRED_ACKS);
+  assert.equal(await errorCodeOf('t', { acks: -2 }), ErrorCode.INVALID_REQUIRED_ACKS);
+  assert.equal(await errorCodeOf('__consumer_offsets'), ErrorCode.INVALID_TOPIC_EXCEPTION);
+  assert.deepEqual(await harness.readAll('t'), []);
 });
 
 testInWorlds('Produce v13 identifies topics by ID', async (world) => {
-  const bench = await Bench.open(world);
-  const topicId = await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  const topicId = await harness.createTopic('t');
   const produce = (id: string) =>
     world.wait(
-      bench.client.call(Produce, 13, {
+      harness.client.call(Produce, 13, {
         acks: -1,
         timeoutMs: 1000,
         topicData: [{ topicId: id, partitionData: [{ index: 0, records: batchOf(['x']) }] }],
@@ -122,78 +122,78 @@ testInWorlds('Produce v13 identifies topics by ID', async (world) => {
   assert.equal(good.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
   const bad = await produce('AAAAAAAAAAAAAAAAAAAAAg');
   assert.equal(bad.responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID);
-  assert.deepEqual(await bench.readAll('t'), ['x']);
+  assert.deepEqual(await harness.readAll('t'), ['x']);
 });
 
 testInWorlds('every supported Produce version appends records', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
   for (let version = 3; version <= 12; version++) {
-    const result = await bench.produce('t', batchOf([`v${version}`]), { version });
+    const result = await harness.produce('t', batchOf([`v${version}`]), { version });
     assert.equal(result.errorCode, ErrorCode.NONE, `version ${version}`);
     assert.equal(result.baseOffset, version - 3);
   }
 });
 
 testInWorlds('acks=0 gets no response, and an error closes the connection', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const tell = (topic: string, value: string) =>
-    bench.client.tell(Produce.request, 9, {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const produceWithoutAcks = (topic: string, value: string) =>
+    harness.client.sendOneWay(Produce.request, 9, {
       acks: 0,
       timeoutMs: 1000,
       topicData: [{ name: topic, partitionData: [{ index: 0, records: batchOf([value]) }] }],
     });
-  tell('t', 'one');
-  tell('t', 'two');
-  assert.equal((await bench.produce('t', batchOf(['three']))).baseOffset, 2);
-  assert.equal(bench.client.answered.length, 2);
-  assert.deepEqual(await bench.readAll('t'), ['one', 'two', 'three']);
-  tell('unknown', 'x');
-  await world.wait(bench.client.ended());
-  assert.equal(bench.client.closed, 'peer');
+  produceWithoutAcks('t', 'one');
+  produceWithoutAcks('t', 'two');
+  assert.equal((await harness.produce('t', batchOf(['three']))).baseOffset, 2);
+  assert.equal(harness.client.receivedCorrelationIds.length, 2);
+  assert.deepEqual(await harness.readAll('t'), ['one', 'two', 'three']);
+  produceWithoutAcks('unknown', 'x');
+  await world.wait(harness.client.ended());
+  assert.equal(harness.client.closeReason, 'peer');
 });
 
 testInWorlds('pipelined requests are appended and acknowledged in order', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
   const values = Array.from({ length: 100 }, (_, i) => `value ${i}`);
   const acks = [-1, 1];
-  const answers = values.map((value, i) =>
-    bench.produceLater('t', batchOf([value]), { acks: acks[i % 2] as number, version: 9 }),
+  const pending = values.map((value, i) =>
+    harness.sendProduce('t', batchOf([value]), { acks: acks[i % 2] as number, version: 9 }),
   );
-  const results = await world.wait(Promise.all(answers));
-  for (const [i, answer] of results.entries()) {
-    assert.equal(answer.responses[0]?.partitionResponses[0]?.baseOffset, i);
+  const results = await world.wait(Promise.all(pending));
+  for (const [i, response] of results.entries()) {
+    assert.equal(response.responses[0]?.partitionResponses[0]?.baseOffset, i);
   }
-  const sorted = [...bench.client.answered].sort((a, b) => a - b);
-  assert.deepEqual(bench.client.answered, sorted);
-  assert.deepEqual(await bench.readAll('t'), values);
+  const sorted = [...harness.client.receivedCorrelationIds].sort((a, b) => a - b);
+  assert.deepEqual(harness.client.receivedCorrelationIds, sorted);
+  assert.deepEqual(await harness.readAll('t'), values);
 });
 
 testInWorlds(
   'a retried batch returns its original offset, while sequence gaps and stale epochs are rejected',
   async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t');
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t');
     const ids = await world.wait(
-      bench.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
+      harness.client.call(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }),
     );
     assert.equal(ids.errorCode, ErrorCode.NONE);
     const { producerId } = ids;
     const send = (baseSequence: number, values: string[], producerEpoch = 0) =>
-      bench.produce('t', batchOf(values, { producerId, producerEpoch, baseSequence }, world.wallMs()));
+      harness.produce('t', batchOf(values, { producerId, producerEpoch, baseSequence }, world.wallMs()));
     assert.equal((await send(0, ['a', 'b'])).baseOffset, 0);
     assert.equal((await send(2, ['c'])).baseOffset, 2);
-    const again = await send(0, ['a', 'b']);
-    assert.equal(again.errorCode, ErrorCode.NONE);
-    assert.equal(again.baseOffset, 0);
+    const retried = await send(0, ['a', 'b']);
+    assert.equal(retried.errorCode, ErrorCode.NONE);
+    assert.equal(retried.baseOffset, 0);
     assert.equal((await send(4, ['gap'])).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
     assert.equal((await send(0, ['next epoch'], 1)).errorCode, ErrorCode.NONE);
     assert.equal((await send(3, ['old epoch'])).errorCode, ErrorCode.INVALID_PRODUCER_EPOCH);
     assert.equal((await send(5, ['not from 0'], 2)).errorCode, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
-    assert.deepEqual(await bench.readAll('t'), ['a', 'b', 'c', 'next epoch']);
-    await bench.restart();
+    assert.deepEqual(await harness.readAll('t'), ['a', 'b', 'c', 'next epoch']);
+    await harness.restart();
     const after = await send(0, ['next epoch'], 1);
     assert.equal(after.errorCode, ErrorCode.NONE);
     assert.equal(after.baseOffset, 3);
@@ -202,29 +202,29 @@ testInWorlds(
 );
 
 testInWorlds('producer IDs are unique, even across restarts', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   const ids = new Set<number>();
-  const take = async (count: number) => {
+  const allocate = async (count: number) => {
     for (let i = 0; i < count; i++) {
       const version = i % 6;
-      const answer = await world.wait(
-        bench.client.call(InitProducerId, version, { transactionalId: null, transactionTimeoutMs: 0 }),
+      const response = await world.wait(
+        harness.client.call(InitProducerId, version, { transactionalId: null, transactionTimeoutMs: 0 }),
       );
-      assert.equal(answer.errorCode, ErrorCode.NONE);
-      assert.equal(answer.producerEpoch, 0);
-      assert.equal(ids.has(answer.producerId), false);
-      ids.add(answer.producerId);
+      assert.equal(response.errorCode, ErrorCode.NONE);
+      assert.equal(response.producerEpoch, 0);
+      assert.equal(ids.has(response.producerId), false);
+      ids.add(response.producerId);
     }
   };
-  await take(world.name === 'virtual' ? 2100 : 30);
-  await bench.restart();
-  await take(30);
+  await allocate(world.name === 'virtual' ? 2100 : 30);
+  await harness.restart();
+  await allocate(30);
 });
 
 testInWorlds('a transactional write is accepted only after the coordinator verifies it', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const { client } = bench;
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const { client } = harness;
   const init = (transactionalId: string, transactionTimeoutMs = 1000) =>
     world.wait(client.call(InitProducerId, 4, { transactionalId, transactionTimeoutMs }));
   assert.equal((await init('')).errorCode, ErrorCode.INVALID_REQUEST);
@@ -235,7 +235,7 @@ testInWorlds('a transactional write is accepted only after the coordinator verif
   assert.deepEqual([errorCode, producerEpoch], [ErrorCode.NONE, 0]);
   const produce = async (version: number, transactionalId: string | null, epoch = producerEpoch) => {
     const batch = { producerId, producerEpoch: epoch, baseSequence: 0, transactional: true };
-    const answer = await world.wait(
+    const response = await world.wait(
       client.call(Produce, version, {
         transactionalId,
         acks: -1,
@@ -243,45 +243,45 @@ testInWorlds('a transactional write is accepted only after the coordinator verif
         topicData: [{ name: 't', partitionData: [{ index: 0, records: batchOf(['x'], batch) }] }],
       }),
     );
-    return answer.responses[0]?.partitionResponses[0]?.errorCode;
+    return response.responses[0]?.partitionResponses[0]?.errorCode;
   };
   assert.equal(await produce(9, null), ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
   assert.equal(await produce(9, 'other'), ErrorCode.INVALID_PRODUCER_ID_MAPPING);
   assert.equal(await produce(9, 'tx'), ErrorCode.INVALID_TXN_STATE);
   assert.equal(await produce(11, 'tx'), ErrorCode.TRANSACTION_ABORTABLE);
   assert.equal(await produce(12, 'tx', 1), ErrorCode.INVALID_PRODUCER_EPOCH);
-  assert.deepEqual(await bench.readAll('t'), []);
+  assert.deepEqual(await harness.readAll('t'), []);
   assert.equal(await produce(12, 'tx'), ErrorCode.NONE, 'the broker adds the partition');
   const end = { transactionalId: 'tx', producerId, producerEpoch, committed: true };
   const ended = await world.wait(client.call(EndTxn, 5, end));
   assert.deepEqual([ended.errorCode, ended.producerId, ended.producerEpoch], [ErrorCode.NONE, producerId, 1]);
-  assert.equal((await bench.readAll('t'))[0], 'x');
+  assert.equal((await harness.readAll('t'))[0], 'x');
 });
 
 testInWorlds('LogAppendTime stamps batches with the broker time and returns it', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1, { 'message.timestamp.type': 'LogAppendTime' });
-  const result = await bench.produce('t', batchOf(['x'], {}, 1000));
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1, { 'message.timestamp.type': 'LogAppendTime' });
+  const result = await harness.produce('t', batchOf(['x'], {}, 1000));
   assert.ok(result.logAppendTimeMs > 1_700_000_000_000);
-  const { records } = await bench.fetch('t', 0);
+  const { records } = await harness.fetch('t', 0);
   const [record] = recordsIn(records);
   assert.equal(record?.timestampMs, result.logAppendTimeMs);
   assert.deepEqual(valuesOf(recordsIn(records)), ['x']);
 });
 
 testInWorlds('with flush.messages=1, acks=all waits for the flush', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1, { 'flush.messages': '1' });
-  const result = await bench.produce('t', batchOf(['x']));
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1, { 'flush.messages': '1' });
+  const result = await harness.produce('t', batchOf(['x']));
   assert.equal(result.errorCode, ErrorCode.NONE);
-  assert.equal((await bench.fetch('t', 0)).highWatermark, 1);
-  assert.deepEqual(await bench.readAll('t'), ['x']);
+  assert.equal((await harness.fetch('t', 0)).highWatermark, 1);
+  assert.deepEqual(await harness.readAll('t'), ['x']);
 });
 
 testInWorlds('min.insync.replicas is capped at the replication factor', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1, { 'min.insync.replicas': '2' });
-  assert.equal((await bench.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1, { 'min.insync.replicas': '2' });
+  assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
 });
 
 /** Builds a Produce request with one batch for each partition of topic `wide`. */
@@ -294,11 +294,11 @@ function wideRequest(count: number, baseSequence: number, acks = -1) {
 }
 
 testInWorlds('requests that span many partitions are appended in connection order', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   const count = 300;
-  await bench.createTopic('wide', count);
+  await harness.createTopic('wide', count);
   const sent = [0, 1, 2].map((sequence) =>
-    bench.client.call(Produce, 9, wideRequest(count, sequence, sequence === 1 ? 1 : -1)),
+    harness.client.call(Produce, 9, wideRequest(count, sequence, sequence === 1 ? 1 : -1)),
   );
   for (const [sequence, { responses }] of (await world.wait(Promise.all(sent))).entries()) {
     const results = responses[0]?.partitionResponses ?? [];
@@ -306,32 +306,32 @@ testInWorlds('requests that span many partitions are appended in connection orde
     for (const { errorCode, baseOffset } of results)
       assert.deepEqual([errorCode, baseOffset], [ErrorCode.NONE, sequence]);
   }
-  assert.deepEqual(await bench.readAll('wide', count - 1), ['0', '1', '2']);
-  bench.broker.checkInvariants();
+  assert.deepEqual(await harness.readAll('wide', count - 1), ['0', '1', '2']);
+  harness.broker.checkInvariants();
 });
 
 test('a request that spans many partitions does not block other connections', async () => {
   const world = virtualWorld();
-  const bench = await Bench.open(world);
-  const other = await world.connect(bench.broker);
+  const harness = await BrokerHarness.open(world);
+  const other = await world.connect(harness.broker);
   const partitions = Array.from({ length: 1000 }, (_, partitionIndex) => ({
     partitionIndex,
     timestamp: -1n,
     currentLeaderEpoch: -1,
   }));
-  const large = {
+  const largeRequests = {
     ListOffsets: () =>
-      bench.client.call(ListOffsets, 7, { replicaId: -1, topics: [{ name: 'wide', partitions }] }),
-    Produce: () => bench.client.call(Produce, 9, wideRequest(1000, 0)),
+      harness.client.call(ListOffsets, 7, { replicaId: -1, topics: [{ name: 'wide', partitions }] }),
+    Produce: () => harness.client.call(Produce, 9, wideRequest(1000, 0)),
   };
-  for (const [name, send] of Object.entries(large)) {
-    const answered: string[] = [];
+  for (const [name, send] of Object.entries(largeRequests)) {
+    const completionOrder: string[] = [];
     const sent = [
-      send().then(() => answered.push(name)),
-      other.call(Metadata, 9, { topics: [] }).then(() => answered.push('Metadata')),
+      send().then(() => completionOrder.push(name)),
+      other.call(Metadata, 9, { topics: [] }).then(() => completionOrder.push('Metadata')),
     ];
     await world.wait(Promise.all(sent));
-    assert.deepEqual(answered, ['Metadata', name]);
+    assert.deepEqual(completionOrder, ['Metadata', name]);
   }
   await world.end();
 });

@@ -17,12 +17,12 @@ const LEVELS = { 'transaction V1': 1, 'transaction V2': 2 };
 const MAX_BATCH_BYTES = 1_048_588;
 
 /** A single broker, its clients, and a read_committed view of its topics. */
-class Stage {
+class TransactionFixture {
   readonly world: TestWorld;
   readonly broker: Broker;
   /** The finalized `transaction.version` level. */
   readonly level: number;
-  readonly #closing: { close(): void }[] = [];
+  readonly #clients: { close(): void }[] = [];
 
   private constructor(world: TestWorld, broker: Broker, level: number) {
     this.level = level;
@@ -30,9 +30,13 @@ class Stage {
     this.broker = broker;
   }
 
-  static async open(world: TestWorld, level: number): Promise<Stage> {
-    const stage = new Stage(world, await world.start({ 'group.initial.rebalance.delay.ms': '0' }), level);
-    const admin = stage.#opened(new Admin(world.clientPorts, stage.options));
+  static async open(world: TestWorld, level: number): Promise<TransactionFixture> {
+    const fixture = new TransactionFixture(
+      world,
+      await world.start({ 'group.initial.rebalance.delay.ms': '0' }),
+      level,
+    );
+    const admin = fixture.#track(new Admin(world.clientPorts, fixture.options));
     if (level !== 2) {
       const levels = new Map([['transaction.version', level]]);
       await world.wait(updateFeatures(admin, levels, { downgrade: true, validateOnly: false }));
@@ -43,21 +47,21 @@ class Stage {
         { name: 'b', numPartitions: 1 },
       ]),
     );
-    return stage;
+    return fixture;
   }
 
   get options() {
     return { bootstrap: this.world.bootstrap(this.broker), retryBackoffMs: 10 };
   }
 
-  producer(transactionalId: string, more: Partial<ProducerOptions> = {}): Producer {
-    return this.#opened(
-      new Producer(this.world.clientPorts, { ...this.options, transactionalId, lingerMs: 0, ...more }),
+  producer(transactionalId: string, overrides: Partial<ProducerOptions> = {}): Producer {
+    return this.#track(
+      new Producer(this.world.clientPorts, { ...this.options, transactionalId, lingerMs: 0, ...overrides }),
     );
   }
 
   member(groupId: string): GroupMember {
-    return this.#opened(new GroupMember(this.world.clientPorts, { ...this.options, groupId, topics: ['a'] }));
+    return this.#track(new GroupMember(this.world.clientPorts, { ...this.options, groupId, topics: ['a'] }));
   }
 
   async committedOffsets(groupId: string): Promise<string[]> {
@@ -85,23 +89,23 @@ class Stage {
   }
 
   close(): void {
-    for (const client of this.#closing) client.close();
+    for (const client of this.#clients) client.close();
   }
 
-  #opened<T extends { close(): void }>(client: T): T {
-    this.#closing.push(client);
+  #track<T extends { close(): void }>(client: T): T {
+    this.#clients.push(client);
     return client;
   }
 }
 
-function testInProtocols(title: string, run: (stage: Stage) => Promise<void>): void {
+function testInProtocols(title: string, run: (fixture: TransactionFixture) => Promise<void>): void {
   for (const [name, level] of Object.entries(LEVELS))
     testInWorlds(`${title}, ${name}`, async (world) => {
-      const stage = await Stage.open(world, level);
+      const fixture = await TransactionFixture.open(world, level);
       try {
-        await run(stage);
+        await run(fixture);
       } finally {
-        stage.close();
+        fixture.close();
       }
     });
 }
@@ -118,11 +122,11 @@ function epochsIn(bytes: Buffer): Set<number> {
   return epochs;
 }
 
-const texts = (values: readonly Buffer[]) => values.map(String);
+const toStrings = (values: readonly Buffer[]) => values.map(String);
 
-testInProtocols('transactions are atomic for all record sizes', async (stage) => {
-  const { world } = stage;
-  const producer = stage.producer('sizes');
+testInProtocols('transactions are atomic for all record sizes', async (fixture) => {
+  const { world } = fixture;
+  const producer = fixture.producer('sizes');
   const sizes = [1, 127, 128, 16_383, 16_384, 131_071, 131_072, 500_000, MAX_BATCH_BYTES - 100];
   const expected: Buffer[] = [];
   for (const [round, size] of sizes.entries()) {
@@ -140,7 +144,7 @@ testInProtocols('transactions are atomic for all record sizes', async (stage) =>
     }
   }
   for (const topic of ['a', 'b']) {
-    const values = await stage.read(topic, 0, expected.length);
+    const values = await fixture.read(topic, 0, expected.length);
     assert.deepEqual(
       values.map(({ length }) => length),
       expected.map(({ length }) => length),
@@ -149,15 +153,15 @@ testInProtocols('transactions are atomic for all record sizes', async (stage) =>
     const epochs = epochsIn(world.segmentBytes(`${topic}-0`));
     assert.equal(
       epochs.size,
-      stage.level === 2 ? sizes.length : 1,
+      fixture.level === 2 ? sizes.length : 1,
       'only V2 bumps the epoch per transaction',
     );
   }
 });
 
-testInProtocols('an abort fails unsent records and leaves the producer usable', async (stage) => {
-  const { world } = stage;
-  const producer = stage.producer('dropping', { lingerMs: 60_000 });
+testInProtocols('an abort fails unsent records and leaves the producer usable', async (fixture) => {
+  const { world } = fixture;
+  const producer = fixture.producer('dropping', { lingerMs: 60_000 });
   await world.wait(producer.begin());
   const early = producer.send({ topic: 'a', partition: 0, value: 'early' }).catch((error: unknown) => error);
   await world.wait(producer.abort());
@@ -168,12 +172,12 @@ testInProtocols('an abort fails unsent records and leaves the producer usable', 
   await world.wait(producer.begin());
   void producer.send({ topic: 'a', partition: 0, value: 'kept' });
   await world.wait(producer.commit());
-  assert.deepEqual(texts(await stage.read('a', 0, 1)), ['kept']);
+  assert.deepEqual(toStrings(await fixture.read('a', 0, 1)), ['kept']);
 });
 
-testInProtocols('after a record is rejected, the transaction can only be aborted', async (stage) => {
-  const { world } = stage;
-  const producer = stage.producer('rejected');
+testInProtocols('after a record is rejected, the transaction can only be aborted', async (fixture) => {
+  const { world } = fixture;
+  const producer = fixture.producer('rejected');
   await world.wait(producer.begin());
   const sent = ['fits', Buffer.alloc(MAX_BATCH_BYTES + 1), 'late'].map((value, partition) =>
     producer.send({ topic: 'a', partition, value }).catch((error: unknown) => error),
@@ -191,15 +195,16 @@ testInProtocols('after a record is rejected, the transaction can only be aborted
   await world.wait(producer.begin());
   for (const partition of [0, 1, 2]) void producer.send({ topic: 'a', partition, value: 'next' });
   await world.wait(producer.commit());
-  for (const partition of [0, 1, 2]) assert.deepEqual(texts(await stage.read('a', partition, 1)), ['next']);
+  for (const partition of [0, 1, 2])
+    assert.deepEqual(toStrings(await fixture.read('a', partition, 1)), ['next']);
 });
 
-testInProtocols('a second producer fences the first and aborts its transaction', async (stage) => {
-  const { world } = stage;
-  const first = stage.producer('one-only');
+testInProtocols('a second producer fences the first and aborts its transaction', async (fixture) => {
+  const { world } = fixture;
+  const first = fixture.producer('one-only');
   await world.wait(first.begin());
   await world.wait(first.send({ topic: 'a', partition: 0, value: 'first' }));
-  const second = stage.producer('one-only');
+  const second = fixture.producer('one-only');
   await world.wait(second.begin());
   await world.wait(second.send({ topic: 'a', partition: 0, value: 'second' }));
   await assert.rejects(world.wait(first.commit()), {
@@ -210,13 +215,13 @@ testInProtocols('a second producer fences the first and aborts its transaction',
   for (const call of [send, () => first.abort(), () => first.begin()])
     await assert.rejects(world.wait<unknown>(call()), { reason: 'PRODUCER_FENCED' });
   await world.wait(second.commit());
-  assert.deepEqual(texts(await stage.read('a', 0, 1)), ['second']);
+  assert.deepEqual(toStrings(await fixture.read('a', 0, 1)), ['second']);
 });
 
-testInProtocols('group offsets are committed atomically with the transaction', async (stage) => {
-  const { world } = stage;
-  const producer = stage.producer('copier');
-  const member = stage.member('copiers');
+testInProtocols('group offsets are committed atomically with the transaction', async (fixture) => {
+  const { world } = fixture;
+  const producer = fixture.producer('copier');
+  const member = fixture.member('copiers');
   await world.wait(member.join());
   const offsets = (offset: number) => [0, 2].map((partition) => ({ topic: 'a', partition, offset }));
   await world.wait(producer.begin());
@@ -226,36 +231,36 @@ testInProtocols('group offsets are committed atomically with the transaction', a
   await world.wait(producer.sendOffsets(offsets(9), member.metadata));
   await world.wait(producer.send({ topic: 'b', value: 'copy' }));
   await world.wait(producer.abort());
-  assert.deepEqual(await stage.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
+  assert.deepEqual(await fixture.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
   // A member with the wrong generation must not commit offsets.
   await world.wait(producer.begin());
-  const old = { ...member.metadata, generationId: 99 };
-  await assert.rejects(world.wait(producer.sendOffsets(offsets(10), old)), /ILLEGAL_GENERATION/);
+  const wrongGeneration = { ...member.metadata, generationId: 99 };
+  await assert.rejects(world.wait(producer.sendOffsets(offsets(10), wrongGeneration)), /ILLEGAL_GENERATION/);
   await assert.rejects(world.wait(producer.commit()), { reason: 'TRANSACTION_FAILED' });
   await world.wait(producer.abort());
-  assert.deepEqual(await stage.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
+  assert.deepEqual(await fixture.committedOffsets('copiers'), ['a-0 5', 'a-2 5']);
 });
 
 testInWorlds('out-of-order calls and an excessive transaction timeout are rejected', async (world) => {
-  const stage = await Stage.open(world, 2);
-  const producer = stage.producer('order');
+  const fixture = await TransactionFixture.open(world, 2);
+  const producer = fixture.producer('order');
   const misuse = { reason: 'TRANSACTION_STATE' };
   await assert.rejects(world.wait(producer.send({ topic: 'a', value: 'x' })), misuse);
   for (const call of [() => producer.commit(), () => producer.abort()]) await assert.rejects(call(), misuse);
-  const long = stage.producer('long', { transactionTimeoutMs: 900_001 });
+  const long = fixture.producer('long', { transactionTimeoutMs: 900_001 });
   await assert.rejects(world.wait(long.begin()), /900001 ms exceeds the broker's transaction.max.timeout.ms/);
-  const plain = new Producer(world.clientPorts, stage.options);
+  const plain = new Producer(world.clientPorts, fixture.options);
   await assert.rejects(plain.begin(), misuse);
   plain.close();
-  stage.close();
+  fixture.close();
 });
 
 test('a transaction continues after its coordinator is killed and restarted', async () => {
   for (const level of Object.values(LEVELS)) {
     const world = virtualWorld();
     try {
-      const stage = await Stage.open(world, level);
-      const producer = stage.producer('survivor', { requestTimeoutMs: 1_000 });
+      const fixture = await TransactionFixture.open(world, level);
+      const producer = fixture.producer('survivor', { requestTimeoutMs: 1_000 });
       const expected: string[] = [];
       for (let round = 0; round < 12; round++) {
         await world.wait(producer.begin());
@@ -264,14 +269,14 @@ test('a transaction continues after its coordinator is killed and restarted', as
         const isAborted = round % 4 === 3;
         // Across rounds, the kill happens before, during and after the requests that end the transaction.
         const ended = Promise.all(sent).then(() => (isAborted ? producer.abort() : producer.commit()));
-        await world.pass(round * 0.4);
+        await world.advance(round * 0.4);
         world.kill();
         await world.start({ 'group.initial.rebalance.delay.ms': '0' });
         await world.wait(ended);
         if (!isAborted) expected.push(...values);
       }
-      assert.deepEqual(texts(await stage.read('a', 0, expected.length)), expected);
-      stage.close();
+      assert.deepEqual(toStrings(await fixture.read('a', 0, expected.length)), expected);
+      fixture.close();
     } finally {
       await world.end();
     }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AddRaftVoter, ApiVersions, DescribeQuorum, RemoveRaftVoter, UpdateFeatures } from './apis.ts';
-import { Bench } from './records.ts';
+import { BrokerHarness } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
@@ -12,12 +12,12 @@ const CONTROLLER = {
   'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
 };
 
-function describe(bench: Bench, version: number, topics = METADATA) {
-  return bench.world.wait(bench.client.call(DescribeQuorum, version, { topics }));
+function describeQuorum(harness: BrokerHarness, version: number, topics = METADATA) {
+  return harness.world.wait(harness.client.call(DescribeQuorum, version, { topics }));
 }
 
-function update(
-  bench: Bench,
+function updateFeature(
+  harness: BrokerHarness,
   feature: string,
   maxVersionLevel: number,
   upgradeType = 1,
@@ -25,20 +25,20 @@ function update(
 ) {
   const featureUpdates = [{ feature, maxVersionLevel, allowDowngrade: false, upgradeType }];
   const body = { timeoutMs: 5000, featureUpdates, validateOnly };
-  return bench.world.wait(bench.client.call(UpdateFeatures, 2, body));
+  return harness.world.wait(harness.client.call(UpdateFeatures, 2, body));
 }
 
-async function finalized(bench: Bench, feature: string): Promise<number> {
+async function finalizedLevel(harness: BrokerHarness, feature: string): Promise<number> {
   const body = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
-  const { finalizedFeatures } = await bench.world.wait(bench.client.call(ApiVersions, 4, body));
+  const { finalizedFeatures } = await harness.world.wait(harness.client.call(ApiVersions, 4, body));
   return finalizedFeatures?.find(({ name }) => name === feature)?.maxVersionLevel ?? 0;
 }
 
 testInWorlds('every DescribeQuorum version reports the leader and its offsets', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
   for (const version of [0, 1, 2]) {
-    const { errorCode, topics, nodes } = await describe(bench, version);
+    const { errorCode, topics, nodes } = await describeQuorum(harness, version);
     assert.equal(errorCode, 0);
     assert.equal(topics[0]?.topicName, '__cluster_metadata');
     const [partition] = topics[0]?.partitions ?? [];
@@ -65,81 +65,88 @@ testInWorlds('every DescribeQuorum version reports the leader and its offsets', 
 });
 
 testInWorlds('DescribeQuorum rejects other topics and partitions', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   for (const topics of [
     [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }],
     [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 1 }] }],
   ]) {
-    const answer = await describe(bench, 2, topics);
-    assert.equal(answer.errorCode, 0);
-    assert.equal(answer.topics[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    const response = await describeQuorum(harness, 2, topics);
+    assert.equal(response.errorCode, 0);
+    assert.equal(response.topics[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   }
 });
 
 testInWorlds('upgrading kraft.version online enables voter changes and survives a restart', async (world) => {
-  const bench = await Bench.open(world);
-  const clusterId = bench.broker.clusterId;
+  const harness = await BrokerHarness.open(world);
+  const clusterId = harness.broker.clusterId;
   const remove = (voterId: number, voterDirectoryId: string) =>
-    world.wait(bench.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
+    world.wait(harness.client.call(RemoveRaftVoter, 0, { clusterId, voterId, voterDirectoryId }));
   assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-  assert.equal((await update(bench, 'kraft.version', 1, 1, true)).errorCode, 0);
-  assert.equal(await finalized(bench, 'kraft.version'), 0);
-  assert.equal((await update(bench, 'kraft.version', 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
-  assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
-  assert.equal(await finalized(bench, 'kraft.version'), 1);
-  assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
-  assert.equal((await update(bench, 'kraft.version', 0, 2)).errorCode, ErrorCode.INVALID_UPDATE_VERSION);
-  await bench.createTopic('after');
+  assert.equal((await updateFeature(harness, 'kraft.version', 1, 1, true)).errorCode, 0);
+  assert.equal(await finalizedLevel(harness, 'kraft.version'), 0);
+  assert.equal(
+    (await updateFeature(harness, 'kraft.version', 2)).errorCode,
+    ErrorCode.INVALID_UPDATE_VERSION,
+  );
+  assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
+  assert.equal(await finalizedLevel(harness, 'kraft.version'), 1);
+  assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
+  assert.equal(
+    (await updateFeature(harness, 'kraft.version', 0, 2)).errorCode,
+    ErrorCode.INVALID_UPDATE_VERSION,
+  );
+  await harness.createTopic('after');
 
   assert.equal((await remove(7, OTHER_DIRECTORY)).errorCode, ErrorCode.VOTER_NOT_FOUND);
-  const own = (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0]?.replicaDirectoryId ?? '';
-  const last = await remove(1, own);
-  assert.equal(last.errorCode, ErrorCode.INVALID_REQUEST, last.errorMessage ?? '');
-  await bench.restart();
-  assert.equal(await finalized(bench, 'kraft.version'), 1);
-  const again = (await describe(bench, 2)).topics[0]?.partitions[0]?.currentVoters[0];
-  assert.equal(again?.replicaDirectoryId, own);
+  const directoryId =
+    (await describeQuorum(harness, 2)).topics[0]?.partitions[0]?.currentVoters[0]?.replicaDirectoryId ?? '';
+  const lastVoterRemoval = await remove(1, directoryId);
+  assert.equal(lastVoterRemoval.errorCode, ErrorCode.INVALID_REQUEST, lastVoterRemoval.errorMessage ?? '');
+  await harness.restart();
+  assert.equal(await finalizedLevel(harness, 'kraft.version'), 1);
+  const voterAfterRestart = (await describeQuorum(harness, 2)).topics[0]?.partitions[0]?.currentVoters[0];
+  assert.equal(voterAfterRestart?.replicaDirectoryId, directoryId);
 });
 
 testInWorlds(
   "AddRaftVoter fails with Kafka's error codes for invalid or unreachable voters",
   async (world) => {
-    const bench = await Bench.open(world, CONTROLLER);
-    const clusterId = bench.broker.clusterId;
+    const harness = await BrokerHarness.open(world, CONTROLLER);
+    const clusterId = harness.broker.clusterId;
     const add = (
-      over: { clusterId?: string; voterId?: number; voterDirectoryId?: string; name?: string },
+      overrides: { clusterId?: string; voterId?: number; voterDirectoryId?: string; name?: string },
       version = 1,
     ) =>
       world.wait(
-        bench.client.call(AddRaftVoter, version, {
-          clusterId: over.clusterId ?? clusterId,
+        harness.client.call(AddRaftVoter, version, {
+          clusterId: overrides.clusterId ?? clusterId,
           timeoutMs: 1000,
-          voterId: over.voterId ?? 7,
-          voterDirectoryId: over.voterDirectoryId ?? OTHER_DIRECTORY,
-          listeners: [{ name: over.name ?? 'CONTROLLER', host: '127.0.0.1', port: 1 }],
+          voterId: overrides.voterId ?? 7,
+          voterDirectoryId: overrides.voterDirectoryId ?? OTHER_DIRECTORY,
+          listeners: [{ name: overrides.name ?? 'CONTROLLER', host: '127.0.0.1', port: 1 }],
           ackWhenCommitted: true,
         }),
       );
     assert.equal((await add({}, 0)).errorCode, ErrorCode.UNSUPPORTED_VERSION);
-    assert.equal((await update(bench, 'kraft.version', 1)).errorCode, 0);
+    assert.equal((await updateFeature(harness, 'kraft.version', 1)).errorCode, 0);
     assert.equal((await add({ clusterId: 'elsewhere' })).errorCode, ErrorCode.INCONSISTENT_CLUSTER_ID);
     assert.equal((await add({ voterId: -1 })).errorCode, ErrorCode.INVALID_REQUEST);
     assert.equal((await add({ name: 'OTHER' })).errorCode, ErrorCode.INVALID_REQUEST);
     assert.equal((await add({ voterId: 1 })).errorCode, ErrorCode.DUPLICATE_VOTER);
     assert.equal((await add({})).errorCode, ErrorCode.REQUEST_TIMED_OUT);
-    await bench.createTopic('still-here');
+    await harness.createTopic('still-here');
   },
 );
 
 testInWorlds('features can be downgraded and upgraded online', async (world) => {
-  const bench = await Bench.open(world);
-  assert.equal(await finalized(bench, 'metadata.version'), 29);
-  assert.equal((await update(bench, 'metadata.version', 28, 2)).errorCode, 0);
-  assert.equal(await finalized(bench, 'metadata.version'), 28);
-  const refused = await update(bench, 'metadata.version', 20, 2);
-  assert.equal(refused.errorCode, ErrorCode.INVALID_UPDATE_VERSION);
-  assert.match(refused.errorMessage ?? '', /Refusing to perform the requested downgrade/);
-  assert.equal((await update(bench, 'metadata.version', 29)).errorCode, 0);
-  assert.equal((await update(bench, 'share.version', 0, 2)).errorCode, 0);
-  assert.equal(await finalized(bench, 'share.version'), 0);
+  const harness = await BrokerHarness.open(world);
+  assert.equal(await finalizedLevel(harness, 'metadata.version'), 29);
+  assert.equal((await updateFeature(harness, 'metadata.version', 28, 2)).errorCode, 0);
+  assert.equal(await finalizedLevel(harness, 'metadata.version'), 28);
+  const rejected = await updateFeature(harness, 'metadata.version', 20, 2);
+  assert.equal(rejected.errorCode, ErrorCode.INVALID_UPDATE_VERSION);
+  assert.match(rejected.errorMessage ?? '', /Refusing to perform the requested downgrade/);
+  assert.equal((await updateFeature(harness, 'metadata.version', 29)).errorCode, 0);
+  assert.equal((await updateFeature(harness, 'share.version', 0, 2)).errorCode, 0);
+  assert.equal(await finalizedLevel(harness, 'share.version'), 0);
 });

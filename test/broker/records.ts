@@ -14,24 +14,24 @@ export const compute = new FastCompute();
 /** Builds an uncompressed batch with one record per value, all with the same timestamp. */
 export function batchOf(
   values: readonly string[],
-  more: Partial<BatchInput> = {},
+  overrides: Partial<BatchInput> = {},
   timestampMs = 1_767_225_600_000,
 ) {
   const records = values.map((value) => ({ key: null, value: Buffer.from(value), timestampMs }));
-  return buildBatch({ records, ...more }, compute);
+  return buildBatch({ records, ...overrides }, compute);
 }
 
 /** Decodes fetched records starting at `fromOffset`. Like a client, it ignores a partial batch at the end. */
 export function recordsIn(bytes: Buffer | null, fromOffset = 0): RecordView[] {
-  const found: RecordView[] = [];
+  const records: RecordView[] = [];
   const view = new BatchView();
   for (let position = 0; bytes !== null && position + 61 <= bytes.length; ) {
     view.at(bytes, position);
     if (position + view.sizeBytes > bytes.length) break;
-    found.push(...readRecords(bytes, position).filter(({ offset }) => offset >= fromOffset));
+    records.push(...readRecords(bytes, position).filter(({ offset }) => offset >= fromOffset));
     position += view.sizeBytes;
   }
-  return found;
+  return records;
 }
 
 /** Returns the record values as strings. */
@@ -48,7 +48,7 @@ interface ProduceOptions {
 }
 
 /** A single broker with one client connection and shortcuts for common requests. */
-export class Bench {
+export class BrokerHarness {
   readonly world: TestWorld;
   broker: Broker;
   client: TestClient;
@@ -60,9 +60,12 @@ export class Bench {
   }
 
   /** Starts a broker and connects to it. */
-  static async open(world: TestWorld, settings: Readonly<Record<string, string>> = {}): Promise<Bench> {
+  static async open(
+    world: TestWorld,
+    settings: Readonly<Record<string, string>> = {},
+  ): Promise<BrokerHarness> {
     const broker = await world.start(settings);
-    return new Bench(world, broker, await world.connect(broker));
+    return new BrokerHarness(world, broker, await world.connect(broker));
   }
 
   /** Shuts the broker down cleanly and starts a new one on the same disk. */
@@ -83,7 +86,7 @@ export class Bench {
     numPartitions = 1,
     configs: Readonly<Record<string, string>> = {},
   ): Promise<string> {
-    const answer = await this.world.wait(
+    const response = await this.world.wait(
       this.client.call(CreateTopics, 7, {
         topics: [
           {
@@ -96,7 +99,7 @@ export class Bench {
         ],
       }),
     );
-    const [topic] = answer.topics;
+    const [topic] = response.topics;
     if (topic === undefined || topic.errorCode !== 0)
       throw new Error(`topic creation failed: ${JSON.stringify(topic)}`);
     return topic.topicId;
@@ -104,14 +107,14 @@ export class Bench {
 
   /** Produces to one partition and returns the partition response. */
   async produce(topic: string, records: Buffer | null, options: ProduceOptions = {}) {
-    const answer = await this.world.wait(this.produceLater(topic, records, options));
-    const result = answer.responses[0]?.partitionResponses[0];
+    const response = await this.world.wait(this.sendProduce(topic, records, options));
+    const result = response.responses[0]?.partitionResponses[0];
     if (result === undefined) throw new Error('Produce response has no partitions');
     return result;
   }
 
   /** Like `produce`, but does not advance time and resolves to the full response. */
-  produceLater(topic: string, records: Buffer | null, options: ProduceOptions = {}, client = this.client) {
+  sendProduce(topic: string, records: Buffer | null, options: ProduceOptions = {}, client = this.client) {
     const { partition = 0, acks = -1, version = 12, timeoutMs = 5000, clientId = 'test' } = options;
     const body = {
       acks,
@@ -123,15 +126,15 @@ export class Bench {
 
   /** Fetches one partition without a fetch session and returns the partition response. */
   async fetch(topic: string, fetchOffset: number, options: FetchOptions = {}) {
-    const answer = await this.world.wait(this.fetchLater(topic, fetchOffset, options));
-    const result = answer.responses[0]?.partitions[0];
+    const response = await this.world.wait(this.sendFetch(topic, fetchOffset, options));
+    const result = response.responses[0]?.partitions[0];
     if (result === undefined) throw new Error('Fetch response has no partitions');
     return result;
   }
 
   /** Like `fetch`, but does not advance time and resolves to the full response. */
-  fetchLater(topic: string, fetchOffset: number, options: FetchOptions = {}, client = this.client) {
-    const { partition = 0, version = 12, maxWaitMs = 0, minBytes = 1, maxBytes = 1 << 20, ...more } = options;
+  sendFetch(topic: string, fetchOffset: number, options: FetchOptions = {}, client = this.client) {
+    const { partition = 0, version = 12, maxWaitMs = 0, minBytes = 1, maxBytes = 1 << 20, ...rest } = options;
     return client.call(Fetch, version, {
       maxWaitMs,
       minBytes,
@@ -141,7 +144,7 @@ export class Bench {
       topics: [
         {
           topic,
-          partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 20, ...more.partitionFields }],
+          partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 20, ...rest.partitionFields }],
         },
       ],
     });
@@ -153,9 +156,9 @@ export class Bench {
     for (let offset = 0; ; ) {
       const { errorCode, highWatermark, records } = await this.fetch(topic, offset, { partition });
       if (errorCode !== 0) throw new Error(`fetch at offset ${offset} failed with error ${errorCode}`);
-      const found = recordsIn(records, offset);
-      values.push(...valuesOf(found));
-      const last = found.at(-1);
+      const fetched = recordsIn(records, offset);
+      values.push(...valuesOf(fetched));
+      const last = fetched.at(-1);
       if (last === undefined)
         return offset >= highWatermark
           ? values

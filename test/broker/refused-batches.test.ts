@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { BatchField } from '../../src/records/batch.ts';
-import { blockOf, bytesOf, forged, recordOf, sealed } from './batch-forge.ts';
-import { Bench, batchOf } from './records.ts';
+import { recordsBlockOf, encodeFields, forgeBatch, rawRecord, patchBatch } from './batch-forge.ts';
+import { BrokerHarness, batchOf } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
-interface Row {
+interface TestCase {
   readonly name: string;
   readonly code: ErrorCode;
   readonly bytes: Buffer | null;
@@ -36,31 +36,31 @@ const TOPICS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   plain: { 'compression.type': 'uncompressed', 'max.message.bytes': String(MAX_MESSAGE_BYTES) },
 };
 
-function rows(nowMs: number): Row[] {
-  const good = (values: readonly string[] = ['a', 'b', 'c'], timestampMs = nowMs): Buffer =>
+function allCases(nowMs: number): TestCase[] {
+  const validBatch = (values: readonly string[] = ['a', 'b', 'c'], timestampMs = nowMs): Buffer =>
     batchOf(values, {}, timestampMs);
   return [
-    ...framing(good),
-    ...headers(good, nowMs),
-    ...contents(nowMs),
-    ...expansion(nowMs),
-    ...times(good, nowMs),
-    ...rules(good, nowMs),
+    ...framingCases(validBatch),
+    ...headerCases(validBatch, nowMs),
+    ...recordCases(nowMs),
+    ...decompressionCases(nowMs),
+    ...timestampCases(validBatch, nowMs),
+    ...policyCases(validBatch, nowMs),
   ];
 }
 
-type Good = (values?: readonly string[], timestampMs?: number) => Buffer;
+type BatchFactory = (values?: readonly string[], timestampMs?: number) => Buffer;
 
-function framing(good: Good): Row[] {
+function framingCases(validBatch: BatchFactory): TestCase[] {
   const raw = (change: (batch: Buffer) => void): Buffer => {
-    const batch = good();
+    const batch = validBatch();
     change(batch);
     return batch;
   };
   return [
     { name: 'no records', code: INVALID_RECORD, bytes: null },
     { name: 'no bytes', code: INVALID_RECORD, bytes: Buffer.alloc(0) },
-    { name: 'two batches', code: INVALID_RECORD, bytes: Buffer.concat([good(), good()]) },
+    { name: 'two batches', code: INVALID_RECORD, bytes: Buffer.concat([validBatch(), validBatch()]) },
     ...[0, 1].map((magic) => ({
       name: `magic ${magic}`,
       code: INVALID_RECORD,
@@ -80,7 +80,7 @@ function framing(good: Good): Row[] {
     ...[1, 12, 17, 60, 70].map((bytes) => ({
       name: `a batch truncated to ${bytes} bytes`,
       code: INVALID_RECORD,
-      bytes: good().subarray(0, bytes),
+      bytes: validBatch().subarray(0, bytes),
     })),
     ...[-0x80000000, -1, 0, 13].map((length) => ({
       name: `a batch of length ${length}`,
@@ -90,37 +90,39 @@ function framing(good: Good): Row[] {
   ];
 }
 
-function headers(good: Good, nowMs: number): Row[] {
-  const changed = (name: string, change: (batch: Buffer) => void): Row => ({
+function headerCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
+  const patchedCase = (name: string, change: (batch: Buffer) => void): TestCase => ({
     name,
     code: INVALID_RECORD,
-    bytes: sealed(good(), change),
+    bytes: patchBatch(validBatch(), change),
   });
-  const counts = (recordCount: number, lastOffsetDelta: number): Row =>
-    changed(`record count ${recordCount}, last offset delta ${lastOffsetDelta}`, (batch) => {
+  const countCase = (recordCount: number, lastOffsetDelta: number): TestCase =>
+    patchedCase(`record count ${recordCount}, last offset delta ${lastOffsetDelta}`, (batch) => {
       batch.writeInt32BE(recordCount, BatchField.recordCount);
       batch.writeInt32BE(lastOffsetDelta, BatchField.lastOffsetDelta);
     });
-  const attributes = (name: string, value: number, code: ErrorCode): Row => ({
+  const attributesCase = (name: string, value: number, code: ErrorCode): TestCase => ({
     name,
     code,
-    bytes: sealed(good(), (batch) => batch.writeInt16BE(value, BatchField.attributes)),
+    bytes: patchBatch(validBatch(), (batch) => batch.writeInt16BE(value, BatchField.attributes)),
   });
   return [
-    changed('a base offset of 1', (batch) => batch.writeInt32BE(1, BatchField.baseOffset + 4)),
-    changed('a negative base offset', (batch) => batch.writeInt32BE(-1, BatchField.baseOffset)),
-    counts(0, -1),
-    counts(0, 2),
-    counts(-1, -2),
-    counts(-0x80000000, 0x7fffffff),
-    counts(3, 3),
-    counts(3, 1),
-    counts(2, 1),
-    counts(4, 3),
-    counts(0x7fffffff, 0x7ffffffe),
-    attributes('the control bit', 0x20, INVALID_RECORD),
-    attributes('the control bit, compressed', 0x21, INVALID_RECORD),
-    ...[5, 6, 7].map((codec) => attributes(`codec ${codec}`, codec, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)),
+    patchedCase('a base offset of 1', (batch) => batch.writeInt32BE(1, BatchField.baseOffset + 4)),
+    patchedCase('a negative base offset', (batch) => batch.writeInt32BE(-1, BatchField.baseOffset)),
+    countCase(0, -1),
+    countCase(0, 2),
+    countCase(-1, -2),
+    countCase(-0x80000000, 0x7fffffff),
+    countCase(3, 3),
+    countCase(3, 1),
+    countCase(2, 1),
+    countCase(4, 3),
+    countCase(0x7fffffff, 0x7ffffffe),
+    attributesCase('the control bit', 0x20, INVALID_RECORD),
+    attributesCase('the control bit, compressed', 0x21, INVALID_RECORD),
+    ...[5, 6, 7].map((codec) =>
+      attributesCase(`codec ${codec}`, codec, ErrorCode.UNSUPPORTED_COMPRESSION_TYPE),
+    ),
     {
       name: 'a producer ID without a sequence',
       code: INVALID_RECORD,
@@ -134,72 +136,79 @@ function headers(good: Good, nowMs: number): Row[] {
  */
 const BAD_RECORDS: readonly (readonly [string, Buffer])[] = [
   ['nothing', Buffer.alloc(0)],
-  ['a length past the end', bytesOf(100, Buffer.alloc(8))],
-  ['a negative length', bytesOf(-1, Buffer.alloc(8))],
-  ['a length of 0', bytesOf(0, recordOf(0, 0, -1, -1, 0))],
+  ['a length past the end', encodeFields(100, Buffer.alloc(8))],
+  ['a negative length', encodeFields(-1, Buffer.alloc(8))],
+  ['a length of 0', encodeFields(0, rawRecord(0, 0, -1, -1, 0))],
   ['an unterminated length varint', Buffer.alloc(8, 0xff)],
-  ['a length of 2^31 - 1', bytesOf(0x7fffffff, Buffer.alloc(8))],
-  ['an unterminated timestamp delta', recordOf(Buffer.alloc(11, 0x80))],
-  ['an unterminated offset delta', recordOf(0, Buffer.alloc(6, 0x80))],
-  ['a key past the end', recordOf(0, 0, 50, -1, 0)],
-  ['a key of 2^31 - 1 bytes', recordOf(0, 0, 0x7fffffff, -1, 0)],
-  ['a value past the end', recordOf(0, 0, -1, 50, 0)],
-  ['a value of 2^31 - 1 bytes', recordOf(0, 0, -1, 0x7fffffff, 0)],
-  ['a negative header count', recordOf(0, 0, -1, -1, -1)],
-  ['a missing header', recordOf(0, 0, -1, -1, 1)],
-  ['2^31 - 1 headers', recordOf(0, 0, -1, -1, 0x7fffffff)],
-  ['a null header key', recordOf(0, 0, -1, -1, 1, -1, -1)],
-  ['a header key past the end', recordOf(0, 0, -1, -1, 1, 9, -1)],
-  ['a header value past the end', recordOf(0, 0, -1, -1, 1, 0, 9)],
-  ['an extra byte inside the record', recordOf(0, 0, -1, -1, 0, 0)],
-  ['an extra byte after the record', bytesOf(recordOf(0, 0, -1, -1, 0), 0)],
-  ['more records than the record count', bytesOf(recordOf(0, 0, -1, -1, 0), recordOf(0, 1, -1, -1, 0))],
+  ['a length of 2^31 - 1', encodeFields(0x7fffffff, Buffer.alloc(8))],
+  ['an unterminated timestamp delta', rawRecord(Buffer.alloc(11, 0x80))],
+  ['an unterminated offset delta', rawRecord(0, Buffer.alloc(6, 0x80))],
+  ['a key past the end', rawRecord(0, 0, 50, -1, 0)],
+  ['a key of 2^31 - 1 bytes', rawRecord(0, 0, 0x7fffffff, -1, 0)],
+  ['a value past the end', rawRecord(0, 0, -1, 50, 0)],
+  ['a value of 2^31 - 1 bytes', rawRecord(0, 0, -1, 0x7fffffff, 0)],
+  ['a negative header count', rawRecord(0, 0, -1, -1, -1)],
+  ['a missing header', rawRecord(0, 0, -1, -1, 1)],
+  ['2^31 - 1 headers', rawRecord(0, 0, -1, -1, 0x7fffffff)],
+  ['a null header key', rawRecord(0, 0, -1, -1, 1, -1, -1)],
+  ['a header key past the end', rawRecord(0, 0, -1, -1, 1, 9, -1)],
+  ['a header value past the end', rawRecord(0, 0, -1, -1, 1, 0, 9)],
+  ['an extra byte inside the record', rawRecord(0, 0, -1, -1, 0, 0)],
+  ['an extra byte after the record', encodeFields(rawRecord(0, 0, -1, -1, 0), 0)],
+  [
+    'more records than the record count',
+    encodeFields(rawRecord(0, 0, -1, -1, 0), rawRecord(0, 1, -1, -1, 0)),
+  ],
 ];
 
-function contents(nowMs: number): Row[] {
-  const found: Row[] = [];
+function recordCases(nowMs: number): TestCase[] {
+  const cases: TestCase[] = [];
   for (const codec of [0, ...CODECS] as const) {
-    const as = (name: string, code: ErrorCode, block: Buffer, raw = false): void => {
-      found.push({
+    const addCase = (name: string, code: ErrorCode, block: Buffer, raw = false): void => {
+      cases.push({
         name: `${CODEC_NAMES[codec]}: ${name}`,
         code,
-        bytes: forged(block, { codec, raw, timestampMs: nowMs }),
+        bytes: forgeBatch(block, { codec, raw, timestampMs: nowMs }),
       });
     };
-    for (const [name, block] of BAD_RECORDS) as(name, INVALID_RECORD, block);
+    for (const [name, block] of BAD_RECORDS) addCase(name, INVALID_RECORD, block);
     if (codec === 0) continue;
     const inner = batchOf(['x'], {}, nowMs);
-    as('a nested batch', INVALID_RECORD, inner);
-    const nested = forged(blockOf(inner), { codec: 1, timestampMs: nowMs });
-    as('a nested compressed batch', INVALID_RECORD, nested);
-    as('records that are compressed twice', INVALID_RECORD, blockOf(forged(blockOf(inner), { codec })));
-    as('an uncompressed payload', CORRUPT_MESSAGE, blockOf(inner), true);
-    as('an empty payload', CORRUPT_MESSAGE, Buffer.alloc(0), true);
-    const packed = blockOf(forged(blockOf(inner), { codec }));
-    as('a truncated payload', CORRUPT_MESSAGE, packed.subarray(0, packed.length >> 1), true);
+    addCase('a nested batch', INVALID_RECORD, inner);
+    const nested = forgeBatch(recordsBlockOf(inner), { codec: 1, timestampMs: nowMs });
+    addCase('a nested compressed batch', INVALID_RECORD, nested);
+    addCase(
+      'records that are compressed twice',
+      INVALID_RECORD,
+      recordsBlockOf(forgeBatch(recordsBlockOf(inner), { codec })),
+    );
+    addCase('an uncompressed payload', CORRUPT_MESSAGE, recordsBlockOf(inner), true);
+    addCase('an empty payload', CORRUPT_MESSAGE, Buffer.alloc(0), true);
+    const compressed = recordsBlockOf(forgeBatch(recordsBlockOf(inner), { codec }));
+    addCase('a truncated payload', CORRUPT_MESSAGE, compressed.subarray(0, compressed.length >> 1), true);
   }
-  return found;
+  return cases;
 }
 
-function expansion(nowMs: number): Row[] {
-  const one = (codec: CompressionCodec, valueBytes: number): Buffer =>
-    forged(recordOf(0, 0, -1, valueBytes, Buffer.alloc(valueBytes), 0), { codec, timestampMs: nowMs });
+function decompressionCases(nowMs: number): TestCase[] {
+  const singleRecord = (codec: CompressionCodec, valueBytes: number): Buffer =>
+    forgeBatch(rawRecord(0, 0, -1, valueBytes, Buffer.alloc(valueBytes), 0), { codec, timestampMs: nowMs });
   return [
     ...([1, 4] as const).map((codec) => ({
       name: `${CODEC_NAMES[codec]}: an 800 kB record that compresses below the limit`,
       code: NONE,
-      bytes: one(codec, 800_000),
+      bytes: singleRecord(codec, 800_000),
     })),
     ...CODECS.map((codec) => ({
       name: `${CODEC_NAMES[codec]}: a batch that exceeds the limit when stored uncompressed`,
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'plain',
-      bytes: one(codec, 3_000),
+      bytes: singleRecord(codec, 3_000),
     })),
     ...CODECS.map((codec) => ({
       name: `${CODEC_NAMES[codec]}: non-sequential offset deltas`,
       code: NONE,
-      bytes: forged(Buffer.concat([recordOf(0, 7, -1, -1, 0), recordOf(0, -3, -1, -1, 0)]), {
+      bytes: forgeBatch(Buffer.concat([rawRecord(0, 7, -1, -1, 0), rawRecord(0, -3, -1, -1, 0)]), {
         codec,
         count: 2,
         timestampMs: nowMs,
@@ -209,36 +218,36 @@ function expansion(nowMs: number): Row[] {
       name: 'zstd: a few kilobytes that expand to more than 128 MiB',
       code: ErrorCode.MESSAGE_TOO_LARGE,
       topic: 'appendTime',
-      bytes: one(4, 135_000_000),
+      bytes: singleRecord(4, 135_000_000),
     },
   ];
 }
 
-function times(good: Good, nowMs: number): Row[] {
+function timestampCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
   return [
     {
       name: 'a timestamp too far in the past',
       code: ErrorCode.INVALID_TIMESTAMP,
-      bytes: good(['x'], nowMs - HOUR_MS - 60_000),
+      bytes: validBatch(['x'], nowMs - HOUR_MS - 60_000),
       recordErrors: [0],
     },
     {
       name: 'a past timestamp just within the limit',
       code: NONE,
-      bytes: good(['x'], nowMs - HOUR_MS + 60_000),
+      bytes: validBatch(['x'], nowMs - HOUR_MS + 60_000),
     },
     {
       name: 'a timestamp too far in the future',
       code: ErrorCode.INVALID_TIMESTAMP,
-      bytes: good(['x', 'y'], nowMs + HOUR_MS + 60_000),
+      bytes: validBatch(['x', 'y'], nowMs + HOUR_MS + 60_000),
       recordErrors: [0, 1],
     },
-    { name: 'no timestamp', code: NONE, bytes: good(['x'], -1) },
+    { name: 'no timestamp', code: NONE, bytes: validBatch(['x'], -1) },
     {
       name: 'a future timestamp on a LogAppendTime topic',
       code: NONE,
       topic: 'appendTime',
-      bytes: good(['x'], nowMs + 9 * HOUR_MS),
+      bytes: validBatch(['x'], nowMs + 9 * HOUR_MS),
     },
     {
       name: 'a client batch with the LogAppendTime attribute',
@@ -250,23 +259,25 @@ function times(good: Good, nowMs: number): Row[] {
   ];
 }
 
-function rules(good: Good, nowMs: number): Row[] {
+function policyCases(validBatch: BatchFactory, nowMs: number): TestCase[] {
   const keys = (...present: boolean[]): Buffer =>
     Buffer.concat(
-      present.map((is, i) => (is ? recordOf(0, i, 1, Buffer.from('k'), -1, 0) : recordOf(0, i, -1, -1, 0))),
+      present.map((hasKey, i) =>
+        hasKey ? rawRecord(0, i, 1, Buffer.from('k'), -1, 0) : rawRecord(0, i, -1, -1, 0),
+      ),
     );
   const keyed = (codec: CompressionCodec, ...present: boolean[]): Buffer =>
-    forged(keys(...present), { codec, count: present.length, timestampMs: nowMs });
-  const sized = (bytes: number): Buffer => good(['v'.repeat(bytes - good(['']).length - 2)]);
+    forgeBatch(keys(...present), { codec, count: present.length, timestampMs: nowMs });
+  const sized = (bytes: number): Buffer => validBatch(['v'.repeat(bytes - validBatch(['']).length - 2)]);
   return [
     {
       name: 'zstd before version 7',
       code: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
       version: 6,
-      bytes: forged(blockOf(good(['x'])), { codec: 4, timestampMs: nowMs }),
+      bytes: forgeBatch(recordsBlockOf(validBatch(['x'])), { codec: 4, timestampMs: nowMs }),
     },
-    { name: 'acks 2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: 2, bytes: good() },
-    { name: 'acks -2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: -2, bytes: good() },
+    { name: 'acks 2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: 2, bytes: validBatch() },
+    { name: 'acks -2', code: ErrorCode.INVALID_REQUIRED_ACKS, acks: -2, bytes: validBatch() },
     { name: 'a batch of exactly max.message.bytes', code: NONE, bytes: sized(MAX_MESSAGE_BYTES) },
     {
       name: 'one byte over max.message.bytes',
@@ -300,30 +311,30 @@ function rules(good: Good, nowMs: number): Row[] {
       name: 'an internal topic',
       code: ErrorCode.INVALID_TOPIC_EXCEPTION,
       topic: '__consumer_offsets',
-      bytes: good(),
+      bytes: validBatch(),
     },
     {
       name: 'an internal topic with the admin client ID',
       code: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       topic: '__consumer_offsets',
       clientId: '__admin_client',
-      bytes: good(),
+      bytes: validBatch(),
     },
     {
       name: 'a topic that does not exist',
       code: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       topic: 'nowhere',
-      bytes: good(),
+      bytes: validBatch(),
     },
   ];
 }
 
 testInWorlds("every rejected batch gets Kafka's error code and leaves the log unchanged", async (world) => {
-  const bench = await Bench.open(world, { 'auto.create.topics.enable': 'false' });
-  for (const [name, configs] of Object.entries(TOPICS)) await bench.createTopic(name, 1, configs);
-  const table = rows(world.wallMs());
-  assert.equal(new Set(table.map(({ name }) => name)).size, table.length, 'case names are unique');
-  const ends = new Map<string, number>();
+  const harness = await BrokerHarness.open(world, { 'auto.create.topics.enable': 'false' });
+  for (const [name, configs] of Object.entries(TOPICS)) await harness.createTopic(name, 1, configs);
+  const cases = allCases(world.wallMs());
+  assert.equal(new Set(cases.map(({ name }) => name)).size, cases.length, 'case names are unique');
+  const endOffsets = new Map<string, number>();
   for (const {
     name,
     code,
@@ -333,10 +344,10 @@ testInWorlds("every rejected batch gets Kafka's error code and leaves the log un
     acks = -1,
     clientId = 'test',
     recordErrors,
-  } of table) {
-    const isThere = topic in TOPICS;
-    const before = isThere ? world.segmentBytes(`${topic}-0`) : null;
-    const result = await bench.produce(topic, bytes, { version, acks, clientId });
+  } of cases) {
+    const topicExists = topic in TOPICS;
+    const before = topicExists ? world.segmentBytes(`${topic}-0`) : null;
+    const result = await harness.produce(topic, bytes, { version, acks, clientId });
     assert.equal(errorName(result.errorCode), errorName(code), name);
     if (recordErrors !== undefined)
       assert.deepEqual(
@@ -344,21 +355,21 @@ testInWorlds("every rejected batch gets Kafka's error code and leaves the log un
         recordErrors,
         name,
       );
-    if (!isThere) continue;
-    const end = ends.get(topic) ?? 0;
-    const { highWatermark } = await bench.fetch(topic, 0);
+    if (!topicExists) continue;
+    const endOffset = endOffsets.get(topic) ?? 0;
+    const { highWatermark } = await harness.fetch(topic, 0);
     if (code === NONE) {
-      assert.equal(result.baseOffset, end, name);
-      assert.ok(highWatermark > end, name);
+      assert.equal(result.baseOffset, endOffset, name);
+      assert.ok(highWatermark > endOffset, name);
     } else {
       assert.equal(result.baseOffset, -1, name);
-      assert.equal(highWatermark, end, `${name}: the high watermark is unchanged`);
+      assert.equal(highWatermark, endOffset, `${name}: the high watermark is unchanged`);
       assert.ok(
         world.segmentBytes(`${topic}-0`).equals(before as Buffer),
         `${name}: the segment bytes are unchanged`,
       );
     }
-    ends.set(topic, highWatermark);
+    endOffsets.set(topic, highWatermark);
   }
   assert.deepEqual(
     world.lines.filter(({ level }) => level === 'error' || level === 'warn').map(({ message }) => message),

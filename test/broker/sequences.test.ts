@@ -1,17 +1,17 @@
 /** Sequence number validation for idempotent, non-transactional producers. */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import { Bench, batchOf } from './records.ts';
+import { BrokerHarness, batchOf } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode;
-const LAST = 0x7fffffff;
+const MAX_SEQUENCE = 0x7fffffff;
 
 /**
  * Cases that run in order. The columns are name, producer ID, epoch, base sequence, record count, expected
  * error and expected offset. A name that ends in "again" marks a retry, which must not grow the log.
  */
-const ROWS: readonly (readonly [string, number, number, number, number, ErrorCode, number])[] = [
+const CASES: readonly (readonly [string, number, number, number, number, ErrorCode, number])[] = [
   ['a new producer starts at sequence 0', 1, 0, 0, 2, NONE, 0],
   ['the second batch', 1, 0, 2, 1, NONE, 2],
   ['the second batch again', 1, 0, 2, 1, NONE, 2],
@@ -34,39 +34,43 @@ const ROWS: readonly (readonly [string, number, number, number, number, ErrorCod
   ['the next batch of the new epoch', 1, 1, 1, 1, NONE, 8],
   ['an epoch bump that skips an epoch', 1, 3, 0, 1, NONE, 9],
   ['the skipped epoch', 1, 2, 0, 1, INVALID_PRODUCER_EPOCH, -1],
-  ['an unknown producer may start at any sequence', 2, 0, LAST - 1, 1, NONE, 10],
-  ['a batch in which the sequence wraps around', 2, 0, LAST, 3, NONE, 11],
+  ['an unknown producer may start at any sequence', 2, 0, MAX_SEQUENCE - 1, 1, NONE, 10],
+  ['a batch in which the sequence wraps around', 2, 0, MAX_SEQUENCE, 3, NONE, 11],
   ['the batch after the wraparound', 2, 0, 2, 1, NONE, 14],
-  ['the wrapping batch again', 2, 0, LAST, 3, NONE, 11],
-  ['only the first record of the wrapping batch', 2, 0, LAST, 1, OUT_OF_ORDER_SEQUENCE_NUMBER, -1],
+  ['the wrapping batch again', 2, 0, MAX_SEQUENCE, 3, NONE, 11],
+  ['only the first record of the wrapping batch', 2, 0, MAX_SEQUENCE, 1, OUT_OF_ORDER_SEQUENCE_NUMBER, -1],
   ['another producer has independent state', 3, 7, 0, 1, NONE, 15],
   ['no producer ID', -1, -1, -1, 1, NONE, 16],
 ];
 
 testInWorlds('producer sequences are validated as in Kafka, before and after a restart', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  for (const [name, producerId, producerEpoch, baseSequence, count, code, offset] of ROWS) {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  for (const [name, producerId, producerEpoch, baseSequence, count, code, offset] of CASES) {
     const before = world.segmentBytes('t-0');
     const values = Array.from({ length: count }, () => 'v');
     const records = batchOf(values, { producerId, producerEpoch, baseSequence }, world.wallMs());
-    const result = await bench.produce('t', records);
+    const result = await harness.produce('t', records);
     assert.equal(errorName(result.errorCode), errorName(code), name);
     assert.equal(result.baseOffset, offset, name);
-    const isNew = code === NONE && offset === (await bench.readAll('t')).length - count;
-    const grew = world.segmentBytes('t-0').length - before.length;
-    assert.equal(grew > 0, isNew && !name.endsWith('again'), `${name}: the log grew by ${grew} bytes`);
+    const isNew = code === NONE && offset === (await harness.readAll('t')).length - count;
+    const addedBytes = world.segmentBytes('t-0').length - before.length;
+    assert.equal(
+      addedBytes > 0,
+      isNew && !name.endsWith('again'),
+      `${name}: the log grew by ${addedBytes} bytes`,
+    );
   }
-  await bench.restart();
-  const again = async (producerId: number, producerEpoch: number, baseSequence: number) => {
+  await harness.restart();
+  const send = async (producerId: number, producerEpoch: number, baseSequence: number) => {
     const before = world.segmentBytes('t-0').length;
     const records = batchOf(['v'], { producerId, producerEpoch, baseSequence }, world.wallMs());
-    const { errorCode, baseOffset } = await bench.produce('t', records);
+    const { errorCode, baseOffset } = await harness.produce('t', records);
     return [errorName(errorCode), baseOffset, world.segmentBytes('t-0').length > before];
   };
-  assert.deepEqual(await again(1, 3, 0), ['NONE', 9, false]);
-  assert.deepEqual(await again(1, 2, 0), ['INVALID_PRODUCER_EPOCH', -1, false]);
-  assert.deepEqual(await again(2, 0, 2), ['NONE', 14, false]);
-  assert.deepEqual(await again(2, 0, 4), ['OUT_OF_ORDER_SEQUENCE_NUMBER', -1, false]);
-  assert.deepEqual(await again(2, 0, 3), ['NONE', 17, true]);
+  assert.deepEqual(await send(1, 3, 0), ['NONE', 9, false]);
+  assert.deepEqual(await send(1, 2, 0), ['INVALID_PRODUCER_EPOCH', -1, false]);
+  assert.deepEqual(await send(2, 0, 2), ['NONE', 14, false]);
+  assert.deepEqual(await send(2, 0, 4), ['OUT_OF_ORDER_SEQUENCE_NUMBER', -1, false]);
+  assert.deepEqual(await send(2, 0, 3), ['NONE', 17, true]);
 });

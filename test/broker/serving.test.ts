@@ -14,17 +14,17 @@ import {
   SaslAuthenticate,
   SaslHandshake,
 } from './apis.ts';
-import { batchOf, Bench } from './records.ts';
+import { batchOf, BrokerHarness } from './records.ts';
 import { testInWorlds } from './worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 
 testInWorlds('ApiVersions lists the supported APIs, versions and features', async (world) => {
-  const bench = await Bench.open(world);
-  const answer = await world.wait(bench.client.call(ApiVersions, 4, SOFTWARE));
-  assert.equal(answer.errorCode, ErrorCode.NONE);
+  const harness = await BrokerHarness.open(world);
+  const response = await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE));
+  assert.equal(response.errorCode, ErrorCode.NONE);
   const ranges = new Map(
-    answer.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]),
+    response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]),
   );
   assert.deepEqual(ranges.get(ApiKey.PRODUCE), [0, 13]);
   assert.deepEqual(ranges.get(ApiKey.FETCH), [4, 18]);
@@ -39,48 +39,48 @@ testInWorlds('ApiVersions lists the supported APIs, versions and features', asyn
   );
   for (const absent of [ApiKey.GET_TELEMETRY_SUBSCRIPTIONS])
     assert.equal(ranges.has(absent), false, `API ${absent}`);
-  assert.ok(answer.finalizedFeaturesEpoch > 0);
+  assert.ok(response.finalizedFeaturesEpoch > 0);
   const levels = new Map(
-    answer.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
+    response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
   );
   assert.equal(levels.get('metadata.version'), 29);
-  assert.ok(answer.supportedFeatures.some(({ minVersion }) => minVersion === 0));
-  const older = await world.wait(bench.client.call(ApiVersions, 3, SOFTWARE));
+  assert.ok(response.supportedFeatures.some(({ minVersion }) => minVersion === 0));
+  const older = await world.wait(harness.client.call(ApiVersions, 3, SOFTWARE));
   assert.ok(older.supportedFeatures.every(({ minVersion }) => minVersion > 0));
   for (const version of [0, 1, 2]) {
-    const plain = await world.wait(bench.client.call(ApiVersions, version, {}));
-    assert.equal(plain.apiKeys.length, answer.apiKeys.length);
+    const plain = await world.wait(harness.client.call(ApiVersions, version, {}));
+    assert.equal(plain.apiKeys.length, response.apiKeys.length);
   }
 });
 
 testInWorlds('SASL requests on a non-SASL listener return ILLEGAL_SASL_STATE', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   for (const version of [0, 1]) {
-    const shaken = await world.wait(bench.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
-    assert.deepEqual([shaken.errorCode, shaken.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
+    const handshake = await world.wait(harness.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
+    assert.deepEqual([handshake.errorCode, handshake.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
   }
   for (const version of [0, 1, 2]) {
     const authBytes = Buffer.from('\0user\0secret');
-    const answer = await world.wait(bench.client.call(SaslAuthenticate, version, { authBytes }));
-    assert.equal(answer.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
+    const response = await world.wait(harness.client.call(SaslAuthenticate, version, { authBytes }));
+    assert.equal(response.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
   }
 });
 
 testInWorlds('ApiVersions validates the client software name and version', async (world) => {
-  const bench = await Bench.open(world);
-  const code = async (clientSoftwareName: string, clientSoftwareVersion: string) =>
-    (await world.wait(bench.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
+  const harness = await BrokerHarness.open(world);
+  const errorCodeOf = async (clientSoftwareName: string, clientSoftwareVersion: string) =>
+    (await world.wait(harness.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
       .errorCode;
-  assert.equal(await code('apache-kafka-java', '4.2.1'), ErrorCode.NONE);
-  assert.equal(await code('-x', '1'), ErrorCode.INVALID_REQUEST);
-  assert.equal(await code('x', ''), ErrorCode.INVALID_REQUEST);
-  assert.equal(await code('x y', '1'), ErrorCode.INVALID_REQUEST);
+  assert.equal(await errorCodeOf('apache-kafka-java', '4.2.1'), ErrorCode.NONE);
+  assert.equal(await errorCodeOf('-x', '1'), ErrorCode.INVALID_REQUEST);
+  assert.equal(await errorCodeOf('x', ''), ErrorCode.INVALID_REQUEST);
+  assert.equal(await errorCodeOf('x y', '1'), ErrorCode.INVALID_REQUEST);
 });
 
 testInWorlds(
   'an unsupported ApiVersions version gets the same response bytes as from Kafka',
   async (world) => {
-    const bench = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
     const frames = readFileSync(path, 'utf8')
       .trim()
@@ -89,17 +89,17 @@ testInWorlds(
     const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
     assert.ok(vector);
     const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
-    const answer = bench.client.expect(readCorrelationId(expected, 0, expected.length));
-    bench.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
-    assert.equal((await world.wait(answer)).toString('hex'), expected.toString('hex'));
-    assert.equal((await world.wait(bench.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
+    const response = harness.client.expectResponse(readCorrelationId(expected, 0, expected.length));
+    harness.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
+    assert.equal((await world.wait(response)).toString('hex'), expected.toString('hex'));
+    assert.equal((await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
   },
 );
 
 testInWorlds('a malformed frame closes only its own connection', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  const prefixed = (body: Buffer) => {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const withSizePrefix = (body: Buffer) => {
     const size = Buffer.alloc(4);
     size.writeInt32BE(body.length);
     return Buffer.concat([size, body]);
@@ -107,80 +107,83 @@ testInWorlds('a malformed frame closes only its own connection', async (world) =
   const cases: [string, Buffer][] = [
     ['a negative size', Buffer.from('ffffffff00000000', 'hex')],
     ['a size over the limit', Buffer.from('7fffffff00000000', 'hex')],
-    ['an empty frame', prefixed(Buffer.alloc(0))],
-    ['an unknown API', prefixed(Buffer.from('7fff0000000000010000', 'hex'))],
-    ['a removed API', prefixed(Buffer.from('00040001000000010000', 'hex'))],
+    ['an empty frame', withSizePrefix(Buffer.alloc(0))],
+    ['an unknown API', withSizePrefix(Buffer.from('7fff0000000000010000', 'hex'))],
+    ['a removed API', withSizePrefix(Buffer.from('00040001000000010000', 'hex'))],
     [
       'a Produce version that is advertised but not supported',
-      prefixed(Buffer.from('00000002000000010000', 'hex')),
+      withSizePrefix(Buffer.from('00000002000000010000', 'hex')),
     ],
-    ['an unreleased version', prefixed(Buffer.from('001600060000000100000000', 'hex'))],
+    ['an unreleased version', withSizePrefix(Buffer.from('001600060000000100000000', 'hex'))],
     ['an HTTP request', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n')],
     [
       'a body with an array length past the end',
-      prefixed(Buffer.from('000300000000000100007fffffff', 'hex')),
+      withSizePrefix(Buffer.from('000300000000000100007fffffff', 'hex')),
     ],
   ];
-  for (const [what, bytes] of cases) {
-    const bad = await world.connect(bench.broker);
+  for (const [description, bytes] of cases) {
+    const badClient = await world.connect(harness.broker);
     const before = world.lines.length;
-    bad.sendRaw(bytes);
-    await world.wait(bad.ended());
-    assert.ok(bad.closed === 'peer' || bad.closed === 'reset', `${what}: ${bad.closed}`);
-    await world.pass(5);
-    assert.equal(world.lines.slice(before).filter(({ level }) => level !== 'debug').length, 1, what);
+    badClient.sendRaw(bytes);
+    await world.wait(badClient.ended());
+    assert.ok(
+      badClient.closeReason === 'peer' || badClient.closeReason === 'reset',
+      `${description}: ${badClient.closeReason}`,
+    );
+    await world.advance(5);
+    assert.equal(world.lines.slice(before).filter(({ level }) => level !== 'debug').length, 1, description);
   }
-  assert.equal((await bench.produce('t', batchOf(['still here']))).errorCode, ErrorCode.NONE);
-  assert.equal(bench.broker.counters.handlerFailures, 0);
+  assert.equal((await harness.produce('t', batchOf(['still here']))).errorCode, ErrorCode.NONE);
+  assert.equal(harness.broker.counters.handlerFailures, 0);
 });
 
 testInWorlds('bytes after the end of a request are ignored and counted', async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   const codec = codecOf(Metadata.request, 0);
   const body = codec.encode({ topics: [] });
   const header = Buffer.from('00030000000000630000', 'hex');
   const frame = Buffer.concat([Buffer.alloc(4), header, body, Buffer.from('trailing')]);
   frame.writeInt32BE(frame.length - 4);
-  const answer = bench.client.expect(0x63);
-  bench.client.sendRaw(frame);
-  await world.wait(answer);
-  assert.equal(bench.broker.counters.trailingBytes, 8);
+  const response = harness.client.expectResponse(0x63);
+  harness.client.sendRaw(frame);
+  await world.wait(response);
+  assert.equal(harness.broker.counters.trailingBytes, 8);
 });
 
 testInWorlds('each listener advertises its own address', async (world) => {
   const host = world.name === 'virtual' ? 'broker' : '127.0.0.1';
-  const [one, two] = world.name === 'virtual' ? [9092, 9093] : [0, 0];
-  const bench = await Bench.open(world, {
-    listeners: `PLAINTEXT://${host}:${one},INTERNAL://${host}:${two}`,
+  const [plaintextPort, internalPort] = world.name === 'virtual' ? [9092, 9093] : [0, 0];
+  const harness = await BrokerHarness.open(world, {
+    listeners: `PLAINTEXT://${host}:${plaintextPort},INTERNAL://${host}:${internalPort}`,
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'advertised.listeners': `PLAINTEXT://outside.example:19092,INTERNAL://${host}:0`,
     'inter.broker.listener.name': 'INTERNAL',
   });
-  const ports = new Map(bench.broker.addresses.map(({ listenerName, port }) => [listenerName, port]));
-  const told = async (client: Bench['client']) => {
+  const ports = new Map(harness.broker.addresses.map(({ listenerName, port }) => [listenerName, port]));
+  const advertisedTo = async (client: BrokerHarness['client']) => {
     const { brokers } = await world.wait(client.call(Metadata, 12, { topics: [] }));
     return brokers.map((broker) => `${broker.host}:${broker.port}`);
   };
-  assert.deepEqual(await told(bench.client), ['outside.example:19092']);
-  const inside = await world.connect(bench.broker, 'INTERNAL');
-  assert.deepEqual(await told(inside), [`${host}:${ports.get('INTERNAL')}`]);
+  assert.deepEqual(await advertisedTo(harness.client), ['outside.example:19092']);
+  const internalClient = await world.connect(harness.broker, 'INTERNAL');
+  assert.deepEqual(await advertisedTo(internalClient), [`${host}:${ports.get('INTERNAL')}`]);
 });
 
 testInWorlds("DescribeCluster returns the brokers on the client's listener", async (world) => {
-  const bench = await Bench.open(world);
+  const harness = await BrokerHarness.open(world);
   for (let version = 0; version <= 2; version++) {
-    const answer = await world.wait(
-      bench.client.call(DescribeCluster, version, { includeClusterAuthorizedOperations: true }),
+    const response = await world.wait(
+      harness.client.call(DescribeCluster, version, { includeClusterAuthorizedOperations: true }),
     );
-    assert.equal(answer.clusterId, bench.broker.clusterId);
+    assert.equal(response.clusterId, harness.broker.clusterId);
     assert.deepEqual(
-      answer.brokers.map(({ brokerId, isFenced }) => [brokerId, isFenced]),
+      response.brokers.map(({ brokerId, isFenced }) => [brokerId, isFenced]),
       [[1, false]],
     );
-    assert.ok(answer.clusterAuthorizedOperations > 0);
+    assert.ok(response.clusterAuthorizedOperations > 0);
   }
   const controllers = await world.wait(
-    bench.client.call(DescribeCluster, 1, { includeClusterAuthorizedOperations: false, endpointType: 2 }),
+    harness.client.call(DescribeCluster, 1, { includeClusterAuthorizedOperations: false, endpointType: 2 }),
   );
   assert.equal(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
   assert.match(controllers.errorMessage ?? '', /endpoint type CONTROLLER, .* of type BROKER/);
@@ -194,17 +197,17 @@ testInWorlds("DescribeCluster returns the brokers on the client's listener", asy
 testInWorlds(
   'topic and broker configs can be described and altered, and changes take effect',
   async (world) => {
-    const bench = await Bench.open(world, { 'log.retention.hours': '5' });
-    await bench.createTopic('t', 1, { 'segment.bytes': '2000000' });
+    const harness = await BrokerHarness.open(world, { 'log.retention.hours': '5' });
+    await harness.createTopic('t', 1, { 'segment.bytes': '2000000' });
     const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
-      const answer = await world.wait(
-        bench.client.call(DescribeConfigs, 4, {
+      const response = await world.wait(
+        harness.client.call(DescribeConfigs, 4, {
           resources: [{ resourceType, resourceName, configurationKeys: keys }],
           includeSynonyms: true,
           includeDocumentation: true,
         }),
       );
-      const [result] = answer.results;
+      const [result] = response.results;
       assert.ok(result);
       return result;
     };
@@ -228,7 +231,7 @@ testInWorlds(
     assert.equal((await describe(2, 'unknown', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     assert.equal((await describe(4, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
     const altered = await world.wait(
-      bench.client.call(IncrementalAlterConfigs, 1, {
+      harness.client.call(IncrementalAlterConfigs, 1, {
         resources: [
           {
             resourceType: 2,
@@ -240,23 +243,23 @@ testInWorlds(
       }),
     );
     assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
-    const tooLarge = await bench.produce('t', batchOf(['x'.repeat(600)]));
+    const tooLarge = await harness.produce('t', batchOf(['x'.repeat(600)]));
     assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
-    await bench.restart();
+    await harness.restart();
     assert.equal(
-      (await bench.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
+      (await harness.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
       ErrorCode.MESSAGE_TOO_LARGE,
     );
   },
 );
 
 testInWorlds('a dynamic broker config applies to topics that do not override it', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('plain');
-  await bench.createTopic('own', 1, { 'max.message.bytes': '1000' });
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('plain');
+  await harness.createTopic('own', 1, { 'max.message.bytes': '1000' });
   const alter = (resourceName: string, value: string) =>
     world.wait(
-      bench.client.call(IncrementalAlterConfigs, 1, {
+      harness.client.call(IncrementalAlterConfigs, 1, {
         resources: [
           {
             resourceType: 4,
@@ -267,12 +270,12 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
         validateOnly: false,
       }),
     );
-  const takes = async (topic: string, length: number) =>
-    (await bench.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
+  const accepts = async (topic: string, length: number) =>
+    (await harness.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
   assert.equal((await alter('', '500')).responses[0]?.errorCode, ErrorCode.NONE);
-  assert.deepEqual([await takes('plain', 600), await takes('own', 600)], [false, true]);
+  assert.deepEqual([await accepts('plain', 600), await accepts('own', 600)], [false, true]);
   const described = await world.wait(
-    bench.client.call(DescribeConfigs, 4, {
+    harness.client.call(DescribeConfigs, 4, {
       resources: ['plain', 'own'].map((resourceName) => ({
         resourceType: 2,
         resourceName,
@@ -288,31 +291,31 @@ testInWorlds('a dynamic broker config applies to topics that do not override it'
     [[['500', 3, 2]], [['1000', 1, 3]]],
   );
   assert.equal((await alter('1', '2000')).responses[0]?.errorCode, ErrorCode.NONE);
-  assert.deepEqual([await takes('plain', 600), await takes('own', 1100)], [true, false]);
+  assert.deepEqual([await accepts('plain', 600), await accepts('own', 1100)], [true, false]);
 });
 
 testInWorlds('the admin port serves health checks and metrics', async (world) => {
-  const bench = await Bench.open(world, { 'odradek.admin.port': '0' });
-  await bench.createTopic('t');
-  await bench.produce('t', batchOf(['a', 'b']));
-  const health = await world.http(bench.broker, '/healthz');
+  const harness = await BrokerHarness.open(world, { 'odradek.admin.port': '0' });
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['a', 'b']));
+  const health = await world.http(harness.broker, '/healthz');
   assert.deepEqual([health.status, health.body], [200, 'ok\n']);
-  const metrics = await world.http(bench.broker, '/metrics');
+  const metrics = await world.http(harness.broker, '/metrics');
   assert.equal(metrics.status, 200);
   assert.match(metrics.contentType, /^text\/plain/);
   assert.match(metrics.body, /^odradek_appended_records_total 2$/m);
   assert.match(metrics.body, /^odradek_requests_total\{api="Produce"\} 1$/m);
   assert.match(metrics.body, /^odradek_leader_partitions 1$/m);
-  assert.match((await world.http(bench.broker, '/metrics')).body, /^odradek_appended_records_total 2$/m);
-  assert.equal((await world.http(bench.broker, '/other')).status, 404);
+  assert.match((await world.http(harness.broker, '/metrics')).body, /^odradek_appended_records_total 2$/m);
+  assert.equal((await world.http(harness.broker, '/other')).status, 404);
 });
 
 testInWorlds('startup fails if the directory belongs to another node or cluster', async (world) => {
-  const bench = await Bench.open(world);
-  await bench.createTopic('t');
-  await world.wait(bench.broker.close());
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  await world.wait(harness.broker.close());
   await assert.rejects(world.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
   await assert.rejects(world.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
-  await bench.startAgain({ 'odradek.auto.format': 'false' });
-  assert.equal((await bench.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
+  await harness.startAgain({ 'odradek.auto.format': 'false' });
+  assert.equal((await harness.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
 });

@@ -10,7 +10,7 @@ export interface TestApi<Q extends MessageSpec, R extends MessageSpec> {
   readonly response: R;
 }
 
-interface Expected {
+interface PendingResponse {
   readonly resolve: (frame: Buffer) => void;
   readonly reject: (error: Error) => void;
 }
@@ -19,12 +19,12 @@ interface Expected {
 export class TestClient {
   readonly #network: Network;
   readonly #connection: ConnectionId;
-  readonly #expected = new Map<number, Expected>();
+  readonly #pending = new Map<number, PendingResponse>();
   #nextCorrelationId = 1;
   /** Correlation IDs in the order their responses arrived. */
-  readonly answered: number[] = [];
+  readonly receivedCorrelationIds: number[] = [];
   /** The close reason, or null while the connection is open. */
-  closed: string | null = null;
+  closeReason: string | null = null;
   #onOpen: (() => void) | null = null;
   #onClosed: (() => void) | null = null;
   readonly #opened: Promise<void>;
@@ -51,11 +51,11 @@ export class TestClient {
         },
         onFrames: (frames) => this.#onFrames(frames),
         onClose: (_connection, reason) => {
-          this.closed = reason;
+          this.closeReason = reason;
           this.#onOpen?.();
           this.#onClosed?.();
-          for (const { reject } of this.#expected.values()) reject(new Error(`connection closed: ${reason}`));
-          this.#expected.clear();
+          for (const { reject } of this.#pending.values()) reject(new Error(`connection closed: ${reason}`));
+          this.#pending.clear();
         },
         onDrain() {},
       },
@@ -92,16 +92,16 @@ export class TestClient {
     clientId = 'test',
   ): Promise<Buffer> {
     const correlationId = this.#nextCorrelationId++;
-    const answer = this.expect(correlationId);
+    const response = this.expectResponse(correlationId);
     this.#network.send(
       this.#connection,
       encodeRequest(api, version, correlationId, clientId, body).map((part) => Buffer.from(part as Buffer)),
     );
-    return answer;
+    return response;
   }
 
   /** Sends a request without waiting for a response. */
-  tell<Q extends MessageSpec>(request: Q, version: number, body: InputOf<Q>): void {
+  sendOneWay<Q extends MessageSpec>(request: Q, version: number, body: InputOf<Q>): void {
     const parts = encodeRequest({ request }, version, this.#nextCorrelationId++, 'test', body);
     this.#network.send(
       this.#connection,
@@ -114,10 +114,10 @@ export class TestClient {
   }
 
   /** Waits for the response frame with the given correlation ID. */
-  expect(correlationId: number): Promise<Buffer> {
+  expectResponse(correlationId: number): Promise<Buffer> {
     return new Promise((resolve, reject) => {
-      if (this.closed !== null) reject(new Error(`connection closed: ${this.closed}`));
-      else this.#expected.set(correlationId, { resolve, reject });
+      if (this.closeReason !== null) reject(new Error(`connection closed: ${this.closeReason}`));
+      else this.#pending.set(correlationId, { resolve, reject });
     });
   }
 
@@ -126,7 +126,7 @@ export class TestClient {
   }
 
   /** Returns the highest version that the API's schema defines. */
-  static latest(apiKey: number): number {
+  static latestVersion(apiKey: number): number {
     return apiByKey(apiKey)?.maxVersion ?? -1;
   }
 
@@ -134,9 +134,9 @@ export class TestClient {
     for (let i = 0; i < frames.count; i++) {
       const frame = frames.retain(i);
       const correlationId = readCorrelationId(frame, 0, frame.length);
-      this.answered.push(correlationId);
-      this.#expected.get(correlationId)?.resolve(frame);
-      this.#expected.delete(correlationId);
+      this.receivedCorrelationIds.push(correlationId);
+      this.#pending.get(correlationId)?.resolve(frame);
+      this.#pending.delete(correlationId);
     }
   }
 }

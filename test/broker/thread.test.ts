@@ -2,45 +2,45 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Broker } from '../../src/index.ts';
-import { batchOf, Bench, recordsIn, valuesOf } from './records.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
 import { ALL_WORLDS, testInWorlds, type TestWorld } from './worlds.ts';
 
 testInWorlds('a record is written and read back, before and after a restart', writeAndRead, ALL_WORLDS);
 
 async function writeAndRead(world: TestWorld): Promise<void> {
-  const bench = await Bench.open(world);
-  const { topics } = await bench.metadata(['greetings'], true);
+  const harness = await BrokerHarness.open(world);
+  const { topics } = await harness.metadata(['greetings'], true);
   assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
   assert.equal(topics[0]?.partitions[0]?.leaderId, 1);
-  const produced = await bench.produce('greetings', batchOf(['hello', 'odradek']));
+  const produced = await harness.produce('greetings', batchOf(['hello', 'odradek']));
   assert.equal(produced.errorCode, ErrorCode.NONE);
   assert.equal(produced.baseOffset, 0);
-  const fetched = await bench.fetch('greetings', 0);
+  const fetched = await harness.fetch('greetings', 0);
   assert.equal(fetched.highWatermark, 2);
   assert.deepEqual(valuesOf(recordsIn(fetched.records)), ['hello', 'odradek']);
-  await bench.restart();
-  assert.deepEqual(await bench.readAll('greetings'), ['hello', 'odradek']);
-  assert.equal((await bench.produce('greetings', batchOf(['again']))).baseOffset, 2);
-  assert.deepEqual(await bench.readAll('greetings'), ['hello', 'odradek', 'again']);
+  await harness.restart();
+  assert.deepEqual(await harness.readAll('greetings'), ['hello', 'odradek']);
+  assert.equal((await harness.produce('greetings', batchOf(['again']))).baseOffset, 2);
+  assert.deepEqual(await harness.readAll('greetings'), ['hello', 'odradek', 'again']);
 }
 
 testInWorlds(
   'acknowledged records survive a process kill',
   async (world) => {
-    const bench = await Bench.open(world);
-    await bench.createTopic('t', 3);
+    const harness = await BrokerHarness.open(world);
+    await harness.createTopic('t', 3);
     const written: string[][] = [[], [], []];
     for (let i = 0; i < 60; i++) {
       const partition = i % 3;
       const values = [`${i}a`, `${i}b`];
-      assert.equal((await bench.produce('t', batchOf(values), { partition })).errorCode, ErrorCode.NONE);
+      assert.equal((await harness.produce('t', batchOf(values), { partition })).errorCode, ErrorCode.NONE);
       written[partition]?.push(...values);
     }
     world.kill?.();
-    await bench.startAgain();
+    await harness.startAgain();
     for (const partition of [0, 1, 2])
-      assert.deepEqual(await bench.readAll('t', partition), written[partition]);
-    bench.broker.checkInvariants();
+      assert.deepEqual(await harness.readAll('t', partition), written[partition]);
+    harness.broker.checkInvariants();
   },
   ['virtual'],
 );
@@ -48,10 +48,10 @@ testInWorlds(
 testInWorlds(
   'a second broker on the same directory fails to start without affecting the first',
   async (world) => {
-    const one = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     await assert.rejects(world.start(), { code: 'DIRECTORY_LOCKED' });
-    await one.createTopic('t');
-    assert.equal((await one.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
+    await harness.createTopic('t');
+    assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
   },
   ['portable', 'addon'],
 );
@@ -59,18 +59,18 @@ testInWorlds(
 testInWorlds(
   'two brokers in one process are independent',
   async (world) => {
-    const one = await Bench.open(world);
+    const harness = await BrokerHarness.open(world);
     const other = await Broker.start();
     try {
-      assert.notEqual(other.port, one.broker.addresses[0]?.port);
-      await one.createTopic('t');
-      assert.equal((await one.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
+      assert.notEqual(other.port, harness.broker.addresses[0]?.port);
+      await harness.createTopic('t');
+      assert.equal((await harness.produce('t', batchOf(['x']))).errorCode, ErrorCode.NONE);
       assert.equal(existsSync(other.dataDirectory), true);
     } finally {
       await other.close();
     }
     assert.equal(existsSync(other.dataDirectory), false);
-    assert.deepEqual(await one.readAll('t'), ['x']);
+    assert.deepEqual(await harness.readAll('t'), ['x']);
   },
   ['addon'],
 );

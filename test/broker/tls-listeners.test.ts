@@ -8,21 +8,21 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { type KeyPair, makeAuthority, makeCertificate } from '../../src/io/node/tls/authority.ts';
+import { type KeyPair, createCa, issueCertificate } from '../../src/io/node/tls/authority.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { authority, certificateFor } from '../harness/tls.ts';
+import { testCa, certificateFor } from '../harness/tls.ts';
 import { eventually } from '../harness/wait.ts';
 import { IncrementalAlterConfigs } from './apis.ts';
 import { realWorld } from './worlds.ts';
 
 const HOST = '127.0.0.1';
-const SOON = { timeoutMs: 30_000, intervalMs: 10 };
+const POLLING = { timeoutMs: 30_000, intervalMs: 10 };
 const [first, second] = [certificateFor('node'), certificateFor('node')];
 
 /** Starts a broker with PLAINTEXT and SSL listeners and a temporary directory for keystores. */
-async function open(t: TestContext, more: Readonly<Record<string, string>> = {}) {
+async function open(t: TestContext, overrides: Readonly<Record<string, string>> = {}) {
   const directory = temporaryDirectory('tls-listeners');
   const world = realWorld('addon');
   t.after(() => world.end().finally(directory.remove));
@@ -33,10 +33,10 @@ async function open(t: TestContext, more: Readonly<Record<string, string>> = {})
   const settings = {
     listeners: `PLAINTEXT://${HOST}:0,SSL://${HOST}:0`,
     'ssl.keystore.location': write('first.pem', first.key + first.certificate),
-    'ssl.truststore.location': write('ca.pem', authority.certificate),
+    'ssl.truststore.location': write('ca.pem', testCa.certificate),
     'config.providers': 'file',
     'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
-    ...more,
+    ...overrides,
   };
   const broker = await world.start(settings);
   const client = await world.connect(broker, 'PLAINTEXT');
@@ -58,12 +58,12 @@ function portOf({ addresses }: Broker): number {
 }
 
 async function secureSocket(broker: Broker): Promise<tls.TLSSocket> {
-  const socket = tls.connect({ host: HOST, port: portOf(broker), ca: authority.certificate });
+  const socket = tls.connect({ host: HOST, port: portOf(broker), ca: testCa.certificate });
   await once(socket, 'secureConnect');
   return socket.on('error', () => undefined).resume();
 }
 
-async function presents(broker: Broker, { certificate }: KeyPair): Promise<boolean> {
+async function presentsCertificate(broker: Broker, { certificate }: KeyPair): Promise<boolean> {
   const socket = await secureSocket(broker);
   const serialNumber = socket.getPeerX509Certificate()?.serialNumber;
   socket.destroy();
@@ -73,9 +73,9 @@ async function presents(broker: Broker, { certificate }: KeyPair): Promise<boole
 test('an unusable keystore is rejected before the config is stored', async (t) => {
   const { broker, write, alter } = await open(t, { 'inter.broker.listener.name': 'SSL' });
   const renamed = certificateFor('other');
-  const untrusted = makeCertificate(
+  const untrusted = issueCertificate(
     { name: 'node', hosts: ['localhost', HOST], days: 1 },
-    makeAuthority('other', 1),
+    createCa('other', 1),
   );
   for (const [name, path, reason] of [
     ['ssl.keystore.location', `${write('some', '')}.missing`, /no such file/],
@@ -101,7 +101,7 @@ test('an unusable keystore is rejected before the config is stored', async (t) =
     assert.equal(errorCode, ErrorCode.INVALID_REQUEST, path);
     assert.match(errorMessage ?? '', reason);
   }
-  assert.ok(await presents(broker, first));
+  assert.ok(await presentsCertificate(broker, first));
 });
 
 test('a dynamic password can come from a config provider, and a missing dynamic keystore does not prevent startup', async (t) => {
@@ -115,13 +115,13 @@ test('a dynamic password can come from a config provider, and a missing dynamic 
   const path = write('second.pem', key.toString() + second.certificate);
   const password = `\${file:${write('secrets', 'password=secret')}:password}`;
   assert.equal((await alter({ 'ssl.keystore.location': path, 'ssl.key.password': password })).errorCode, 0);
-  await eventually('the new certificate is presented', () => presents(broker, second), SOON);
+  await eventually('the new certificate is presented', () => presentsCertificate(broker, second), POLLING);
   await broker.close();
   const restarted = await world.start(settings);
-  assert.ok(await presents(restarted, second));
+  assert.ok(await presentsCertificate(restarted, second));
   await restarted.close();
   rmSync(path);
-  assert.ok(await presents(await world.start(settings), first));
+  assert.ok(await presentsCertificate(await world.start(settings), first));
   assert.ok(world.lines.some(isEvent('tls.dynamic_config_invalid')));
 });
 
@@ -145,14 +145,14 @@ test('connection limits count a TLS connection once, from accept to close', asyn
   await once(silent, 'connect');
   await assert.rejects(secureSocket(broker), { code: /ECONNRESET|EPIPE/ });
   assert.deepEqual([secure.destroyed, silent.destroyed], [false, false]);
-  const connects = () =>
+  const canConnect = () =>
     secureSocket(broker).then(
       (socket) => (t.after(() => socket.destroy()), true),
       () => false,
     );
   silent.destroy();
-  await eventually('the slot of the unfinished handshake is free', connects, SOON);
+  await eventually('the slot of the unfinished handshake is free', canConnect, POLLING);
   secure.destroy();
-  await eventually('the slot of the open connection is free', connects, SOON);
-  assert.equal(await connects(), false);
+  await eventually('the slot of the open connection is free', canConnect, POLLING);
+  assert.equal(await canConnect(), false);
 });

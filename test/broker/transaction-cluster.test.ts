@@ -9,7 +9,15 @@ import { errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
 import { CreateTopics, OffsetCommit, OffsetFetch } from './apis.ts';
 import { TestClient } from './test-client.ts';
-import { add, end, init, openTransactions, type Producer, produce, stateOf } from './transaction-requests.ts';
+import {
+  addPartitions,
+  endTxn,
+  initProducer,
+  countOpenTransactions,
+  type Producer,
+  produce,
+  stateOf,
+} from './transaction-requests.ts';
 
 const CONTROLLER = 9;
 const STATE_TOPIC = '__transaction_state';
@@ -19,12 +27,12 @@ const NO_FAULTS: ClusterFaults = {
   powerShare: 0,
   killShare: 0,
   downMs: [0],
-  cutEveryMs: 0,
+  partitionEveryMs: 0,
   freezeEveryMs: 0,
   dropConnectionEveryMs: 0,
   disk: 'fast',
-  diskTroubleEveryMs: 0,
-  diskTroubles: [],
+  diskFaultEveryMs: 0,
+  diskFaults: [],
   changeVotersEveryMs: 0,
 };
 
@@ -33,8 +41,8 @@ class Cluster {
   readonly world = new World(new Random(1), {
     print: null,
     isIdempotent: () => true,
-    isRetained: () => false,
-    looksInside: true,
+    hasRetention: () => false,
+    checkInternals: true,
     checkers: [],
   });
   readonly machines: ClusterMachines;
@@ -59,7 +67,7 @@ class Cluster {
   static async start(settings: Readonly<Record<string, string>> = {}): Promise<Cluster> {
     const cluster = new Cluster(settings);
     await cluster.machines.start();
-    await cluster.machines.expect(() => cluster.machines.findUnhealed());
+    await cluster.machines.expect(() => cluster.machines.findHealthProblem());
     return cluster;
   }
 
@@ -73,7 +81,7 @@ class Cluster {
     return result;
   }
 
-  pass(durationMs: number): Promise<void> {
+  advance(durationMs: number): Promise<void> {
     return this.wait(
       new Promise((resolve) => void this.world.clock.schedule(this.nowMs + durationMs, resolve)),
     );
@@ -95,11 +103,11 @@ class Cluster {
     };
     const { topics } = await this.wait(client.call(CreateTopics, 7, { topics: [topic] }));
     assert.equal(topics[0]?.errorCode, 0);
-    await this.pass(600);
+    await this.advance(600);
   }
 
   async init(client: TestClient, transactionalId: string): Promise<Producer> {
-    const producer = await this.wait(init(client, transactionalId));
+    const producer = await this.wait(initProducer(client, transactionalId));
     assert.equal(producer.error, 'NONE');
     return producer;
   }
@@ -122,11 +130,11 @@ test('a coordinator with stale metadata rejects a partition that it could not wr
   await cluster.createTopic(leader, 'new', [1]);
   assert.equal(await cluster.write(leader, producer, 'new'), 'NOT_ENOUGH_REPLICAS');
   cluster.machines.internet.heal();
-  await cluster.pass(3_000);
+  await cluster.advance(3_000);
   assert.equal(await cluster.write(leader, producer, 'new'), 'NONE');
-  assert.equal(await cluster.wait(end(coordinator, 5, producer, true)), 'NONE');
-  await cluster.pass(100);
-  assert.equal(await cluster.wait(openTransactions(leader, 'new')), 0);
+  assert.equal(await cluster.wait(endTxn(coordinator, 5, producer, true)), 'NONE');
+  await cluster.advance(100);
+  assert.equal(await cluster.wait(countOpenTransactions(leader, 'new')), 0);
 });
 
 test('a marker that waits for a hung follower does not delay the start of other transactions', async () => {
@@ -138,8 +146,8 @@ test('a marker that waits for a hung follower does not delay the start of other 
   const [first, second] = [await cluster.init(client, 'first'), await cluster.init(client, 'second')];
   assert.equal(await cluster.write(client, first, 'replicated'), 'NONE');
   cluster.freeze(2);
-  await cluster.wait(end(client, 5, first, true));
-  await cluster.pass(100);
+  await cluster.wait(endTxn(client, 5, first, true));
+  await cluster.advance(100);
   const startMs = cluster.nowMs;
   assert.equal(await cluster.write(client, second, 'local'), 'NONE');
   assert.ok(cluster.nowMs - startMs < 100, `took ${cluster.nowMs - startMs} ms`);
@@ -156,8 +164,8 @@ test('a marker in flight to a hung leader is resent to the new leader', async ()
   const producer = await cluster.init(coordinator, 'app');
   assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
   cluster.freeze(2);
-  await cluster.wait(end(coordinator, 5, producer, true));
-  await cluster.pass(4_000);
+  await cluster.wait(endTxn(coordinator, 5, producer, true));
+  await cluster.advance(4_000);
   assert.equal(await cluster.wait(stateOf(coordinator, producer)), 'CompleteCommit');
 });
 
@@ -172,7 +180,7 @@ test('a verification in flight to a hung coordinator is resent to the new coordi
   // The new coordinator may still be loading.
   assert.match(await cluster.write(leader, producer, 'a'), /^(NONE|NOT_ENOUGH_REPLICAS)$/);
   assert.ok(cluster.nowMs - startMs < 4_000, `took ${cluster.nowMs - startMs} ms`);
-  await cluster.pass(100);
+  await cluster.advance(100);
   assert.equal(await cluster.write(leader, producer, 'a'), 'NONE');
 });
 
@@ -187,46 +195,46 @@ async function deposeBroker2<T>(prepare: (cluster: Cluster, client: TestClient) 
   for (const topic of [STATE_TOPIC, OFFSETS_TOPIC, 'a']) await cluster.createTopic(successor, topic, [2, 1]);
   const prepared = await prepare(cluster, deposed);
   cluster.machines.internet.block(hostOf(CONTROLLER), hostOf(2));
-  await cluster.pass(12_000);
+  await cluster.advance(12_000);
   return { cluster, successor, deposed, prepared };
 }
 
 /** Lets broker 2's heartbeats succeed again while withholding the metadata that deposed it. */
-async function healBeforeMetadata(cluster: Cluster, forMs: number): Promise<void> {
+async function healBeforeMetadata(cluster: Cluster, durationMs: number): Promise<void> {
   cluster.machines.internet.heal();
   cluster.machines.internet.stallResponses('raft-2');
-  await cluster.pass(forMs);
+  await cluster.advance(durationMs);
 }
 
 for (const heartbeats of ['fail', 'succeed'])
   test(`a deposed coordinator whose heartbeats ${heartbeats} does not fail a producer based on stale state`, async () => {
     const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
       const producer = await cluster.init(client, 'app');
-      assert.equal(await cluster.wait(end(client, 5, producer, true)), 'INVALID_TXN_STATE');
+      assert.equal(await cluster.wait(endTxn(client, 5, producer, true)), 'INVALID_TXN_STATE');
       return producer;
     });
     assert.equal(await cluster.write(successor, prepared, 'a'), 'NONE');
     if (heartbeats === 'succeed') await healBeforeMetadata(cluster, 3_000);
     const write = [{ topic: 'a', sequence: 0 }];
     assert.equal(await cluster.wait(produce(deposed, 11, prepared, write)), 'NOT_ENOUGH_REPLICAS');
-    assert.equal(await cluster.wait(end(successor, 5, prepared, true)), 'NONE');
+    assert.equal(await cluster.wait(endTxn(successor, 5, prepared, true)), 'NONE');
     const next = { ...prepared, producerEpoch: prepared.producerEpoch + 1 };
     assert.equal(await cluster.write(deposed, next, 'a'), 'NOT_ENOUGH_REPLICAS');
-    assert.equal(await cluster.wait(end(deposed, 5, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
+    assert.equal(await cluster.wait(endTxn(deposed, 5, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
     assert.equal(await cluster.write(successor, next, 'a'), 'NONE');
   });
 
 test('a deposed coordinator does not mistake a new commit for a retry of the previous one', async () => {
   const { cluster, successor, deposed, prepared } = await deposeBroker2(async (cluster, client) => {
     const producer = await cluster.init(client, 'app');
-    assert.equal(await cluster.wait(add(client, producer, [['a', 0]])), 'NONE');
-    assert.equal(await cluster.wait(end(client, 4, producer, true)), 'NONE');
-    await cluster.pass(100);
-    assert.equal(await cluster.wait(end(client, 4, producer, true)), 'NONE');
+    assert.equal(await cluster.wait(addPartitions(client, producer, [['a', 0]])), 'NONE');
+    assert.equal(await cluster.wait(endTxn(client, 4, producer, true)), 'NONE');
+    await cluster.advance(100);
+    assert.equal(await cluster.wait(endTxn(client, 4, producer, true)), 'NONE');
     return producer;
   });
-  assert.equal(await cluster.wait(add(successor, prepared, [['a', 0]])), 'NONE');
-  assert.equal(await cluster.wait(end(deposed, 4, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
+  assert.equal(await cluster.wait(addPartitions(successor, prepared, [['a', 0]])), 'NONE');
+  assert.equal(await cluster.wait(endTxn(deposed, 4, prepared, true)), 'COORDINATOR_NOT_AVAILABLE');
 });
 
 test('a deposed group coordinator whose heartbeats succeed does not return stale offsets', async () => {

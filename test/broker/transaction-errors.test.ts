@@ -14,15 +14,15 @@ import {
   InitProducerId,
   OffsetCommit,
 } from './apis.ts';
-import { Bench } from './records.ts';
+import { BrokerHarness } from './records.ts';
 import type { TestApi, TestClient } from './test-client.ts';
 import {
-  abortMarker,
-  add,
+  writeAbortMarker,
+  addPartitions,
   commitOffsets,
-  end,
-  init,
-  openTransactions,
+  endTxn,
+  initProducer,
+  countOpenTransactions,
   type Producer,
   produce,
   stateOf,
@@ -43,7 +43,7 @@ const SLOW_DISK = { appendMs: [5, 5], flushMs: [1, 1], flushDirectoryMs: [1, 1],
 
 interface Setup {
   readonly world: VirtualTestWorld;
-  readonly bench: Bench;
+  readonly harness: BrokerHarness;
   readonly client: TestClient;
   /** A second connection. */
   readonly other: TestClient;
@@ -60,17 +60,17 @@ function brokerTest(
     const world = virtualWorld(1, SLOW_DISK);
     try {
       const partitions = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
-      const bench = await Bench.open(world, { ...partitions, ...settings });
-      const { client } = bench;
-      for (const topic of ['a', 'b']) await bench.createTopic(topic);
+      const harness = await BrokerHarness.open(world, { ...partitions, ...settings });
+      const { client } = harness;
+      for (const topic of ['a', 'b']) await harness.createTopic(topic);
       for (const keyType of [0, 1])
         await world.wait(client.call(FindCoordinator, 4, { keyType, coordinatorKeys: ['g'] }));
-      await world.pass(100);
-      const producer = await world.wait(init(client, 'app'));
+      await world.advance(100);
+      const producer = await world.wait(initProducer(client, 'app'));
       assert.equal(producer.error, 'NONE');
-      const other = await world.connect(bench.broker);
+      const other = await world.connect(harness.broker);
       world.internet.latencyMs = [0.1, 0.1];
-      await run({ world, bench, client, other, producer });
+      await run({ world, harness, client, other, producer });
     } finally {
       await world.end();
     }
@@ -80,40 +80,44 @@ function brokerTest(
 brokerTest(
   'a batch that arrives while the marker is being written is rejected',
   async ({ world, client, other, producer }) => {
-    await world.wait(add(client, producer, [['a', 0]]));
+    await world.wait(addPartitions(client, producer, [['a', 0]]));
     assert.equal(await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }])), 'NONE');
-    assert.equal(await world.wait(end(client, 3, producer, false)), 'NONE');
-    await world.pass(2);
+    assert.equal(await world.wait(endTxn(client, 3, producer, false)), 'NONE');
+    await world.advance(2);
     assert.equal(
       await world.wait(produce(other, 9, producer, [{ topic: 'a', sequence: 1 }])),
       'INVALID_TXN_STATE',
     );
-    await world.pass(50);
-    assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+    await world.advance(50);
+    assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
   },
 );
 
 brokerTest(
   'a marker that overtakes a verification invalidates it',
-  async ({ world, bench, client, other, producer }) => {
-    const admins = { a: await world.connect(bench.broker), b: await world.connect(bench.broker) };
+  async ({ world, harness, client, other, producer }) => {
+    const admins = { a: await world.connect(harness.broker), b: await world.connect(harness.broker) };
     await world.wait(
-      add(client, producer, [
+      addPartitions(client, producer, [
         ['a', 0],
         ['b', 0],
       ]),
     );
     await world.wait(produce(client, 9, producer, [{ topic: 'a', sequence: 0 }]));
     // The verification of `b` queues behind this record for another transactional ID.
-    const busy = init(client, 'busy');
-    await world.pass(1);
+    const busy = initProducer(client, 'busy');
+    await world.advance(1);
     const writing = produce(other, 9, producer, [
       { topic: 'a', sequence: 1 },
       { topic: 'b', sequence: 0 },
     ]);
-    await world.pass(1);
+    await world.advance(1);
     await world.wait(
-      Promise.all([busy, abortMarker(admins.a, producer, 'a'), abortMarker(admins.b, producer, 'b')]),
+      Promise.all([
+        busy,
+        writeAbortMarker(admins.a, producer, 'a'),
+        writeAbortMarker(admins.b, producer, 'b'),
+      ]),
     );
     assert.equal(await world.wait(writing), 'INVALID_TXN_STATE INVALID_TXN_STATE');
   },
@@ -131,7 +135,7 @@ brokerTest(
     const write = (sequence: number) => world.wait(produce(client, 9, producer, [{ topic: 'a', sequence }]));
     // Sequence 0 went to the previous leader, so this one sees sequence 1 first.
     assert.equal(await write(1), 'INVALID_TXN_STATE');
-    await world.wait(add(client, producer, [['a', 0]]));
+    await world.wait(addPartitions(client, producer, [['a', 0]]));
     assert.deepEqual([await write(0), await write(1)], ['NONE', 'NONE']);
   },
 );
@@ -141,12 +145,12 @@ brokerTest(
   async ({ world, client, producer }) => {
     const anonymous = { ...producer, producerId: -1 };
     assert.equal(await world.wait(produce(client, 12, anonymous, [{ topic: 'a', sequence: 0 }])), 'NONE');
-    assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+    assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
   },
 );
 
 brokerTest('a Produce request with two producer IDs is rejected', async ({ world, client, producer }) => {
-  const second = await world.wait(init(client, 'second'));
+  const second = await world.wait(initProducer(client, 'second'));
   const writes = [
     { topic: 'a', sequence: 0, producer: second },
     { topic: 'b', sequence: 0 },
@@ -155,16 +159,16 @@ brokerTest('a Produce request with two producer IDs is rejected', async ({ world
     await world.wait(produce(client, 12, producer, writes)),
     'INVALID_PRODUCER_ID_MAPPING INVALID_PRODUCER_ID_MAPPING',
   );
-  assert.equal(await world.wait(openTransactions(client, 'a')), 0);
+  assert.equal(await world.wait(countOpenTransactions(client, 'a')), 0);
 });
 
 brokerTest(
   'a topic listed twice in AddPartitionsToTxn keeps all its partitions',
-  async ({ world, bench, client, producer }) => {
-    await bench.createTopic('c', 2);
+  async ({ world, harness, client, producer }) => {
+    await harness.createTopic('c', 2);
     assert.equal(
       await world.wait(
-        add(client, producer, [
+        addPartitions(client, producer, [
           ['c', 0],
           ['c', 1],
         ]),
@@ -177,13 +181,13 @@ brokerTest(
 
 brokerTest(
   'an offset commit from a fenced producer fails without affecting other clients',
-  async ({ world, bench, client, other, producer }) => {
+  async ({ world, harness, client, other, producer }) => {
     assert.equal(await world.wait(commitOffsets(client, 5, producer, ['a'])), 'NONE');
-    await world.wait(abortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
-    const third = await world.connect(bench.broker);
+    await world.wait(writeAbortMarker(client, { ...producer, producerEpoch: 1 }, OFFSETS));
+    const third = await world.connect(harness.broker);
     const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
-    const commit = async (on: TestClient): Promise<string> => {
-      const response = await on.call(OffsetCommit, 8, {
+    const commit = async (connection: TestClient): Promise<string> => {
+      const response = await connection.call(OffsetCommit, 8, {
         groupId: 'plain',
         memberId: '',
         topics: [{ name: 'a', partitions }],
@@ -192,9 +196,9 @@ brokerTest(
     };
     // Both queue up while the first commit is being appended.
     const first = commit(other);
-    await world.pass(0.5);
+    await world.advance(0.5);
     const fenced = commitOffsets(client, 5, producer, ['a']);
-    await world.pass(2);
+    await world.advance(2);
     assert.deepEqual(await world.wait(Promise.all([first, fenced, commit(third)])), [
       'NONE',
       'INVALID_PRODUCER_EPOCH',
@@ -217,10 +221,13 @@ brokerTest(
 brokerTest(
   'offset commits and markers without a valid producer ID are rejected',
   async ({ world, client, producer }) => {
-    const nobody = { ...producer, producerId: -1, producerEpoch: -1 };
-    assert.equal(await world.wait(commitOffsets(client, 3, nobody, ['a'])), 'INVALID_PRODUCER_ID_MAPPING');
+    const invalidProducer = { ...producer, producerId: -1, producerEpoch: -1 };
+    assert.equal(
+      await world.wait(commitOffsets(client, 3, invalidProducer, ['a'])),
+      'INVALID_PRODUCER_ID_MAPPING',
+    );
     for (const topic of [OFFSETS, 'a'])
-      assert.equal(await world.wait(abortMarker(client, nobody, topic)), 'INVALID_REQUEST');
+      assert.equal(await world.wait(writeAbortMarker(client, invalidProducer, topic)), 'INVALID_REQUEST');
   },
   { 'transaction.partition.verification.enable': 'false' },
 );
@@ -228,41 +235,41 @@ brokerTest(
 brokerTest(
   'transaction log failures are returned as coordinator errors, and the commit completes later',
   async ({ world, client, producer }) => {
-    await world.wait(add(client, producer, [['a', 0]]));
+    await world.wait(addPartitions(client, producer, [['a', 0]]));
     expectErrors(/ENOSPC/);
-    const lift = world.disk.faults.add({
+    const clearFault = world.disk.faults.add({
       pathPrefix: '/data/__transaction_state',
       operation: 'append',
       code: 'ENOSPC',
     });
-    assert.equal((await world.wait(init(client, 'second'))).error, 'NOT_COORDINATOR');
-    assert.equal(await world.wait(add(client, producer, [['b', 0]])), 'NOT_COORDINATOR');
-    assert.equal(await world.wait(end(client, 3, producer, true)), 'NOT_COORDINATOR');
+    assert.equal((await world.wait(initProducer(client, 'second'))).error, 'NOT_COORDINATOR');
+    assert.equal(await world.wait(addPartitions(client, producer, [['b', 0]])), 'NOT_COORDINATOR');
+    assert.equal(await world.wait(endTxn(client, 3, producer, true)), 'NOT_COORDINATOR');
     assert.equal(
       await world.wait(produce(client, 12, producer, [{ topic: 'b', sequence: 0 }])),
       'NOT_ENOUGH_REPLICAS',
     );
-    lift();
-    assert.equal(await world.wait(end(client, 3, producer, true)), 'NONE');
-    const liftAgain = world.disk.faults.add({
+    clearFault();
+    assert.equal(await world.wait(endTxn(client, 3, producer, true)), 'NONE');
+    const clearSecondFault = world.disk.faults.add({
       pathPrefix: '/data/__transaction_state',
       operation: 'append',
       code: 'ENOSPC',
     });
-    await world.pass(500);
+    await world.advance(500);
     assert.equal(await world.wait(stateOf(client, producer)), 'PrepareCommit a-0');
-    liftAgain();
-    await world.pass(5_000);
+    clearSecondFault();
+    await world.advance(5_000);
     assert.equal(await world.wait(stateOf(client, producer)), 'CompleteCommit');
   },
 );
 
 brokerTest(
   'offsets for a topic that is created while the request waits are not acknowledged',
-  async ({ world, bench, other, producer }) => {
+  async ({ world, harness, other, producer }) => {
     const committing = commitOffsets(other, 5, producer, ['a', 'late']);
-    await world.pass(0.5);
-    await bench.createTopic('late');
+    await world.advance(0.5);
+    await harness.createTopic('late');
     assert.equal(await world.wait(committing), 'NONE UNKNOWN_TOPIC_OR_PARTITION');
   },
   { 'group.coordinator.append.linger.ms': '1000' },
@@ -271,7 +278,7 @@ brokerTest(
 test('DeleteGroups with 150,000 names gets a result for each', async () => {
   const world = virtualWorld();
   try {
-    const { client } = await Bench.open(world);
+    const { client } = await BrokerHarness.open(world);
     const groupsNames = Array.from({ length: 150_000 }, (_, i) => String(i));
     const api = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
     const { results } = await world.wait(client.call(api, 2, { groupsNames }));
@@ -292,7 +299,7 @@ async function callWithInvalidName<Q extends MessageSpec, R extends MessageSpec>
   const correlationId = 1_000;
   const bytes = Buffer.concat(encodeRequest(api, version, correlationId, 'test', body) as Buffer[]);
   const start = bytes.indexOf(LONG_NAME);
-  const response = client.expect(correlationId);
+  const response = client.expectResponse(correlationId);
   client.sendRaw(bytes.fill(0xff, start, start + LONG_NAME.length));
   const frame = await response;
   return codecOf(api.response, version).decode(
@@ -311,7 +318,7 @@ brokerTest(
     assert.equal(errorName((await world.wait(initialized)).errorCode), 'UNKNOWN_SERVER_ERROR');
     const joined = callWithInvalidName(client, ConsumerGroupHeartbeat, 1, { ...JOIN, groupId: LONG_NAME });
     assert.equal(errorName((await world.wait(joined)).errorCode), 'INVALID_GROUP_ID');
-    assert.equal((await world.wait(init(client, 'second'))).error, 'NONE');
+    assert.equal((await world.wait(initProducer(client, 'second'))).error, 'NONE');
   },
 );
 

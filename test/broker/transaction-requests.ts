@@ -41,7 +41,7 @@ export interface Write {
 }
 
 /** Sends InitProducerId for a new producer instance. */
-export async function init(
+export async function initProducer(
   client: TestClient,
   transactionalId: string,
 ): Promise<Producer & { readonly error: string }> {
@@ -51,7 +51,7 @@ export async function init(
 }
 
 /** Sends the client form of AddPartitionsToTxn, with one topic entry per element of `partitions`. */
-export async function add(
+export async function addPartitions(
   client: TestClient,
   producer: Producer,
   partitions: readonly (readonly [string, number])[],
@@ -93,7 +93,7 @@ export async function produce(
     .join(' ');
 }
 
-export async function end(
+export async function endTxn(
   client: TestClient,
   version: number,
   producer: Producer,
@@ -118,7 +118,11 @@ export async function commitOffsets(
 }
 
 /** Sends WriteTxnMarkers with an abort marker for partition 0 of a topic. */
-export async function abortMarker(client: TestClient, producer: Producer, topic: string): Promise<string> {
+export async function writeAbortMarker(
+  client: TestClient,
+  producer: Producer,
+  topic: string,
+): Promise<string> {
   const topics = [{ name: topic, partitionIndexes: [0] }];
   const markers = [{ ...producer, transactionResult: false, topics, coordinatorEpoch: 0 }];
   const response = await client.call(WriteTxnMarkers, 1, { markers });
@@ -134,7 +138,7 @@ export async function stateOf(client: TestClient, { transactionalId }: Producer)
 }
 
 /** Counts the open transactions in partition 0 of a topic. */
-export async function openTransactions(client: TestClient, topic: string): Promise<number> {
+export async function countOpenTransactions(client: TestClient, topic: string): Promise<number> {
   const response = await client.call(DescribeProducers, 0, {
     topics: [{ name: topic, partitionIndexes: [0] }],
   });

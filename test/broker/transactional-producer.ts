@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { AddPartitionsToTxn, EndTxn, FindCoordinator, InitProducerId, Produce } from './apis.ts';
-import { batchOf, type Bench } from './records.ts';
+import { batchOf, type BrokerHarness } from './records.ts';
 import type { TestClient } from './test-client.ts';
 
 /** Request versions with which the client adds partitions to the transaction explicitly. */
-export const FIRST_PROTOCOL = { produce: 11, endTxn: 4 };
+export const TRANSACTION_V1 = { produce: 11, endTxn: 4 };
 /** Request versions with which the leader adds partitions and each transaction bumps the epoch (KIP-890). */
-export const NEWER_PROTOCOL = { produce: 12, endTxn: 5 };
+export const TRANSACTION_V2 = { produce: 12, endTxn: 5 };
 
 /** A transactional producer that writes to partition 0 of each topic. */
 export class TransactionalProducer {
-  readonly #bench: Bench;
+  readonly #bench: BrokerHarness;
   readonly #client: TestClient;
   readonly transactionalId: string;
   producerId = -1;
@@ -19,33 +19,36 @@ export class TransactionalProducer {
   /** Next sequence number by topic. */
   readonly #sequences = new Map<string, number>();
 
-  private constructor(bench: Bench, client: TestClient, transactionalId: string) {
-    this.#bench = bench;
+  private constructor(harness: BrokerHarness, client: TestClient, transactionalId: string) {
+    this.#bench = harness;
     this.#client = client;
     this.transactionalId = transactionalId;
   }
 
-  static async open(bench: Bench, transactionalId: string, timeoutMs = 60_000) {
-    const { world } = bench;
-    const client = await world.connect(bench.broker);
-    const find = { keyType: 1, coordinatorKeys: [transactionalId] };
-    assert.equal((await world.wait(client.call(FindCoordinator, 4, find))).coordinators[0]?.errorCode, 0);
-    const producer = new TransactionalProducer(bench, client, transactionalId);
+  static async open(harness: BrokerHarness, transactionalId: string, timeoutMs = 60_000) {
+    const { world } = harness;
+    const client = await world.connect(harness.broker);
+    const findRequest = { keyType: 1, coordinatorKeys: [transactionalId] };
+    assert.equal(
+      (await world.wait(client.call(FindCoordinator, 4, findRequest))).coordinators[0]?.errorCode,
+      0,
+    );
+    const producer = new TransactionalProducer(harness, client, transactionalId);
     const request = { transactionalId, transactionTimeoutMs: timeoutMs };
     for (;;) {
-      const answer = await world.wait(client.call(InitProducerId, 5, request));
-      if (answer.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
-        await world.pass(20);
+      const response = await world.wait(client.call(InitProducerId, 5, request));
+      if (response.errorCode === ErrorCode.CONCURRENT_TRANSACTIONS) {
+        await world.advance(20);
         continue;
       }
-      assert.equal(errorName(answer.errorCode), 'NONE');
-      Object.assign(producer, { producerId: answer.producerId, producerEpoch: answer.producerEpoch });
+      assert.equal(errorName(response.errorCode), 'NONE');
+      Object.assign(producer, { producerId: response.producerId, producerEpoch: response.producerEpoch });
       return producer;
     }
   }
 
-  async add(topic: string): Promise<ErrorCode> {
-    const answer = await this.#bench.world.wait(
+  async addPartition(topic: string): Promise<ErrorCode> {
+    const response = await this.#bench.world.wait(
       this.#client.call(AddPartitionsToTxn, 3, {
         v3AndBelowTransactionalId: this.transactionalId,
         v3AndBelowProducerId: this.producerId,
@@ -53,7 +56,7 @@ export class TransactionalProducer {
         v3AndBelowTopics: [{ name: topic, partitions: [0] }],
       }),
     );
-    return answer.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? -2;
+    return response.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? -2;
   }
 
   /** Does not advance time. */
@@ -63,25 +66,25 @@ export class TransactionalProducer {
     this.#sequences.set(topic, baseSequence + 1);
     const batch = { producerId, producerEpoch, baseSequence, transactional: true };
     const records = batchOf([value], batch, this.#bench.world.wallMs());
-    const answer = await this.#client.call(Produce, version, {
+    const response = await this.#client.call(Produce, version, {
       transactionalId,
       acks: -1,
       timeoutMs: 5000,
       topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
     });
-    return answer.responses[0]?.partitionResponses[0]?.errorCode ?? -2;
+    return response.responses[0]?.partitionResponses[0]?.errorCode ?? -2;
   }
 
   /** Does not advance time. */
   async end(committed: boolean, version: number, client = this.#client): Promise<ErrorCode> {
     const { producerId, producerEpoch, transactionalId } = this;
     const request = { transactionalId, producerId, producerEpoch, committed };
-    const answer = await client.call(EndTxn, version, request);
-    if (answer.errorCode === ErrorCode.NONE && version >= 5) {
-      this.producerId = answer.producerId;
-      this.producerEpoch = answer.producerEpoch;
+    const response = await client.call(EndTxn, version, request);
+    if (response.errorCode === ErrorCode.NONE && version >= 5) {
+      this.producerId = response.producerId;
+      this.producerEpoch = response.producerEpoch;
       this.#sequences.clear();
     }
-    return answer.errorCode;
+    return response.errorCode;
   }
 }

@@ -43,7 +43,7 @@ export interface TestWorld {
   connect(broker: Broker, listenerName?: string): Promise<TestClient>;
   /** Advances time until the promise settles. */
   wait<T>(promise: Promise<T>): Promise<T>;
-  pass(durationMs: number): Promise<void>;
+  advance(durationMs: number): Promise<void>;
   /** The broker's wall-clock time. */
   wallMs(): number;
   /** Monotonic time, for measuring durations. */
@@ -81,7 +81,7 @@ export type WorldName = 'virtual' | 'portable' | 'addon';
 
 export const ALL_WORLDS: readonly WorldName[] = ['virtual', 'portable', 'addon'];
 
-function collector(lines: LoggedLine[]): Logger {
+function recordingLogger(lines: LoggedLine[]): Logger {
   const write =
     (level: string) =>
     (message: string, fields: LogFields = {}) => {
@@ -131,9 +131,9 @@ class MemoryHttp implements HttpServer {
   }
 }
 
-const DATA = '/data';
+const DATA_DIR = '/data';
 
-function segmentsAmong(names: readonly string[]): string[] {
+function sortedSegmentNames(names: readonly string[]): string[] {
   return names.filter((name) => name.endsWith('.log')).sort();
 }
 
@@ -146,12 +146,12 @@ export interface VirtualTestWorld extends TestWorld {
 
 function bytesOnDisk(disk: VirtualDisk, directory: string): Buffer {
   const names = disk.list(directory).map(({ name }) => name);
-  return Buffer.concat(segmentsAmong(names).map((name) => disk.readFile(`${directory}/${name}`)));
+  return Buffer.concat(sortedSegmentNames(names).map((name) => disk.readFile(`${directory}/${name}`)));
 }
 
 function virtualConfig(settings: Readonly<Record<string, string>>): BrokerConfig {
   return developmentConfig(
-    { listeners: 'PLAINTEXT://broker:9092', 'log.dir': DATA, ...settings },
+    { listeners: 'PLAINTEXT://broker:9092', 'log.dir': DATA_DIR, ...settings },
     { hostName: 'broker', workingDirectory: '/' },
   );
 }
@@ -173,11 +173,11 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
     disk,
     internet,
     clientPorts: { clock, network: clients, compute: new VirtualCompute(clock), random: new Random(seed) },
-    bootstrap: (to) => [`broker:${addressOf(to)?.port}`],
+    bootstrap: (target) => [`broker:${addressOf(target)?.port}`],
     wallMs: () => clock.wallMs(),
     nowMs: () => clock.monotonicMs(),
     wait: (promise) => clock.drive(promise, 120_000),
-    async pass(durationMs) {
+    async advance(durationMs) {
       const endMs = clock.monotonicMs() + durationMs;
       await clock.driveUntilTrue(() => false, durationMs);
       clock.runUntil(endMs);
@@ -193,7 +193,11 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
         http,
         random: random.fork(),
       };
-      const starting = Broker.start({ config: virtualConfig(settings), ports, logger: collector(lines) });
+      const starting = Broker.start({
+        config: virtualConfig(settings),
+        ports,
+        logger: recordingLogger(lines),
+      });
       const started = await clock.drive(starting, 120_000).catch(async (error: unknown) => {
         await clock.drive(new Promise<void>((done) => ports.network.shutdown(done)));
         throw error;
@@ -207,15 +211,15 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
       };
       return started;
     },
-    async connect(to, listenerName) {
-      const address = addressOf(to, listenerName);
+    async connect(target, listenerName) {
+      const address = addressOf(target, listenerName);
       assert.ok(address);
       const client = new TestClient(clients, { host: 'broker', port: address.port });
       await clock.drive(client.open());
       return client;
     },
     http: (_broker, path) => clock.drive(http.get(path)),
-    segmentBytes: (partition) => bytesOnDisk(disk, `${DATA}/${partition}`),
+    segmentBytes: (partition) => bytesOnDisk(disk, `${DATA_DIR}/${partition}`),
     kill() {
       hostClock.stop();
       internet.find('broker')?.crash();
@@ -238,11 +242,11 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
     name: prefer,
     lines,
     clientPorts,
-    bootstrap: (to) => [`127.0.0.1:${addressOf(to)?.port}`],
+    bootstrap: (target) => [`127.0.0.1:${addressOf(target)?.port}`],
     wallMs: () => Date.now(),
     nowMs: () => performance.now(),
     wait: (promise) => promise,
-    pass: (durationMs) => sleep(durationMs),
+    advance: (durationMs) => sleep(durationMs),
     async start(settings = {}) {
       const ports = createPorts({ prefer, debugPoison: true });
       assert.equal(ports.implementation, prefer, `the ${prefer} ports must be available`);
@@ -252,7 +256,7 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
         providerSources(),
       );
       const random = new Random(Date.now() | 0);
-      const starting = Broker.start({ config, ports: { ...ports, random }, logger: collector(lines) });
+      const starting = Broker.start({ config, ports: { ...ports, random }, logger: recordingLogger(lines) });
       const broker = await starting.catch(async (error: unknown) => {
         await new Promise<void>((done) => ports.network.shutdown(done));
         throw error;
@@ -267,8 +271,8 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
       };
       return broker;
     },
-    async connect(to, listenerName) {
-      const address = addressOf(to, listenerName);
+    async connect(target, listenerName) {
+      const address = addressOf(target, listenerName);
       assert.ok(address);
       const client = new TestClient(clientPorts.network, { host: '127.0.0.1', port: address.port });
       await client.open();
@@ -286,7 +290,9 @@ export function realWorld(prefer: 'portable' | 'addon'): TestWorld {
     },
     segmentBytes(partition) {
       const path = join(directory, 'data', partition);
-      return Buffer.concat(segmentsAmong(readdirSync(path)).map((name) => readFileSync(join(path, name))));
+      return Buffer.concat(
+        sortedSegmentNames(readdirSync(path)).map((name) => readFileSync(join(path, name))),
+      );
     },
     async end() {
       for (const broker of running) await broker.close();

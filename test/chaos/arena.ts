@@ -3,12 +3,17 @@ import { join } from 'node:path';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin.ts';
 import { describeQuorum } from '../../src/client/quorum-admin.ts';
-import { NodeCluster, type PlannedNode, type Voters } from '../harness/cluster/node-cluster.ts';
-import { type NodeProgram, kafkaProgram, ODRADEK_NODE, smallFlags } from '../harness/cluster/node-program.ts';
+import { NodeCluster, type NodePlan, type Voters } from '../harness/cluster/node-cluster.ts';
+import {
+  type NodeProgram,
+  kafkaProgram,
+  ODRADEK_NODE,
+  smallJvmFlags,
+} from '../harness/cluster/node-program.ts';
 import { addSaslListeners } from '../harness/cluster/sasl-listeners.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { eventually, PATIENCE } from '../harness/wait.ts';
+import { eventually, TIMEOUT_FACTOR } from '../harness/wait.ts';
 import { NodeDisk } from './node-disk.ts';
 import { NodeNetwork } from './node-network.ts';
 import { LOG_DIRECTORY } from './sandbox.ts';
@@ -33,7 +38,7 @@ const SETTINGS = {
 };
 
 /** Describes the cluster of a chaos run. */
-export interface ArenaPlan {
+export interface TestbedPlan {
   /** Number of brokers. They are also the controllers unless `controllers` is set. */
   readonly nodes: number;
   /** Number of dedicated controllers. They get the highest ids. */
@@ -61,32 +66,32 @@ export interface ArenaPlan {
 }
 
 /** The cluster under test, with handles for injecting faults and for checking replica state. */
-export class Arena {
-  readonly plan: ArenaPlan;
+export class Testbed {
+  readonly plan: TestbedPlan;
   readonly cluster: NodeCluster;
   readonly network: NodeNetwork | null;
   /** Addresses of the SASL listeners; empty without them. */
   saslBootstrap: readonly string[] = [];
   readonly #disks: ReadonlyMap<number, NodeDisk>;
   readonly #ports = realPorts();
-  readonly #end: () => Promise<void>;
+  readonly #cleanup: () => Promise<void>;
 
   private constructor(
-    plan: ArenaPlan,
+    plan: TestbedPlan,
     cluster: NodeCluster,
     network: NodeNetwork | null,
     disks: ReadonlyMap<number, NodeDisk>,
-    end: () => Promise<void>,
+    cleanup: () => Promise<void>,
   ) {
     this.plan = plan;
     this.cluster = cluster;
     this.network = network;
     this.#disks = disks;
-    this.#end = end;
+    this.#cleanup = cleanup;
   }
 
   /** Starts all nodes and waits until every broker is registered. */
-  static async start(plan: ArenaPlan): Promise<Arena> {
+  static async start(plan: TestbedPlan): Promise<Testbed> {
     const { spares = [], voters = 'configured', controllers = 0 } = plan;
     const brokerCount = plan.nodes + spares.length;
     const ids = Array.from({ length: brokerCount + controllers }, (_, i) => i + 1);
@@ -97,9 +102,9 @@ export class Arena {
         disks.set(id, NodeDisk.create(join(plan.directory, String(id), 'disk')));
     const program = plan.program ?? (await programOf(plan.target));
     mkdirSync(join(plan.directory, LOG_DIRECTORY), { recursive: true });
-    const ends: (() => Promise<void>)[] = [];
+    const cleanups: (() => Promise<void>)[] = [];
     const cluster = await NodeCluster.prepare(
-      { after: (end) => void ends.push(end) },
+      { after: (cleanup) => void cleanups.push(cleanup) },
       {
         voters,
         directory: plan.directory,
@@ -107,23 +112,24 @@ export class Arena {
         nodes: ids.map((id) => plannedNode(plan, id, spares[id - plan.nodes - 1] ?? program, network)),
       },
     );
-    const arena = new Arena(plan, cluster, network, disks, async () => {
-      for (const end of ends) await end();
+    const testbed = new Testbed(plan, cluster, network, disks, async () => {
+      for (const cleanup of cleanups) await cleanup();
     });
     try {
-      if (plan.sasl) arena.saslBootstrap = await addSaslListeners(cluster);
+      if (plan.sasl) testbed.saslBootstrap = await addSaslListeners(cluster);
       await cluster.format();
       await cluster.start(ids.filter((id) => id <= plan.nodes || id > brokerCount));
       await eventually(
         'all brokers are registered',
-        async () => (await arena.ask((admin) => admin.describeCluster())).brokers.length === plan.nodes,
+        async () =>
+          (await testbed.withAdmin((admin) => admin.describeCluster())).brokers.length === plan.nodes,
         { timeoutMs: 60_000, intervalMs: 200 },
       );
     } catch (error) {
-      await arena.close();
+      await testbed.close();
       throw error;
     }
-    return arena;
+    return testbed;
   }
 
   get ids(): readonly number[] {
@@ -131,16 +137,16 @@ export class Arena {
   }
 
   get brokerIds(): readonly number[] {
-    return this.cluster.nodes.filter(({ place }) => place.port !== null).map(({ id }) => id);
+    return this.cluster.nodes.filter(({ spec }) => spec.port !== null).map(({ id }) => id);
   }
 
   get controllerIds(): readonly number[] {
-    return this.cluster.nodes.filter(({ place }) => place.controllerPort !== null).map(({ id }) => id);
+    return this.cluster.nodes.filter(({ spec }) => spec.controllerPort !== null).map(({ id }) => id);
   }
 
   /** Returns the plaintext listener of a broker. */
   listenerOf(id: number): { readonly host: string; readonly port: number } {
-    const { host, port } = this.cluster.node(id).place;
+    const { host, port } = this.cluster.node(id).spec;
     if (port === null) throw new Error(`node ${id} is not a broker`);
     return { host: this.network?.addressOf(id) ?? host, port };
   }
@@ -171,12 +177,12 @@ export class Arena {
 
   /** Wraps a program so that it runs in the node's network namespace. */
   onNode(program: NodeProgram, id: number): NodeProgram {
-    return placed(program, this.network, id);
+    return inNamespace(program, this.network, id);
   }
 
   /** Runs `operation` with a new admin client. */
-  async ask<T>(
-    question: (admin: Admin) => Promise<T>,
+  async withAdmin<T>(
+    operation: (admin: Admin) => Promise<T>,
     bootstrap = this.cluster.bootstrap.split(','),
   ): Promise<T> {
     const admin = new Admin(this.#ports.ports, {
@@ -185,7 +191,7 @@ export class Arena {
       requestTimeoutMs: ADMIN_TIMEOUT_MS / 2,
     });
     try {
-      return await question(admin);
+      return await operation(admin);
     } finally {
       admin.close();
     }
@@ -196,7 +202,7 @@ export class Arena {
    * @throws ClientError
    */
   async createTopics(topics: Parameters<Admin['createTopics']>[0]): Promise<void> {
-    for (const { error } of await this.ask((admin) => admin.createTopics(topics)))
+    for (const { error } of await this.withAdmin((admin) => admin.createTopics(topics)))
       if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throw error;
   }
 
@@ -204,17 +210,17 @@ export class Arena {
    * Returns the leaderless or under-replicated partitions, or null if a broker does not respond. Queries
    * every broker, because one that was partitioned away still reports stale state.
    */
-  async troubledPartitions(): Promise<string[] | null> {
+  async unhealthyPartitions(): Promise<string[] | null> {
     const views = await Promise.all(
-      this.cluster.bootstrap.split(',').map((address) => this.#troubledAt(address)),
+      this.cluster.bootstrap.split(',').map((address) => this.#unhealthyPartitionsAt(address)),
     );
     return views.includes(null) ? null : [...new Set(views.flatMap((view) => view ?? []))];
   }
 
-  async #troubledAt(address: string): Promise<string[] | null> {
+  async #unhealthyPartitionsAt(address: string): Promise<string[] | null> {
     try {
-      const { brokers } = await this.ask((admin) => admin.describeCluster(), [address]);
-      const topics = await this.ask((admin) => admin.describeTopics(null), [address]);
+      const { brokers } = await this.withAdmin((admin) => admin.describeCluster(), [address]);
+      const topics = await this.withAdmin((admin) => admin.describeTopics(null), [address]);
       if (brokers.length < this.plan.nodes)
         return [`${this.plan.nodes - brokers.length} brokers are missing`];
       return topics.flatMap(({ name, partitions }) =>
@@ -235,23 +241,23 @@ export class Arena {
    * Waits until all brokers are present and every ISR is full.
    * @throws Error listing the unhealthy partitions on timeout
    */
-  async untilInSync(timeoutMs: number): Promise<void> {
+  async waitUntilInSync(timeoutMs: number): Promise<void> {
     let last: string[] | null = null;
-    const isInSync = async (): Promise<boolean> => (last = await this.troubledPartitions())?.length === 0;
+    const isInSync = async (): Promise<boolean> => (last = await this.unhealthyPartitions())?.length === 0;
     await eventually('all replicas are in sync', isInSync, { timeoutMs, intervalMs: 250 }).catch(() => {
-      const what = (last as string[] | null)?.slice(0, 20).join(', ') ?? 'a broker does not respond';
-      const seconds = (timeoutMs * PATIENCE) / 1000;
-      throw new Error(`Replicas are still out of sync after ${seconds} s without faults: ${what}`);
+      const details = (last as string[] | null)?.slice(0, 20).join(', ') ?? 'a broker does not respond';
+      const seconds = (timeoutMs * TIMEOUT_FACTOR) / 1000;
+      throw new Error(`Replicas are still out of sync after ${seconds} s without faults: ${details}`);
     });
   }
 
   /**
    * Waits until every node, including dedicated controllers, has fetched up to the end of the metadata log.
    */
-  async untilQuorumIsInSync(timeoutMs: number): Promise<void> {
+  async waitUntilQuorumInSync(timeoutMs: number): Promise<void> {
     const sinceMs = Date.now();
     const isInSync = async (): Promise<boolean> => {
-      const { replicas } = await this.ask(describeQuorum);
+      const { replicas } = await this.withAdmin(describeQuorum);
       const current = replicas.filter(
         ({ role, lag, lastFetchMs }) =>
           role === 'leader' || (lag <= MAX_QUORUM_LAG && (lastFetchMs ?? 0) >= sinceMs),
@@ -272,66 +278,66 @@ export class Arena {
 
   /** Terminates all nodes. */
   async close(): Promise<void> {
-    await this.#end();
+    await this.#cleanup();
     await this.#ports.close();
   }
 }
 
-function dataDirectory({ directory }: ArenaPlan, id: number): string {
+function dataDirectory({ directory }: TestbedPlan, id: number): string {
   return join(directory, String(id), 'disk', 'data');
 }
 
-function metadataDirectory({ directory }: ArenaPlan, id: number): string {
+function metadataDirectory({ directory }: TestbedPlan, id: number): string {
   return join(directory, String(id), 'metadata');
 }
 
-function logFile({ directory }: ArenaPlan, id: number): string {
+function logFile({ directory }: TestbedPlan, id: number): string {
   return join(directory, LOG_DIRECTORY, `node-${id}.log`);
 }
 
 function plannedNode(
-  plan: ArenaPlan,
+  plan: TestbedPlan,
   id: number,
   program: NodeProgram,
   network: NodeNetwork | null,
-): PlannedNode {
+): NodePlan {
   const { nodes, spares = [], controllers = 0, usesHostNames = false } = plan;
   const dedicatedRole = id > nodes + spares.length ? 'controller' : 'broker';
   return {
     id,
     roles: controllers === 0 ? 'broker,controller' : dedicatedRole,
-    program: placed(program, network, id),
+    program: inNamespace(program, network, id),
     ...(network === null ? {} : { host: usesHostNames ? network.hostNameOf(id) : network.addressOf(id) }),
     logFile: logFile(plan, id),
     settings: { 'log.dirs': dataDirectory(plan, id), 'metadata.log.dir': metadataDirectory(plan, id) },
   };
 }
 
-async function programOf(target: ArenaPlan['target']): Promise<NodeProgram> {
+async function programOf(target: TestbedPlan['target']): Promise<NodeProgram> {
   return target === 'odradek'
     ? ODRADEK_NODE
-    : kafkaProgram(await KafkaTools.provide(), smallFlags(KAFKA_HEAP_MEGABYTES));
+    : kafkaProgram(await KafkaTools.provide(), smallJvmFlags(KAFKA_HEAP_MEGABYTES));
 }
 
-function placed(program: NodeProgram, network: NodeNetwork | null, id: number): NodeProgram {
+function inNamespace(program: NodeProgram, network: NodeNetwork | null, id: number): NodeProgram {
   if (network === null) return program;
   return {
     ...program,
     command: (propertiesFile) => {
       const { command, args } = program.command(propertiesFile);
-      return network.on(id, command, args);
+      return network.commandOn(id, command, args);
     },
   };
 }
 
-function replicationSettings({ replicationFactor, minInsyncReplicas }: ArenaPlan): Record<string, string> {
+function replicationSettings({ replicationFactor, minInsyncReplicas }: TestbedPlan): Record<string, string> {
   const factor = String(replicationFactor);
-  const least = String(minInsyncReplicas);
+  const minIsr = String(minInsyncReplicas);
   return {
     'default.replication.factor': factor,
-    'min.insync.replicas': least,
+    'min.insync.replicas': minIsr,
     'offsets.topic.replication.factor': factor,
     'transaction.state.log.replication.factor': factor,
-    'transaction.state.log.min.isr': least,
+    'transaction.state.log.min.isr': minIsr,
   };
 }

@@ -2,7 +2,7 @@ import type { Random } from '../../src/base/random.ts';
 import { electLeaders } from '../../src/client/elections.ts';
 import { describeQuorum } from '../../src/client/quorum-admin.ts';
 import { eventually, sleep } from '../harness/wait.ts';
-import type { Arena } from './arena.ts';
+import type { Testbed } from './arena.ts';
 import { allowedOutageMs, availabilityViolations } from './checks/availability.ts';
 import { fencedSince } from './checks/fencings.ts';
 import type { NodeLogs } from './checks/node-logs.ts';
@@ -16,19 +16,19 @@ import { outageBoundMs, type Timeouts } from './timeouts.ts';
  * storm.
  */
 const STORM_CHANCE = 0.4;
-const STORM_FAULTS = { least: 2, most: 5 };
+const STORM_FAULTS = { min: 2, max: 5 };
 const MAX_STORM_PAUSE_MS = 4_000;
 const ACTIVE_CONTROLLER_CHANCE = 0.4;
 const SECOND_VICTIM_CHANCE = 0.3;
 /** Fraction of faults that last longer than every timeout. */
-const LONG_CHANCE = 0.25;
+const LONG_FAULT_CHANCE = 0.25;
 const RECOVERY_WAIT = { timeoutMs: 45_000, intervalMs: 100 };
 const POLL_MS = 200;
 /** A partition has recovered if it accepted a write within this time. */
 const RECOVERED_MS = 600;
 
 export interface ScheduleContext {
-  readonly arena: Arena;
+  readonly testbed: Testbed;
   readonly history: History;
   readonly probes: WriteProbes;
   readonly logs: NodeLogs;
@@ -48,7 +48,7 @@ export class FaultSchedule {
   /** The faults of this round by node id. */
   readonly #injected = new Map<number, Fault[]>();
   /** Faults left to draw. Drawing without replacement covers all kinds in few rounds. */
-  #deck: Fault[] = [];
+  #remainingFaults: Fault[] = [];
   readonly counts = new Map<string, number>();
   checkedRounds = 0;
 
@@ -82,7 +82,7 @@ export class FaultSchedule {
   }
 
   async #checkedRound(first: Fault, random: Random): Promise<void> {
-    const { arena, history, probes, timeouts } = this.#context;
+    const { testbed, history, probes, timeouts } = this.#context;
     const victims = await this.#chooseVictims(first, random);
     const isChecked = this.#keepsMajority(victims.keys());
     const startedMs = Date.now();
@@ -100,8 +100,8 @@ export class FaultSchedule {
     );
     await this.#recover();
     if (!isChecked) return;
-    const witness = arena.controllerIds.find((id) => !victims.has(id)) as number;
-    const fenced = fencedSince(arena.metadataDirectoryOf(witness), startedMs);
+    const healthyController = testbed.controllerIds.find((id) => !victims.has(id)) as number;
+    const fenced = fencedSince(testbed.metadataDirectoryOf(healthyController), startedMs);
     const causes = [...victims].map(([id, { title }]) => `${title} on node ${id}`).join(' and ');
     const { outages } = probes;
     for (const [invariant, detail] of availabilityViolations({ outages, fenced }, victims, timeouts))
@@ -116,9 +116,9 @@ export class FaultSchedule {
   }
 
   async #chooseVictims(first: Fault, random: Random): Promise<Map<number, Fault>> {
-    const { arena } = this.#context;
+    const { testbed } = this.#context;
     const candidates = this.#candidates(first);
-    const active = await arena.ask(describeQuorum).then(
+    const active = await testbed.withAdmin(describeQuorum).then(
       ({ leaderId }) => leaderId,
       () => -1,
     );
@@ -129,9 +129,9 @@ export class FaultSchedule {
     if (first.losesData || !random.chance(SECOND_VICTIM_CHANCE)) return victims;
     // Faults on a controller and a broker can delay each other's recovery, which the bounds do not cover.
     const others = this.#candidates(first).filter(
-      (other) => other !== id && arena.brokerIds.includes(other) && this.#keepsMajority([id, other]),
+      (other) => other !== id && testbed.brokerIds.includes(other) && this.#keepsMajority([id, other]),
     );
-    if (arena.brokerIds.includes(id) && others.length > 0) victims.set(random.pick(others), first);
+    if (testbed.brokerIds.includes(id) && others.length > 0) victims.set(random.pick(others), first);
     return victims;
   }
 
@@ -139,11 +139,11 @@ export class FaultSchedule {
     const running = new Map<number, Promise<void>>();
     const faults = this.#faults.filter(({ losesData }) => !losesData);
     this.#print('storm');
-    for (let i = 0, count = random.between(STORM_FAULTS.least, STORM_FAULTS.most); i < count; i++) {
+    for (let i = 0, count = random.between(STORM_FAULTS.min, STORM_FAULTS.max); i < count; i++) {
       const fault = i === 0 ? first : random.pick(faults);
       const id = random.pick(this.#candidates(fault));
       await running.get(id);
-      if (!this.#hasBrokenStorage(id) && this.#context.arena.cluster.node(id).process.running)
+      if (!this.#hasBrokenStorage(id) && this.#context.testbed.cluster.node(id).process.running)
         running.set(id, this.#inject(fault, id, random.fork(), null));
       await sleep(random.below(MAX_STORM_PAUSE_MS));
     }
@@ -152,9 +152,15 @@ export class FaultSchedule {
   }
 
   /** @param shouldPersist delays the repair while it returns true; null in a storm, where faults are short */
-  async #inject(fault: Fault, id: number, random: Random, mustLast: (() => boolean) | null): Promise<void> {
-    const { arena, history, timeouts } = this.#context;
-    const isLong = mustLast !== null && fault.recovery !== 'handover' && random.chance(LONG_CHANCE);
+  async #inject(
+    fault: Fault,
+    id: number,
+    random: Random,
+    shouldPersist: (() => boolean) | null,
+  ): Promise<void> {
+    const { testbed, history, timeouts } = this.#context;
+    const isLong =
+      shouldPersist !== null && fault.recovery !== 'handover' && random.chance(LONG_FAULT_CHANCE);
     const durationMs = isLong
       ? outageBoundMs(timeouts, 'isr-shrink')
       : random.between(2 * RECOVERED_MS, Math.floor(outageBoundMs(timeouts, 'fencing')));
@@ -162,11 +168,11 @@ export class FaultSchedule {
     this.counts.set(fault.kind, (this.counts.get(fault.kind) ?? 0) + 1);
     this.#print(`node ${id}: ${fault.title} for ${seconds(durationMs)}`);
     try {
-      const repair = await fault.inject(arena, id, random);
+      const repair = await fault.inject(testbed, id, random);
       await sleep(durationMs);
-      while (mustLast?.()) await sleep(POLL_MS);
+      while (shouldPersist?.()) await sleep(POLL_MS);
       await repair();
-      const { process } = arena.cluster.node(id);
+      const { process } = testbed.cluster.node(id);
       if (!process.running) process.launch();
     } catch (error) {
       history.report('faults can be injected and repaired', `${fault.title}: ${String(error)}`);
@@ -177,13 +183,14 @@ export class FaultSchedule {
    * Waits until all replicas are in sync, the preferred leaders are elected and all partitions are writable.
    */
   async #recover(): Promise<void> {
-    const { arena, history, probes } = this.#context;
+    const { testbed, history, probes } = this.#context;
     const supervisor = setInterval(() => this.#restartExitedNodes(), POLL_MS);
     try {
-      await arena.untilInSync(RECOVERY_WAIT.timeoutMs);
-      const elect = (): Promise<unknown> => arena.ask((admin) => electLeaders(admin, 'preferred', null));
+      await testbed.waitUntilInSync(RECOVERY_WAIT.timeoutMs);
+      const elect = (): Promise<unknown> =>
+        testbed.withAdmin((admin) => electLeaders(admin, 'preferred', null));
       await eventually('preferred leaders are elected', elect, RECOVERY_WAIT);
-      await arena.untilQuorumIsInSync(RECOVERY_WAIT.timeoutMs);
+      await testbed.waitUntilQuorumInSync(RECOVERY_WAIT.timeoutMs);
       await eventually('all partitions accept writes', () => probes.areWritable, RECOVERY_WAIT);
     } catch (error) {
       history.report('the cluster recovers without faults', (error as Error).message);
@@ -193,8 +200,8 @@ export class FaultSchedule {
   }
 
   #restartExitedNodes(): void {
-    const { arena, history } = this.#context;
-    for (const { id, process } of arena.cluster.nodes) {
+    const { testbed, history } = this.#context;
+    for (const { id, process } of testbed.cluster.nodes) {
       if (process.running) continue;
       if (!this.#hasBrokenStorage(id))
         history.report(
@@ -206,17 +213,19 @@ export class FaultSchedule {
   }
 
   #draw(): Fault {
-    if (this.#deck.length === 0)
-      this.#deck = this.#faults.flatMap((fault) => Array.from({ length: fault.weight }, () => fault));
-    return this.#deck.splice(this.#random.below(this.#deck.length), 1)[0] as Fault;
+    if (this.#remainingFaults.length === 0)
+      this.#remainingFaults = this.#faults.flatMap((fault) =>
+        Array.from({ length: fault.weight }, () => fault),
+      );
+    return this.#remainingFaults.splice(this.#random.below(this.#remainingFaults.length), 1)[0] as Fault;
   }
 
   #candidates({ needsBroker }: Fault): readonly number[] {
-    return needsBroker ? this.#context.arena.brokerIds : this.#context.arena.ids;
+    return needsBroker ? this.#context.testbed.brokerIds : this.#context.testbed.ids;
   }
 
   #keepsMajority(faulty: Iterable<number>): boolean {
-    const { controllerIds } = this.#context.arena;
+    const { controllerIds } = this.#context.testbed;
     return [...faulty].filter((id) => controllerIds.includes(id)).length < controllerIds.length / 2;
   }
 

@@ -11,19 +11,19 @@ import type { History } from './history.ts';
 const SEPARATOR = '|';
 /** Each process receives `records` records every `everyMs`, and is replaced after `times` such bursts. */
 const FEED = { records: 50, everyMs: 500, times: 120 };
-const SEEN_INTERVAL_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** Maximum length of the output reported for a failed process. */
-const SHOWN_OUTPUT = 1_000;
+const MAX_OUTPUT_LENGTH = 1_000;
 /** Longer than any run. */
-const NEVER_MS = 4 * 3600_000;
+const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 
 /** A third-party program that produces each input line as a record. */
-export interface ForeignClient {
+export interface ThirdPartyClient {
   readonly name: 'librdkafka' | 'java';
   readonly mix: SizeMix;
   readonly command: string;
   /** False if the client buffers more input before it sends the first line. */
-  readonly sendsAtOnce: boolean;
+  readonly sendsImmediately: boolean;
   readonly args: (bootstrap: string, topic: string) => readonly string[];
 }
 
@@ -38,7 +38,7 @@ export interface SaslAccess {
  * Returns the third-party clients installed on this machine.
  * @throws Error if one is missing
  */
-export async function foreignClients(sasl: SaslAccess | null = null): Promise<ForeignClient[]> {
+export async function thirdPartyClients(sasl: SaslAccess | null = null): Promise<ThirdPartyClient[]> {
   const kcat = findTool('kcat');
   if (kcat === null) throw new Error('kcat is not installed');
   const tools = await KafkaTools.provide();
@@ -57,14 +57,18 @@ export function librdkafkaSasl(sasl: SaslAccess | null): string[] {
   ];
 }
 
-function librdkafka(kcat: string, sasl: SaslAccess | null): ForeignClient {
-  const properties = ['enable.idempotence=true', `message.timeout.ms=${NEVER_MS}`, 'socket.timeout.ms=10000'];
+function librdkafka(kcat: string, sasl: SaslAccess | null): ThirdPartyClient {
+  const properties = [
+    'enable.idempotence=true',
+    `message.timeout.ms=${DELIVERY_TIMEOUT_MS}`,
+    'socket.timeout.ms=10000',
+  ];
   properties.push(...librdkafkaSasl(sasl));
   return {
     name: 'librdkafka',
     mix: MOSTLY_SMALL,
     command: kcat,
-    sendsAtOnce: false,
+    sendsImmediately: false,
     // Without -E, kcat exits when no broker is reachable.
     args: (bootstrap, topic) =>
       ['-E', '-b', sasl?.bootstrap ?? bootstrap, '-P', '-t', topic, '-p', '0', '-K', SEPARATOR].concat(
@@ -73,21 +77,21 @@ function librdkafka(kcat: string, sasl: SaslAccess | null): ForeignClient {
   };
 }
 
-function java(tools: KafkaTools, sasl: SaslAccess | null): ForeignClient {
+function java(tools: KafkaTools, sasl: SaslAccess | null): ThirdPartyClient {
   const properties = {
     'batch.size': 1_000_000,
     'linger.ms': 20,
     retries: 2_147_483_647,
     'request.timeout.ms': 5_000,
-    'delivery.timeout.ms': NEVER_MS,
-    'max.block.ms': NEVER_MS,
+    'delivery.timeout.ms': DELIVERY_TIMEOUT_MS,
+    'max.block.ms': DELIVERY_TIMEOUT_MS,
     ...(sasl === null ? {} : scramProperties(sasl.credentials)),
   };
   return {
     name: 'java',
     mix: MIXED,
     command: tools.java,
-    sendsAtOnce: true,
+    sendsImmediately: true,
     args: (bootstrap, topic) =>
       tools.javaArguments('org.apache.kafka.tools.ConsoleProducer', [
         '--bootstrap-server',
@@ -107,8 +111,8 @@ function java(tools: KafkaTools, sasl: SaslAccess | null): ForeignClient {
  * Produces to partition 0 of a topic with a sequence of third-party client processes. A successful exit means
  * that all of the process's records were acknowledged.
  */
-export class ForeignProducer {
-  readonly #client: ForeignClient;
+export class ThirdPartyProducer {
+  readonly #client: ThirdPartyClient;
   readonly #bootstrap: string;
   readonly #topic: string;
   readonly #history: History;
@@ -116,7 +120,7 @@ export class ForeignProducer {
   #isDraining = false;
   #isClosed = false;
 
-  constructor(client: ForeignClient, bootstrap: string, topic: string, history: History) {
+  constructor(client: ThirdPartyClient, bootstrap: string, topic: string, history: History) {
     this.#client = client;
     this.#bootstrap = bootstrap;
     this.#topic = topic;
@@ -130,7 +134,7 @@ export class ForeignProducer {
   }
 
   /** Number of records whose outcome is not yet known. */
-  get underWay(): number {
+  get inFlight(): number {
     return this.#current?.count ?? 0;
   }
 
@@ -146,11 +150,11 @@ export class ForeignProducer {
   }
 
   async #run(): Promise<void> {
-    while (!this.#isDraining) await this.#runOne();
+    while (!this.#isDraining) await this.#runProcess();
   }
 
-  async #runOne(): Promise<void> {
-    const { command, args, mix, sendsAtOnce } = this.#client;
+  async #runProcess(): Promise<void> {
+    const { command, args, mix, sendsImmediately } = this.#client;
     const number = this.#history.addProducer(true);
     const keyOf = (record: number) => `${recordKey({ producer: number, number: record })}${SEPARATOR}`;
     const lines = new LineProducer(command, args(this.#bootstrap, this.#topic), mix, { keyOf });
@@ -160,7 +164,8 @@ export class ForeignProducer {
       // Wait for the first record. Without producer state, the broker could accept the second batch and then
       // reject the first.
       await lines.feed(1);
-      while (sendsAtOnce && !this.#history.hasSeen(number) && !lines.hasFailed) await sleep(SEEN_INTERVAL_MS);
+      while (sendsImmediately && !this.#history.hasSeen(number) && !lines.hasFailed)
+        await sleep(POLL_INTERVAL_MS);
       for (let i = 0; i < FEED.times && !this.#isDraining; i++) {
         await lines.feed(FEED.records);
         await sleep(FEED.everyMs);
@@ -174,11 +179,14 @@ export class ForeignProducer {
     const partition = `${this.#topic}-0`;
     for (let i = 0; i < lines.count; i++) {
       const record = { producer: number, number: i };
-      if (failure === null) this.#history.acknowledgedSomewhere(partition, record);
+      if (failure === null) this.#history.acknowledgedWithoutOffset(partition, record);
       else this.#history.emit({ kind: 'abandoned', partition, record });
     }
     if (failure === null) return;
-    this.#history.report('no record fails permanently', (failure as Error).message.slice(0, SHOWN_OUTPUT));
+    this.#history.report(
+      'no record fails permanently',
+      (failure as Error).message.slice(0, MAX_OUTPUT_LENGTH),
+    );
     await sleep(FEED.everyMs);
   }
 }

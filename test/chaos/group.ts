@@ -1,17 +1,17 @@
-import type { GroupApi, GroupAsk, GroupOutcome } from '../../sim/groups/group-events.ts';
+import type { GroupApi, GroupRequest, GroupOutcome } from '../../sim/groups/group-events.ts';
 import type { Random } from '../../src/base/random.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { TopicPartition } from '../../src/client/consumer-protocol.ts';
 import { GroupAdmin } from '../../src/client/group-admin.ts';
 import { GroupMember } from '../../src/client/group-member.ts';
 import { sleep } from '../harness/wait.ts';
-import { nameOf, PartitionReader, type ReaderWorld } from './readers.ts';
+import { nameOf, PartitionReader, type ReaderContext } from './readers.ts';
 
 const GROUP = 'workers';
 const PAUSE_MS = 200;
 const COMMIT_EVERY_MS = 500;
 /** Range of a member's lifetime, after which it leaves and is replaced. */
-const STAY_MS = { least: 5_000, most: 40_000 };
+const LIFETIME_MS = { min: 5_000, max: 40_000 };
 /** Shorter than a run, so that a member that was partitioned away is replaced. */
 const TIMEOUTS = { requestTimeoutMs: 10_000, timeoutMs: 20_000, sessionTimeoutMs: 10_000 };
 
@@ -23,25 +23,25 @@ type Offsets = ReadonlyMap<string, number>;
  * are recorded in the history.
  */
 export class GroupReaders {
-  readonly #world: ReaderWorld;
+  readonly #context: ReaderContext;
   readonly #admin: GroupAdmin;
   readonly #done: Promise<unknown>;
   #isStopped = false;
 
-  constructor(world: ReaderWorld, members: number, random: Random) {
-    this.#world = world;
-    this.#admin = new GroupAdmin(world.ports, { bootstrap: world.bootstrap, ...TIMEOUTS });
-    const lives = Array.from({ length: members }, (_, i) => this.#live(`member-${i}`, random.fork()));
-    this.#done = Promise.all(lives);
+  constructor(context: ReaderContext, members: number, random: Random) {
+    this.#context = context;
+    this.#admin = new GroupAdmin(context.ports, { bootstrap: context.bootstrap, ...TIMEOUTS });
+    const loops = Array.from({ length: members }, (_, i) => this.#runMember(`member-${i}`, random.fork()));
+    this.#done = Promise.all(loops);
   }
 
   /** Stops all members and fetches the committed offsets one last time. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#done;
-    const last = await this.#committed('audit');
+    const last = await this.#fetchCommitted('audit');
     if (last === null)
-      this.#world.history.report(
+      this.#context.history.report(
         'committed offsets are not lost',
         'the committed offsets could not be fetched',
       );
@@ -54,15 +54,15 @@ export class GroupReaders {
     this.#admin.close();
   }
 
-  async #live(actor: string, random: Random): Promise<void> {
-    for (let life = 0; !this.#isStopped; life++) {
-      const topics = [...new Set(this.#world.partitions.map(({ topic }) => topic))];
-      const options = { bootstrap: this.#world.bootstrap, groupId: GROUP, topics, ...TIMEOUTS };
-      const member = new GroupMember(this.#world.ports, options);
-      const untilMs = performance.now() + random.between(STAY_MS.least, STAY_MS.most);
+  async #runMember(actor: string, random: Random): Promise<void> {
+    for (let incarnation = 0; !this.#isStopped; incarnation++) {
+      const topics = [...new Set(this.#context.partitions.map(({ topic }) => topic))];
+      const options = { bootstrap: this.#context.bootstrap, groupId: GROUP, topics, ...TIMEOUTS };
+      const member = new GroupMember(this.#context.ports, options);
+      const untilMs = performance.now() + random.between(LIFETIME_MS.min, LIFETIME_MS.max);
       try {
         while (!this.#isStopped && performance.now() < untilMs)
-          await this.#readGeneration(member, `${actor}.${life}`, untilMs);
+          await this.#readGeneration(member, `${actor}.${incarnation}`, untilMs);
         await member.leave();
       } catch (error) {
         // The member is replaced, and its successor redoes any work that failed or has an unknown outcome.
@@ -76,11 +76,11 @@ export class GroupReaders {
   /** Joins the group and consumes from the committed offsets until the next rebalance. */
   async #readGeneration(member: GroupMember, actor: string, untilMs: number): Promise<void> {
     const assigned = await member.join();
-    const committed = await this.#committed(actor);
+    const committed = await this.#fetchCommitted(actor);
     if (committed === null) return;
-    const reader = new PartitionReader(this.#world);
+    const reader = new PartitionReader(this.#context);
     try {
-      reader.assign(assigned.map((one) => ({ ...one, offset: committed.get(nameOf(one)) ?? 0 })));
+      reader.assign(assigned.map((item) => ({ ...item, offset: committed.get(nameOf(item)) ?? 0 })));
       let commitMs = performance.now() + COMMIT_EVERY_MS;
       while (!member.mustRejoin && !this.#isStopped && performance.now() < untilMs) {
         await reader.poll();
@@ -100,37 +100,45 @@ export class GroupReaders {
     reader: PartitionReader,
   ): Promise<void> {
     const offsets = assigned
-      .map((one) => ({ ...one, offset: reader.position(nameOf(one)) ?? 0 }))
+      .map((item) => ({ ...item, offset: reader.position(nameOf(item)) ?? 0 }))
       .filter(({ offset }) => offset > 0);
-    const ask = this.#ask('commit', actor, new Map(offsets.map((one) => [nameOf(one), textOf(one.offset)])));
+    const request = this.#recordRequest(
+      'commit',
+      actor,
+      new Map(offsets.map((item) => [nameOf(item), textOf(item.offset)])),
+    );
     try {
       // A rejection is inconclusive: an earlier attempt that got no response may have succeeded.
-      this.#told(ask, (await member.commit(offsets)) ? 'accepted' : 'unknown');
+      this.#recordResponse(request, (await member.commit(offsets)) ? 'accepted' : 'unknown');
     } catch (error) {
-      this.#told(ask, 'unknown');
+      this.#recordResponse(request, 'unknown');
       throw error;
     }
   }
 
   /** Returns the group's committed offsets, or null if they cannot be fetched. */
-  async #committed(actor: string): Promise<Offsets | null> {
-    const names = this.#world.partitions.map(nameOf);
-    const ask = this.#ask('fetch', actor, new Map());
+  async #fetchCommitted(actor: string): Promise<Offsets | null> {
+    const names = this.#context.partitions.map(nameOf);
+    const request = this.#recordRequest('fetch', actor, new Map());
     try {
       const offsets = await this.#admin.committedOffsets(GROUP);
-      const found = new Map(offsets.map((one) => [nameOf(one), one.offset]));
-      this.#told(ask, 'accepted', new Map(names.map((name) => [name, textOf(found.get(name))])));
-      return found;
+      const fetched = new Map(offsets.map((item) => [nameOf(item), item.offset]));
+      this.#recordResponse(
+        request,
+        'accepted',
+        new Map(names.map((name) => [name, textOf(fetched.get(name))])),
+      );
+      return fetched;
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      this.#told(ask, 'unknown');
+      this.#recordResponse(request, 'unknown');
       return null;
     }
   }
 
-  #ask(api: GroupApi, actor: string, values: GroupAsk['values']): GroupAsk {
-    const { history } = this.#world;
-    const ask: GroupAsk = {
+  #recordRequest(api: GroupApi, actor: string, values: GroupRequest['values']): GroupRequest {
+    const { history } = this.#context;
+    const request: GroupRequest = {
       seq: history.nextSequence(),
       atMs: performance.now(),
       api,
@@ -141,25 +149,29 @@ export class GroupReaders {
       generation: -1,
       values,
     };
-    history.emit({ kind: 'group-asked', ask });
-    return ask;
+    history.emit({ kind: 'group-asked', request });
+    return request;
   }
 
-  #told(ask: GroupAsk, outcome: GroupOutcome, found: ReadonlyMap<string, string | null> = new Map()): void {
-    const { history } = this.#world;
+  #recordResponse(
+    request: GroupRequest,
+    outcome: GroupOutcome,
+    fetched: ReadonlyMap<string, string | null> = new Map(),
+  ): void {
+    const { history } = this.#context;
     history.emit({
       kind: 'group-told',
-      ask,
+      request,
       seq: history.nextSequence(),
       atMs: performance.now(),
       outcome,
       error: '',
-      secureMs: 0,
+      guaranteedMembershipMs: 0,
       generation: -1,
       memberId: '',
       assigned: null,
       partitions: new Map(),
-      found,
+      found: fetched,
     });
   }
 }

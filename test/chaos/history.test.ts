@@ -9,17 +9,17 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 import { History } from './history.ts';
 import { compareReplicas } from './replica-logs.ts';
 
-const found = (history: History) => history.violations.map(({ invariant }) => invariant);
+const violatedInvariants = (history: History) => history.violations.map(({ invariant }) => invariant);
 
 test('the audit detects a missing record that was acknowledged without an offset', () => {
   const history = new History();
   const producer = history.addProducer(true);
   const records = [0, 1, 2].map((number) => ({ offset: number, record: { producer, number } }));
-  for (const { record } of records) history.acknowledgedSomewhere('t-0', record);
+  for (const { record } of records) history.acknowledgedWithoutOffset('t-0', record);
   history.emit({ kind: 'audit', partition: 't-0', start: 0, records });
-  assert.deepEqual(found(history), []);
+  assert.deepEqual(violatedInvariants(history), []);
   history.emit({ kind: 'audit', partition: 't-0', start: 0, records: records.slice(0, 2) });
-  assert.deepEqual(found(history), ['acknowledged records are not lost']);
+  assert.deepEqual(violatedInvariants(history), ['acknowledged records are not lost']);
 });
 
 test('a duplicate record is a violation only for an idempotent producer', () => {
@@ -66,11 +66,11 @@ function compare(t: TestContext, ...replicas: readonly (readonly (readonly Buffe
       writeFileSync(join(log, `${String(i).padStart(20, '0')}.log`), Buffer.concat(batches));
   }
   const history = new History();
-  const places = {
+  const locations = {
     ids: [...replicas.keys()],
     replicationFactor: replicas.length,
     dataDirectoryOf: (id: number) => join(directory.path, String(id)),
   };
-  compareReplicas(places, [{ topic: 't', partition: 0 }], history);
-  return found(history);
+  compareReplicas(locations, [{ topic: 't', partition: 0 }], history);
+  return violatedInvariants(history);
 }

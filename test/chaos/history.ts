@@ -1,12 +1,12 @@
-import { AcknowledgedIsKept } from '../../sim/checkers/acknowledged-is-kept.ts';
+import { AcknowledgedRecordsChecker } from '../../sim/checkers/acknowledged-is-kept.ts';
 import { type Checker, Violation } from '../../sim/checkers/checker.ts';
-import { CommittedOffsetsAreKept } from '../../sim/checkers/committed-offsets-are-kept.ts';
-import { NoDuplicates } from '../../sim/checkers/no-duplicates.ts';
-import { ObservedIsKept } from '../../sim/checkers/observed-is-kept.ts';
-import { OneValuePerOffset } from '../../sim/checkers/one-value-per-offset.ts';
-import { ProducerOrder } from '../../sim/checkers/producer-order.ts';
-import { SoundReads } from '../../sim/checkers/sound-reads.ts';
-import { StaysInItsTopic } from '../../sim/checkers/stays-in-its-topic.ts';
+import { CommittedOffsetsChecker } from '../../sim/checkers/committed-offsets-are-kept.ts';
+import { IdempotenceChecker } from '../../sim/checkers/no-duplicates.ts';
+import { ConsumedRecordsChecker } from '../../sim/checkers/observed-is-kept.ts';
+import { OffsetConsistencyChecker } from '../../sim/checkers/one-value-per-offset.ts';
+import { ProducerOrderChecker } from '../../sim/checkers/producer-order.ts';
+import { ValidReadsChecker } from '../../sim/checkers/sound-reads.ts';
+import { PartitionIsolationChecker } from '../../sim/checkers/stays-in-its-topic.ts';
 import {
   type PartitionName,
   type RecordIdentity,
@@ -22,7 +22,7 @@ export class History {
   readonly #checkers: readonly Checker[];
   readonly #producers: boolean[] = [];
   /** Keys of records that were acknowledged without an offset, by partition. */
-  readonly #placeless = new Map<PartitionName, Set<string>>();
+  readonly #ackedWithoutOffset = new Map<PartitionName, Set<string>>();
   readonly #violations: Violation[] = [];
   readonly #included: History[] = [];
   /** Producers from which at least one record has been consumed. */
@@ -35,14 +35,14 @@ export class History {
   /** @param checkers replaces the default checkers, which cover non-transactional records */
   constructor(checkers?: readonly Checker[]) {
     this.#checkers = checkers ?? [
-      new AcknowledgedIsKept(),
-      new ObservedIsKept(),
-      new OneValuePerOffset(),
-      new ProducerOrder(),
-      new NoDuplicates((producer) => this.#producers[producer] === true),
-      new SoundReads(),
-      new StaysInItsTopic(),
-      new CommittedOffsetsAreKept(null),
+      new AcknowledgedRecordsChecker(),
+      new ConsumedRecordsChecker(),
+      new OffsetConsistencyChecker(),
+      new ProducerOrderChecker(),
+      new IdempotenceChecker((producer) => this.#producers[producer] === true),
+      new ValidReadsChecker(),
+      new PartitionIsolationChecker(),
+      new CommittedOffsetsChecker(null),
     ];
   }
 
@@ -90,12 +90,12 @@ export class History {
       this.#observedCount++;
       this.#seenProducers.add(event.record.producer);
     }
-    if (event.kind === 'group-told' && event.ask.api === 'commit' && event.outcome === 'accepted')
+    if (event.kind === 'group-told' && event.request.api === 'commit' && event.outcome === 'accepted')
       this.#commitCount++;
-    for (const checker of this.#checkers) this.#guard(() => checker.on(event));
+    for (const checker of this.#checkers) this.#collectViolation(() => checker.on(event));
     if (event.kind === 'audit')
-      this.#guard(() =>
-        this.#checkPlaceless(
+      this.#collectViolation(() =>
+        this.#checkAckedWithoutOffset(
           event.partition,
           event.records.map(({ record }) => record),
         ),
@@ -103,23 +103,23 @@ export class History {
   }
 
   /** Records an acknowledgment whose offset is unknown. Third-party programs report only overall success. */
-  acknowledgedSomewhere(partition: PartitionName, record: RecordIdentity): void {
+  acknowledgedWithoutOffset(partition: PartitionName, record: RecordIdentity): void {
     this.#acknowledgedCount++;
-    let records = this.#placeless.get(partition);
-    if (records === undefined) this.#placeless.set(partition, (records = new Set()));
+    let records = this.#ackedWithoutOffset.get(partition);
+    if (records === undefined) this.#ackedWithoutOffset.set(partition, (records = new Set()));
     records.add(recordKey(record));
   }
 
   /** Records a violation that was detected outside the checkers. */
   report(invariant: string, detail: string): void {
-    this.#guard(() => {
+    this.#collectViolation(() => {
       throw new Violation(invariant, detail);
     });
   }
 
-  #checkPlaceless(partition: PartitionName, found: readonly RecordIdentity[]): void {
-    const missing = new Set(this.#placeless.get(partition));
-    for (const record of found) missing.delete(recordKey(record));
+  #checkAckedWithoutOffset(partition: PartitionName, present: readonly RecordIdentity[]): void {
+    const missing = new Set(this.#ackedWithoutOffset.get(partition));
+    for (const record of present) missing.delete(recordKey(record));
     const [first] = missing;
     if (first !== undefined)
       throw new Violation(
@@ -128,7 +128,7 @@ export class History {
       );
   }
 
-  #guard(check: () => void): void {
+  #collectViolation(check: () => void): void {
     try {
       check();
     } catch (error) {

@@ -1,13 +1,13 @@
 import type { Random } from '../../src/base/random.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { MIXED } from '../harness/sized-records.ts';
-import { eventually, PATIENCE } from '../harness/wait.ts';
-import type { Arena } from './arena.ts';
-import { type ForeignClient, ForeignProducer } from './foreign-producers.ts';
+import { eventually, TIMEOUT_FACTOR } from '../harness/wait.ts';
+import type { Testbed } from './arena.ts';
+import { type ThirdPartyClient, ThirdPartyProducer } from './foreign-producers.ts';
 import { GroupReaders } from './group.ts';
 import type { History } from './history.ts';
-import { OwnProducer, type ProducerPlan, WriteClock } from './producers.ts';
-import { audit, Follower, type LoadedPartition, type ReaderWorld, Rereader } from './readers.ts';
+import { BuiltInProducer, type ProducerPlan, AckTimer } from './producers.ts';
+import { audit, TailingReader, type LoadedPartition, type ReaderContext, Rereader } from './readers.ts';
 
 /** Topics written by the built-in client, with configs that exercise different log behavior. */
 const TOPICS: readonly {
@@ -51,7 +51,7 @@ const AUDIT_TIMEOUT_MS = 60_000;
 
 /** Options of a load, including the third-party clients to run alongside the built-in ones. */
 export interface LoadPlan {
-  readonly clients: readonly ForeignClient[];
+  readonly clients: readonly ThirdPartyClient[];
   readonly random: Random;
   /**
    * Rate multiplier for the built-in producers and the rereader. Values below 1 leave more CPU time to the
@@ -63,42 +63,47 @@ export interface LoadPlan {
 /** The producers and consumers of a run. */
 export class Load {
   readonly partitions: readonly LoadedPartition[];
-  readonly clock = new WriteClock();
-  readonly #world: ReaderWorld;
+  readonly clock = new AckTimer();
+  readonly #context: ReaderContext;
   readonly #closePorts: () => Promise<void>;
-  readonly #producers: readonly OwnProducer[];
-  readonly #foreign: readonly ForeignProducer[];
-  readonly #follower: Follower;
+  readonly #producers: readonly BuiltInProducer[];
+  readonly #thirdParty: readonly ThirdPartyProducer[];
+  readonly #tailingReader: TailingReader;
   readonly #rereader: Rereader;
   readonly #group: GroupReaders;
 
   private constructor(
-    arena: Arena,
+    testbed: Testbed,
     history: History,
     partitions: readonly LoadedPartition[],
     { clients, random, pace }: Omit<LoadPlan, 'pace'> & { readonly pace: number },
   ) {
-    const bootstrap = arena.cluster.bootstrap.split(',');
+    const bootstrap = testbed.cluster.bootstrap.split(',');
     const { ports, close } = realPorts();
     this.partitions = partitions;
     this.#closePorts = close;
-    this.#world = { ports, bootstrap, history, partitions, epochsRead: new Map() };
+    this.#context = { ports, bootstrap, history, partitions, epochsRead: new Map() };
     this.#producers = PRODUCERS.map(
-      (plan) => new OwnProducer({ ...plan, everyMs: plan.everyMs / pace }, this.#world, history, this.clock),
+      (plan) =>
+        new BuiltInProducer({ ...plan, everyMs: plan.everyMs / pace }, this.#context, history, this.clock),
     );
-    this.#foreign = clients.map(
-      (client) => new ForeignProducer(client, arena.cluster.bootstrap, client.name, history),
+    this.#thirdParty = clients.map(
+      (client) => new ThirdPartyProducer(client, testbed.cluster.bootstrap, client.name, history),
     );
-    this.#follower = new Follower(this.#world);
-    this.#rereader = new Rereader(this.#world, this.#follower, random.fork(), pace);
-    this.#group = new GroupReaders(this.#world, GROUP_MEMBERS, random.fork());
+    this.#tailingReader = new TailingReader(this.#context);
+    this.#rereader = new Rereader(this.#context, this.#tailingReader, random.fork(), pace);
+    this.#group = new GroupReaders(this.#context, GROUP_MEMBERS, random.fork());
   }
 
   /** Creates the topics and starts all clients. */
-  static async start(arena: Arena, history: History, { clients, random, pace = 1 }: LoadPlan): Promise<Load> {
+  static async start(
+    testbed: Testbed,
+    history: History,
+    { clients, random, pace = 1 }: LoadPlan,
+  ): Promise<Load> {
     const topics = [...TOPICS, ...clients.map(({ name }) => ({ name, partitions: 1, configs: {} }))];
-    const { replicationFactor } = arena.plan;
-    await arena.createTopics(
+    const { replicationFactor } = testbed.plan;
+    await testbed.createTopics(
       topics.map(({ name, partitions, configs }) => ({
         name,
         numPartitions: partitions,
@@ -113,47 +118,52 @@ export class Load {
         mix: clients.find((client) => client.name === name)?.mix ?? MIXED,
       })),
     );
-    return new Load(arena, history, partitions, { clients, random, pace });
+    return new Load(testbed, history, partitions, { clients, random, pace });
   }
 
   /** Stops producing, waits for in-flight records to be acknowledged, then rereads every partition. */
   async finish(): Promise<void> {
-    const { history } = this.#world;
+    const { history } = this.#context;
     for (const producer of this.#producers) producer.drain();
-    for (const producer of this.#foreign) producer.drain();
-    const producers = [...this.#producers, ...this.#foreign];
-    const left = () => producers.filter(({ underWay }) => underWay > 0);
-    await this.#within(
+    for (const producer of this.#thirdParty) producer.drain();
+    const producers = [...this.#producers, ...this.#thirdParty];
+    const unfinished = () => producers.filter(({ inFlight }) => inFlight > 0);
+    await this.#expectEventually(
       'all records are acknowledged',
       DRAIN_TIMEOUT_MS,
-      () => left().length === 0,
+      () => unfinished().length === 0,
       () =>
-        left()
-          .map(({ name, underWay }) => `${name} has ${underWay} unacknowledged records`)
+        unfinished()
+          .map(({ name, inFlight }) => `${name} has ${inFlight} unacknowledged records`)
           .join(', '),
     );
-    await this.#within(
+    await this.#expectEventually(
       'all written records can be consumed',
       DRAIN_TIMEOUT_MS,
-      () => this.#follower.isAtEnd,
-      () => this.#follower.places,
+      () => this.#tailingReader.isAtEnd,
+      () => this.#tailingReader.progress,
     );
-    await Promise.all([this.#rereader.stop(), this.#follower.stop(), this.#group.stop()]);
-    if (history.violations.length === 0) await audit(this.#world, AUDIT_TIMEOUT_MS);
+    await Promise.all([this.#rereader.stop(), this.#tailingReader.stop(), this.#group.stop()]);
+    if (history.violations.length === 0) await audit(this.#context, AUDIT_TIMEOUT_MS);
   }
 
   /** Closes all clients without draining them. */
   async close(): Promise<void> {
-    for (const producer of [...this.#producers, ...this.#foreign]) producer.close();
-    for (const reader of [this.#follower, this.#rereader, this.#group]) reader.close();
+    for (const producer of [...this.#producers, ...this.#thirdParty]) producer.close();
+    for (const reader of [this.#tailingReader, this.#rereader, this.#group]) reader.close();
     await this.#closePorts();
   }
 
-  async #within(what: string, timeoutMs: number, isSo: () => boolean, state: () => string): Promise<void> {
-    const { history } = this.#world;
+  async #expectEventually(
+    invariant: string,
+    timeoutMs: number,
+    condition: () => boolean,
+    describeState: () => string,
+  ): Promise<void> {
+    const { history } = this.#context;
     if (history.violations.length > 0) return;
-    await eventually(what, isSo, { timeoutMs }).catch(() =>
-      history.report(what, `after ${timeoutMs * PATIENCE} ms without faults, ${state()}`),
+    await eventually(invariant, condition, { timeoutMs }).catch(() =>
+      history.report(invariant, `after ${timeoutMs * TIMEOUT_FACTOR} ms without faults, ${describeState()}`),
     );
   }
 }

@@ -13,22 +13,22 @@ import { buildCommit } from '../../tools/built-commit.ts';
 import { ODRADEK_NODE, odradekProgram } from '../harness/cluster/node-program.ts';
 import { IN_CI } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
-import { Arena } from './arena.ts';
+import { Testbed } from './arena.ts';
 import { NodeLogs } from './checks/node-logs.ts';
 import { WriteProbes } from './checks/write-probes.ts';
 import { FaultSchedule, type ScheduleContext } from './fault-schedule.ts';
 import type { Fault } from './faults/fault.ts';
 import { History } from './history.ts';
 import { fail, type Options, readOptions } from './options.ts';
-import { canIsolate, endWithStarter, runInSandbox, sandboxDirectory } from './sandbox.ts';
+import { canIsolate, exitWithParent, runInSandbox, sandboxDirectory } from './sandbox.ts';
 import { settingsOf } from './timeouts.ts';
-import { upgradeOneByOne } from './upgrade.ts';
+import { rollingUpgrade } from './upgrade.ts';
 import { Workloads } from './workloads/workloads.ts';
 
 /** Time allowed for cluster startup and for recovery after the last fault. */
-const BEYOND_FAULTS_MS = 8 * 60_000;
+const SETUP_AND_RECOVERY_MS = 8 * 60_000;
 /** Time allowed for the final audit, as a fraction of the run's duration. */
-const READING_SHARE = 0.5;
+const AUDIT_TIME_FRACTION = 0.5;
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const CHECKOUT_VARIABLE = 'ODRADEK_CHECKOUT';
 
@@ -48,7 +48,10 @@ async function runOutside(options: Options): Promise<number> {
   if (from !== null) process.env[CHECKOUT_VARIABLE] ??= buildCommit(from).directory;
   // Pass the seed explicitly, in case it was chosen at random.
   process.argv.push('--seed', String(seed));
-  return await runInSandbox(canIsolate(), minutes * 60_000 * (1 + READING_SHARE) + BEYOND_FAULTS_MS);
+  return await runInSandbox(
+    canIsolate(),
+    minutes * 60_000 * (1 + AUDIT_TIME_FRACTION) + SETUP_AND_RECOVERY_MS,
+  );
 }
 
 /** Runs the test inside the sandbox. Returns true if no violation was found. */
@@ -56,35 +59,35 @@ async function runInside(options: Options, directory: string): Promise<boolean> 
   const { from, replicationFactor } = options;
   const random = new Random(options.seed);
   const history = new History();
-  const arena = await startArena(options, directory);
-  const workloads = new Workloads(arena, history);
-  const logs = new NodeLogs(arena, history);
+  const testbed = await startTestbed(options, directory);
+  const workloads = new Workloads(testbed, history);
+  const logs = new NodeLogs(testbed, history);
   try {
     // Old commits without replication do not support transactions in a cluster either.
     const plan = { isFull: from === null || replicationFactor > 1, overflowsEpochs: from === null };
     await workloads.start(plan, random.fork());
-    if (from !== null) await upgradeOneByOne(arena, ODRADEK_NODE, history, options.minutes * 60_000);
-    else await injectFaults({ arena, history, logs }, options, random);
-    await audit(arena, workloads, history);
+    if (from !== null) await rollingUpgrade(testbed, ODRADEK_NODE, history, options.minutes * 60_000);
+    else await injectFaults({ testbed, history, logs }, options, random);
+    await audit(testbed, workloads, history);
     logs.check();
     if (history.violations.length === 0) {
-      await arena.stop();
+      await testbed.stop();
       logs.check();
       workloads.compareReplicas();
     }
   } finally {
     for (const { message } of history.violations) console.error(`VIOLATION  ${message}`);
     await workloads.close();
-    await arena.close();
+    await testbed.close();
   }
   console.log(workloads.summary.join('\n'));
   return history.violations.length === 0;
 }
 
-function startArena(options: Options, directory: string): Promise<Arena> {
+function startTestbed(options: Options, directory: string): Promise<Testbed> {
   const { nodes, controllers, target, replicationFactor, sasl, timeouts, from } = options;
-  const former = join(process.env[CHECKOUT_VARIABLE] ?? '', 'dist', 'odradek.mjs');
-  return Arena.start({
+  const oldBundle = join(process.env[CHECKOUT_VARIABLE] ?? '', 'dist', 'odradek.mjs');
+  return Testbed.start({
     nodes,
     controllers,
     target,
@@ -95,17 +98,17 @@ function startArena(options: Options, directory: string): Promise<Arena> {
     isolated: canIsolate(),
     usesHostNames: from === null,
     settings: { ...SETTINGS, ...settingsOf(timeouts) },
-    ...(from === null ? {} : { program: odradekProgram(former, from) }),
+    ...(from === null ? {} : { program: odradekProgram(oldBundle, from) }),
   });
 }
 
 async function injectFaults(
   context: Omit<ScheduleContext, 'probes' | 'timeouts'>,
-  { faults: wanted, minutes, timeouts }: Options,
+  { faults: requested, minutes, timeouts }: Options,
   random: Random,
 ): Promise<void> {
-  const faults = possibleFaults(wanted, context.arena);
-  const probes = await WriteProbes.start(context.arena);
+  const faults = injectableFaults(requested, context.testbed);
+  const probes = await WriteProbes.start(context.testbed);
   const schedule = new FaultSchedule({ ...context, probes, timeouts }, faults, random);
   try {
     await schedule.run(minutes * 60_000);
@@ -116,24 +119,24 @@ async function injectFaults(
   console.log(`faults: ${counts.join(', ')}; availability checked in ${schedule.checkedRounds} rounds`);
 }
 
-function possibleFaults(faults: readonly Fault[], arena: Arena): Fault[] {
-  const possible = faults.filter((fault) => {
-    const obstacle = fault.obstacle(arena);
-    if (obstacle !== null && IN_CI) fail(`cannot inject ${fault.kind}: ${obstacle}`);
-    if (obstacle !== null) console.log(`skipping ${fault.title}: ${obstacle}`);
-    return obstacle === null;
+function injectableFaults(faults: readonly Fault[], testbed: Testbed): Fault[] {
+  const injectable = faults.filter((fault) => {
+    const skipReason = fault.skipReason(testbed);
+    if (skipReason !== null && IN_CI) fail(`cannot inject ${fault.kind}: ${skipReason}`);
+    if (skipReason !== null) console.log(`skipping ${fault.title}: ${skipReason}`);
+    return skipReason === null;
   });
-  if (possible.length === 0) fail('none of the requested faults can be injected in this environment');
-  return possible;
+  if (injectable.length === 0) fail('none of the requested faults can be injected in this environment');
+  return injectable;
 }
 
 /**
  * Runs the final checks. Stops at the first violation, since further steps would only time out on a broken
  * cluster.
  */
-async function audit(arena: Arena, workloads: Workloads, history: History): Promise<void> {
-  const untilInSync = (): Promise<void> => arena.untilInSync(IN_SYNC_TIMEOUT_MS);
-  for (const step of [untilInSync, () => workloads.finish(), untilInSync])
+async function audit(testbed: Testbed, workloads: Workloads, history: History): Promise<void> {
+  const waitUntilInSync = (): Promise<void> => testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
+  for (const step of [waitUntilInSync, () => workloads.finish(), waitUntilInSync])
     if (history.violations.length === 0)
       await step().catch((error: Error) => history.report('the final audit succeeds', error.message));
 }
@@ -143,6 +146,6 @@ const directory = sandboxDirectory();
 if (directory === null) {
   process.exitCode = await runOutside(options);
 } else {
-  endWithStarter();
+  exitWithParent();
   process.exit((await runInside(options, directory)) ? 0 : 1);
 }

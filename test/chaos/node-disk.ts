@@ -18,7 +18,7 @@ const SIZE_BYTES = 32 * 1024 ** 3;
  * Space left by the preallocated ballast file, because the file system needs some itself. It is filled by
  * writing.
  */
-const REST_BYTES = 16 * 1024 ** 2;
+const REMAINDER_BYTES = 16 * 1024 ** 2;
 
 /** A dedicated file system for one node's logs, which a test can fill up. */
 export class NodeDisk {
@@ -46,7 +46,7 @@ export class NodeDisk {
   /** Uses up all free space. */
   fill(): void {
     const { bavail, bsize } = statfsSync(this.path);
-    const large = bavail * bsize - REST_BYTES;
+    const large = bavail * bsize - REMAINDER_BYTES;
     if (large > 0) spawnSync('fallocate', ['-l', String(large), this.#ballast('large')]);
     const file = openSync(this.#ballast('small'), 'w');
     try {

@@ -5,14 +5,14 @@ import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { system } from './system.ts';
 
 /** Where `ip netns` stores named namespaces. */
-const NAMES = '/run/netns';
+const NETNS_DIRECTORY = '/run/netns';
 const BRIDGE = 'hub';
 const SUBNET = '10.77.0';
-const CLIENTS = `${SUBNET}.254`;
+const CLIENT_ADDRESS = `${SUBNET}.254`;
 /** The nodes' only name server. It never responds, so a lookup fails after two 5 s timeouts. */
 const SILENT_RESOLVER = `${SUBNET}.253`;
 /** A MAC address that no interface has. */
-const NOWHERE = '02:00:00:00:00:ff';
+const UNUSED_MAC = '02:00:00:00:00:ff';
 /** Listener ports are below the ephemeral range. */
 const LISTENER_PORTS = '1-32767';
 const MOUNT_HOSTS = 'mount --bind "$0" /etc/hosts && exec "$@"';
@@ -40,11 +40,11 @@ export class NodeNetwork {
   /** Creates the network in this process's network and mount namespaces, which must be private. */
   static create(ids: readonly number[], directory: string): NodeNetwork {
     const network = new NodeNetwork(ids, directory);
-    mkdirSync(NAMES, { recursive: true });
-    system('mount', ['-t', 'tmpfs', 'tmpfs', NAMES]);
+    mkdirSync(NETNS_DIRECTORY, { recursive: true });
+    system('mount', ['-t', 'tmpfs', 'tmpfs', NETNS_DIRECTORY]);
     ip('link set lo up');
     ip(`link add ${BRIDGE} type bridge`);
-    ip(`addr add ${CLIENTS}/24 dev ${BRIDGE}`);
+    ip(`addr add ${CLIENT_ADDRESS}/24 dev ${BRIDGE}`);
     ip(`link set ${BRIDGE} up`);
     for (const id of ids) {
       ip(`netns add node${id}`);
@@ -53,7 +53,7 @@ export class NodeNetwork {
       ip(`-n node${id} link set lo up`);
       ip(`-n node${id} addr add ${network.addressOf(id)}/24 dev eth0`);
       ip(`-n node${id} link set eth0 up`);
-      ip(`-n node${id} neigh add ${SILENT_RESOLVER} lladdr ${NOWHERE} nud permanent dev eth0`);
+      ip(`-n node${id} neigh add ${SILENT_RESOLVER} lladdr ${UNUSED_MAC} nud permanent dev eth0`);
     }
     for (const id of [null, ...ids]) network.#writeHosts(id, 'w');
     const resolver = join(directory, 'resolv.conf');
@@ -74,9 +74,16 @@ export class NodeNetwork {
   /**
    * Wraps a command so that it runs in a node's namespaces. The wrappers exec, so the pid is the command's.
    */
-  on(id: number, command: string, args: readonly string[]): { command: string; args: readonly string[] } {
+  commandOn(
+    id: number,
+    command: string,
+    args: readonly string[],
+  ): { command: string; args: readonly string[] } {
     const withHosts = ['unshare', '--mount', 'sh', '-c', MOUNT_HOSTS, this.#hostsFile(id)];
-    return { command: 'nsenter', args: [`--net=${NAMES}/node${id}`, ...withHosts, command, ...args] };
+    return {
+      command: 'nsenter',
+      args: [`--net=${NETNS_DIRECTORY}/node${id}`, ...withHosts, command, ...args],
+    };
   }
 
   /** Makes the other nodes' lookups of a node's name time out, or succeed again. */
@@ -140,7 +147,7 @@ export class NodeNetwork {
   }
 
   #run(id: number, ...command: readonly string[]): string {
-    return system('nsenter', [`--net=${NAMES}/node${id}`, ...command]);
+    return system('nsenter', [`--net=${NETNS_DIRECTORY}/node${id}`, ...command]);
   }
 
   /** @param reader null for the clients */
@@ -153,11 +160,11 @@ export class NodeNetwork {
       const isHidden = id !== reader && this.#unresolvable.has(id);
       return `${isHidden ? '#' : ' '}${this.addressOf(id)} ${this.hostNameOf(id)}\n`;
     });
-    const text = `127.0.0.1 localhost ${hostname()}\n${CLIENTS} clients.chaos.test\n${nodes.join('')}`;
+    const text = `127.0.0.1 localhost ${hostname()}\n${CLIENT_ADDRESS} clients.chaos.test\n${nodes.join('')}`;
     writeFileSync(this.#hostsFile(reader), text, { flag });
   }
 }
 
-function ip(words: string): void {
-  system('ip', words.split(' '));
+function ip(commandLine: string): void {
+  system('ip', commandLine.split(' '));
 }

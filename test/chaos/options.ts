@@ -46,31 +46,31 @@ export function readOptions(): Options {
   });
   const { target, from = null } = values;
   const minutes = Number(values.minutes);
-  const nodes = wholeNumber('nodes', values.nodes, 1, 9);
+  const nodes = parseInteger('nodes', values.nodes, 1, 9);
   if (!(minutes > 0 && minutes <= 600)) fail('--minutes must be a number above 0 and at most 600');
   if (target !== 'odradek' && target !== 'kafka') fail('--target must be odradek or kafka');
   if (from !== null && target !== 'odradek') fail('--from cannot be combined with --target kafka');
-  const wanted = values.faults.split(',');
-  const unknown = wanted.find((name) => !names.includes(name));
+  const requested = values.faults.split(',');
+  const unknown = requested.find((name) => !names.includes(name));
   if (unknown !== undefined)
     fail(`unknown fault "${unknown}" in --faults; expected one of ${names.join(', ')}`);
   return {
     minutes,
     nodes,
-    controllers: wholeNumber('controllers', values.controllers, 0, 5),
+    controllers: parseInteger('controllers', values.controllers, 0, 5),
     sasl: values.sasl,
     timeouts: values['default-timeouts'] ? DEFAULT_TIMEOUTS : SHORT_TIMEOUTS,
-    seed: wholeNumber('seed', values.seed, 0, 2 ** 31),
-    replicationFactor: wholeNumber('replicas', values.replicas, 1, nodes),
+    seed: parseInteger('seed', values.seed, 0, 2 ** 31),
+    replicationFactor: parseInteger('replicas', values.replicas, 1, nodes),
     target,
-    faults: FAULTS.filter(({ kind }) => wanted.includes(kind)),
+    faults: FAULTS.filter(({ kind }) => requested.includes(kind)),
     from,
   };
 }
 
-function wholeNumber(name: string, text: string, least: number, most: number): number {
+function parseInteger(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
-  if (!Number.isSafeInteger(value) || value < least || value > most)
-    fail(`--${name} must be an integer from ${least} to ${most}, got ${text}`);
+  if (!Number.isSafeInteger(value) || value < min || value > max)
+    fail(`--${name} must be an integer from ${min} to ${max}, got ${text}`);
   return value;
 }

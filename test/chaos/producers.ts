@@ -23,37 +23,37 @@ const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 
 /** Tracks acknowledgment times across all producers that report individual records. */
-export class WriteClock {
+export class AckTimer {
   #lastMs = performance.now();
   /** Longest time without any acknowledged write. */
   longestGapMs = 0;
   /** Longest time from sending a record to its acknowledgment. */
   longestWaitMs = 0;
 
-  accepted(givenMs: number): void {
+  onAcknowledged(sentMs: number): void {
     const nowMs = performance.now();
     this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#lastMs);
-    this.longestWaitMs = Math.max(this.longestWaitMs, nowMs - givenMs);
+    this.longestWaitMs = Math.max(this.longestWaitMs, nowMs - sentMs);
     this.#lastMs = nowMs;
   }
 }
 
 /** Produces numbered records to one partition and reports each acknowledgment to the history. */
-export class OwnProducer {
+export class BuiltInProducer {
   readonly #plan: ProducerPlan;
   readonly #history: History;
-  readonly #clock: WriteClock;
+  readonly #clock: AckTimer;
   readonly #number: number;
   readonly #producer: Producer;
   readonly #timer: NodeJS.Timeout;
   #next = 0;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(
     plan: ProducerPlan,
     { ports, bootstrap }: { readonly ports: ClientPorts; readonly bootstrap: readonly string[] },
     history: History,
-    clock: WriteClock,
+    clock: AckTimer,
   ) {
     this.#plan = plan;
     this.#history = history;
@@ -66,9 +66,9 @@ export class OwnProducer {
       batchBytes: plan.batchBytes,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
-      createTopics: false,
+      allowAutoCreateTopics: false,
     });
-    this.#timer = setInterval(() => this.#give(), plan.everyMs);
+    this.#timer = setInterval(() => this.#sendBurst(), plan.everyMs);
   }
 
   /** Display name for messages. */
@@ -77,8 +77,8 @@ export class OwnProducer {
   }
 
   /** Number of records that have neither been acknowledged nor failed. */
-  get underWay(): number {
-    return this.#underWay;
+  get inFlight(): number {
+    return this.#inFlight;
   }
 
   /** Stops sending new records and lets in-flight records complete. */
@@ -91,16 +91,16 @@ export class OwnProducer {
     this.#producer.close();
   }
 
-  #give(): void {
+  #sendBurst(): void {
     const { topic, partition, burst } = this.#plan;
-    if (this.#underWay >= burst) return;
+    if (this.#inFlight >= burst) return;
     for (let i = 0; i < burst; i++) {
       const record = { producer: this.#number, number: this.#next++ };
-      const givenMs = performance.now();
-      this.#underWay++;
+      const sentMs = performance.now();
+      this.#inFlight++;
       const value = sizedValue(record.number, MIXED);
       this.#producer.produce({ topic, partition, key: recordKey(record), value }, (error, offset) => {
-        this.#underWay--;
+        this.#inFlight--;
         const name = `${topic}-${partition}`;
         if (error?.reason === 'CLOSED') return;
         if (error !== null) {
@@ -111,10 +111,10 @@ export class OwnProducer {
           this.#history.emit({ kind: 'abandoned', partition: name, record });
           return;
         }
-        this.#clock.accepted(givenMs);
+        this.#clock.onAcknowledged(sentMs);
         // A duplicate whose batch is no longer in the broker's producer state is acknowledged without an
         // offset.
-        if (offset < 0) this.#history.acknowledgedSomewhere(name, record);
+        if (offset < 0) this.#history.acknowledgedWithoutOffset(name, record);
         else this.#history.emit({ kind: 'acknowledged', partition: name, offset, record, durable: true });
       });
     }

@@ -6,7 +6,7 @@ import { ClientError } from '../../src/client/client-error.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
 import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer.ts';
 import type { RecordView } from '../../src/records/reader.ts';
-import { numberOfSized, type SizeMix } from '../harness/sized-records.ts';
+import { parseSizedValue, type SizeMix } from '../harness/sized-records.ts';
 import { sleep } from '../harness/wait.ts';
 import type { History } from './history.ts';
 
@@ -24,7 +24,7 @@ export interface LoadedPartition {
 }
 
 /** State shared by all readers. */
-export interface ReaderWorld {
+export interface ReaderContext {
   readonly ports: ClientPorts;
   readonly bootstrap: readonly string[];
   readonly history: History;
@@ -40,39 +40,39 @@ export function nameOf({ topic, partition }: { readonly topic: string; readonly 
 
 /** Consumes partitions and reports each record to the history, along with any skipped or repeated offset. */
 export class PartitionReader {
-  readonly #world: ReaderWorld;
+  readonly #context: ReaderContext;
   readonly #consumer: Consumer;
   /** Next expected offset, by partition. */
-  readonly #due = new Map<string, number>();
+  readonly #expectedOffsets = new Map<string, number>();
   readonly #onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null;
 
   /** @param onRecord if set, receives each record instead of the history */
   constructor(
-    world: ReaderWorld,
+    context: ReaderContext,
     onRecord: ((partition: string, offset: number, record: RecordIdentity) => void) | null = null,
   ) {
-    this.#world = world;
+    this.#context = context;
     this.#onRecord = onRecord;
-    this.#consumer = new Consumer(world.ports, {
-      bootstrap: world.bootstrap,
+    this.#consumer = new Consumer(context.ports, {
+      bootstrap: context.bootstrap,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
     });
   }
 
   /** Replaces the assignment. Each partition is consumed from its given offset. */
   assign(assignments: readonly (Assignment & { readonly offset: number })[]): void {
-    this.#due.clear();
-    for (const assignment of assignments) this.#due.set(nameOf(assignment), assignment.offset);
+    this.#expectedOffsets.clear();
+    for (const assignment of assignments) this.#expectedOffsets.set(nameOf(assignment), assignment.offset);
     this.#consumer.assign(assignments);
   }
 
   /** Returns the next offset of a partition, or undefined if it is not assigned. */
   position(partition: string): number | undefined {
-    return this.#due.get(partition);
+    return this.#expectedOffsets.get(partition);
   }
 
   /** Returns the high watermark from the last response, or -1 before the first response. */
-  end({ topic, partition }: { readonly topic: string; readonly partition: number }): number {
+  highWatermark({ topic, partition }: { readonly topic: string; readonly partition: number }): number {
     return this.#consumer.highWatermark(topic, partition);
   }
 
@@ -87,10 +87,10 @@ export class PartitionReader {
       if (!(error instanceof ClientError)) throw error;
       if (error.reason === 'CLOSED') return;
       if (!error.retriable && !this.#isFromDeposedLeader(error))
-        this.#world.history.report('all written records can be consumed', error.message);
+        this.#context.history.report('all written records can be consumed', error.message);
       await sleep(PAUSE_MS);
     }
-    for (const chunk of chunks) this.#take(chunk);
+    for (const chunk of chunks) this.#process(chunk);
   }
 
   close(): void {
@@ -103,24 +103,24 @@ export class PartitionReader {
    */
   #isFromDeposedLeader(error: ClientError): boolean {
     if (!(error instanceof FetchError) || error.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE) return false;
-    return error.leaderEpoch >= 0 && error.leaderEpoch < (this.#world.epochsRead.get(nameOf(error)) ?? -1);
+    return error.leaderEpoch >= 0 && error.leaderEpoch < (this.#context.epochsRead.get(nameOf(error)) ?? -1);
   }
 
-  #take({ topic, partition, records, leaderEpoch }: FetchedRecords): void {
-    const { history, partitions, epochsRead } = this.#world;
-    const loaded = partitions.find((one) => one.topic === topic && one.partition === partition);
+  #process({ topic, partition, records, leaderEpoch }: FetchedRecords): void {
+    const { history, partitions, epochsRead } = this.#context;
+    const loaded = partitions.find((item) => item.topic === topic && item.partition === partition);
     const name = nameOf({ topic, partition });
     if (loaded === undefined) throw new Error(`received records from ${name}, which is not under load`);
     epochsRead.set(name, Math.max(epochsRead.get(name) ?? -1, leaderEpoch));
     for (const view of records) {
-      const due = this.#due.get(name) ?? 0;
-      if (view.offset !== due)
+      const expected = this.#expectedOffsets.get(name) ?? 0;
+      if (view.offset !== expected)
         history.emit({
           kind: 'unsound',
           partition: name,
-          detail: `expected offset ${due}, got ${view.offset}`,
+          detail: `expected offset ${expected}, got ${view.offset}`,
         });
-      this.#due.set(name, view.offset + 1);
+      this.#expectedOffsets.set(name, view.offset + 1);
       const record = identityOf(view, loaded.mix);
       if (record === null) {
         const detail = `the record at offset ${view.offset} is corrupt`;
@@ -133,20 +133,20 @@ export class PartitionReader {
 
 function identityOf({ key, value }: RecordView, mix: SizeMix): RecordIdentity | null {
   const record = key === null ? null : parseRecordKey(key.toString());
-  return record !== null && numberOfSized(value, mix) === record.number ? record : null;
+  return record !== null && parseSizedValue(value, mix) === record.number ? record : null;
 }
 
 /** Continuously consumes all partitions from the beginning. */
-export class Follower {
-  readonly #world: ReaderWorld;
+export class TailingReader {
+  readonly #context: ReaderContext;
   readonly #reader: PartitionReader;
   readonly #done: Promise<void>;
   #isStopped = false;
 
-  constructor(world: ReaderWorld) {
-    this.#world = world;
-    this.#reader = new PartitionReader(world);
-    this.#reader.assign(world.partitions.map((partition) => ({ ...partition, offset: 0 })));
+  constructor(context: ReaderContext) {
+    this.#context = context;
+    this.#reader = new PartitionReader(context);
+    this.#reader.assign(context.partitions.map((partition) => ({ ...partition, offset: 0 })));
     this.#done = this.#run();
   }
 
@@ -157,13 +157,16 @@ export class Follower {
 
   /** Whether every partition has been consumed up to its last known high watermark. */
   get isAtEnd(): boolean {
-    return this.#world.partitions.every((one) => this.position(one) === this.#reader.end(one));
+    return this.#context.partitions.every((item) => this.position(item) === this.#reader.highWatermark(item));
   }
 
   /** Describes the progress in each partition, for messages. */
-  get places(): string {
-    return this.#world.partitions
-      .map((one) => `${nameOf(one)} is at offset ${this.position(one)} of ${this.#reader.end(one)}`)
+  get progress(): string {
+    return this.#context.partitions
+      .map(
+        (item) =>
+          `${nameOf(item)} is at offset ${this.position(item)} of ${this.#reader.highWatermark(item)}`,
+      )
       .join(', ');
   }
 
@@ -193,8 +196,8 @@ export class Rereader {
   #isStopped = false;
 
   /** @param pace rate multiplier; values below 1 lengthen the pauses */
-  constructor(world: ReaderWorld, follower: Follower, random: Random, pace: number) {
-    this.#done = this.#run(world, follower, random, REREAD_PAUSE_MS / pace);
+  constructor(context: ReaderContext, tailingReader: TailingReader, random: Random, pace: number) {
+    this.#done = this.#run(context, tailingReader, random, REREAD_PAUSE_MS / pace);
   }
 
   async stop(): Promise<void> {
@@ -207,13 +210,18 @@ export class Rereader {
     this.#isStopped = true;
   }
 
-  async #run(world: ReaderWorld, follower: Follower, random: Random, pauseMs: number): Promise<void> {
+  async #run(
+    context: ReaderContext,
+    tailingReader: TailingReader,
+    random: Random,
+    pauseMs: number,
+  ): Promise<void> {
     while (!this.#isStopped) {
-      const reader = new PartitionReader(world);
+      const reader = new PartitionReader(context);
       reader.assign(
-        world.partitions.map((partition) => ({
+        context.partitions.map((partition) => ({
           ...partition,
-          offset: random.below(follower.position(partition) + 1),
+          offset: random.below(tailingReader.position(partition) + 1),
         })),
       );
       for (let polls = random.between(1, 20); polls > 0 && !this.#isStopped; polls--) await reader.poll();
@@ -227,17 +235,23 @@ export class Rereader {
  * Reads every partition from start to end with a new consumer and emits its full contents as an audit event.
  * @param timeoutMs maximum time without progress on a partition
  */
-export async function audit(world: ReaderWorld, timeoutMs: number): Promise<void> {
-  for (const partition of world.partitions) {
+export async function audit(context: ReaderContext, timeoutMs: number): Promise<void> {
+  for (const partition of context.partitions) {
     const name = nameOf(partition);
     const records: { offset: number; record: RecordIdentity }[] = [];
-    const reader = new PartitionReader(world, (_, offset, record) => records.push({ offset, record }));
+    const reader = new PartitionReader(context, (_, offset, record) => records.push({ offset, record }));
     reader.assign([{ ...partition, offset: 0 }]);
     let deadlineMs = performance.now() + timeoutMs;
-    while (reader.end(partition) < 0 || (reader.position(name) ?? 0) < reader.end(partition)) {
+    while (
+      reader.highWatermark(partition) < 0 ||
+      (reader.position(name) ?? 0) < reader.highWatermark(partition)
+    ) {
       if (performance.now() > deadlineMs) {
-        const place = `${reader.position(name)} of ${reader.end(partition)}`;
-        world.history.report('all written records can be consumed', `${name} is stuck at offset ${place}`);
+        const progress = `${reader.position(name)} of ${reader.highWatermark(partition)}`;
+        context.history.report(
+          'all written records can be consumed',
+          `${name} is stuck at offset ${progress}`,
+        );
         break;
       }
       const { length } = records;
@@ -245,6 +259,6 @@ export async function audit(world: ReaderWorld, timeoutMs: number): Promise<void
       if (records.length > length) deadlineMs = performance.now() + timeoutMs;
     }
     reader.close();
-    world.history.emit({ kind: 'audit', partition: name, start: 0, records });
+    context.history.emit({ kind: 'audit', partition: name, start: 0, records });
   }
 }

@@ -8,7 +8,7 @@ import { type LoadedPartition, nameOf } from './readers.ts';
 const compute = new FastCompute();
 
 /** Where the replicas of a cluster are stored. */
-export interface ReplicaPlaces {
+export interface ReplicaLocations {
   readonly ids: readonly number[];
   readonly replicationFactor: number;
   readonly dataDirectoryOf: (id: number) => string;
@@ -19,7 +19,7 @@ export interface ReplicaPlaces {
  * shut down cleanly.
  */
 export function compareReplicas(
-  { ids, replicationFactor, dataDirectoryOf }: ReplicaPlaces,
+  { ids, replicationFactor, dataDirectoryOf }: ReplicaLocations,
   partitions: readonly Pick<LoadedPartition, 'topic' | 'partition'>[],
   history: History,
 ): number {
@@ -29,7 +29,7 @@ export function compareReplicas(
     const replicas = ids
       .map((id) => ({ id, path: join(dataDirectoryOf(id), name) }))
       .filter(({ path }) => hasLog(path))
-      .map(({ id, path }) => ({ id, batches: batchesOf(path) }));
+      .map(({ id, path }) => ({ id, batches: summarizeBatches(path) }));
     const [first, ...others] = replicas;
     if (first === undefined || replicas.length !== replicationFactor) {
       history.report('every replica has a log', `${name} has ${replicas.length} logs`);
@@ -56,13 +56,13 @@ function hasLog(path: string): boolean {
 }
 
 /** Summarizes each batch of a log in one line. The CRC stands in for the contents. */
-function batchesOf(path: string): string[] {
+function summarizeBatches(path: string): string[] {
   const lines: string[] = [];
-  for (const { view, isWhole } of batchesIn(path)) {
+  for (const { view, isValid } of readBatches(path)) {
     const { baseOffset, endOffset, partitionLeaderEpoch, sizeBytes, crc } = view;
     lines.push(
       `offsets ${baseOffset}..${endOffset - 1}, epoch ${partitionLeaderEpoch}, ${sizeBytes} bytes, ` +
-        `${isWhole ? `crc ${crc}` : 'corrupt'}`,
+        `${isValid ? `crc ${crc}` : 'corrupt'}`,
     );
   }
   return lines;
@@ -72,18 +72,18 @@ function batchesOf(path: string): string[] {
  * Yields the batches of a log, stopping in each segment after the first corrupt one. The view is reused
  * between batches.
  */
-export function* batchesIn(
+export function* readBatches(
   path: string,
-): Generator<{ readonly view: BatchView; readonly isWhole: boolean }, void, void> {
+): Generator<{ readonly view: BatchView; readonly isValid: boolean }, void, void> {
   const view = new BatchView();
   const segments = readdirSync(path).filter((name) => /^\d{20}\.log$/.test(name));
   for (const segment of segments.sort()) {
     const bytes = readFileSync(join(path, segment));
     for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
       view.at(bytes, at);
-      const isWhole = at + view.sizeBytes <= bytes.length && isCrcValid(compute, bytes, at, view.sizeBytes);
-      yield { view, isWhole };
-      if (!isWhole) break;
+      const isValid = at + view.sizeBytes <= bytes.length && isCrcValid(compute, bytes, at, view.sizeBytes);
+      yield { view, isValid };
+      if (!isValid) break;
     }
   }
 }

@@ -41,15 +41,15 @@ export async function runInSandbox(isolated: boolean, limitMs: number): Promise<
     stdio: ['pipe', 'inherit', 'inherit'],
     env: { ...process.env, [DIRECTORY_VARIABLE]: directory.path, TMPDIR: directory.path },
   });
-  const end = endWith(child, isolated);
+  const terminate = terminatorFor(child, isolated);
   const timer = setTimeout(() => {
     console.error(`The run timed out after ${Math.round(limitMs / 1000)} s.`);
-    end();
+    terminate();
   }, limitMs);
   let isInterrupted = false;
   const interrupt = (): void => {
     isInterrupted = true;
-    end();
+    terminate();
   };
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
   for (const signal of signals) process.on(signal, interrupt);
@@ -59,13 +59,13 @@ export async function runInSandbox(isolated: boolean, limitMs: number): Promise<
   });
   clearTimeout(timer);
   for (const signal of signals) process.off(signal, interrupt);
-  if (code !== 0 && !isInterrupted) keepLogs(join(directory.path, LOG_DIRECTORY));
+  if (code !== 0 && !isInterrupted) saveLogs(join(directory.path, LOG_DIRECTORY));
   directory.remove();
   return code;
 }
 
 /** Makes this process exit when its parent does. */
-export function endWithStarter(): void {
+export function exitWithParent(): void {
   process.stdin.on('end', () => process.exit(1)).resume();
   process.stdin.unref();
 }
@@ -74,16 +74,16 @@ export function endWithStarter(): void {
  * Without a PID namespace the child must clean up its own processes, so close its stdin instead of killing
  * it.
  */
-function endWith(child: ChildProcess, isolated: boolean): () => void {
+function terminatorFor(child: ChildProcess, isolated: boolean): () => void {
   return () => {
     if (isolated) child.kill('SIGKILL');
     else child.stdin?.end();
   };
 }
 
-function keepLogs(logs: string): void {
+function saveLogs(logs: string): void {
   if (!existsSync(logs)) return;
-  const kept = join(tmpdir(), `odradek-chaos-logs-${process.pid}`);
-  cpSync(logs, kept, { recursive: true });
-  console.error(`The node logs were saved to ${kept}.`);
+  const destination = join(tmpdir(), `odradek-chaos-logs-${process.pid}`);
+  cpSync(logs, destination, { recursive: true });
+  console.error(`The node logs were saved to ${destination}.`);
 }

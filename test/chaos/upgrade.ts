@@ -1,57 +1,57 @@
 import type { NodeProgram } from '../harness/cluster/node-program.ts';
 import { sleep } from '../harness/wait.ts';
-import type { Arena } from './arena.ts';
+import type { Testbed } from './arena.ts';
 import type { History } from './history.ts';
 
 const IN_SYNC_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 20_000;
 /** A JVM exits with 143 (128 + SIGTERM) after a clean shutdown. */
-const CODES_OF_STOPPED: readonly (number | null)[] = [0, 143];
+const CLEAN_EXIT_CODES: readonly (number | null)[] = [0, 143];
 
 /**
  * Performs a rolling upgrade to `program` under load. Before and after each step, the cluster runs for a
  * while with its current mix of versions and creates a topic.
  */
-export async function upgradeOneByOne(
-  arena: Arena,
+export async function rollingUpgrade(
+  testbed: Testbed,
   program: NodeProgram,
   history: History,
   durationMs: number,
 ): Promise<void> {
-  const { cluster, ids } = arena;
+  const { cluster, ids } = testbed;
   const pauseMs = durationMs / (ids.length + 1);
   const work = async (): Promise<void> => {
     const versions = cluster.nodes.map((node) => `${node.id}: ${node.program.name}`).join(', ');
     console.log(`running with ${versions}`);
     await sleep(pauseMs);
     const name = `made-by-${cluster.nodes.map((node) => (node.program.name === program.name ? 'new' : 'old')).join('-')}`;
-    await arena
+    await testbed
       .createTopics([{ name, numPartitions: 3 }])
       .catch((error: Error) =>
         history.report('mixed versions interoperate', `topic ${name}: ${error.message}`),
       );
   };
   await work();
-  await replaceOneByOne(arena, program, history, work);
+  await rollingRestartWith(testbed, program, history, work);
 }
 
 /**
  * Restarts each node in turn with `program`, keeping its directory and settings. Calls `work` after each
  * restart, once all replicas are in sync.
  */
-export async function replaceOneByOne(
-  arena: Arena,
+export async function rollingRestartWith(
+  testbed: Testbed,
   program: NodeProgram,
   history: History,
   work: () => Promise<void>,
 ): Promise<void> {
-  for (const node of arena.cluster.nodes) {
+  for (const node of testbed.cluster.nodes) {
     const { code, signal } = await node.process.stop(STOP_TIMEOUT_MS);
-    if (!CODES_OF_STOPPED.includes(code))
+    if (!CLEAN_EXIT_CODES.includes(code))
       history.report('nodes shut down cleanly', `node ${node.id} exited with ${signal ?? `code ${code}`}`);
-    node.changeProgram(arena.onNode(program, node.id));
+    node.changeProgram(testbed.onNode(program, node.id));
     await node.process.start();
-    await arena.untilInSync(IN_SYNC_TIMEOUT_MS);
+    await testbed.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
     await work();
   }
 }

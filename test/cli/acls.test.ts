@@ -6,15 +6,15 @@ import { Broker } from '../../src/index.ts';
 import { Cli } from '../harness/cli.ts';
 import { freePort } from '../harness/temporary.ts';
 
-const AUTHORIZED = {
+const AUTHORIZER_SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
 };
 
 test('odradek acls', async (t) => {
-  await using broker = await Broker.start({ settings: AUTHORIZED });
+  await using broker = await Broker.start({ settings: AUTHORIZER_SETTINGS });
   const cli = new Cli(broker.bootstrapServers);
-  const rules = async (...filter: string[]) =>
+  const listAcls = async (...filter: string[]) =>
     ((await cli.json(['acls', 'list', ...filter])) as Record<string, string>[])
       .map(({ permission, principal, host }) => `${permission} ${principal} ${host}`)
       .sort();
@@ -23,8 +23,11 @@ test('odradek acls', async (t) => {
   await t.test('--user and --host can be repeated', async () => {
     await cli.text([...add, '--user', 'a', '--user', 'b', '--deny']);
     await cli.text([...add, '--user', 'a', '--host', '127.0.0.1', '--host', '::1', '--allow']);
-    assert.deepEqual(await rules('--user', 'a', '--user', 'b', '--deny'), ['deny User:a *', 'deny User:b *']);
-    assert.deepEqual(await rules('--allow'), ['allow User:a 127.0.0.1', 'allow User:a ::1']);
+    assert.deepEqual(await listAcls('--user', 'a', '--user', 'b', '--deny'), [
+      'deny User:a *',
+      'deny User:b *',
+    ]);
+    assert.deepEqual(await listAcls('--allow'), ['allow User:a 127.0.0.1', 'allow User:a ::1']);
     assert.equal((await cli.failure([...add, '--user', 'a', '--allow', '--deny'])).code, 2);
   });
 
@@ -43,14 +46,14 @@ test('odradek acls', async (t) => {
     assert.match(stderr, /"\*" in app-\* is not a wildcard/);
     assert.match(stdout, /Would add 2 ACLs/);
     assert.match(await cli.text(['acls', 'remove', 'topic', '--dry-run']), /Would remove 4 ACLs/);
-    assert.equal((await rules()).length, 4);
+    assert.equal((await listAcls()).length, 4);
   });
 
   await t.test('remove warns about each DENY ACL, and --allow keeps them', async () => {
     assert.equal((await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--allow', '--yes'])).stderr, '');
     const { stderr } = await cli.call(['acls', 'remove', 'topic', '-u', 'a', '--yes']);
     assert.match(stderr, /^Warning: removing DENY read on topic orders for User:a from \* may grant access/);
-    assert.deepEqual(await rules(), ['deny User:b *']);
+    assert.deepEqual(await listAcls(), ['deny User:b *']);
   });
 
   await t.test('a single-valued option rejects two different values', async () => {
@@ -62,11 +65,11 @@ test('odradek acls', async (t) => {
 });
 
 test('a password file may have a byte order mark, UTF-16 and Windows line endings', async () => {
-  const [plain, secured] = [await freePort(), await freePort()];
+  const [plaintextPort, saslPort] = [await freePort(), await freePort()];
   const scram = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
   await using broker = await Broker.start({
     settings: {
-      listeners: `PLAINTEXT://127.0.0.1:${plain},SASL_PLAINTEXT://127.0.0.1:${secured}`,
+      listeners: `PLAINTEXT://127.0.0.1:${plaintextPort},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
       'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
       'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': `${scram};`,
     },
@@ -76,13 +79,19 @@ test('a password file may have a byte order mark, UTF-16 and Windows line ending
   ) as [string, string];
   for (const encoding of ['utf8', 'utf16le'] as const) {
     writeFileSync(passwordFile, '\ufeffs3cret\r\n', encoding);
-    await new Cli(`127.0.0.1:${plain}`).text(['users', 'add', encoding, '--password-file', passwordFile]);
+    await new Cli(`127.0.0.1:${plaintextPort}`).text([
+      'users',
+      'add',
+      encoding,
+      '--password-file',
+      passwordFile,
+    ]);
     writeFileSync(
       clientFile,
       `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=${scram} username="${encoding}" password="s3cret";\n`,
     );
     assert.deepEqual(
-      await new Cli(`127.0.0.1:${secured}`).json(['topics', 'list', '--command-config', clientFile]),
+      await new Cli(`127.0.0.1:${saslPort}`).json(['topics', 'list', '--command-config', clientFile]),
       [],
     );
   }

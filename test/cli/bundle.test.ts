@@ -20,11 +20,11 @@ test('the regex engine is loaded on demand when a member subscribes to a pattern
   const client = new TestClient(network, { host: '127.0.0.1', port: broker.port });
   await client.open();
   const join = async (subscribedTopicRegex: string): Promise<number> => {
-    const said = { groupId: 'g', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 60_000 };
+    const request = { groupId: 'g', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 60_000 };
     for (;;) {
       await client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['g'] });
       const { errorCode } = await client.call(BEAT, 1, {
-        ...said,
+        ...request,
         subscribedTopicRegex,
         topicPartitions: [],
       });

@@ -41,38 +41,41 @@ export const clusterCases: readonly CliCase[] = [
   {
     title: 'rejects changes that would lose the quorum or unregister a live broker, and says why',
     async run(cli) {
-      const refused = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(['cluster', ...words]);
-        assert.equal(code, 1, words.join(' '));
+      const stderrOfFailure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['cluster', ...args]);
+        assert.equal(code, 1, args.join(' '));
         return stderr;
       };
       assert.match(
-        await refused('remove-controller', '1'),
+        await stderrOfFailure('remove-controller', '1'),
         /^odradek: cannot remove controller 1 because it is the only voter; add /,
       );
       assert.match(
-        await refused('remove-controller', '5'),
+        await stderrOfFailure('remove-controller', '5'),
         /: controller 5 is not a voter; current voters: 1\n$/,
       );
-      assert.match(await refused('add-controller', '1'), /: controller 1 is already a voter\n$/);
+      assert.match(await stderrOfFailure('add-controller', '1'), /: controller 1 is already a voter\n$/);
       assert.match(
-        await refused('add-controller', '5'),
+        await stderrOfFailure('add-controller', '5'),
         /: node 5 is not an observer of the quorum; start it /,
       );
       assert.match(
-        await refused('unregister', '5'),
+        await stderrOfFailure('unregister', '5'),
         /: broker 5 is not registered; registered brokers: 1\n$/,
       );
-      const living = await refused('unregister', '1');
-      assert.ok(living.startsWith(`odradek: broker 1 at ${cli.bootstrap} is active or `), living);
-      const forced = await refused('unregister', '5', '1', '--force');
-      assert.match(forced, /broker 5 is not registered/);
+      const liveBrokerError = await stderrOfFailure('unregister', '1');
+      assert.ok(
+        liveBrokerError.startsWith(`odradek: broker 1 at ${cli.bootstrap} is active or `),
+        liveBrokerError,
+      );
+      const forcedError = await stderrOfFailure('unregister', '5', '1', '--force');
+      assert.match(forcedError, /broker 5 is not registered/);
     },
   },
   {
     title: 'an invalid subcommand, node ID or endpoint is a usage error',
     async run(cli) {
-      const mistakes: readonly (readonly [words: string, message: RegExp])[] = [
+      const usageErrors: readonly (readonly [args: string, message: RegExp])[] = [
         [
           'remove-controler 3',
           /unknown command "remove-controler" for "odradek cluster" \(did you mean remove-controller\?\)/,
@@ -92,9 +95,9 @@ export const clusterCases: readonly CliCase[] = [
           /--bootstrap-server and --bootstrap-controller are mutually exclusive/,
         ],
       ];
-      for (const [words, message] of mistakes) {
-        const { code, stderr } = await cli.failure(['cluster', ...words.split(' ')]);
-        assert.equal(code, 2, words);
+      for (const [args, message] of usageErrors) {
+        const { code, stderr } = await cli.failure(['cluster', ...args.split(' ')]);
+        assert.equal(code, 2, args);
         assert.match(stderr, message);
       }
     },

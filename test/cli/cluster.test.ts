@@ -48,10 +48,10 @@ test('connects directly to a controller, and suggests the right option for the w
   const described = await controllers.text(['cluster']);
   assert.match(described, new RegExp(`^ +1 +controller +127\\.0\\.0\\.1:${controllerPort} +- +active$`, 'm'));
   assert.match(described, new RegExp(`^ +1 +leader .* CONTROLLER://127\\.0\\.0\\.1:${controllerPort}$`, 'm'));
-  const oneOfTwo = controllerCli(`${broker.process.bootstrap},127.0.0.1:${controllerPort}`);
-  assert.match(await oneOfTwo.text(['cluster']), /^ +1 +leader /m, 'the broker address is skipped');
-  const living = await controllers.failure(['cluster', 'unregister', '1']);
-  assert.match(living.stderr, /: broker 1 is running and fetching metadata; stop it first, /);
+  const mixedBootstrap = controllerCli(`${broker.process.bootstrap},127.0.0.1:${controllerPort}`);
+  assert.match(await mixedBootstrap.text(['cluster']), /^ +1 +leader /m, 'the broker address is skipped');
+  const whileRunning = await controllers.failure(['cluster', 'unregister', '1']);
+  assert.match(whileRunning.stderr, /: broker 1 is running and fetching metadata; stop it first, /);
   const absent = await controllers.failure(['cluster', 'unregister', '3']);
   assert.match(absent.stderr, /BROKER_ID_NOT_REGISTERED/);
   const asBroker = await new Cli(`127.0.0.1:${controllerPort}`).failure(['cluster']);

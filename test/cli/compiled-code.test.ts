@@ -20,17 +20,17 @@ import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const folder = temporaryDirectory('compiled-code');
-process.once('exit', folder.remove);
-process.env['NODE_COMPILE_CACHE'] = join(folder.path, 'cache');
-beforeEach(() => rmSync(join(folder.path, 'cache'), { recursive: true, force: true }));
+const directory = temporaryDirectory('compiled-code');
+process.once('exit', directory.remove);
+process.env['NODE_COMPILE_CACHE'] = join(directory.path, 'cache');
+beforeEach(() => rmSync(join(directory.path, 'cache'), { recursive: true, force: true }));
 
 /** Returns the paths of the code cache files, with the broker's file first. */
-function kept(): string[] {
-  return readdirSync(join(folder.path, 'cache'), { recursive: true, encoding: 'utf8' })
+function cacheFiles(): string[] {
+  return readdirSync(join(directory.path, 'cache'), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.includes('odradek-'))
     .sort()
-    .map((name) => join(folder.path, 'cache', name));
+    .map((name) => join(directory.path, 'cache', name));
 }
 
 async function runVersion(): Promise<void> {
@@ -39,7 +39,7 @@ async function runVersion(): Promise<void> {
 }
 
 async function runBroker(): Promise<void> {
-  const { process: broker } = await prepareOdradek(join(folder.path, 'data'));
+  const { process: broker } = await prepareOdradek(join(directory.path, 'data'));
   await broker.start();
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
 }
@@ -47,42 +47,46 @@ async function runBroker(): Promise<void> {
 test('a command and a broker each write a separate code cache, which later runs reuse', async () => {
   await runVersion();
   assert.deepEqual(
-    kept().map((path) => path.endsWith('-called')),
+    cacheFiles().map((path) => path.endsWith('-called')),
     [true],
   );
   await runBroker();
-  const [started = '', called = ''] = kept();
-  assert.ok(called.endsWith('-called') && !started.endsWith('-called'));
-  const contents = readFileSync(started);
-  assert.ok(contents.length > readFileSync(called).length, "the broker's cache is larger than the command's");
+  const [brokerCache = '', commandCache = ''] = cacheFiles();
+  assert.ok(commandCache.endsWith('-called') && !brokerCache.endsWith('-called'));
+  const contents = readFileSync(brokerCache);
+  assert.ok(
+    contents.length > readFileSync(commandCache).length,
+    "the broker's cache is larger than the command's",
+  );
   await runBroker();
   await runVersion();
-  assert.equal(kept().length, 2);
-  assert.ok(readFileSync(started).equals(contents), 'the cache is not rewritten');
+  assert.equal(cacheFiles().length, 2);
+  assert.ok(readFileSync(brokerCache).equals(contents), 'the cache is not rewritten');
 });
 
 test('a corrupt, truncated or empty cache is ignored, and the broker replaces it', async () => {
   await runBroker();
-  const [path = ''] = kept();
-  const sound = readFileSync(path);
-  const flipped = Buffer.from(sound);
-  for (let at = 1000; at < flipped.length; at += 1000) flipped[at] = 255 - (flipped[at] as number);
+  const [path = ''] = cacheFiles();
+  const valid = readFileSync(path);
+  const flipped = Buffer.from(valid);
+  for (let position = 1000; position < flipped.length; position += 1000)
+    flipped[position] = 255 - (flipped[position] as number);
   writeFileSync(path, flipped);
   await runVersion();
-  for (const sizeBytes of [sound.length >> 1, 3, 0]) {
+  for (const sizeBytes of [valid.length >> 1, 3, 0]) {
     truncateSync(path, sizeBytes);
     await runVersion();
   }
   await runBroker();
-  assert.ok(readFileSync(path).length > sound.length >> 1, 'the cache was replaced');
+  assert.ok(readFileSync(path).length > valid.length >> 1, 'the cache was replaced');
 });
 
 test('a cache that other users can write to is ignored, and the broker replaces it', async () => {
   await runBroker();
-  const [path = ''] = kept();
-  const sound = readFileSync(path);
+  const [path = ''] = cacheFiles();
+  const valid = readFileSync(path);
   // The checksum is valid, but the content would crash V8.
-  const tampered = Buffer.from(sound);
+  const tampered = Buffer.from(valid);
   tampered.fill(255, 1000, tampered.length - 4);
   tampered.writeUInt32LE(crc32(tampered.subarray(0, -4)), tampered.length - 4);
   writeFileSync(path, tampered);
@@ -95,29 +99,32 @@ test('a cache that other users can write to is ignored, and the broker replaces 
 
 test('cache files of older builds are evicted', async () => {
   await runVersion();
-  const [own = ''] = kept();
-  const left = Array.from({ length: 30 }, (_, i) => join(dirname(own), `odradek-earlier-${i}`));
-  for (const [i, path] of left.entries()) {
+  const [currentCache = ''] = cacheFiles();
+  const oldFiles = Array.from({ length: 30 }, (_, i) => join(dirname(currentCache), `odradek-earlier-${i}`));
+  for (const [i, path] of oldFiles.entries()) {
     writeFileSync(path, 'code');
     utimesSync(path, i + 1, i + 1);
   }
-  const unrelatedFile = join(dirname(own), 'others');
+  const unrelatedFile = join(dirname(currentCache), 'others');
   writeFileSync(unrelatedFile, 'not ours');
   utimesSync(unrelatedFile, 1, 1);
   await runBroker();
-  const names = kept();
+  const names = cacheFiles();
   assert.equal(names.length, 8);
-  assert.ok(names.includes(own) && names.includes(own.replace('-called', '')), 'the newest files are kept');
   assert.ok(
-    names.includes(left.at(-1) ?? '') && !names.includes(left[0] ?? ''),
+    names.includes(currentCache) && names.includes(currentCache.replace('-called', '')),
+    'the newest files are kept',
+  );
+  assert.ok(
+    names.includes(oldFiles.at(-1) ?? '') && !names.includes(oldFiles[0] ?? ''),
     'the oldest files are evicted first',
   );
   assert.ok(existsSync(unrelatedFile));
 });
 
 test('the program runs even if the cache directory cannot be created', async () => {
-  writeFileSync(join(folder.path, 'cache'), 'a file where the folder should be');
-  chmodSync(join(folder.path, 'cache'), 0o400);
+  writeFileSync(join(directory.path, 'cache'), 'a file where the folder should be');
+  chmodSync(join(directory.path, 'cache'), 0o400);
   await runVersion();
   await runBroker();
 });

@@ -42,7 +42,7 @@ for (const { shell, command, setUp } of [
     const script = toolOrSkip(t, 'script');
     if (script === null || toolOrSkip(t, shell) === null) return;
     const { cli, options } = await prepare(t);
-    const typed = [
+    const keystrokes = [
       setUp,
       'odradek topics alt\tcompl\t--config=retention.m\t7000',
       'odradek top\talter oth\t-c segment.byt\t2000000 --part\t3',
@@ -50,7 +50,7 @@ for (const { shell, command, setUp } of [
       'odradek groups delete --y\trea\t',
       'exit',
     ];
-    await run(script, ['-qec', command, '/dev/null'], { ...options, input: `${typed.join('\n')}\n` });
+    await run(script, ['-qec', command, '/dev/null'], { ...options, input: `${keystrokes.join('\n')}\n` });
     const described = (await cli.json(['topics', 'describe', 'completed', 'other'])) as {
       readonly configs: unknown;
       readonly partitions: readonly { readonly latest: number }[];
@@ -76,7 +76,7 @@ test('fish completes commands, options, topics, groups, configs and files', asyn
     return stdout
       .trimEnd()
       .split('\n')
-      .map((found) => found.split('\t')[0]);
+      .map((candidate) => candidate.split('\t')[0]);
   };
   assert.deepEqual(await complete('odradek top'), ['topics']);
   assert.deepEqual(await complete('odradek topics d'), ['delete', 'describe']);

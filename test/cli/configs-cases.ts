@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { Cli, CliCase } from '../harness/cli.ts';
 
-interface Described {
+interface ResourceConfigs {
   readonly resource: string;
   readonly configs: readonly {
     readonly name: string;
@@ -13,11 +13,11 @@ interface Described {
 
 /** Returns the value and source of a config, or null if it is not listed. */
 async function config(cli: Cli, kind: string, resource: string, name: string) {
-  const words = ['configs', 'describe', kind, resource, '--config', name];
-  const [described] = (await cli.json(words)) as Described[];
-  const [found, ...more] = described?.configs ?? [];
-  assert.deepEqual(more, []);
-  return found === undefined ? null : [found.value, found.source];
+  const args = ['configs', 'describe', kind, resource, '--config', name];
+  const [described] = (await cli.json(args)) as ResourceConfigs[];
+  const [entry, ...others] = described?.configs ?? [];
+  assert.deepEqual(others, []);
+  return entry === undefined ? null : [entry.value, entry.source];
 }
 
 /** Test cases for `odradek configs`. */
@@ -75,8 +75,8 @@ export const configsCases: readonly CliCase[] = [
     async run(cli) {
       const name = 'listener.name.tls.ssl.key.password';
       await cli.text(['configs', 'alter', 'broker', '1', '-c', `${name}=swordfish`]);
-      for (const words of [[], ['--all'], ['--json'], ['--config', name]]) {
-        const described = await cli.text(['configs', 'describe', 'broker', '1', ...words]);
+      for (const args of [[], ['--all'], ['--json'], ['--config', name]]) {
+        const described = await cli.text(['configs', 'describe', 'broker', '1', ...args]);
         assert.match(described, /listener\.name\.tls\.ssl\.key\.password/);
         assert.doesNotMatch(described, /swordfish/);
       }
@@ -87,15 +87,15 @@ export const configsCases: readonly CliCase[] = [
   {
     title: 'alters and describes group and client metrics configs',
     async run(cli) {
-      const listed = async (kind: string) => await cli.text(['configs', 'describe', kind]);
+      const describeAll = async (kind: string) => await cli.text(['configs', 'describe', kind]);
       await cli.text(['configs', 'alter', 'group', 'slow', '-c', 'consumer.session.timeout.ms=50000']);
       assert.match(
-        await listed('group'),
+        await describeAll('group'),
         /^group slow\n {2}CONFIG .*\n {2}consumer\.session\.timeout\.ms +50000 /m,
       );
       assert.deepEqual(await config(cli, 'group', 'slow', 'consumer.session.timeout.ms'), ['50000', 'group']);
       await cli.text(['configs', 'alter', 'client-metrics', 'probe', '-c', 'interval.ms=10000']);
-      assert.match(await listed('client-metrics'), /^client metrics subscription probe$/m);
+      assert.match(await describeAll('client-metrics'), /^client metrics subscription probe$/m);
       assert.deepEqual(await config(cli, 'client-metrics', 'probe', 'interval.ms'), [
         '10000',
         'client-metrics',
@@ -106,8 +106,8 @@ export const configsCases: readonly CliCase[] = [
     title: 'rejects invalid arguments and suggests a correction',
     async run(cli) {
       await cli.text(['topics', 'create', 'invalid']);
-      const failure = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(['configs', ...words]);
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['configs', ...args]);
         return `${code} ${stderr}`;
       };
       assert.match(await failure('describe', 'tpic', 'invalid'), /^2 .* \(did you mean topic\?\)$/m);
@@ -143,7 +143,7 @@ export const quotasCases: readonly CliCase[] = [
   {
     title: 'sets, lists and removes quotas for users, client IDs and IP addresses',
     async run(cli) {
-      const alter = async (...words: string[]) => await cli.text(['configs', 'alter', 'client', ...words]);
+      const alter = async (...args: string[]) => await cli.text(['configs', 'alter', 'client', ...args]);
       assert.equal(
         await alter('user=alice', 'client-id=app', '-c', 'request_percentage=12.5'),
         'Updated quotas for user alice, client-id app.\n',
@@ -155,12 +155,12 @@ export const quotasCases: readonly CliCase[] = [
       assert.match(described, /^\(default\) +- +- +consumer_byte_rate +5$/m);
       assert.match(described, /^alice +app +- +request_percentage +12\.5$/m);
       assert.match(described, /^- +- +10\.0\.0\.1 +connection_creation_rate +7$/m);
-      const ofAlice = ['configs', 'describe', 'clients', 'user=alice'];
-      assert.deepEqual(await cli.json(ofAlice), [
+      const describeAlice = ['configs', 'describe', 'clients', 'user=alice'];
+      assert.deepEqual(await cli.json(describeAlice), [
         { entity: { user: 'alice', 'client-id': 'app' }, quotas: { request_percentage: 12.5 } },
       ]);
       await alter('user=alice', 'client-id=app', '-d', 'request_percentage');
-      assert.deepEqual(await cli.json(ofAlice), []);
+      assert.deepEqual(await cli.json(describeAlice), []);
       // Remove the remaining quotas, which would throttle later cases.
       await alter('user', '-d', 'consumer_byte_rate');
       await alter('ip=10.0.0.1', '-d', 'connection_creation_rate');

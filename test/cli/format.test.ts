@@ -34,12 +34,12 @@ async function prepare(t: TestContext, settings: Readonly<Record<string, string>
       .map((entry) => `${entry.join('=')}\n`)
       .join(''),
   );
-  const call = async (words: readonly string[], env: Readonly<Record<string, string>> = {}) => {
+  const call = async (args: readonly string[], env: Readonly<Record<string, string>> = {}) => {
     const options = { timeoutMs: 60_000, expectCodes: 'any', env } as const;
-    const { code, stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...words], options);
+    const { code, stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...args], options);
     return { code, stdout, stderr };
   };
-  const format = (...words: string[]) => call(['format', '--config', file, ...words]);
+  const format = (...args: string[]) => call(['format', '--config', file, ...args]);
   return { port, controllerPort, data, file, call, format };
 }
 
@@ -80,17 +80,17 @@ test('a node starts from directories formatted with --standalone', async (t) => 
     /^Skipped already formatted directory .*\/a \(metadata log\).*\nSkipped already formatted directory .*\/b, .*\n$/,
   );
   assert.equal(readFileSync(join(data, 'a', 'meta.properties'), 'utf8'), before);
-  const other = await format('-t', 'another', '-s', '-g');
-  assert.equal(other.code, 1);
+  const wrongCluster = await format('-t', 'another', '-s', '-g');
+  assert.equal(wrongCluster.code, 1);
   assert.match(
-    other.stderr,
+    wrongCluster.stderr,
     /belongs to cluster 4L6g3nShT-eMCtK--X86sw according to its meta.properties, not another/,
   );
 });
 
 test('an invalid command line or config exits with status 2 and writes nothing', async (t) => {
   const { data, file, call, format } = await prepare(t);
-  for (const [words, message] of [
+  for (const [args, message] of [
     [['-s'], /^odradek: --cluster-id is required; .*random-uuid/],
     [['-t', CLUSTER_ID], /^odradek: no initial voters specified/],
     [['-t', CLUSTER_ID, '-s', '-N'], /'-s, --standalone' cannot be used with option '-N, --no-initial-cont/],
@@ -105,7 +105,7 @@ test('an invalid command line or config exits with status 2 and writes nothing',
       /requires release version 3\.5/,
     ],
   ] as const) {
-    const { code, stdout, stderr } = await format(...words);
+    const { code, stdout, stderr } = await format(...args);
     assert.deepEqual([code, stdout], [2, ''], stderr);
     assert.match(stderr, message);
     assert.equal(stderr.trimEnd().split('\n').length, 1, stderr);
@@ -129,12 +129,12 @@ test('a voter takes its directory ID from --initial-controllers and the cluster 
     readFileSync(join(data, 'a', 'meta.properties'), 'utf8'),
     new RegExp(`^directory\\.id=${ids[1]}$`, 'm'),
   );
-  const outside = await call(
+  const nonVoter = await call(
     ['format', '-c', file, '-I', voters, '--set', 'node.id=9', '--set', `log.dirs=${data}/c`],
     {
       CLUSTER_ID,
     },
   );
-  assert.equal(outside.code, 0);
-  assert.match(outside.stderr, /^odradek: node 9 is not an initial voter/);
+  assert.equal(nonVoter.code, 0);
+  assert.match(nonVoter.stderr, /^odradek: node 9 is not an initial voter/);
 });

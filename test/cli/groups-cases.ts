@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Cli, CliCase } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
-import { running } from './records-cases.ts';
+import { startCommand } from './records-cases.ts';
 
 interface Group {
   readonly groupId: string;
@@ -32,11 +32,11 @@ async function describe(cli: Cli, groupId: string): Promise<Group> {
   return group;
 }
 
-const committed = async (cli: Cli, groupId: string) =>
+const committedOffsets = async (cli: Cli, groupId: string) =>
   (await describe(cli, groupId)).offsets.map(({ committedOffset }) => committedOffset);
 
 /** Creates a topic with two partitions of five records each and consumes it with a group of the same name. */
-async function readByGroup(cli: Cli, name: string): Promise<void> {
+async function createAndConsume(cli: Cli, name: string): Promise<void> {
   await cli.text(['topics', 'create', name, '-p', '2']);
   for (const partition of ['0', '1'])
     await cli.text(['produce', name, '-p', partition], { input: '1\n2\n3\n4\n5\n' });
@@ -48,8 +48,8 @@ export const groupsCases: readonly CliCase[] = [
   {
     title: 'lists and describes a group with its active members',
     async run(cli) {
-      await readByGroup(cli, 'seen');
-      const member = await running(cli, ['consume', 'seen', '-g', 'seen', '--follow']);
+      await createAndConsume(cli, 'seen');
+      const member = await startCommand(cli, ['consume', 'seen', '-g', 'seen', '--follow']);
       await eventually('the group is stable', async () => (await describe(cli, 'seen')).state === 'Stable', {
         timeoutMs: 30_000,
       });
@@ -84,7 +84,7 @@ export const groupsCases: readonly CliCase[] = [
         /^seen /m,
       );
       assert.doesNotMatch(await cli.text(['groups', 'list', '--state', 'Empty']), /^seen /m);
-      await refusedWhileActive(cli);
+      await assertRejectedWhileActive(cli);
       assert.equal(await member.end('SIGINT'), 0);
       assert.equal((await describe(cli, 'seen')).state, 'Empty');
     },
@@ -92,16 +92,16 @@ export const groupsCases: readonly CliCase[] = [
   {
     title: 'reset-offsets defaults to a dry run and supports every reset strategy',
     async run(cli, t) {
-      await readByGroup(cli, 'moved');
-      const reset = (...words: string[]) => cli.text(['groups', 'reset-offsets', 'moved', ...words]);
-      const dry = await cli.call(['groups', 'reset-offsets', 'moved', '--all-topics', '--to-earliest']);
+      await createAndConsume(cli, 'moved');
+      const reset = (...args: string[]) => cli.text(['groups', 'reset-offsets', 'moved', ...args]);
+      const dryRun = await cli.call(['groups', 'reset-offsets', 'moved', '--all-topics', '--to-earliest']);
       assert.match(
-        dry.stdout,
+        dryRun.stdout,
         /^TOPIC +PARTITION +CURRENT +NEW +CHANGE\nmoved +0 +5 +0 +-5\nmoved +1 +5 +0 +-5\n$/,
       );
-      assert.equal(dry.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
-      assert.deepEqual(await committed(cli, 'moved'), [5, 5]);
-      const moves: readonly (readonly [string[], number[]])[] = [
+      assert.equal(dryRun.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
+      assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 5]);
+      const resets: readonly (readonly [string[], number[]])[] = [
         [
           ['--topic', 'moved', '--to-earliest'],
           [0, 0],
@@ -143,18 +143,25 @@ export const groupsCases: readonly CliCase[] = [
           [5, 5],
         ],
       ];
-      for (const [words, expected] of moves) {
-        await reset(...words, '--execute');
-        assert.deepEqual(await committed(cli, 'moved'), expected, words.join(' '));
+      for (const [args, expected] of resets) {
+        await reset(...args, '--execute');
+        assert.deepEqual(await committedOffsets(cli, 'moved'), expected, args.join(' '));
       }
       const directory = temporaryDirectory('reset');
       t.after(() => directory.remove());
       const file = join(directory.path, 'offsets.csv');
       writeFileSync(file, await reset('--topic', 'moved:1', '--to-offset', '2', '--export'));
       await reset('--from-file', file, '--execute');
-      assert.deepEqual(await committed(cli, 'moved'), [5, 2]);
-      const told = await cli.json(['groups', 'reset-offsets', 'moved', '--topic', 'moved:1', '--to-latest']);
-      assert.deepEqual(told, {
+      assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 2]);
+      const preview = await cli.json([
+        'groups',
+        'reset-offsets',
+        'moved',
+        '--topic',
+        'moved:1',
+        '--to-latest',
+      ]);
+      assert.deepEqual(preview, {
         executed: false,
         offsets: [{ topic: 'moved', partition: 1, current: 2, offset: 5 }],
       });
@@ -166,7 +173,7 @@ export const groupsCases: readonly CliCase[] = [
       await cli.text(['topics', 'create', 'unread', '-p', '1']);
       await cli.text(['produce', 'unread'], { input: '1\n2\n' });
       await cli.text(['groups', 'reset-offsets', 'newcomer', '-t', 'unread', '--to-latest', '--execute']);
-      assert.deepEqual(await committed(cli, 'newcomer'), [2]);
+      assert.deepEqual(await committedOffsets(cli, 'newcomer'), [2]);
       const unknown = await cli.failure([
         'groups',
         'reset-offsets',
@@ -185,31 +192,31 @@ export const groupsCases: readonly CliCase[] = [
   {
     title: 'deletes offsets by topic or partition, and deletes groups with their offsets',
     async run(cli) {
-      await readByGroup(cli, 'forgot');
-      const forget = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
-      assert.match(await cli.text([...forget, 'forgot:1']), /^forgot +1 +forgotten$/m);
-      assert.deepEqual(await committed(cli, 'forgot'), [5]);
-      assert.deepEqual(await cli.json([...forget, 'forgot']), [
+      await createAndConsume(cli, 'forgot');
+      const deleteOffsets = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
+      assert.match(await cli.text([...deleteOffsets, 'forgot:1']), /^forgot +1 +forgotten$/m);
+      assert.deepEqual(await committedOffsets(cli, 'forgot'), [5]);
+      assert.deepEqual(await cli.json([...deleteOffsets, 'forgot']), [
         { topic: 'forgot', partition: 0, deleted: true, error: null },
         { topic: 'forgot', partition: 1, deleted: true, error: null },
       ]);
-      await readByGroup(cli, 'deleted');
-      const refused = await cli.failure(['groups', 'delete', 'deleted']);
-      assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /Delete group deleted and all committed offsets\? .*--yes/);
+      await createAndConsume(cli, 'deleted');
+      const unconfirmed = await cli.failure(['groups', 'delete', 'deleted']);
+      assert.equal(unconfirmed.code, 2);
+      assert.match(unconfirmed.stderr, /Delete group deleted and all committed offsets\? .*--yes/);
       const { code, stdout, stderr } = await cli.call(['groups', 'delete', 'deleted', 'never', '--yes']);
       assert.deepEqual([code, stdout], [1, 'Deleted group deleted.\n']);
       assert.equal(stderr, 'odradek: delete group never: GROUP_ID_NOT_FOUND\n');
-      const gone = await cli.failure(['groups', 'describe', 'deleted']);
-      assert.equal(gone.code, 1);
-      assert.match(gone.stderr, /^odradek: describe group deleted: GROUP_ID_NOT_FOUND/);
+      const notFound = await cli.failure(['groups', 'describe', 'deleted']);
+      assert.equal(notFound.code, 1);
+      assert.match(notFound.stderr, /^odradek: describe group deleted: GROUP_ID_NOT_FOUND/);
     },
   },
   {
     title: 'reset-offsets requires existing partitions and exactly one reset strategy',
     async run(cli) {
-      const failure = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(['groups', 'reset-offsets', 'g', ...words]);
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['groups', 'reset-offsets', 'g', ...args]);
         return [code, stderr.slice(0, 40)];
       };
       assert.deepEqual(await failure('--to-earliest'), [2, 'odradek: no partitions specified; use --']);
@@ -238,8 +245,8 @@ export const groupsCases: readonly CliCase[] = [
 ];
 
 /** Asserts that an active group cannot be deleted and that its offsets cannot be reset or deleted. */
-async function refusedWhileActive(cli: Cli): Promise<void> {
-  const moved = await cli.failure([
+async function assertRejectedWhileActive(cli: Cli): Promise<void> {
+  const reset = await cli.failure([
     'groups',
     'reset-offsets',
     'seen',
@@ -247,15 +254,15 @@ async function refusedWhileActive(cli: Cli): Promise<void> {
     '--to-earliest',
     '--execute',
   ]);
-  assert.deepEqual(moved, {
+  assert.deepEqual(reset, {
     code: 1,
     stderr: 'odradek: cannot reset offsets: group seen is Stable with 1 member; stop its consumers first\n',
   });
   const deleted = await cli.failure(['groups', 'delete', 'seen', '--yes']);
   assert.equal(deleted.code, 1);
   assert.match(deleted.stderr, /^odradek: delete group seen: NON_EMPTY_GROUP.*; stop the group's consumers/);
-  const forgotten = await cli.failure(['groups', 'delete-offsets', 'seen', '-t', 'seen:0', '--yes']);
-  assert.equal(forgotten.code, 1);
-  assert.match(forgotten.stderr, /delete offset of seen-0 in group seen: GROUP_SUBSCRIBED_TO_TOPIC/);
-  assert.deepEqual(await committed(cli, 'seen'), [5, 5]);
+  const offsetsDeleted = await cli.failure(['groups', 'delete-offsets', 'seen', '-t', 'seen:0', '--yes']);
+  assert.equal(offsetsDeleted.code, 1);
+  assert.match(offsetsDeleted.stderr, /delete offset of seen-0 in group seen: GROUP_SUBSCRIBED_TO_TOPIC/);
+  assert.deepEqual(await committedOffsets(cli, 'seen'), [5, 5]);
 }

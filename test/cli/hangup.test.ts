@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
 import { toolOrSkip } from '../harness/environment.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
-import { answers } from '../harness/raw-connection.ts';
+import { isResponsive } from '../harness/raw-connection.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 
@@ -33,7 +33,7 @@ async function closeTerminal(t: TestContext, prefix: string) {
     });
   });
   t.after(() => existsSync(`/proc/${pid}`) && process.kill(pid, 'SIGKILL'));
-  await eventually('the broker responds', () => answers(port), WAIT);
+  await eventually('the broker responds', () => isResponsive(port), WAIT);
   terminal.kill('SIGKILL');
   const isClean = () => existsSync(`${directory}/.kafka_cleanshutdown`);
   return { pid, port, isClean };
@@ -48,10 +48,10 @@ test('a broker started with nohup outlives its terminal', async (t) => {
   const broker = await closeTerminal(t, 'nohup');
   if (broker === null) return;
   await sleep(1000);
-  assert.equal(await answers(broker.port), true);
+  assert.equal(await isResponsive(broker.port), true);
   process.kill(broker.pid, 'SIGHUP');
   await sleep(500);
-  assert.equal(await answers(broker.port), true);
+  assert.equal(await isResponsive(broker.port), true);
   process.kill(broker.pid, 'SIGTERM');
   await eventually('a clean shutdown', broker.isClean, WAIT);
 });

@@ -40,57 +40,57 @@ export async function electLeadersByCommand(t: TestContext, program: NodeProgram
     ],
   });
   const cli = new Cli(cluster.bootstrap);
-  const created = ['topics', 'create', 'safe', '-p', '3', '-r', '3', '-c', 'min.insync.replicas=2'];
-  await eventually('three brokers are registered', () => cli.text(created), WAIT);
-  await missing(cluster, cli);
-  await preferred(cluster, cli);
-  await unclean(cluster, cli);
+  const createArgs = ['topics', 'create', 'safe', '-p', '3', '-r', '3', '-c', 'min.insync.replicas=2'];
+  await eventually('three brokers are registered', () => cli.text(createArgs), WAIT);
+  await checkReplicaFilters(cluster, cli);
+  await checkPreferredElection(cluster, cli);
+  await checkUncleanElection(cluster, cli);
 }
 
-async function picked(cli: Cli, filter: string): Promise<Partition[]> {
+async function matchingPartitions(cli: Cli, filter: string): Promise<Partition[]> {
   return (await cli.json(['topics', 'describe', filter])) as Partition[];
 }
 
 /** Waits until exactly `count` partitions match the filter and returns them. */
-async function eventuallyPicked(cli: Cli, filter: string, count: number): Promise<Partition[]> {
+async function waitForMatching(cli: Cli, filter: string, count: number): Promise<Partition[]> {
   return await eventually(
     `${count} partitions match ${filter}`,
     async () => {
-      const found = await picked(cli, filter);
+      const found = await matchingPartitions(cli, filter);
       return found.length === count ? found : null;
     },
     WAIT,
   );
 }
 
-async function missing(cluster: NodeCluster, cli: Cli): Promise<void> {
-  assert.deepEqual(await picked(cli, '--under-replicated'), []);
-  assert.deepEqual(await picked(cli, '--at-min-isr'), []);
+async function checkReplicaFilters(cluster: NodeCluster, cli: Cli): Promise<void> {
+  assert.deepEqual(await matchingPartitions(cli, '--under-replicated'), []);
+  assert.deepEqual(await matchingPartitions(cli, '--at-min-isr'), []);
   await cluster.node(4).process.kill();
-  for (const { replicas, isr } of await eventuallyPicked(cli, '--under-replicated', 3))
+  for (const { replicas, isr } of await waitForMatching(cli, '--under-replicated', 3))
     assert.deepEqual(
       isr,
       replicas.filter((id) => id !== 4),
     );
   // The command may reach any broker, and each one applies the metadata change independently.
-  await eventuallyPicked(cli, '--at-min-isr', 3);
-  await eventuallyPicked(cli, '--under-min-isr', 0);
+  await waitForMatching(cli, '--at-min-isr', 3);
+  await waitForMatching(cli, '--under-min-isr', 0);
   await cluster.node(3).process.kill();
-  for (const { leader, isr, elr } of await eventuallyPicked(cli, '--under-min-isr', 3))
+  for (const { leader, isr, elr } of await waitForMatching(cli, '--under-min-isr', 3))
     assert.deepEqual([leader, isr, elr], [2, [2], [3]]);
-  await eventuallyPicked(cli, '--at-min-isr', 0);
-  await eventuallyPicked(cli, '--unavailable', 0);
+  await waitForMatching(cli, '--at-min-isr', 0);
+  await waitForMatching(cli, '--unavailable', 0);
   const table = await cli.text(['topics', 'describe', '--under-min-isr', '--unavailable']);
   assert.match(table, /^TOPIC +PARTITION +LEADER +REPLICAS +IN SYNC +MIN IN SYNC +ELR\n/);
   assert.match(table, /^safe +2 +2 +\S+ +2 +2 +3$/m);
 }
 
-async function preferred(cluster: NodeCluster, cli: Cli): Promise<void> {
-  const refused = await cli.failure(['topics', 'elect-leaders', 'safe']);
-  assert.equal(refused.code, 1);
-  assert.match(refused.stderr, /^odradek: elect a leader for safe:\d: PREFERRED_LEADER_NOT_AVAILABLE: ./m);
+async function checkPreferredElection(cluster: NodeCluster, cli: Cli): Promise<void> {
+  const rejected = await cli.failure(['topics', 'elect-leaders', 'safe']);
+  assert.equal(rejected.code, 1);
+  assert.match(rejected.stderr, /^odradek: elect a leader for safe:\d: PREFERRED_LEADER_NOT_AVAILABLE: ./m);
   await cluster.start([3, 4]);
-  await eventuallyPicked(cli, '--under-replicated', 0);
+  await waitForMatching(cli, '--under-replicated', 0);
   const elected = await cli.text(['topics', 'elect-leaders', 'safe']);
   const pattern =
     /^Elected the preferred leader for safe:\d,\d\.\nThe preferred replica is already the leader for safe:\d\.\n$/;
@@ -107,7 +107,7 @@ async function preferred(cluster: NodeCluster, cli: Cli): Promise<void> {
   );
 }
 
-async function unclean(cluster: NodeCluster, cli: Cli): Promise<void> {
+async function checkUncleanElection(cluster: NodeCluster, cli: Cli): Promise<void> {
   await cli.text(['topics', 'create', 'risky', '-p', '1', '-r', '2']);
   const [created] = await untilHolds(
     async () => (await cli.json(['topics', 'describe', 'risky'])) as { partitions: Partition[] }[],
@@ -116,23 +116,25 @@ async function unclean(cluster: NodeCluster, cli: Cli): Promise<void> {
   await cluster.node(follower).process.kill();
   await eventually(
     'the follower leaves the ISR',
-    async () => (await picked(cli, '--under-replicated')).some(({ topic }) => topic === 'risky'),
+    async () => (await matchingPartitions(cli, '--under-replicated')).some(({ topic }) => topic === 'risky'),
     WAIT,
   );
   await cluster.node(leader).process.kill();
   await cluster.start([follower]);
-  const [lost] = await eventuallyPicked(cli, '--unavailable', 1);
+  const [offline] = await waitForMatching(cli, '--unavailable', 1);
   const expected = { topic: 'risky', leader: null, isr: [], elr: [leader], lastKnownElr: [leader] };
-  assert.deepEqual({ ...lost, ...expected }, lost);
-  const asked = await cli.failure(['topics', 'elect-leaders', '--unclean', 'risky']);
-  assert.equal(asked.code, 2);
-  assert.match(asked.stderr, /may lose acknowledged records\? .*--yes/);
+  assert.deepEqual({ ...offline, ...expected }, offline);
+  const unconfirmed = await cli.failure(['topics', 'elect-leaders', '--unclean', 'risky']);
+  assert.equal(unconfirmed.code, 2);
+  assert.match(unconfirmed.stderr, /may lose acknowledged records\? .*--yes/);
   assert.equal(
     await cli.text(['topics', 'elect-leaders', '--unclean', '--all', '--yes']),
     'Elected a leader for risky:0.\n',
   );
   await untilHolds(async () => {
-    const [partition] = (await picked(cli, '--under-replicated')).filter(({ topic }) => topic === 'risky');
+    const [partition] = (await matchingPartitions(cli, '--under-replicated')).filter(
+      ({ topic }) => topic === 'risky',
+    );
     assert.deepEqual([partition?.leader, partition?.isr], [follower, [follower]]);
   });
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { COMMANDS } from '../../src/cli/commands.ts';
-import { splitTypedLine } from '../../src/cli/completion/typed-line.ts';
+import { splitCommandLine } from '../../src/cli/completion/typed-line.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
@@ -37,20 +37,20 @@ test('the examples print the documented output', async (t) => {
 
 test('the commands and options in the comparison table exist', async () => {
   const rows = PAGE.split('\n').filter((line) => /^\| [^|]+ \| `/.test(line));
-  const typed = rows
+  const commandLines = rows
     .map((row) => /^\| [^|]+ \| `([^`]+)`/.exec(row)?.[1] ?? '')
     .filter((text) => !text.startsWith('-') && text !== 'odradek');
-  assert.ok(typed.length >= 25);
-  for (const line of typed) {
-    const [name = '', ...words] = splitTypedLine(line).filter((word) => word !== '');
-    let command = await COMMANDS.find((one) => one.name === name)?.load();
+  assert.ok(commandLines.length >= 25);
+  for (const line of commandLines) {
+    const [name = '', ...words] = splitCommandLine(line).filter((word) => word !== '');
+    let command = await COMMANDS.find((candidate) => candidate.name === name)?.load();
     assert.ok(command !== undefined, line);
-    const verb = command.commands.find((one) => one.name() === words[0]);
+    const subcommand = command.commands.find((candidate) => candidate.name() === words[0]);
     // A command that has subcommands can run without one only if it takes options itself.
-    const needsVerb = command.commands.length > 0 && command.options.length === 0;
-    assert.ok(verb !== undefined || !needsVerb, line);
-    command = verb ?? command;
-    for (const word of words.filter((one) => one.startsWith('-')))
+    const needsSubcommand = command.commands.length > 0 && command.options.length === 0;
+    assert.ok(subcommand !== undefined || !needsSubcommand, line);
+    command = subcommand ?? command;
+    for (const word of words.filter((candidate) => candidate.startsWith('-')))
       assert.ok(
         command.options.some(({ long, short }) => long === word || short === word),
         `${line}: ${word}`,

@@ -12,7 +12,7 @@ import { expectErrors } from '../harness/error-guard.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { MIXED, MOSTLY_SMALL, sizedValue } from '../harness/sized-records.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { rounds } from '../harness/rounds.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
@@ -22,7 +22,7 @@ const WAIT = { timeoutMs: 15_000, intervalMs: 25 };
 // Test cleanup kills the parent process, and the nodes log that after the test has finished.
 expectErrors('node.parent_exited');
 
-interface Line {
+interface LogLine {
   readonly event: LogEvent;
   readonly nodeId?: number;
   readonly pid?: number;
@@ -31,7 +31,7 @@ interface Line {
 }
 
 /** A development cluster that can be restarted on the same ports and data directory. */
-class StartedNodes {
+class DevCluster {
   readonly process: BrokerProcess;
   readonly directory: string;
   readonly ports: readonly number[];
@@ -42,35 +42,35 @@ class StartedNodes {
     this.process = process;
   }
 
-  static async prepare(t: TestContext, more: readonly string[] = []): Promise<StartedNodes> {
+  static async prepare(t: TestContext, extraArgs: readonly string[] = []): Promise<DevCluster> {
     const temporary = temporaryDirectory('nodes');
     const directory = join(temporary.path, 'data');
-    const ports = await takePorts(3);
+    const ports = await reservePorts(3);
     const [port = 0] = ports;
-    const own = new BrokerProcess({
+    const parent = new BrokerProcess({
       name: 'odradek start --nodes 3',
       command: process.execPath,
-      args: [ODRADEK_PROGRAM, 'start', '--nodes', '3', '--port', String(port), '-d', directory, ...more],
+      args: [ODRADEK_PROGRAM, 'start', '--nodes', '3', '--port', String(port), '-d', directory, ...extraArgs],
       port,
       startTimeoutMs: 20_000,
     });
     t.after(async () => {
-      const pids = nodesOf(own).map(({ pid }) => pid);
-      await own.kill();
+      const pids = nodesOf(parent).map(({ pid }) => pid);
+      await parent.kill();
       await eventually('no node outlives the parent process', () => pids.every((pid) => !isAlive(pid)), WAIT);
       temporary.remove();
     });
-    return new StartedNodes(ports, directory, own);
+    return new DevCluster(ports, directory, parent);
   }
 
   async start(): Promise<void> {
     this.process.launch();
-    await this.said('cluster.ready');
+    await this.waitForEvent('cluster.ready');
   }
 
   /** Waits for a line with this event code and returns the latest. */
-  async said(event: LogEvent): Promise<Line> {
-    const find = () => linesOf(this.process).findLast((line) => line.event === event);
+  async waitForEvent(event: LogEvent): Promise<LogLine> {
+    const find = () => logLinesOf(this.process).findLast((line) => line.event === event);
     return await eventually(event, find, WAIT);
   }
 
@@ -83,13 +83,13 @@ class StartedNodes {
   }
 }
 
-function linesOf(own: BrokerProcess): Line[] {
-  return own.lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Line);
+function logLinesOf(parent: BrokerProcess): LogLine[] {
+  return parent.lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as LogLine);
 }
 
 /** Returns the node IDs and process IDs from the parent's log. */
-function nodesOf(own: BrokerProcess): { readonly nodeId: number; readonly pid: number }[] {
-  return linesOf(own)
+function nodesOf(parent: BrokerProcess): { readonly nodeId: number; readonly pid: number }[] {
+  return logLinesOf(parent)
     .filter(({ event }) => event === 'cluster.node_starting')
     .map(({ nodeId = 0, pid = 0 }) => ({ nodeId, pid }));
 }
@@ -100,7 +100,7 @@ function isAlive(pid: number): boolean {
 
 for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
   test(`killing node ${nodeId} of three loses no records and leaves all partitions writable`, async (t) => {
-    const cluster = await StartedNodes.prepare(t);
+    const cluster = await DevCluster.prepare(t);
     await cluster.start();
     await cluster.cli(1).text(['topics', 'create', 'spread', '--partitions', '6']);
     const values = Array.from({ length: 2_000 }, (_, i) => sizedValue(i, MIXED).toString('latin1'));
@@ -114,7 +114,7 @@ for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
     const pidFile = join(cluster.directory, `node${nodeId}.pid`);
     assert.equal(Number(readFileSync(pidFile, 'latin1')), cluster.pid(nodeId));
     process.kill(cluster.pid(nodeId), 'SIGKILL');
-    const { startAgain = '' } = await cluster.said('cluster.node_exited');
+    const { startAgain = '' } = await cluster.waitForEvent('cluster.node_exited');
     assert.equal(existsSync(pidFile), false);
 
     const [other = 0] = [1, 2, 3].filter((id) => id !== nodeId);
@@ -126,24 +126,24 @@ for (const nodeId of [1, 2, 3].slice(0, rounds(3)))
       assert.ok(read === `${values.join('\n')}\n`.repeat(2), `partition ${partition}`);
     }
 
-    const [, ...words] = startAgain.split(' ');
-    const again = new BrokerProcess({
+    const [, ...extraArgs] = startAgain.split(' ');
+    const restarted = new BrokerProcess({
       name: startAgain,
       command: process.execPath,
-      args: [ODRADEK_PROGRAM, ...words],
+      args: [ODRADEK_PROGRAM, ...extraArgs],
       port: cluster.ports[nodeId - 1] ?? 0,
       startTimeoutMs: 15_000,
     });
-    t.after(() => again.kill());
-    await again.start();
+    t.after(() => restarted.kill());
+    await restarted.start();
     const topics = (await cluster.cli(nodeId).json(['topics', 'list'])) as { readonly name: string }[];
     assert.deepEqual(topics.map(({ name }) => name).sort(), ['later', 'spread']);
   });
 
 test('one signal shuts down all nodes cleanly, and a restart keeps their data', async (t) => {
-  const cluster = await StartedNodes.prepare(t, ['--set', 'num.partitions=6', '--admin-port', '0']);
+  const cluster = await DevCluster.prepare(t, ['--set', 'num.partitions=6', '--admin-port', '0']);
   await cluster.start();
-  const { connectTo } = await cluster.said('cluster.ready');
+  const { connectTo } = await cluster.waitForEvent('cluster.ready');
   assert.equal(connectTo, cluster.ports.map((port) => `127.0.0.1:${port}`).join());
   const settings = statSync(join(cluster.directory, 'node1.properties'));
   assert.equal(settings.mode & 0o777, 0o600, 'the file may contain passwords');
@@ -152,7 +152,7 @@ test('one signal shuts down all nodes cleanly, and a restart keeps their data', 
   await cluster.cli(2).text(['produce', 'kept'], { input: `${values.join('\n')}\n` });
   const pids = [1, 2, 3].map((id) => cluster.pid(id));
   cluster.process.signal('SIGINT');
-  assert.deepEqual(await cluster.process.waitEnd(10_000), { code: 0, signal: null });
+  assert.deepEqual(await cluster.process.waitForExit(10_000), { code: 0, signal: null });
   assert.deepEqual(pids.filter(isAlive), []);
   for (const id of [1, 2, 3])
     assert.ok(existsSync(join(cluster.directory, `node${id}`, '.kafka_cleanshutdown')), `node ${id}`);
@@ -161,8 +161,8 @@ test('one signal shuts down all nodes cleanly, and a restart keeps their data', 
   const read = await cluster.cli(3).text(['consume', 'kept']);
   assert.deepEqual(read.trimEnd().split('\n').sort(), values.sort());
 
-  const start = async (...words: readonly string[]) => {
-    const args = [ODRADEK_PROGRAM, 'start', '-d', cluster.directory, ...words];
+  const start = async (...extraArgs: readonly string[]) => {
+    const args = [ODRADEK_PROGRAM, 'start', '-d', cluster.directory, ...extraArgs];
     const { code, stderr } = await run(process.execPath, args, { timeoutMs: 15_000, expectCodes: 'any' });
     return [code, stderr.trimEnd().replaceAll(cluster.directory, 'DIR')];
   };
@@ -170,7 +170,7 @@ test('one signal shuts down all nodes cleanly, and a restart keeps their data', 
   assert.equal(lockedCode, 1);
   assert.match(String(locked), /^odradek: DIR is in use by another broker .*$/);
   cluster.process.signal('SIGTERM');
-  assert.deepEqual(await cluster.process.waitEnd(10_000), { code: 0, signal: null });
+  assert.deepEqual(await cluster.process.waitForExit(10_000), { code: 0, signal: null });
   assert.deepEqual(await start('--nodes', '5', '--port', '0'), [
     1,
     'odradek: DIR contains a cluster of 3 nodes, not 5: start 3 nodes, or choose another data directory',
@@ -183,7 +183,7 @@ test('one signal shuts down all nodes cleanly, and a restart keeps their data', 
 });
 
 test('no node outlives the parent process, and a second signal kills all nodes immediately', async (t) => {
-  const cluster = await StartedNodes.prepare(t);
+  const cluster = await DevCluster.prepare(t);
   await cluster.start();
   const pids = [1, 2, 3].map((id) => cluster.pid(id));
   await cluster.process.kill();
@@ -194,27 +194,27 @@ test('no node outlives the parent process, and a second signal kills all nodes i
   // A suspended node never finishes a graceful shutdown.
   process.kill(first, 'SIGSTOP');
   cluster.process.signal('SIGINT');
-  await cluster.said('cluster.stopping');
+  await cluster.waitForEvent('cluster.stopping');
   await sleep(400);
   cluster.process.signal('SIGINT');
-  assert.deepEqual(await cluster.process.waitEnd(5_000), { code: 130, signal: null });
+  assert.deepEqual(await cluster.process.waitForExit(5_000), { code: 130, signal: null });
   await eventually('the nodes have exited', () => ![first, ...others].some(isAlive), WAIT);
 });
 
 test('if one node fails to start, the others are stopped and the command reports why', async (t) => {
   expectErrors('cluster.node_start_failed');
-  const cluster = await StartedNodes.prepare(t);
+  const cluster = await DevCluster.prepare(t);
   const other = createServer();
   await new Promise<void>((resolve) => other.listen(cluster.ports[1], '127.0.0.1', resolve));
   t.after(() => other.close());
   cluster.process.launch();
-  assert.deepEqual(await cluster.process.waitEnd(15_000), { code: 1, signal: null });
-  const told = cluster.process.lines.filter((line) => !line.startsWith('{'));
-  assert.equal(told.length, 1);
-  assert.match(told[0] ?? '', /^odradek: node 2: cannot listen on 127\.0\.0\.1:\d+: EADDRINUSE/);
+  assert.deepEqual(await cluster.process.waitForExit(15_000), { code: 1, signal: null });
+  const plainLines = cluster.process.lines.filter((line) => !line.startsWith('{'));
+  assert.equal(plainLines.length, 1);
+  assert.match(plainLines[0] ?? '', /^odradek: node 2: cannot listen on 127\.0\.0\.1:\d+: EADDRINUSE/);
 });
 
-const REFUSED: readonly (readonly [words: readonly string[], message: RegExp])[] = [
+const INVALID_ARGUMENTS: readonly (readonly [extraArgs: readonly string[], message: RegExp])[] = [
   [['0'], /invalid --nodes "0": expected an integer from 1 to 20/],
   [['three'], /invalid --nodes "three": expected an integer/],
   [['3', '--config', 'server.properties'], /--nodes cannot be combined with --config/],
@@ -223,9 +223,9 @@ const REFUSED: readonly (readonly [words: readonly string[], message: RegExp])[]
   [['3', '--port', '65534'], /cannot assign ports to 3 nodes starting at listener port 65534/],
   [['3', '--set', 'num.partitions=x'], /num\.partitions = "x" \(--set\) is not valid/],
 ];
-for (const [words, message] of REFUSED)
-  test(`--nodes ${words.join(' ')} is rejected with a reason`, async () => {
-    const args = [ODRADEK_PROGRAM, 'start', '--nodes', ...words];
+for (const [extraArgs, message] of INVALID_ARGUMENTS)
+  test(`--nodes ${extraArgs.join(' ')} is rejected with a reason`, async () => {
+    const args = [ODRADEK_PROGRAM, 'start', '--nodes', ...extraArgs];
     const { code, stderr } = await run(process.execPath, args, { timeoutMs: 10_000, expectCodes: 'any' });
     assert.equal(code, 2);
     assert.match(stderr, message);

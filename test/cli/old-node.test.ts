@@ -8,13 +8,15 @@ import { test } from 'node:test';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 
-const ANY = { timeoutMs: 60_000, expectCodes: 'any' } as const;
+const RUN_OPTIONS = { timeoutMs: 60_000, expectCodes: 'any' } as const;
 
 for (const version of ['20.20.2', '22.17.1']) {
   test(`Node ${version} gets a one-line message with the required version`, async () => {
-    const pretend = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;
-    const source = `data:text/javascript,${encodeURIComponent(pretend)}`;
-    isTold(await run(process.execPath, ['--import', source, ODRADEK_PROGRAM, '--help'], ANY));
+    const fakeVersion = `Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '${version}' } })`;
+    const source = `data:text/javascript,${encodeURIComponent(fakeVersion)}`;
+    assertVersionError(
+      await run(process.execPath, ['--import', source, ODRADEK_PROGRAM, '--help'], RUN_OPTIONS),
+    );
   });
 }
 
@@ -22,15 +24,23 @@ test('every older Node on the PATH can parse the entry point and prints the same
   for (const directory of (process.env.PATH ?? '').split(delimiter)) {
     const node = join(directory, 'node');
     if (!isExecutable(node)) continue;
-    const { stdout } = await run(node, ['--version'], ANY);
+    const { stdout } = await run(node, ['--version'], RUN_OPTIONS);
     const [major = 0, minor = 0] = stdout.slice(1).split('.').map(Number);
-    const result = await run(node, [ODRADEK_PROGRAM, '--version'], ANY);
+    const result = await run(node, [ODRADEK_PROGRAM, '--version'], RUN_OPTIONS);
     if (major > 22 || (major === 22 && minor >= 18)) assert.equal(result.code, 0, result.stderr);
-    else isTold(result);
+    else assertVersionError(result);
   }
 });
 
-function isTold({ code, stdout, stderr }: { code: number | null; stdout: string; stderr: string }): void {
+function assertVersionError({
+  code,
+  stdout,
+  stderr,
+}: {
+  code: number | null;
+  stdout: string;
+  stderr: string;
+}): void {
   assert.match(stderr, /^odradek requires Node 22\.18 or newer, but this is v\S+ \(.+\)\n$/);
   assert.deepEqual({ code, stdout }, { code: 1, stdout: '' });
 }

@@ -7,23 +7,23 @@ import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 
 /** Returns the stderr lines of `odradek start --check`. */
-async function warningsOf(...words: readonly string[]): Promise<string[]> {
-  const args = [ODRADEK_PROGRAM, 'start', '--check', ...words];
+async function warningsOf(...extraArgs: readonly string[]): Promise<string[]> {
+  const args = [ODRADEK_PROGRAM, 'start', '--check', ...extraArgs];
   const { stderr } = await run(process.execPath, args, { timeoutMs: 10_000 });
   return stderr.split('\n').slice(0, -1);
 }
 
 test('prints one warning with a remedy for each exposed listener', async () => {
-  const [line = '', ...more] = await warningsOf('--set', 'listeners=PLAINTEXT://:9092');
+  const [line = '', ...otherLines] = await warningsOf('--set', 'listeners=PLAINTEXT://:9092');
   assert.equal(
     line,
     'odradek: PLAINTEXT://:9092 accepts unauthenticated connections from other machines; map PLAINTEXT to SASL_SSL or SSL in listener.security.protocol.map, or ' +
       'listen on 127.0.0.1',
   );
-  assert.deepEqual(more, []);
+  assert.deepEqual(otherLines, []);
   const nodes = await warningsOf('--nodes', '3', '--set', 'listeners=PLAINTEXT://:9092');
   assert.deepEqual(
-    nodes.map((each) => /PLAINTEXT:\/\/:(\d+) accepts/.exec(each)?.[1]),
+    nodes.map((warning) => /PLAINTEXT:\/\/:(\d+) accepts/.exec(warning)?.[1]),
     ['9092', '9093', '9094'],
   );
 });

@@ -13,11 +13,11 @@ import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 /**
  * Creates an isolated user config directory. `call` returns the exit code, stdout and stderr as one string.
  */
-function userOf(t: TestContext) {
+function createUser(t: TestContext) {
   const directory = temporaryDirectory('profile');
   t.after(() => directory.remove());
-  const call = async (words: readonly string[], variables: Readonly<Record<string, string>> = {}) => {
-    const { code, stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...words], {
+  const call = async (args: readonly string[], variables: Readonly<Record<string, string>> = {}) => {
+    const { code, stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...args], {
       timeoutMs: 60_000,
       expectCodes: 'any',
       env: { XDG_CONFIG_HOME: directory.path, ODRADEK_BOOTSTRAP_SERVERS: undefined, ...variables },
@@ -28,7 +28,7 @@ function userOf(t: TestContext) {
 }
 
 test('creates, lists, selects, shows and deletes profiles', async (t) => {
-  const { call, directory } = userOf(t);
+  const { call, directory } = createUser(t);
   assert.equal(
     await call(['profile', 'list']),
     '0 No profiles found. Create one with "odradek profile create".\n',
@@ -78,41 +78,45 @@ test('creates, lists, selects, shows and deletes profiles', async (t) => {
 
 test('the flag overrides --profile, which overrides the environment, which overrides the current profile', async (t) => {
   const target = await startTarget(t);
-  const { call } = userOf(t);
+  const { call } = createUser(t);
   const { bootstrap } = target.process;
-  const gone = `127.0.0.1:${await freePort()}`;
+  const unreachable = `127.0.0.1:${await freePort()}`;
   const list = ['topics', 'list'];
-  const none = '0 No topics found.\n';
-  const variable = (address: string) => ({ ODRADEK_BOOTSTRAP_SERVERS: address });
+  const noTopics = '0 No topics found.\n';
+  const envWith = (address: string) => ({ ODRADEK_BOOTSTRAP_SERVERS: address });
 
   await call(['profile', 'create', 'here', '-b', bootstrap]);
-  assert.equal(await call(list), none);
-  assert.match(await call(list, variable(gone)), /^1 .*\(address taken from ODRADEK_BOOTSTRAP_SERVERS\)/);
-  assert.equal(await call([...list, '-b', bootstrap], variable(gone)), none);
-  assert.equal(await call([...list, '--profile', 'here'], variable(gone)), none);
+  assert.equal(await call(list), noTopics);
+  assert.match(
+    await call(list, envWith(unreachable)),
+    /^1 .*\(address taken from ODRADEK_BOOTSTRAP_SERVERS\)/,
+  );
+  assert.equal(await call([...list, '-b', bootstrap], envWith(unreachable)), noTopics);
+  assert.equal(await call([...list, '--profile', 'here'], envWith(unreachable)), noTopics);
 
-  await call(['profile', 'create', 'gone', '-b', gone]);
+  await call(['profile', 'create', 'gone', '-b', unreachable]);
   assert.match(await call(list), /^1 odradek: cannot connect to .* \(address taken from profile gone\)/);
-  assert.equal(await call(list, variable(bootstrap)), none);
-  assert.equal(await call([...list, '--profile', 'here']), none);
-  assert.equal(await call([...list, '-b', bootstrap]), none);
+  assert.equal(await call(list, envWith(bootstrap)), noTopics);
+  assert.equal(await call([...list, '--profile', 'here']), noTopics);
+  assert.equal(await call([...list, '-b', bootstrap]), noTopics);
 });
 
 test("the current profile's security settings apply only to its own bootstrap servers", async (t) => {
   const target = await startTarget(t);
-  const { call, directory } = userOf(t);
+  const { call, directory } = createUser(t);
   const { bootstrap } = target.process;
   await call(['profile', 'create', 'secure', '-b', bootstrap, '-c', 'security.protocol=SSL']);
   const list = ['topics', 'list'];
-  const refused = /^1 odradek: cannot connect to .* during the TLS handshake; is this a PLAINTEXT listener\?/;
-  assert.match(await call(list), refused);
-  assert.match(await call([...list, '--profile', 'secure', '-b', bootstrap]), refused);
+  const handshakeError =
+    /^1 odradek: cannot connect to .* during the TLS handshake; is this a PLAINTEXT listener\?/;
+  assert.match(await call(list), handshakeError);
+  assert.match(await call([...list, '--profile', 'secure', '-b', bootstrap]), handshakeError);
   assert.match(await call([...list, '-b', bootstrap]), /^0 /);
   const path = join(directory, 'client.properties');
   writeFileSync(path, `bootstrap.servers=${bootstrap}\nsecurity.protocol=PLAINTEXT\nclient.id=x\n`);
   assert.match(await call([...list, '--command-config', path]), /^0 /);
   writeFileSync(path, 'security.protocol=SSL\n');
-  assert.match(await call([...list, '--command-config', path, '-b', bootstrap]), refused);
+  assert.match(await call([...list, '--command-config', path, '-b', bootstrap]), handshakeError);
   assert.match(
     await call([...list, '--command-config', `${path}.txt`]),
     /^1 odradek: Cannot read .*--command-config/,

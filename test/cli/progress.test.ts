@@ -42,8 +42,8 @@ test('progress rewrites a single terminal line and clears it at the end', async 
     ['{}', ''],
     ['{ printing: true }', `> ${file}`],
   ] as const) {
-    const { stdout: shown, elapsedMs } = await onTerminal(options, redirection);
-    const lines = shown.split('\r\x1b[K');
+    const { stdout: output, elapsedMs } = await onTerminal(options, redirection);
+    const lines = output.split('\r\x1b[K');
     // At most five updates per second.
     assert.ok(lines.length <= 3 + elapsedMs / 200, `written ${lines.length} times in ${elapsedMs} ms`);
     assert.equal(lines[0], '');
@@ -55,14 +55,18 @@ test('progress rewrites a single terminal line and clears it at the end', async 
     assert.equal(lines.at(-1), 'Done.\r\n');
   }
   assert.equal(readFileSync(file, 'utf8'), '');
-  const shownBy = async (options: string, redirection: string) =>
+  const terminalOutput = async (options: string, redirection: string) =>
     (await onTerminal(options, redirection)).stdout;
   assert.equal(
-    await shownBy('{ printing: true }', ''),
+    await terminalOutput('{ printing: true }', ''),
     'Done.\r\n',
     'no progress while records are printed to the terminal',
   );
-  assert.equal(await shownBy('{}', '| cat'), 'Done.\r\n', 'no progress when stdout is piped');
-  assert.equal(await shownBy('{}', `2> ${file}`), '', 'no progress when stderr is redirected to a file');
+  assert.equal(await terminalOutput('{}', '| cat'), 'Done.\r\n', 'no progress when stdout is piped');
+  assert.equal(
+    await terminalOutput('{}', `2> ${file}`),
+    '',
+    'no progress when stderr is redirected to a file',
+  );
   assert.equal(readFileSync(file, 'utf8'), 'Done.\n');
 });

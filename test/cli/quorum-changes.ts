@@ -7,7 +7,7 @@ import { eventually, untilHolds } from '../harness/wait.ts';
 
 const AUTO_JOIN = { 'controller.quorum.auto.join.enable': 'true' };
 
-interface Described {
+interface ClusterDescription {
   readonly controllerId: number;
   readonly nodes: readonly {
     readonly nodeId: number;
@@ -33,15 +33,15 @@ export async function changeQuorum(t: TestContext, program: NodeProgram): Promis
   });
   const cli = new Cli(cluster.bootstrap);
   const controllers = controllerCli(cluster.bootstrapControllers);
-  await growing(t, cli, controllers);
-  await shrinking(t, cluster, cli, controllers);
-  await joiningAgain(t, cluster, cli);
-  await unregistering(t, cluster, controllers);
+  await addVoters(t, cli, controllers);
+  await removeVoters(t, cluster, cli, controllers);
+  await checkAutoJoin(t, cluster, cli);
+  await unregisterBroker(t, cluster, controllers);
 }
 
-async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void> {
+async function addVoters(t: TestContext, cli: Cli, controllers: Cli): Promise<void> {
   t.diagnostic('running controllers can be added by node ID alone');
-  await untilNodes(cli, [
+  await waitForNodes(cli, [
     '1 controller active leader',
     '2 controller active observer',
     '3 controller active observer',
@@ -59,7 +59,7 @@ async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void
     broker.stderr,
     /: node 4 is not registered as a controller; add "controller" to its process\.roles/,
   );
-  await untilNodes(controllers, [
+  await waitForNodes(controllers, [
     '1 controller active leader',
     '2 controller active follower',
     '3 controller active follower',
@@ -67,20 +67,20 @@ async function growing(t: TestContext, cli: Cli, controllers: Cli): Promise<void
   ]);
 }
 
-async function shrinking(t: TestContext, cluster: NodeCluster, cli: Cli, controllers: Cli): Promise<void> {
+async function removeVoters(t: TestContext, cluster: NodeCluster, cli: Cli, controllers: Cli): Promise<void> {
   t.diagnostic('a voter needed for the majority cannot be removed, but a dead voter or the leader can');
   await cluster.node(3).process.kill();
   await eventually(
     'the dead controller is reported as silent',
     async () => {
-      const nodes = await nodesOf(cli);
+      const nodes = await describeNodes(cli);
       return nodes.includes('3 controller silent follower');
     },
     { timeoutMs: 15_000, intervalMs: 500 },
   );
-  const needed = await cli.failure(['cluster', 'remove-controller', '2']);
+  const rejected = await cli.failure(['cluster', 'remove-controller', '2']);
   assert.match(
-    needed.stderr,
+    rejected.stderr,
     /: removing controller 2 would leave only 1 of 2 voters running, .*; start or remove controller 3 first, /,
   );
   assert.match(await cli.text(['cluster', 'remove-controller', '3']), /^The quorum has 2 voters: 1, 2\.$/m);
@@ -89,16 +89,16 @@ async function shrinking(t: TestContext, cluster: NodeCluster, cli: Cli, control
     /^The quorum has 1 voter: 2\.$/m,
   );
   await untilHolds(async () => {
-    const { controllerId } = (await cli.json(['cluster'])) as Described;
+    const { controllerId } = (await cli.json(['cluster'])) as ClusterDescription;
     assert.equal(controllerId, 2);
   });
 }
 
-async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
+async function checkAutoJoin(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
   t.diagnostic('a controller with auto-join enabled cannot be removed while it is running');
   await eventually(
     'the previous leader has become an observer',
-    async () => (await nodesOf(cli)).includes('1 controller active observer'),
+    async () => (await describeNodes(cli)).includes('1 controller active observer'),
     { timeoutMs: 30_000, intervalMs: 500 },
   );
   // Re-add controller 1 so that the quorum keeps its majority when controller 3 stops below.
@@ -108,7 +108,7 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
   await node.process.start();
   await eventually(
     'the controller has joined the quorum',
-    async () => (await nodesOf(cli)).includes('3 controller active follower'),
+    async () => (await describeNodes(cli)).includes('3 controller active follower'),
     {
       timeoutMs: 30_000,
       intervalMs: 500,
@@ -120,25 +120,25 @@ async function joiningAgain(t: TestContext, cluster: NodeCluster, cli: Cli): Pro
   assert.match(await cli.text(['cluster', 'remove-controller', '3']), /^The quorum has 2 voters: 1, 2\.$/m);
 }
 
-async function unregistering(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {
+async function unregisterBroker(t: TestContext, cluster: NodeCluster, controllers: Cli): Promise<void> {
   t.diagnostic('a broker can be unregistered only after it has stopped');
-  const living = await controllers.failure(['cluster', 'unregister', '4']);
-  assert.match(living.stderr, /: broker 4 is running and fetching metadata; stop it first, /);
+  const whileRunning = await controllers.failure(['cluster', 'unregister', '4']);
+  assert.match(whileRunning.stderr, /: broker 4 is running and fetching metadata; stop it first, /);
   await cluster.node(4).process.stop();
   assert.equal(await controllers.text(['cluster', 'unregister', '4']), 'Unregistered broker 4.\n');
   const again = await controllers.failure(['cluster', 'unregister', '4']);
   assert.match(again.stderr, /BROKER_ID_NOT_REGISTERED/);
 }
 
-async function untilNodes(cli: Cli, expected: readonly string[]): Promise<void> {
-  await untilHolds(async () => assert.deepEqual(await nodesOf(cli), expected));
+async function waitForNodes(cli: Cli, expected: readonly string[]): Promise<void> {
+  await untilHolds(async () => assert.deepEqual(await describeNodes(cli), expected));
 }
 
 /** Returns one line per node with its ID, process roles, state and quorum role. */
-async function nodesOf(cli: Cli): Promise<string[]> {
-  const { nodes, quorum } = (await cli.json(['cluster'])) as Described;
+async function describeNodes(cli: Cli): Promise<string[]> {
+  const { nodes, quorum } = (await cli.json(['cluster'])) as ClusterDescription;
   return nodes.map(({ nodeId, roles, state }) => {
-    const replica = quorum.replicas.find((one) => one.nodeId === nodeId);
+    const replica = quorum.replicas.find((candidate) => candidate.nodeId === nodeId);
     return `${nodeId} ${roles.join(',')} ${state} ${replica?.role}`;
   });
 }

@@ -70,11 +70,21 @@ test('unregistering the broker with the only replica of a partition requires --f
 
 test('reassign fails if the reassignment it is waiting for is canceled', async (t) => {
   const { cli } = await start(t);
-  const move = ['topics', 'reassign', 'orders', '--brokers', '2', '--throttle', '1', '--timeout', '5s'];
-  const waiting = cli.failure(move);
+  const reassignArgs = [
+    'topics',
+    'reassign',
+    'orders',
+    '--brokers',
+    '2',
+    '--throttle',
+    '1',
+    '--timeout',
+    '5s',
+  ];
+  const pendingResult = cli.failure(reassignArgs);
   await untilHolds(async () => assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders/m));
   await cli.text(['topics', 'reassign', '--cancel']);
-  const { code, stderr } = await waiting;
+  const { code, stderr } = await pendingResult;
   assert.match(stderr, /the reassignment of orders:0 was canceled or replaced/);
   assert.equal(code, 1);
 });

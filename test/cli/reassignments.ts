@@ -36,7 +36,7 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   const cli = new Cli(cluster.bootstrap);
   const create = ['topics', 'create', 'orders', '-p', String(PARTITIONS), '-r', '3'];
   await eventually('three brokers are registered', () => cli.text(create), WAIT);
-  const load = new Load(cluster.bootstrap);
+  const load = new BackgroundProducer(cluster.bootstrap);
   t.after(() => load.close());
 
   const planned = (await cli.json([
@@ -47,19 +47,23 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
     '3,4,5',
     '--dry-run',
   ])) as unknown[];
-  await load.atLeast(100);
+  await load.waitForRecords(100);
   const table = await cli.text(['topics', 'reassign', 'orders', '--away-from', '2']);
   assert.match(table, /^TOPIC +PARTITION +REPLICAS\norders +\d +\d,\d,\d$/m);
   assert.ok(planned.length > 0 && planned.length <= PARTITIONS);
-  await untilOn(cli, [3, 4, 5]);
-  const left = (): readonly string[] =>
+  await waitForReplicas(cli, [3, 4, 5]);
+  const remainingReplicas = (): readonly string[] =>
     readdirSync(cluster.node(2).dataDirectory).filter((name) => /^orders-\d+$/.test(name));
-  await eventually('the drained broker has deleted its replicas', () => left().length === 0, WAIT);
+  await eventually(
+    'the drained broker has deleted its replicas',
+    () => remainingReplicas().length === 0,
+    WAIT,
+  );
   assert.equal(await cli.text(['topics', 'reassign', 'orders', '--away-from', '2']), '');
 
-  await load.atLeast(200);
+  await load.waitForRecords(200);
   await cli.text(['topics', 'reassign', 'orders:0,1', '--brokers', '2,3', '-r', '2']);
-  await untilOn(cli, [2, 3], 2);
+  await waitForReplicas(cli, [2, 3], 2);
 
   await cluster.node(5).process.kill();
   await cli.text(['topics', 'reassign', 'orders:0', '--brokers', '2,5', '--no-wait']);
@@ -71,9 +75,9 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
     await cli.text(['topics', 'reassign', '--cancel']),
     'Canceled the reassignment of orders:0.\n',
   );
-  await untilOn(cli, [2, 3], 1);
-  const refused = await cli.failure(['topics', 'reassign', 'orders', '--brokers', '2,9']);
-  assert.match(refused.stderr, /broker 9 not found; registered brokers: 2, 3, 4, 5/);
+  await waitForReplicas(cli, [2, 3], 1);
+  const rejected = await cli.failure(['topics', 'reassign', 'orders', '--brokers', '2,9']);
+  assert.match(rejected.stderr, /broker 9 not found; registered brokers: 2, 3, 4, 5/);
   await cluster.start([5]);
   await throttleByCommand(cli);
 
@@ -104,39 +108,44 @@ async function throttleByCommand(cli: Cli): Promise<void> {
   const lines = Array.from({ length: 20 }, (_, i) => String(i).padEnd(900_000, 'x'));
   await cli.text(['produce', 'heavy'], { input: `${lines.join('\n')}\n` });
   // The command may reach any broker, including one that has not applied the change yet.
-  const settings = async (kind: string, name: string): Promise<string> =>
+  const throttleConfigs = async (kind: string, name: string): Promise<string> =>
     (await cli.text(['configs', 'describe', kind, name]))
       .split('\n')
       .flatMap((line) => /^ *(\w+)\.replication\.throttled\.\w+ +(\S+)/.exec(line)?.slice(1).join(' ') ?? [])
       .join();
 
-  const move = ['topics', 'reassign', 'heavy', '--brokers', '3', '--throttle'];
-  const { stderr } = await cli.call([...move, '1000', '--no-wait']);
+  const reassignArgs = ['topics', 'reassign', 'heavy', '--brokers', '3', '--throttle'];
+  const { stderr } = await cli.call([...reassignArgs, '1000', '--no-wait']);
   assert.match(stderr, /^The throttle is still active\. .* --status" .* to remove it/m);
-  await untilHolds(async () => assert.equal(await settings('topic', 'heavy'), 'follower 0:3,leader 0:2'));
+  await untilHolds(async () =>
+    assert.equal(await throttleConfigs('topic', 'heavy'), 'follower 0:3,leader 0:2'),
+  );
   for (const id of ['2', '3'])
-    await untilHolds(async () => assert.equal(await settings('broker', id), 'follower 1000,leader 1000'));
-  await untilHolds(async () => assert.equal(await settings('broker', '4'), ''));
+    await untilHolds(async () =>
+      assert.equal(await throttleConfigs('broker', id), 'follower 1000,leader 1000'),
+    );
+  await untilHolds(async () => assert.equal(await throttleConfigs('broker', '4'), ''));
   assert.match(await cli.text(['topics', 'reassign', '--status']), /^heavy +0 +3 +3 +2$/m);
 
-  const faster = await cli.call([...move, '500000000', '--no-wait'], { expectCodes: [0] });
+  const faster = await cli.call([...reassignArgs, '500000000', '--no-wait'], { expectCodes: [0] });
   // The reassignment may complete while a command that listed it is still running, so collect the stderr of
   // every call.
-  let told = faster.stderr;
+  let allStderr = faster.stderr;
   await eventually(
     'the reassignment has completed',
     async () => {
       const status = await cli.call(['topics', 'reassign', '--status']);
-      told += status.stderr;
+      allStderr += status.stderr;
       return status.stdout === '';
     },
     WAIT,
   );
-  assert.match(told, /^No reassignments in progress; removed the throttle\.$/m);
-  for (const id of ['2', '3']) await untilHolds(async () => assert.equal(await settings('broker', id), ''));
-  await untilHolds(async () => assert.equal(await settings('topic', 'heavy'), ''));
-  const refused = await cli.failure([...move, '0']);
-  assert.match(refused.stderr, /invalid --throttle "0": expected an integer from 1/);
+  assert.match(allStderr, /^No reassignments in progress; removed the throttle\.$/m);
+  for (const id of ['2', '3'])
+    await untilHolds(async () => assert.equal(await throttleConfigs('broker', id), ''));
+  await untilHolds(async () => assert.equal(await throttleConfigs('topic', 'heavy'), ''));
+  const rejected = await cli.failure([...reassignArgs, '0']);
+  assert.match(rejected.stderr, /invalid --throttle "0": expected an integer from 1/);
   await cli.text(['topics', 'delete', 'heavy', '--yes']);
 }
 
@@ -144,24 +153,24 @@ async function throttleByCommand(cli: Cli): Promise<void> {
  * Waits until the first `count` partitions are on exactly these brokers. Retries because the command may
  * reach a broker that has not yet seen the reassignment complete.
  */
-async function untilOn(cli: Cli, ids: readonly number[], count = PARTITIONS): Promise<void> {
+async function waitForReplicas(cli: Cli, ids: readonly number[], count = PARTITIONS): Promise<void> {
   await untilHolds(async () => {
     const [topic] = (await cli.json(['topics', 'describe', 'orders'])) as { partitions: Partition[] }[];
     assert.equal(topic?.partitions.length, PARTITIONS);
     for (const { replicas, isr } of topic.partitions.slice(0, count))
-      assert.deepEqual([ordered(replicas), ordered(isr)], [ids, ids]);
+      assert.deepEqual([sortedIds(replicas), sortedIds(isr)], [ids, ids]);
   });
 }
 
-function ordered(ids: readonly number[]): number[] {
+function sortedIds(ids: readonly number[]): number[] {
   return ids.toSorted((a, b) => a - b);
 }
 
-const UNHURRIED_FROM = 500;
-const UNHURRIED_MS = 20;
+const SLOWDOWN_AFTER_RECORDS = 500;
+const SLOWDOWN_DELAY_MS = 20;
 
 /** Sequentially produces records of mixed sizes in the background. */
-class Load {
+class BackgroundProducer {
   readonly #producer: Producer;
   readonly #close: () => Promise<void>;
   readonly #written: string[] = [];
@@ -181,11 +190,11 @@ class Load {
       await this.#producer.send({ topic: 'orders', value: Buffer.from(value, 'latin1') });
       this.#written.push(value);
       // Limit the data volume, because the test reads everything back however long the reassignments take.
-      if (number > UNHURRIED_FROM) await sleep(UNHURRIED_MS);
+      if (number > SLOWDOWN_AFTER_RECORDS) await sleep(SLOWDOWN_DELAY_MS);
     }
   }
 
-  async atLeast(count: number): Promise<void> {
+  async waitForRecords(count: number): Promise<void> {
     await eventually(`${count} records are written`, () => this.#written.length >= count, WAIT);
   }
 

@@ -18,11 +18,11 @@ const sorted = (text: string) =>
     .sort((a, b) => a - b);
 
 /** Starts a command that runs until it receives a signal. */
-export async function running(cli: Cli, words: readonly string[]) {
-  const child = spawn(process.execPath, cli.arguments(words), { stdio: ['ignore', 'pipe', 'inherit'] });
+export async function startCommand(cli: Cli, args: readonly string[]) {
+  const child = spawn(process.execPath, cli.arguments(args), { stdio: ['ignore', 'pipe', 'inherit'] });
   let stdout = '';
-  child.stdout.on('data', (piece: Buffer) => {
-    stdout += piece.toString();
+  child.stdout.on('data', (chunk: Buffer) => {
+    stdout += chunk.toString();
   });
   await once(child, 'spawn');
   return {
@@ -77,7 +77,7 @@ export const recordsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'places', '-p', '1']);
       await cli.text(['produce', 'places'], { input: lines(numbers(0, 10)) });
-      const read = async (...words: string[]) => sorted(await cli.text(['consume', 'places', ...words]));
+      const read = async (...args: string[]) => sorted(await cli.text(['consume', 'places', ...args]));
       assert.deepEqual(await read(), numbers(0, 10));
       assert.deepEqual(await read('-o', '7'), [7, 8, 9]);
       assert.deepEqual(await read('-o', 'latest'), []);
@@ -88,8 +88,8 @@ export const recordsCases: readonly CliCase[] = [
       assert.deepEqual(await read('--since', '2999-01-01T00:00:00'), []);
       const timestamps = (await cli.text(['consume', 'places', '-f', '%T\\n'])).split('\n');
       assert.deepEqual(await read('--since', timestamps[0] ?? ''), numbers(0, 10));
-      const far = await cli.failure(['consume', 'places', '-o', '5', '-p', '1']);
-      assert.deepEqual(far, {
+      const outOfRange = await cli.failure(['consume', 'places', '-o', '5', '-p', '1']);
+      assert.deepEqual(outOfRange, {
         code: 2,
         stderr: 'odradek: invalid --partition 1: topic places has partitions 0 to 0\n',
       });
@@ -124,8 +124,8 @@ export const recordsCases: readonly CliCase[] = [
         input: Buffer.from('a:\xff\xfe\nb:text\nc:\n', 'latin1'),
       });
       const json = await cli.text(['consume', 'from', '--json']);
-      const told = JSON.parse(await cli.text(['produce', 'to', '--json'], { input: json })) as unknown;
-      assert.deepEqual(told, { topic: 'to', written: 3, failed: 0 });
+      const report = JSON.parse(await cli.text(['produce', 'to', '--json'], { input: json })) as unknown;
+      assert.deepEqual(report, { topic: 'to', written: 3, failed: 0 });
       assert.equal(
         await cli.text(['consume', 'to', '--json']),
         json.replaceAll('"topic":"from"', '"topic":"to"'),
@@ -139,7 +139,7 @@ export const recordsCases: readonly CliCase[] = [
       const create = ['topics', 'create', 'odd', 'copied', 'repartitioned', '-p', '3'];
       await cli.text([...create, '-c', 'retention.ms=-1']);
       const megabyte = Buffer.alloc(1_000_000, 0x81).toString('base64');
-      const odd = [
+      const edgeCases = [
         { partition: 2, timestampMs: -1, key: null, value: null, headers: [] },
         { partition: 2, timestampMs: 0, key: '', value: '', headers: [{ key: '', value: '' }] },
         {
@@ -162,13 +162,13 @@ export const recordsCases: readonly CliCase[] = [
         },
       ];
       await cli.text(['produce', 'odd', '--json'], {
-        input: odd.map((line) => JSON.stringify(line)).join('\n'),
+        input: edgeCases.map((line) => JSON.stringify(line)).join('\n'),
       });
       const json = await cli.text(['consume', 'odd', '--json']);
       const records = json.trimEnd().split('\n');
       assert.deepEqual(
         records.map((line): unknown => JSON.parse(line)),
-        odd.map((record, offset) => ({ topic: 'odd', offset, ...record })),
+        edgeCases.map((record, offset) => ({ topic: 'odd', offset, ...record })),
       );
       await cli.text(['produce', 'copied', '--json'], { input: json });
       assert.equal(await cli.text(['consume', 'copied', '--json']), json.replaceAll('"odd"', '"copied"'));
@@ -183,9 +183,9 @@ export const recordsCases: readonly CliCase[] = [
       const directory = temporaryDirectory('produce');
       t.after(() => directory.remove());
       const file = join(directory.path, 'records');
-      const produced = async (content: string | Buffer, ...words: string[]) => {
+      const produceFile = async (content: string | Buffer, ...args: string[]) => {
         writeFileSync(file, content);
-        const { code, stderr } = await cli.failure(['produce', 'strict', '--file', file, ...words]);
+        const { code, stderr } = await cli.failure(['produce', 'strict', '--file', file, ...args]);
         assert.equal(await cli.text(['consume', 'strict']), '');
         return [code, stderr];
       };
@@ -193,17 +193,17 @@ export const recordsCases: readonly CliCase[] = [
       const problem =
         'odradek: line 3 of the input has no value field; add "value":"text", or "value":null for a ' +
         'tombstone';
-      assert.deepEqual(await produced(input, '--json'), [2, `${problem}; nothing was written\n`]);
-      assert.deepEqual(await produced(`x\n${'y'.repeat(2000)}`), [
+      assert.deepEqual(await produceFile(input, '--json'), [2, `${problem}; nothing was written\n`]);
+      assert.deepEqual(await produceFile(`x\n${'y'.repeat(2000)}`), [
         2,
         "odradek: line 2 of the input exceeds the topic's max.message.bytes (2000 bytes); nothing was " +
           'written\n',
       ]);
       assert.match(
-        String(await produced('a\rb\rc\r')),
+        String(await produceFile('a\rb\rc\r')),
         /^2,odradek: the input uses carriage returns .*; nothing was/,
       );
-      const [code, stderr] = await produced(Buffer.from('x\nd\xe9j\xe0\n', 'latin1'));
+      const [code, stderr] = await produceFile(Buffer.from('x\nd\xe9j\xe0\n', 'latin1'));
       assert.equal(code, 2);
       assert.match(
         String(stderr),
@@ -229,19 +229,19 @@ export const recordsCases: readonly CliCase[] = [
       await cli.text(['topics', 'create', 'redirected', '-p', '1']);
       const directory = temporaryDirectory('produce');
       t.after(() => directory.remove());
-      const produced = async (content: string) => {
+      const produceFile = async (content: string) => {
         const file = join(directory.path, 'lines');
         writeFileSync(file, content);
         const descriptor = openSync(file, 'r');
         readSync(descriptor, Buffer.alloc(6));
-        const words = cli.arguments(['produce', 'redirected', '--json']);
-        const child = spawn(process.execPath, words, { stdio: [descriptor, 'ignore', 'ignore'] });
+        const args = cli.arguments(['produce', 'redirected', '--json']);
+        const child = spawn(process.execPath, args, { stdio: [descriptor, 'ignore', 'ignore'] });
         const [code] = (await once(child, 'close')) as unknown[];
         closeSync(descriptor);
         return [code, await cli.text(['consume', 'redirected'])];
       };
-      assert.deepEqual(await produced('taken\n{"value":"1"}\n{}\n'), [2, '']);
-      assert.deepEqual(await produced('taken\n{"value":"1"}\n{"value":"2"}'), [0, '1\n2\n']);
+      assert.deepEqual(await produceFile('taken\n{"value":"1"}\n{}\n'), [2, '']);
+      assert.deepEqual(await produceFile('taken\n{"value":"1"}\n{"value":"2"}'), [0, '1\n2\n']);
     },
   },
   {
@@ -257,9 +257,9 @@ export const recordsCases: readonly CliCase[] = [
         (name) => `saved-${name}`,
       );
       await cli.text(['topics', 'create', ...topics, '-p', '1']);
-      const read = async (name: string, content: string | Buffer, ...words: string[]) => {
+      const read = async (name: string, content: string | Buffer, ...args: string[]) => {
         writeFileSync(file, content);
-        await cli.text(['produce', `saved-${name}`, '-f', file, ...words]);
+        await cli.text(['produce', `saved-${name}`, '-f', file, ...args]);
         return await cli.text(['consume', `saved-${name}`, '-f', '%s|']);
       };
       const expected = `${text.replaceAll('\n', '|')}|`;
@@ -282,9 +282,9 @@ export const recordsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'cut', '-p', '1']);
       const child = spawn(process.execPath, cli.arguments(['produce', 'cut']), { stdio: 'pipe' });
-      let told = '';
-      child.stderr.on('data', (piece: Buffer) => {
-        told += piece.toString();
+      let report = '';
+      child.stderr.on('data', (chunk: Buffer) => {
+        report += chunk.toString();
       });
       child.stdin.write('1\n2\nhalf a line');
       await eventually(
@@ -297,7 +297,7 @@ export const recordsCases: readonly CliCase[] = [
       const closed = once(child, 'close');
       child.kill('SIGINT');
       assert.deepEqual(await closed, [130, null]);
-      assert.equal(told, 'odradek: interrupted; 2 records written to cut and acknowledged\n');
+      assert.equal(report, 'odradek: interrupted; 2 records written to cut and acknowledged\n');
     },
   },
   {
@@ -305,13 +305,15 @@ export const recordsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'river']);
       await cli.text(['produce', 'river'], { input: '1\n' });
-      const reader = await running(cli, ['consume', 'river', '--follow']);
-      await eventually('the first record is printed', () => reader.output() === '1\n', { timeoutMs: 20_000 });
-      await cli.text(['produce', 'river'], { input: '2\n' });
-      await eventually('the second record is printed', () => reader.output() === '1\n2\n', {
+      const consumer = await startCommand(cli, ['consume', 'river', '--follow']);
+      await eventually('the first record is printed', () => consumer.output() === '1\n', {
         timeoutMs: 20_000,
       });
-      assert.equal(await reader.end('SIGINT'), 0);
+      await cli.text(['produce', 'river'], { input: '2\n' });
+      await eventually('the second record is printed', () => consumer.output() === '1\n2\n', {
+        timeoutMs: 20_000,
+      });
+      assert.equal(await consumer.end('SIGINT'), 0);
     },
   },
   {
@@ -325,11 +327,11 @@ export const recordsCases: readonly CliCase[] = [
         }
       };
       await fill(0, 100);
-      const words = ['consume', 'shared', '--group', 'sharers'];
-      assert.deepEqual(sorted(await cli.text(words)), numbers(0, 100));
-      assert.equal(await cli.text(words), '', 'the group has consumed all records');
-      const first = await running(cli, [...words, '--follow']);
-      const second = await running(cli, [...words, '--follow']);
+      const args = ['consume', 'shared', '--group', 'sharers'];
+      assert.deepEqual(sorted(await cli.text(args)), numbers(0, 100));
+      assert.equal(await cli.text(args), '', 'the group has consumed all records');
+      const first = await startCommand(cli, [...args, '--follow']);
+      const second = await startCommand(cli, [...args, '--follow']);
       await eventually(
         'both consumers have joined',
         async () => {
@@ -363,8 +365,8 @@ export const recordsCases: readonly CliCase[] = [
   {
     title: 'a group member consumes a topic that is created after it joins',
     async run(cli) {
-      const words = ['consume', 'later', '-g', 'early', '--follow', '--session-timeout', '6s'];
-      const reader = await running(cli, words);
+      const args = ['consume', 'later', '-g', 'early', '--follow', '--session-timeout', '6s'];
+      const consumer = await startCommand(cli, args);
       await eventually(
         'the consumer has joined',
         async () => ((await cli.json(['groups', 'describe', 'early'])) as Group[])[0]?.state === 'Stable',
@@ -372,8 +374,10 @@ export const recordsCases: readonly CliCase[] = [
       );
       await cli.text(['topics', 'create', 'later']);
       await cli.text(['produce', 'later'], { input: '1\n2\n' });
-      await eventually('the records are consumed', () => reader.output() === '1\n2\n', { timeoutMs: 30_000 });
-      assert.equal(await reader.end('SIGTERM'), 0);
+      await eventually('the records are consumed', () => consumer.output() === '1\n2\n', {
+        timeoutMs: 30_000,
+      });
+      assert.equal(await consumer.end('SIGTERM'), 0);
     },
   },
   {
@@ -381,17 +385,17 @@ export const recordsCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'sips']);
       await cli.text(['produce', 'sips'], { input: lines(numbers(0, 10)) });
-      const sip = async () => sorted(await cli.text(['consume', 'sips', '-g', 'sippers', '-n', '4']));
-      assert.deepEqual(await sip(), [0, 1, 2, 3]);
-      assert.deepEqual(await sip(), [4, 5, 6, 7]);
-      assert.deepEqual(await sip(), [8, 9]);
+      const consumeFour = async () => sorted(await cli.text(['consume', 'sips', '-g', 'sippers', '-n', '4']));
+      assert.deepEqual(await consumeFour(), [0, 1, 2, 3]);
+      assert.deepEqual(await consumeFour(), [4, 5, 6, 7]);
+      assert.deepEqual(await consumeFour(), [8, 9]);
     },
   },
   {
     title: 'reports invalid options and unknown topics',
     async run(cli) {
-      const failure = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(words);
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(args);
         return [code, stderr];
       };
       assert.deepEqual(await failure('consume', 'nowhere'), [

@@ -34,7 +34,7 @@ const CONTAINER: Readonly<Record<string, string>> = {
  * Runs the program in a fresh working directory, by default with --check so that it only validates the
  * config.
  */
-async function check(
+async function runCheck(
   t: TestContext,
   file: Buffer | string | null,
   options: { env?: Readonly<Record<string, string>>; flags?: readonly string[] } = {},
@@ -59,12 +59,12 @@ async function check(
 }
 
 test('a config file parses the same regardless of encoding, line endings and separators', async (t) => {
-  const expected = await check(t, QUICKSTART);
+  const expected = await runCheck(t, QUICKSTART);
   assert.deepEqual([expected.code, expected.stderr], [0, '']);
   assert.match(expected.stdout, /^log\.dirs = \/srv\/données \(server\.properties, line \d+\)$/m);
   assert.match(expected.stdout, /^listeners = PLAINTEXT:\/\/:9092,CONTROLLER:\/\/:9093 /m);
   const windows = QUICKSTART.replaceAll('\n', '\r\n');
-  for (const [how, content] of Object.entries({
+  for (const [variant, content] of Object.entries({
     'with CRLF line endings': windows,
     'with a byte order mark': `\uFEFF${windows}`,
     'in UTF-16': Buffer.from(`\uFEFF${windows}`, 'utf16le'),
@@ -73,13 +73,13 @@ test('a config file parses the same regardless of encoding, line endings and sep
     'with colons': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '$1 : '),
     'with whitespace separators': QUICKSTART.replaceAll(/^([\w.]+)=/gm, '  $1\t'),
   })) {
-    const { code, stdout, stderr } = await check(t, content);
-    assert.deepEqual([code, stdout, stderr], [0, expected.stdout, ''], how);
+    const { code, stdout, stderr } = await runCheck(t, content);
+    assert.deepEqual([code, stdout, stderr], [0, expected.stdout, ''], variant);
   }
 });
 
 test('container environment variables configure a node without a file', async (t) => {
-  const { code, stdout, stderr } = await check(t, null, { env: CONTAINER });
+  const { code, stdout, stderr } = await runCheck(t, null, { env: CONTAINER });
   assert.deepEqual([code, stderr], [0, '']);
   assert.match(stdout, /^controller\.quorum\.voters = 1@broker:29093 \(KAFKA_CONTROLLER_QUORUM_VOTERS\)$/m);
 });
@@ -88,8 +88,8 @@ test("Bitnami's KAFKA_CFG_ variables are equivalent to KAFKA_ variables", async 
   const env = Object.fromEntries(
     Object.entries(CONTAINER).map(([name, value]) => [name.replace(/^KAFKA_/, 'KAFKA_CFG_'), value]),
   );
-  const plain = await check(t, null, { env: CONTAINER });
-  const { code, stdout, stderr } = await check(t, null, {
+  const plain = await runCheck(t, null, { env: CONTAINER });
+  const { code, stdout, stderr } = await runCheck(t, null, {
     env: { ...env, ALLOW_PLAINTEXT_LISTENER: 'yes', KAFKA_HEAP_OPTS: '-Xmx1g', KAFKA_HOME: '/opt/kafka' },
   });
   assert.deepEqual([code, stderr], [0, '']);
@@ -97,11 +97,11 @@ test("Bitnami's KAFKA_CFG_ variables are equivalent to KAFKA_ variables", async 
 });
 
 test('a member of a multi-node cluster does not format its directories automatically', async (t) => {
-  const several = QUICKSTART.replace(
+  const multiNodeConfig = QUICKSTART.replace(
     'bootstrap.servers=localhost:9093',
     'bootstrap.servers=kafka-1:9093,kafka-2:9093,kafka-3:9093',
   ).replace('/srv/données', 'data');
-  const { code, stderr, directory } = await check(t, several, { flags: ['--format'] });
+  const { code, stderr, directory } = await runCheck(t, multiNodeConfig, { flags: ['--format'] });
   assert.equal(code, 2);
   assert.match(stderr, /^odradek: controller\.quorum\.bootstrap\.servers = .*"odradek format --config .*\n$/);
   assert.equal(existsSync(join(directory, 'data')), false);
@@ -115,13 +115,15 @@ test('values resolved by a config provider are never printed', async (t) => {
     'broker.rack=${env:RACK_OF_NODE}',
   ].join('\n');
   const env = { RACK_OF_NODE: 'rack-behind-a-variable' };
-  const { code, stdout, stderr } = await check(t, `${QUICKSTART}\n${providers}\n`, { env });
+  const { code, stdout, stderr } = await runCheck(t, `${QUICKSTART}\n${providers}\n`, { env });
   assert.deepEqual([code, stderr], [0, '']);
   assert.match(stdout, /^broker\.rack = \$\{env:RACK_OF_NODE\} /m);
-  const wrong = await check(t, `${QUICKSTART}\n${providers}\nnum.partitions=\${env:RACK_OF_NODE}\n`, { env });
-  assert.equal(wrong.code, 2);
-  assert.match(wrong.stderr, /num\.partitions = "\$\{env:RACK_OF_NODE\}"/);
-  assert.ok(!`${stdout}${stderr}${wrong.stderr}`.includes(env.RACK_OF_NODE));
+  const invalid = await runCheck(t, `${QUICKSTART}\n${providers}\nnum.partitions=\${env:RACK_OF_NODE}\n`, {
+    env,
+  });
+  assert.equal(invalid.code, 2);
+  assert.match(invalid.stderr, /num\.partitions = "\$\{env:RACK_OF_NODE\}"/);
+  assert.ok(!`${stdout}${stderr}${invalid.stderr}`.includes(env.RACK_OF_NODE));
 });
 
 test('--check reports everything that would prevent startup', async (t) => {
@@ -131,7 +133,7 @@ test('--check reports everything that would prevent startup', async (t) => {
     join(data.path, 'meta.properties'),
     'version=1\nnode.id=7\ncluster.id=4L6g3nShT-eMCtK--X86sw\n',
   );
-  const { code, stdout, stderr } = await check(t, null, {
+  const { code, stdout, stderr } = await runCheck(t, null, {
     env: {
       KAFKA_LOG_DIRS: data.path,
       KAFKA_LISTENERS: 'SSL://127.0.0.1:9092,SASL_PLAINTEXT://127.0.0.1:9094',
@@ -155,13 +157,13 @@ test('--check reports everything that would prevent startup', async (t) => {
 });
 
 test('a cluster member configured through the environment does not get single-node defaults', async (t) => {
-  const single = /^transaction\.state\.log\.replication\.factor = 1 /m;
-  const alone = await check(t, null, { env: CONTAINER });
-  assert.match(alone.stdout, single);
+  const singleNodeDefault = /^transaction\.state\.log\.replication\.factor = 1 /m;
+  const singleNode = await runCheck(t, null, { env: CONTAINER });
+  assert.match(singleNode.stdout, singleNodeDefault);
   const voters = '1@broker:29093,2@127.0.0.1:29094,3@127.0.0.1:29095';
-  const member = await check(t, null, { env: { ...CONTAINER, KAFKA_CONTROLLER_QUORUM_VOTERS: voters } });
+  const member = await runCheck(t, null, { env: { ...CONTAINER, KAFKA_CONTROLLER_QUORUM_VOTERS: voters } });
   assert.equal(member.code, 0, member.stderr);
-  assert.doesNotMatch(member.stdout, single);
+  assert.doesNotMatch(member.stdout, singleNodeDefault);
 });
 
 test('commands apply config.providers and the JAAS file in KAFKA_OPTS to client properties', async (t) => {

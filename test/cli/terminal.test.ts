@@ -11,25 +11,25 @@ import { startTarget } from '../harness/target.ts';
 test('deleting a topic on a terminal proceeds only if the user confirms', async (t) => {
   const script = toolOrSkip(t, 'script');
   if (script === null) return;
-  const cli = await cliOf(t);
+  const cli = await startCli(t);
   await cli.text(['topics', 'create', 'asked']);
-  const type = async (answer: string) => {
+  const deleteWithReply = async (reply: string) => {
     const command = [process.execPath, ...cli.arguments(['topics', 'delete', 'asked'])].join(' ');
-    const options = { timeoutMs: 60_000, input: answer, expectCodes: 'any' } as const;
+    const options = { timeoutMs: 60_000, input: reply, expectCodes: 'any' } as const;
     return (await run(script, ['-qec', command, '/dev/null'], options)).stdout;
   };
-  for (const answer of ['n\n', '\n', 'yesterday\n']) {
+  for (const reply of ['n\n', '\n', 'yesterday\n']) {
     assert.match(
-      await type(answer),
+      await deleteWithReply(reply),
       /Delete topic asked and all its records\? \[y\/N\] [^]*Canceled\. No changes were made\./,
     );
     assert.match(await cli.text(['topics', 'list']), /^asked/m);
   }
-  assert.match(await type('y\n'), /Deleted topic asked\./);
+  assert.match(await deleteWithReply('y\n'), /Deleted topic asked\./);
   assert.doesNotMatch(await cli.text(['topics', 'list']), /^asked/m);
 });
 
-async function cliOf(t: TestContext): Promise<Cli> {
+async function startCli(t: TestContext): Promise<Cli> {
   const target = await startTarget(t);
   return new Cli(target.process.bootstrap);
 }

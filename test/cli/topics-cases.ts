@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type { CliCase } from '../harness/cli.ts';
 
-interface Described {
+interface TopicDescription {
   readonly name: string;
   readonly configs: Readonly<Record<string, string>>;
   readonly partitions: readonly {
@@ -26,7 +26,7 @@ export const topicsCases: readonly CliCase[] = [
         /^life {2}3 partitions, replication factor 1, id \S{22}\n {2}retention.ms=5000\n/,
       );
       assert.match(described, /^ +2 +1 {2}1 +1 +0 +0$/m);
-      const [topic] = (await cli.json(['topics', 'describe', 'life'])) as Described[];
+      const [topic] = (await cli.json(['topics', 'describe', 'life'])) as TopicDescription[];
       assert.deepEqual(topic?.configs, { 'retention.ms': '5000' });
       assert.deepEqual(
         topic.partitions.map(({ partition, leader, earliest, latest }) => [
@@ -37,7 +37,7 @@ export const topicsCases: readonly CliCase[] = [
         ]),
         [0, 1, 2].map((partition) => [partition, 1, 0, 0]),
       );
-      const [all] = (await cli.json(['topics', 'describe', 'life', '--all-configs'])) as Described[];
+      const [all] = (await cli.json(['topics', 'describe', 'life', '--all-configs'])) as TopicDescription[];
       assert.equal(all?.configs['cleanup.policy'], 'delete');
       assert.equal(await cli.text(['topics', 'delete', 'life', '--yes']), 'Deleted topic life.\n');
       assert.doesNotMatch(await cli.text(['topics', 'list']), /^life/m);
@@ -56,8 +56,11 @@ export const topicsCases: readonly CliCase[] = [
         await cli.text(['topics', 'delete', 'twice', 'thrice', '--yes']),
         'Deleted topic twice.\nDeleted topic thrice.\n',
       );
-      const gone = await cli.failure(['topics', 'delete', 'twice', '--yes']);
-      assert.deepEqual([gone.code, gone.stderr.split(':').at(2)?.trim()], [1, 'UNKNOWN_TOPIC_OR_PARTITION']);
+      const missing = await cli.failure(['topics', 'delete', 'twice', '--yes']);
+      assert.deepEqual(
+        [missing.code, missing.stderr.split(':').at(2)?.trim()],
+        [1, 'UNKNOWN_TOPIC_OR_PARTITION'],
+      );
       assert.match(
         await cli.text(['topics', 'delete', 'twice', '--yes', '--if-exists']),
         /Topic twice does not exist/,
@@ -74,18 +77,18 @@ export const topicsCases: readonly CliCase[] = [
     async run(cli) {
       assert.match(await cli.text(['topics', 'create', 'dry', '--dry-run']), /Would create topic dry/);
       assert.doesNotMatch(await cli.text(['topics', 'list']), /^dry/m);
-      const refused = await cli.failure(['topics', 'create', 'dry', '--dry-run', '-c', 'retention.ms=soon']);
-      assert.equal(refused.code, 1);
-      assert.match(refused.stderr, /create topic dry: INVALID_CONFIG: .*retention\.ms/);
+      const rejected = await cli.failure(['topics', 'create', 'dry', '--dry-run', '-c', 'retention.ms=soon']);
+      assert.equal(rejected.code, 1);
+      assert.match(rejected.stderr, /create topic dry: INVALID_CONFIG: .*retention\.ms/);
     },
   },
   {
     title: 'deleting a topic without a terminal requires --yes',
     async run(cli) {
       await cli.text(['topics', 'create', 'kept']);
-      const refused = await cli.failure(['topics', 'delete', 'kept']);
-      assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /Delete topic kept and all its records\? .*--yes/);
+      const rejected = await cli.failure(['topics', 'delete', 'kept']);
+      assert.equal(rejected.code, 2);
+      assert.match(rejected.stderr, /Delete topic kept and all its records\? .*--yes/);
       assert.match(await cli.text(['topics', 'list']), /^kept/m);
     },
   },
@@ -93,19 +96,23 @@ export const topicsCases: readonly CliCase[] = [
     title: 'alter sets, appends to and deletes configs, and adds partitions',
     async run(cli) {
       await cli.text(['topics', 'create', 'altered', '-p', '2', '-c', 'retention.ms=5000']);
-      const alter = async (...words: string[]) => await cli.text(['topics', 'alter', 'altered', ...words]);
+      const alter = async (...args: string[]) => await cli.text(['topics', 'alter', 'altered', ...args]);
       const configs = async () => {
-        const [topic] = (await cli.json(['topics', 'describe', 'altered'])) as Described[];
+        const [topic] = (await cli.json(['topics', 'describe', 'altered'])) as TopicDescription[];
         return [topic?.partitions.length, topic?.configs];
       };
       assert.equal(
         await alter('--config', 'segment.bytes=2000000', '--append-config', 'cleanup.policy=compact'),
         'Altered topic altered.\n',
       );
-      const set = { 'retention.ms': '5000', 'segment.bytes': '2000000', 'cleanup.policy': 'delete,compact' };
-      assert.deepEqual(await configs(), [2, set]);
+      const expectedConfigs = {
+        'retention.ms': '5000',
+        'segment.bytes': '2000000',
+        'cleanup.policy': 'delete,compact',
+      };
+      assert.deepEqual(await configs(), [2, expectedConfigs]);
       await alter('--delete-config', 'retention.ms,segment.bytes', '-p', '5', '--dry-run');
-      assert.deepEqual(await configs(), [2, set]);
+      assert.deepEqual(await configs(), [2, expectedConfigs]);
       await alter('--delete-config', 'retention.ms', '-d', 'segment.bytes', '-p', '5');
       assert.deepEqual(await configs(), [5, { 'cleanup.policy': 'delete,compact' }]);
       await alter('--subtract-config', 'cleanup.policy=compact');
@@ -116,20 +123,20 @@ export const topicsCases: readonly CliCase[] = [
     title: 'a failed alter reports the reason and suggests a correction',
     async run(cli) {
       await cli.text(['topics', 'create', 'cannot-alter', '-p', '3']);
-      const alter = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(['topics', 'alter', ...words]);
+      const alter = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['topics', 'alter', ...args]);
         return `${code} ${stderr}`;
       };
       assert.match(
         await alter('cannot-alter', '-p', '2'),
         /^1 odradek: add partitions .* INVALID_PARTITIONS: /,
       );
-      for (const words of [
+      for (const args of [
         ['-c', 'retension.ms=5'],
         ['-d', 'retension.ms'],
       ])
         assert.match(
-          await alter('cannot-alter', ...words),
+          await alter('cannot-alter', ...args),
           /^1 odradek: (?:cannot )?alter configs (?:of|for) topic cannot-alter: .*retension\.ms.* \(did you mean retention\.ms\?\)\n$/,
         );
       assert.match(
@@ -151,12 +158,12 @@ export const topicsCases: readonly CliCase[] = [
     title: 'selects topics by regular expressions that must match the entire name',
     async run(cli) {
       await cli.text(['topics', 'create', 'logs-a', 'logs-b', 'old-logs-a']);
-      const listed = async (...patterns: string[]) =>
-        ((await cli.json(['topics', 'list', ...patterns])) as Described[]).map(({ name }) => name);
-      assert.deepEqual(await listed('logs-.*'), ['logs-a', 'logs-b']);
-      assert.deepEqual(await listed('logs-b', 'old.+'), ['logs-b', 'old-logs-a']);
+      const listNames = async (...patterns: string[]) =>
+        ((await cli.json(['topics', 'list', ...patterns])) as TopicDescription[]).map(({ name }) => name);
+      assert.deepEqual(await listNames('logs-.*'), ['logs-a', 'logs-b']);
+      assert.deepEqual(await listNames('logs-b', 'old.+'), ['logs-b', 'old-logs-a']);
       await cli.text(['topics', 'alter', '--regex', '.*logs-a', '-c', 'retention.ms=5000']);
-      const described = (await cli.json(['topics', 'describe', '--regex', '.*logs-.'])) as Described[];
+      const described = (await cli.json(['topics', 'describe', '--regex', '.*logs-.'])) as TopicDescription[];
       assert.deepEqual(
         described.map(({ name, configs }) => [name, configs['retention.ms']]),
         [
@@ -165,13 +172,13 @@ export const topicsCases: readonly CliCase[] = [
           ['old-logs-a', '5000'],
         ],
       );
-      const refused = await cli.failure(['topics', 'delete', '--regex', 'logs-.*']);
-      assert.equal(refused.code, 2);
-      assert.match(refused.stderr, /^odradek: Delete topics logs-a, logs-b and all their records\? .*--yes/);
+      const rejected = await cli.failure(['topics', 'delete', '--regex', 'logs-.*']);
+      assert.equal(rejected.code, 2);
+      assert.match(rejected.stderr, /^odradek: Delete topics logs-a, logs-b and all their records\? .*--yes/);
       await cli.text(['topics', 'delete', '--regex', 'logs-.*', '--yes']);
-      assert.deepEqual(await listed('.*logs-.*'), ['old-logs-a']);
-      const none = await cli.failure(['topics', 'delete', '--regex', 'logs-.*', '--yes']);
-      assert.deepEqual(none, { code: 1, stderr: 'odradek: no topic matches logs-.*\n' });
+      assert.deepEqual(await listNames('.*logs-.*'), ['old-logs-a']);
+      const noMatch = await cli.failure(['topics', 'delete', '--regex', 'logs-.*', '--yes']);
+      assert.deepEqual(noMatch, { code: 1, stderr: 'odradek: no topic matches logs-.*\n' });
       assert.match(
         (await cli.failure(['topics', 'list', '('])).stderr,
         /^odradek: invalid regular expression "\("/,
@@ -182,7 +189,7 @@ export const topicsCases: readonly CliCase[] = [
     title: 'healthy partitions need no election and match none of the under-replication filters',
     async run(cli) {
       await cli.text(['topics', 'create', 'led', '-p', '3']);
-      const elect = async (...words: string[]) => await cli.call(['topics', 'elect-leaders', ...words]);
+      const elect = async (...args: string[]) => await cli.call(['topics', 'elect-leaders', ...args]);
       assert.equal(
         (await elect('led:0,2')).stdout,
         'The preferred replica is already the leader for led:0,2.\n',
@@ -193,8 +200,8 @@ export const topicsCases: readonly CliCase[] = [
       );
       assert.equal((await elect('--all')).stderr, 'No partitions need an election.\n');
       assert.match((await elect('leed')).stderr, /UNKNOWN_TOPIC_OR_PARTITION \(did you mean led\?\)\n$/);
-      for (const words of [[], ['led', '--all']]) {
-        const { code, stderr } = await elect(...words);
+      for (const args of [[], ['led', '--all']]) {
+        const { code, stderr } = await elect(...args);
         assert.equal(code, 2);
         assert.match(
           stderr,

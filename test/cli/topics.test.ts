@@ -29,14 +29,14 @@ test('an unreachable broker is reported immediately, with a hint', async () => {
 
 test('one reachable bootstrap server is enough', async (t) => {
   const target = await startTarget(t);
-  const gone = await freePort();
-  const cli = new Cli(`127.0.0.1:${gone},${target.process.bootstrap}`);
+  const unusedPort = await freePort();
+  const cli = new Cli(`127.0.0.1:${unusedPort},${target.process.bootstrap}`);
   assert.deepEqual(await cli.json(['topics', 'list']), []);
 });
 
 test('usage errors exit with status 2 and explain the correct usage', async () => {
-  const call = async (...words: string[]) => {
-    const args = [ODRADEK_PROGRAM, ...words];
+  const call = async (...extraArgs: string[]) => {
+    const args = [ODRADEK_PROGRAM, ...extraArgs];
     const { code, stderr } = await run(process.execPath, args, { timeoutMs: 60_000, expectCodes: 'any' });
     return [code, stderr.split('\n')[0]];
   };

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { Bench } from '../broker/records.ts';
-import { NEWER_PROTOCOL, TransactionalProducer } from '../broker/transactional-producer.ts';
+import { BrokerHarness } from '../broker/records.ts';
+import { TRANSACTION_V2, TransactionalProducer } from '../broker/transactional-producer.ts';
 import { realWorld } from '../broker/worlds.ts';
 import { Cli } from '../harness/cli.ts';
 
@@ -16,7 +16,7 @@ const UNVERIFIED_PRODUCE = 11;
 test('odradek transactions lists and describes transactions, and finds and aborts hanging ones', async (t) => {
   const world = realWorld('portable');
   t.after(() => world.end());
-  const bench = await Bench.open(world, {
+  const bench = await BrokerHarness.open(world, {
     'transaction.partition.verification.enable': 'false',
     'odradek.admin.port': '0',
   });
@@ -25,10 +25,10 @@ test('odradek transactions lists and describes transactions, and finds and abort
   for (const topic of ['orders', 'bills']) await bench.createTopic(topic, 2);
 
   const shop = await TransactionalProducer.open(bench, 'shop-1', 600_000);
-  assert.equal(await shop.write('orders', 'a', NEWER_PROTOCOL.produce), ErrorCode.NONE);
+  assert.equal(await shop.write('orders', 'a', TRANSACTION_V2.produce), ErrorCode.NONE);
   // Write without adding the partition to a transaction on the coordinator, as a buggy client would.
-  const lost = await TransactionalProducer.open(bench, 'lost-1');
-  assert.equal(await lost.write('bills', 'b', UNVERIFIED_PRODUCE), ErrorCode.NONE);
+  const buggy = await TransactionalProducer.open(bench, 'lost-1');
+  assert.equal(await buggy.write('bills', 'b', UNVERIFIED_PRODUCE), ErrorCode.NONE);
 
   const table = await cli.text(['transactions', 'list']);
   assert.match(
@@ -41,11 +41,11 @@ test('odradek transactions lists and describes transactions, and finds and abort
   ]);
   assert.deepEqual(await cli.json(['transactions', 'list', '--older-than', 'PT5M']), []);
   assert.equal(((await cli.json(['transactions', 'list', '--match', 'lo.*'])) as object[]).length, 1);
-  const [wrong, unknown] = [
+  const [invalidState, unknown] = [
     await cli.call(['transactions', 'list', '--state', 'Asleep']),
     await cli.call(['transactions', 'describe', 'unknown-id']),
   ];
-  assert.deepEqual([wrong.code, unknown.code], [2, 1]);
+  assert.deepEqual([invalidState.code, unknown.code], [2, 1]);
   assert.match(unknown.stderr, /unknown-id/);
 
   const { body: metrics } = await world.http(bench.broker, '/metrics');
@@ -61,12 +61,12 @@ test('odradek transactions lists and describes transactions, and finds and abort
   assert.equal((await cli.call(['transactions', 'find-hanging'])).stderr, 'No hanging transactions found.\n');
   const hanging = (await cli.json(['transactions', 'find-hanging', '--older-than', '0ms'])) as object[];
   assert.partialDeepStrictEqual(hanging, [
-    { topic: 'bills', partition: 0, producerId: lost.producerId, transactionStart: 0 },
+    { topic: 'bills', partition: 0, producerId: buggy.producerId, transactionStart: 0 },
   ]);
   assert.equal(hanging.length, 1, 'the other transaction is known to its coordinator');
-  const nowhere = await cli.call(['transactions', 'abort', 'bills:0', '7', '--yes']);
+  const wrongOffset = await cli.call(['transactions', 'abort', 'bills:0', '7', '--yes']);
   assert.match(
-    nowhere.stderr,
+    wrongOffset.stderr,
     /no open transaction starts at offset 7 of bills:0; open transactions start at 0/,
   );
   assert.match(

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import type { Cli, CliCase } from '../harness/cli.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-interface Described {
+interface TopicDescription {
   readonly partitions: readonly { readonly earliest: number; readonly latest: number }[];
 }
 
 /** Returns the earliest offset of each partition of the topic. */
 async function earliest(cli: Cli, topic: string): Promise<number[]> {
-  const [described] = (await cli.json(['topics', 'describe', topic])) as Described[];
-  return described?.partitions.map((partition) => partition.earliest) ?? [];
+  const [description] = (await cli.json(['topics', 'describe', topic])) as TopicDescription[];
+  return description?.partitions.map((partition) => partition.earliest) ?? [];
 }
 
 /** Produces one record per timestamp to the partition. */
@@ -29,7 +29,7 @@ export const trimCases: readonly CliCase[] = [
       const now = Date.now();
       await write(cli, 'trimmed', 0, [now, now, now, now, now]);
       await write(cli, 'trimmed', 1, [now, now]);
-      const trim = async (...words: string[]) => await cli.text(['topics', 'trim', ...words, '--yes']);
+      const trim = async (...args: string[]) => await cli.text(['topics', 'trim', ...args, '--yes']);
       const plan = await cli.text(['topics', 'trim', 'trimmed', '--offset', '3', '--dry-run']);
       assert.match(plan, /^trimmed +0 +0 +3 +5 +3\ntrimmed +1 +0 +2 +2 +2\ntrimmed +2 +0 +0 +0 +0$/m);
       assert.deepEqual(await earliest(cli, 'trimmed'), [0, 0, 0]);
@@ -67,15 +67,15 @@ export const trimCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'aged', '-p', '2']);
       const now = Date.now();
-      const hours = (count: number) => now - count * 3_600_000;
-      await write(cli, 'aged', 0, [hours(9), hours(8), hours(1)]);
-      await write(cli, 'aged', 1, [hours(9), hours(8)]);
+      const hoursAgo = (count: number) => now - count * 3_600_000;
+      await write(cli, 'aged', 0, [hoursAgo(9), hoursAgo(8), hoursAgo(1)]);
+      await write(cli, 'aged', 1, [hoursAgo(9), hoursAgo(8)]);
       const trim = async (time: string) => await cli.text(['topics', 'trim', 'aged', '--before', time, '-y']);
-      await trim(String(hours(8)));
+      await trim(String(hoursAgo(8)));
       assert.deepEqual(await earliest(cli, 'aged'), [1, 1]);
       await trim('2h');
       assert.deepEqual(await earliest(cli, 'aged'), [2, 2]);
-      assert.equal(await trim(new Date(hours(3)).toISOString()), 'No records to delete.\n');
+      assert.equal(await trim(new Date(hoursAgo(3)).toISOString()), 'No records to delete.\n');
     },
   },
   {
@@ -109,8 +109,8 @@ export const trimCases: readonly CliCase[] = [
     async run(cli) {
       await cli.text(['topics', 'create', 'compacted', '-c', 'cleanup.policy=compact']);
       await cli.text(['produce', 'compacted', '--key', 'k'], { input: 'v\n' });
-      const failure = async (...words: string[]) => {
-        const { code, stderr } = await cli.failure(['topics', 'trim', ...words]);
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['topics', 'trim', ...args]);
         return `${code} ${stderr}`;
       };
       assert.match(

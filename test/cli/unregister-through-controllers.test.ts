@@ -5,10 +5,10 @@ import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
 import { Cli, controllerCli } from '../harness/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
-import { unregisteringThroughControllers } from './unregister-through-controllers.ts';
+import { unregisterThroughControllers } from './unregister-through-controllers.ts';
 
 test("unregistering the last replica's broker through a controller requires --force", (t) =>
-  unregisteringThroughControllers(t, ODRADEK_NODE));
+  unregisterThroughControllers(t, ODRADEK_NODE));
 
 test('a principal that cannot read the metadata log must use --force', async (t) => {
   const cluster = await NodeCluster.start(t, {

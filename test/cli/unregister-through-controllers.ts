@@ -8,7 +8,7 @@ import { type NodeProgram, ODRADEK_NODE } from '../harness/cluster/node-program.
 import { untilHolds } from '../harness/wait.ts';
 
 /** Unregisters stopped brokers through a controller that runs `program`, before and after a snapshot. */
-export async function unregisteringThroughControllers(t: TestContext, program: NodeProgram): Promise<void> {
+export async function unregisterThroughControllers(t: TestContext, program: NodeProgram): Promise<void> {
   const cluster = await NodeCluster.start(t, {
     voters: 'standalone',
     nodes: [
@@ -24,7 +24,7 @@ export async function unregisteringThroughControllers(t: TestContext, program: N
     readdirSync(join(cluster.node(1).dataDirectory, '__cluster_metadata-0')).some((name) =>
       /^0*[1-9]\d*-\d+\.checkpoint$/.test(name),
     );
-  const assertStrands = async (id: string, partitions: string): Promise<void> => {
+  const assertRejectedAsOnlyReplica = async (id: string, partitions: string): Promise<void> => {
     const { code, stderr } = await controllers.failure(['cluster', 'unregister', id]);
     assert.ok(stderr.includes(`broker ${id} may have the only complete replica of ${partitions}; `), stderr);
     assert.equal(code, 1);
@@ -33,16 +33,16 @@ export async function unregisteringThroughControllers(t: TestContext, program: N
   await cli.text(['topics', 'create', 'orders', '-p', '1', '-r', '1']);
   await cli.text(['topics', 'reassign', 'orders', '--brokers', '3']);
   await cluster.node(3).process.stop();
-  await assertStrands('3', 'orders:0');
+  await assertRejectedAsOnlyReplica('3', 'orders:0');
 
   await cli.text(['topics', 'create', 'filler', '-p', '120', '-r', '1']);
   await untilHolds(async () => assert.ok(hasSnapshot()));
-  await assertStrands('3', 'orders:0');
+  await assertRejectedAsOnlyReplica('3', 'orders:0');
 
   await cli.text(['topics', 'delete', 'orders', 'filler', '--yes']);
   await cluster.node(2).process.stop();
   // No broker is running, and both are eligible leader replicas of the remaining partition.
   assert.equal(await controllers.text(['cluster', 'unregister', '3']), 'Unregistered broker 3.\n');
-  await assertStrands('2', 'shared:0');
+  await assertRejectedAsOnlyReplica('2', 'shared:0');
   assert.equal(await controllers.text(['cluster', 'unregister', '2', '--force']), 'Unregistered broker 2.\n');
 }

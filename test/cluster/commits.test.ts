@@ -7,15 +7,15 @@ import { TestClient } from '../broker/test-client.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { eventually, sleep } from '../harness/wait.ts';
-import { allInSync, cliOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
+import { waitForIsr, cliOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './own-cluster.ts';
 
 const GROUPS = 12;
-const PAUSE_MS = 20;
+const RETRY_INTERVAL_MS = 20;
 /** An OffsetCommit and OffsetFetch version that identifies topics by name. */
-const BY_NAME = 9;
+const TOPIC_NAME_VERSION = 9;
 const KEY_TYPE_GROUP = 0;
 /** Errors that every client handles by rediscovering the coordinator or retrying. */
-const PASSING: readonly string[] = [
+const RETRIABLE_ERRORS: readonly string[] = [
   'COORDINATOR_LOAD_IN_PROGRESS',
   'COORDINATOR_NOT_AVAILABLE',
   'NOT_COORDINATOR',
@@ -32,9 +32,9 @@ class Connections {
   }
 
   /** @throws Error if the node is unreachable */
-  async to(id: number): Promise<TestClient> {
+  async connectTo(id: number): Promise<TestClient> {
     let client = this.#clients.get(id);
-    if (client === undefined || client.closed !== null) {
+    if (client === undefined || client.closeReason !== null) {
       const address = { host: '127.0.0.1', port: this.#cluster.node(id).process.port };
       client = new TestClient(this.#ports.ports.network, address);
       this.#clients.set(id, client);
@@ -66,50 +66,50 @@ class Committer {
   async run(isStopped: () => boolean): Promise<void> {
     while (!isStopped()) {
       const next = this.committed + 1;
-      await this.#untilDone(async (client) => await this.#commit(client, next));
+      await this.#retryOnCoordinator(async (client) => await this.#commit(client, next));
       this.committed = next;
-      const read = await this.#untilDone(async (client) => await this.#read(client));
+      const read = await this.#retryOnCoordinator(async (client) => await this.#fetchOffset(client));
       assert.equal(read, next, `${this.#groupId} reads back its committed offset`);
     }
   }
 
   /** Retries `send` until it succeeds, looking up the coordinator through a random node on each attempt. */
-  async #untilDone<T>(act: (client: TestClient) => Promise<T | null>): Promise<T> {
-    const ask = async (): Promise<T | null> => {
-      const finder = await this.#connections.to(1 + Math.floor(Math.random() * 3));
+  async #retryOnCoordinator<T>(send: (client: TestClient) => Promise<T | null>): Promise<T> {
+    const attempt = async (): Promise<T | null> => {
+      const bootstrapClient = await this.#connections.connectTo(1 + Math.floor(Math.random() * 3));
       const request = { keyType: KEY_TYPE_GROUP, coordinatorKeys: [this.#groupId] };
-      const { coordinators } = await finder.call(FindCoordinator, 6, request);
-      const [found] = coordinators;
-      if (found === undefined || !this.#isFine(found.errorCode)) return null;
-      return await act(await this.#connections.to(found.nodeId));
+      const { coordinators } = await bootstrapClient.call(FindCoordinator, 6, request);
+      const [coordinator] = coordinators;
+      if (coordinator === undefined || !this.#recordResult(coordinator.errorCode)) return null;
+      return await send(await this.#connections.connectTo(coordinator.nodeId));
     };
-    return await eventually(this.#groupId, ask, { ...SOON, intervalMs: PAUSE_MS });
+    return await eventually(this.#groupId, attempt, { ...CLUSTER_WAIT, intervalMs: RETRY_INTERVAL_MS });
   }
 
   async #commit(client: TestClient, committedOffset: number): Promise<true | null> {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }];
     const body = { groupId: this.#groupId, memberId: '', topics: [{ name: 't', partitions }] };
-    const { topics } = await client.call(OffsetCommit, BY_NAME, body);
-    return this.#isFine(topics[0]?.partitions[0]?.errorCode ?? -1) ? true : null;
+    const { topics } = await client.call(OffsetCommit, TOPIC_NAME_VERSION, body);
+    return this.#recordResult(topics[0]?.partitions[0]?.errorCode ?? -1) ? true : null;
   }
 
-  async #read(client: TestClient): Promise<number | null> {
+  async #fetchOffset(client: TestClient): Promise<number | null> {
     const topics = [{ name: 't', partitionIndexes: [0] }];
     const body = { groups: [{ groupId: this.#groupId, topics }], requireStable: true };
-    const [group] = (await client.call(OffsetFetch, BY_NAME, body)).groups;
-    return this.#isFine(group?.errorCode ?? -1)
+    const [group] = (await client.call(OffsetFetch, TOPIC_NAME_VERSION, body)).groups;
+    return this.#recordResult(group?.errorCode ?? -1)
       ? (group?.topics[0]?.partitions[0]?.committedOffset ?? -1)
       : null;
   }
 
-  #isFine(errorCode: number): boolean {
+  #recordResult(errorCode: number): boolean {
     if (errorCode !== ErrorCode.NONE) this.#errors.add(errorName(errorCode));
     return errorCode === ErrorCode.NONE;
   }
 }
 
 test('coordinator failover loses no committed offsets and causes only retriable errors', async (t) => {
-  const cluster = await prepareOwn(
+  const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
     REPLICATED,
@@ -122,8 +122,8 @@ test('coordinator failover loses no committed offsets and causes only retriable 
   const committers = Array.from({ length: GROUPS }, (_, i) => new Committer(`g${i}`, connections, errors));
   let isStopped = false;
   const committing = Promise.all(committers.map((committer) => committer.run(() => isStopped)));
-  const moving = async (): Promise<void> => {
-    for (const [id, end] of [
+  const restartNodes = async (): Promise<void> => {
+    for (const [id, stopMethod] of [
       [1, 'kill'],
       [2, 'stop'],
       [3, 'kill'],
@@ -131,17 +131,17 @@ test('coordinator failover loses no committed offsets and causes only retriable 
     ] as const) {
       await sleep(500);
       const before = committers.map(({ committed }) => committed);
-      await cluster.node(id).process[end]();
-      const goesOn = () => committers.every(({ committed }, i) => committed > (before[i] ?? 0) + 3);
-      await eventually(`all groups commit without node ${id}`, goesOn, SOON);
+      await cluster.node(id).process[stopMethod]();
+      const hasProgressed = () => committers.every(({ committed }, i) => committed > (before[i] ?? 0) + 3);
+      await eventually(`all groups commit without node ${id}`, hasProgressed, CLUSTER_WAIT);
       await cluster.start([id]);
-      await allInSync(cluster, id, '__consumer_offsets');
+      await waitForIsr(cluster, id, '__consumer_offsets');
     }
   };
   try {
     await Promise.all([
       committing,
-      moving().finally(() => {
+      restartNodes().finally(() => {
         isStopped = true;
       }),
     ]);
@@ -152,7 +152,7 @@ test('coordinator failover loses no committed offsets and causes only retriable 
   const count = committers.reduce((sum, { committed }) => sum + committed, 0);
   t.diagnostic(`${count} commits; errors: ${[...errors].join(', ') || 'none'}`);
   assert.deepEqual(
-    [...errors].filter((name) => !PASSING.includes(name)),
+    [...errors].filter((name) => !RETRIABLE_ERRORS.includes(name)),
     [],
   );
 });

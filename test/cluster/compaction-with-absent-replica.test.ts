@@ -17,7 +17,7 @@ test('every replica keeps a tombstone until all assigned replicas have it', asyn
   const compact = async (): Promise<void> => {
     for (let i = 0; i < 8; i++) {
       await send('filler', 'value');
-      await cluster.pass(300);
+      await cluster.runFor(300);
     }
   };
   /** Returns which of offsets 0 (the record) and 1 (its tombstone) the replica still has. */

@@ -5,13 +5,21 @@ import { statSync, truncateSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
 import { Admin } from '../../src/client/admin.ts';
 import { electLeaders } from '../../src/client/elections.ts';
-import { movePartitions } from '../../src/client/reassignments.ts';
+import { alterReassignments } from '../../src/client/reassignments.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
-import { areEqual, damage, segmentsOf } from '../harness/cluster/replica-files.ts';
+import { replicasAreEqual, corruptBatch, segmentsOf } from '../harness/cluster/replica-files.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { eventually } from '../harness/wait.ts';
-import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
+import {
+  waitForIsr,
+  cliOf,
+  metricsOf,
+  partitionsOf,
+  prepareCluster,
+  REPLICATED,
+  CLUSTER_WAIT,
+} from './own-cluster.ts';
 
 expectErrors(
   'replica.corrupt',
@@ -25,8 +33,8 @@ const TOPIC = 'orders';
 /** Each batch holds one record, from one byte to almost a megabyte. */
 const VALUE_BYTES = [1, 100, 4_000, 66_000, 300_000, 990_000];
 
-async function startThree(t: TestContext): Promise<NodeCluster> {
-  const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
+async function startCluster(t: TestContext): Promise<NodeCluster> {
+  const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     'odradek.admin.port': '0',
     'auto.leader.rebalance.enable': 'false',
@@ -35,24 +43,24 @@ async function startThree(t: TestContext): Promise<NodeCluster> {
   await cluster.format();
   await cluster.start();
   await cliOf(cluster, 1).text(['topics', 'create', TOPIC, '--partitions', '1']);
-  await allInSync(cluster, 1, TOPIC);
+  await waitForIsr(cluster, 1, TOPIC);
   return cluster;
 }
 
 /** Produces lines one at a time in the background until it is stopped. */
-class Load {
+class BackgroundProducer {
   readonly written: string[] = [];
   readonly #cluster: NodeCluster;
-  readonly #ended: Promise<void>;
-  #isEnding = false;
+  readonly #finished: Promise<void>;
+  #isStopping = false;
 
   constructor(cluster: NodeCluster) {
     this.#cluster = cluster;
-    this.#ended = this.#run();
+    this.#finished = this.#run();
   }
 
   async #run(): Promise<void> {
-    for (let round = 0; !this.#isEnding; round++) {
+    for (let round = 0; !this.#isStopping; round++) {
       const lines = VALUE_BYTES.map((bytes, i) => `${round}-${i} ${'x'.repeat(bytes)}`);
       for (const line of lines) {
         await cliOf(this.#cluster, 1 + (round % 3)).text(['produce', TOPIC], { input: `${line}\n` });
@@ -61,14 +69,14 @@ class Load {
     }
   }
 
-  async end(): Promise<readonly string[]> {
-    this.#isEnding = true;
-    await this.#ended;
+  async stop(): Promise<readonly string[]> {
+    this.#isStopping = true;
+    await this.#finished;
     return this.written;
   }
 }
 
-async function metricOver(cluster: NodeCluster, name: string): Promise<number> {
+async function sumMetric(cluster: NodeCluster, name: string): Promise<number> {
   let sum = 0;
   for (const id of [1, 2, 3])
     for (const value of Object.values(await metricsOf(cluster, id, new RegExp(`_${name} `))))
@@ -77,69 +85,69 @@ async function metricOver(cluster: NodeCluster, name: string): Promise<number> {
 }
 
 /** Makes the node the partition's leader, retrying until it is in sync and can be elected. */
-async function lead(cluster: NodeCluster, id: number): Promise<void> {
+async function makeLeader(cluster: NodeCluster, id: number): Promise<void> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [cluster.node(id).process.bootstrap] });
   const replicas = [id, ...[1, 2, 3].filter((other) => other !== id)];
   await eventually(
     `node ${id} is the leader`,
     async () => {
-      await movePartitions(admin, [{ topic: TOPIC, partition: 0, replicas }]);
+      await alterReassignments(admin, [{ topic: TOPIC, partition: 0, replicas }]);
       await electLeaders(admin, 'preferred', [{ topic: TOPIC, partition: 0 }]);
       return (await partitionsOf(cluster, id, TOPIC))[0]?.leader === id;
     },
-    SOON,
+    CLUSTER_WAIT,
   );
   admin.close();
   await close();
 }
 
 test('corruption at different offsets of every replica is repaired under load, and each record is read once', async (t) => {
-  const cluster = await startThree(t);
-  const load = new Load(cluster);
-  await eventually('two rounds are written', () => load.written.length >= 12, SOON);
-  for (const offset of [1, 5, 8]) damage(cluster, 1, { topic: TOPIC, offset });
-  for (const offset of [3, 11]) damage(cluster, 2, { topic: TOPIC, offset });
-  damage(cluster, 3, { topic: TOPIC, offset: 6 });
+  const cluster = await startCluster(t);
+  const load = new BackgroundProducer(cluster);
+  await eventually('two rounds are written', () => load.written.length >= 12, CLUSTER_WAIT);
+  for (const offset of [1, 5, 8]) corruptBatch(cluster, 1, { topic: TOPIC, offset });
+  for (const offset of [3, 11]) corruptBatch(cluster, 2, { topic: TOPIC, offset });
+  corruptBatch(cluster, 3, { topic: TOPIC, offset: 6 });
   for (const id of [1, 2, 3]) {
-    await lead(cluster, id);
+    await makeLeader(cluster, id);
     await eventually(
       'no replica is still corrupt',
       async () => {
         // A leader detects corruption only when the batch is read, so consume from the beginning.
         const { code } = await cliOf(cluster, id).call(['consume', TOPIC]);
-        return code === 0 && (await metricOver(cluster, 'damaged_replicas')) === 0;
+        return code === 0 && (await sumMetric(cluster, 'damaged_replicas')) === 0;
       },
-      SOON,
+      CLUSTER_WAIT,
     );
   }
-  assert.equal(await metricOver(cluster, 'damaged_replicas_total'), 3);
-  const written = await load.end();
-  await allInSync(cluster, 1, TOPIC);
-  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), SOON);
+  assert.equal(await sumMetric(cluster, 'damaged_replicas_total'), 3);
+  const written = await load.stop();
+  await waitForIsr(cluster, 1, TOPIC);
+  await eventually('all replicas are identical', () => replicasAreEqual(cluster, TOPIC), CLUSTER_WAIT);
   const read = await cliOf(cluster, 1).text(['consume', TOPIC]);
   assert.deepEqual(read.trimEnd().split('\n'), written);
 });
 
 test('a replica whose log was truncated after a clean shutdown stays out of the ISR until it has caught up', async (t) => {
-  const cluster = await startThree(t);
+  const cluster = await startCluster(t);
   const lines = Array.from({ length: 50 }, (_, i) => `${i} ${'x'.repeat(i * 100)}`);
-  for (const some of [lines.slice(0, 25), lines.slice(25)])
-    await cliOf(cluster, 1).text(['produce', TOPIC], { input: `${some.join('\n')}\n` });
-  await lead(cluster, 3);
+  for (const half of [lines.slice(0, 25), lines.slice(25)])
+    await cliOf(cluster, 1).text(['produce', TOPIC], { input: `${half.join('\n')}\n` });
+  await makeLeader(cluster, 3);
   await cluster.node(3).process.stop();
   const last = segmentsOf(cluster, 3, TOPIC).at(-1) ?? '';
   truncateSync(last, statSync(last).size - 10);
   await cluster.start([3]);
-  await allInSync(cluster, 1, TOPIC);
-  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), SOON);
+  await waitForIsr(cluster, 1, TOPIC);
+  await eventually('all replicas are identical', () => replicasAreEqual(cluster, TOPIC), CLUSTER_WAIT);
   await eventually(
     'the replica is repaired',
-    async () => (await metricOver(cluster, 'damaged_replicas')) === 0,
-    SOON,
+    async () => (await sumMetric(cluster, 'damaged_replicas')) === 0,
+    CLUSTER_WAIT,
   );
-  assert.equal(await metricOver(cluster, 'damaged_replicas_total'), 1);
-  await lead(cluster, 3);
+  assert.equal(await sumMetric(cluster, 'damaged_replicas_total'), 1);
+  await makeLeader(cluster, 3);
   const read = await cliOf(cluster, 3).text(['consume', TOPIC]);
   assert.deepEqual(read.trimEnd().split('\n'), lines);
 });

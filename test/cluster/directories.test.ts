@@ -14,7 +14,7 @@ import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { withClient } from '../harness/node-content.ts';
 import { eventually } from '../harness/wait.ts';
-import { SOON } from './own-cluster.ts';
+import { CLUSTER_WAIT } from './own-cluster.ts';
 import { startWithDirectories } from './own-directories.ts';
 
 expectErrors(
@@ -35,9 +35,9 @@ interface LogDir {
 
 test('a failed directory moves leadership only for its own partitions, and is repopulated after replacement', async (t) => {
   const cluster = await startWithDirectories(t);
-  await placeReplicas(cluster);
+  await checkReplicaPlacement(cluster);
   await cluster.cli(1).text(['topics', 'create', 'orders', '--partitions', String(PARTITIONS)]);
-  await cluster.untilKnown('orders', IDS);
+  await cluster.untilAssignmentsMatch('orders', IDS);
   const before = await cluster.partitions('orders');
   const load = new AcknowledgedLoad({
     bootstrap: cluster.nodes.bootstrap,
@@ -45,40 +45,40 @@ test('a failed directory moves leadership only for its own partitions, and is re
     partitions: PARTITIONS,
   });
   t.after(() => load.close());
-  await load.more(10);
+  await load.waitForMore(10);
 
-  const lost = before.filter(({ partition }) => cluster.placeOf(2, `orders-${partition}`) === 'a');
+  const lost = before.filter(({ partition }) => cluster.directoryOnDisk(2, `orders-${partition}`) === 'a');
   assert.ok(lost.length > 0 && lost.length < PARTITIONS);
   rmSync(cluster.pathOf(2, 'a'), { recursive: true });
-  const hit = new Set(lost.map(({ partition }) => partition));
+  const affected = new Set(lost.map(({ partition }) => partition));
   const after = await eventually(
     'the lost replicas have left the ISR',
     async () => {
       const partitions = await cluster.partitions('orders');
-      return partitions.every(({ partition, isr }) => isr.includes(2) !== hit.has(partition))
+      return partitions.every(({ partition, isr }) => isr.includes(2) !== affected.has(partition))
         ? partitions
         : null;
     },
-    SOON,
+    CLUSTER_WAIT,
   );
   for (const { partition, leader } of after)
-    if (hit.has(partition)) assert.ok(leader >= 0 && leader !== 2, `${partition} is led by ${leader}`);
+    if (affected.has(partition)) assert.ok(leader >= 0 && leader !== 2, `${partition} is led by ${leader}`);
     else assert.equal(leader, before[partition]?.leader, `${partition} keeps its leader`);
-  await load.more(10);
+  await load.waitForMore(10);
   assert.equal(cluster.nodes.node(2).process.running, true);
 
   await cluster.nodes.node(2).process.kill();
   await cluster.nodes.format([2]);
   await cluster.nodes.start([2]);
-  await cluster.allInSync('orders');
-  await cluster.untilKnown('orders', IDS);
-  await load.more(10);
+  await cluster.untilAllInSync('orders');
+  await cluster.untilAssignmentsMatch('orders', IDS);
+  await load.waitForMore(10);
 
-  await takeOut(cluster);
-  await load.more(10);
+  await removeDirectory(cluster);
+  await load.waitForMore(10);
   t.diagnostic(`${await load.finish()} records`);
 
-  await loseBoth(cluster);
+  await failBothDirectories(cluster);
 });
 
 test('the controller learns directory assignments once metadata.version supports them', async (t) => {
@@ -95,21 +95,21 @@ test('the controller learns directory assignments once metadata.version supports
     await run(
       process.execPath,
       [ODRADEK_PROGRAM, 'format', '-t', clusterId, '-c', propertiesFile, '--release-version', '3.6'],
-      { timeoutMs: SOON.timeoutMs },
+      { timeoutMs: CLUSTER_WAIT.timeoutMs },
     );
   await cluster.nodes.start();
   await cluster.cli(2).text(['topics', 'create', 'orders', '-p', '4', '-r', '2']);
-  await cluster.allInSync('orders');
-  assert.ok(cluster.assigned(2, 'orders').every((name) => name !== 'a' && name !== 'b'));
+  await cluster.untilAllInSync('orders');
+  assert.ok(cluster.assignedDirectories(2, 'orders').every((name) => name !== 'a' && name !== 'b'));
   await cluster.cli(2).text(['cluster', 'upgrade', 'metadata.version=29']);
-  await cluster.untilKnown('orders', [2, 3]);
+  await cluster.untilAssignmentsMatch('orders', [2, 3]);
 });
 
 /**
  * Checks that new replicas are placed as in Apache Kafka: leader replicas first, each in the directory with
  * the fewest replicas.
  */
-async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
+async function checkReplicaPlacement(cluster: DirectoryCluster): Promise<void> {
   const replicas = [
     [1, 2],
     [2, 3],
@@ -123,18 +123,23 @@ async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
     configs: [],
   };
   await withClient(cluster.nodes.node(1).process.port, async (client) => {
-    const { topics } = await client.call(CreateTopics, 7, { topics: [topic], timeoutMs: SOON.timeoutMs });
+    const { topics } = await client.call(CreateTopics, 7, {
+      topics: [topic],
+      timeoutMs: CLUSTER_WAIT.timeoutMs,
+    });
     assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
   });
-  const places = await eventually(
+  const placements = await eventually(
     'the logs are created',
     () => {
-      const found = replicas.map((ids, i) => ids.map((id) => `${id}${cluster.placeOf(id, `placed-${i}`)}`));
-      return found.flat().some((place) => place.endsWith('null')) ? null : found;
+      const found = replicas.map((ids, i) =>
+        ids.map((id) => `${id}${cluster.directoryOnDisk(id, `placed-${i}`)}`),
+      );
+      return found.flat().some((placement) => placement.endsWith('null')) ? null : found;
     },
-    SOON,
+    CLUSTER_WAIT,
   );
-  assert.deepEqual(places, [
+  assert.deepEqual(placements, [
     ['1a', '2b'],
     ['2a', '3b'],
     ['3a', '1b'],
@@ -145,15 +150,15 @@ async function placeReplicas(cluster: DirectoryCluster): Promise<void> {
  * Removes a directory from a broker's config and checks that its replicas are recreated in the remaining
  * directory.
  */
-async function takeOut(cluster: DirectoryCluster): Promise<void> {
+async function removeDirectory(cluster: DirectoryCluster): Promise<void> {
   await cluster.nodes.node(3).process.kill();
   cluster.useDirectories(3, ['b']);
   await cluster.nodes.start([3]);
-  await cluster.allInSync('orders');
+  await cluster.untilAllInSync('orders');
   await eventually(
     'all replicas are assigned to the remaining directory',
-    () => cluster.assigned(3, 'orders').every((name) => name === 'b'),
-    SOON,
+    () => cluster.assignedDirectories(3, 'orders').every((name) => name === 'b'),
+    CLUSTER_WAIT,
   );
   const directories = (await cluster.cli(1).json(['log-dirs', '--topic', 'orders'])) as LogDir[];
   assert.deepEqual(
@@ -165,13 +170,15 @@ async function takeOut(cluster: DirectoryCluster): Promise<void> {
     ),
   );
   for (const id of IDS) {
-    const replicas = directories.filter(({ broker }) => broker === id).flatMap((one) => one.replicas);
+    const replicas = directories
+      .filter(({ broker }) => broker === id)
+      .flatMap((directory) => directory.replicas);
     assert.equal(replicas.length, PARTITIONS, `broker ${id}`);
   }
 }
 
 /** Checks that a broker survives losing one directory and exits when it loses the last. */
-async function loseBoth(cluster: DirectoryCluster): Promise<void> {
+async function failBothDirectories(cluster: DirectoryCluster): Promise<void> {
   for (const name of ['a', 'b'] as const) {
     assert.equal(cluster.nodes.node(1).process.running, true);
     rmSync(cluster.pathOf(1, name), { recursive: true });
@@ -179,8 +186,11 @@ async function loseBoth(cluster: DirectoryCluster): Promise<void> {
       await eventually(
         'the first directory is offline',
         async () => (await cluster.cli(1).text(['log-dirs', '--summary'])).includes('OFFLINE'),
-        SOON,
+        CLUSTER_WAIT,
       );
   }
-  assert.deepEqual(await cluster.nodes.node(1).process.waitEnd(SOON.timeoutMs), { code: 1, signal: null });
+  assert.deepEqual(await cluster.nodes.node(1).process.waitForExit(CLUSTER_WAIT.timeoutMs), {
+    code: 1,
+    signal: null,
+  });
 }

@@ -26,7 +26,7 @@ test('changing num.replica.fetchers redistributes partitions over the new number
       );
   };
   await cluster.wait(write());
-  await cluster.pass(2000);
+  await cluster.runFor(2000);
   /**
    * Changes the config under load, then infers the number of fetchers from the rate of idle fetches, each of
    * which waits 500 ms.
@@ -35,9 +35,9 @@ test('changing num.replica.fetchers redistributes partitions over the new number
     const changes = [{ name: 'num.replica.fetchers', operation: 0, value: String(fetchers) }];
     const altered = alterConfigs(cluster.admin, [{ type: ConfigResourceType.BROKER, name: '2' }], changes);
     await cluster.wait(Promise.all([write(), altered]), 5000);
-    await cluster.pass(2000);
+    await cluster.runFor(2000);
     const before = counters.fetchesDelayed;
-    await cluster.pass(10_000);
+    await cluster.runFor(10_000);
     return Math.round((counters.fetchesDelayed - before) / 20);
   };
   for (const fetchers of [2, 4, 2, 1]) assert.equal(await fetchersWith(fetchers), fetchers);
@@ -50,7 +50,7 @@ test('warns about internal topics that keep single-node durability in a cluster'
   const cluster = await VirtualBrokers.start({ 'transaction.state.log.min.isr': '2' });
   await cluster.createTopic('__consumer_offsets', [[1]]);
   await cluster.createTopic('__transaction_state', [[1, 2, 3]], { 'min.insync.replicas': '1' });
-  await cluster.pass(1000);
+  await cluster.runFor(1000);
   const log = cluster.lines.join('\n');
   assert.match(log, /__consumer_offsets.*"topic\.internal_single_node_default"/);
   assert.match(

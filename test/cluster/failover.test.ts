@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { killControllers } from '../harness/cluster/controller-kills.ts';
-import { prepareOwn } from './own-cluster.ts';
+import { prepareCluster } from './own-cluster.ts';
 
 test('no acknowledged topic is lost when the active controller is killed', async (t) => {
-  const cluster = await prepareOwn(t, ['controller', 'controller', 'controller', 'broker']);
+  const cluster = await prepareCluster(t, ['controller', 'controller', 'controller', 'broker']);
   await cluster.format();
   await cluster.start();
   const { gapsMs, topicCount } = await killControllers(cluster, 3);

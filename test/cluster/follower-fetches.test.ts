@@ -10,16 +10,16 @@ import { TestClient } from '../broker/test-client.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { eventually } from '../harness/wait.ts';
-import { allInSync, cliOf, partitionsOf, SOON, startInRacks } from './own-cluster.ts';
+import { waitForIsr, cliOf, partitionsOf, CLUSTER_WAIT, startInRacks } from './own-cluster.ts';
 
 const TOPIC = 'orders';
 /** Longer than the tests wait, so a response that is not immediate fails the test. */
-const LONG_MS = 20_000;
+const LONG_WAIT_MS = 20_000;
 const RACKS = ['', 'a', 'b', 'c'];
 
-type Answer = FetchResponse['responses'][number]['partitions'][number];
+type PartitionResponse = FetchResponse['responses'][number]['partitions'][number];
 
-interface Wanted {
+interface FetchOptions {
   readonly version?: number;
   readonly rack?: string;
   readonly maxWaitMs?: number;
@@ -28,7 +28,7 @@ interface Wanted {
 }
 
 /** Three nodes in different racks with a single-partition topic and a connection to each node. */
-class Nearby {
+class RackCluster {
   readonly cluster: NodeCluster;
   readonly producer: Producer;
   readonly leader: number;
@@ -48,14 +48,14 @@ class Nearby {
     this.followers = [...clients.keys()].filter((id) => id !== leader);
   }
 
-  static async start(t: TestContext, settings: Readonly<Record<string, string>> = {}): Promise<Nearby> {
+  static async start(t: TestContext, settings: Readonly<Record<string, string>> = {}): Promise<RackCluster> {
     const cluster = await startInRacks(t, settings);
     await cliOf(cluster, 1).text(['topics', 'create', TOPIC, '--partitions', '1']);
-    await allInSync(cluster, 1, TOPIC);
+    await waitForIsr(cluster, 1, TOPIC);
     const { ports, close } = realPorts();
     const clients = new Map<number, TestClient>();
-    for (const { id, place } of cluster.nodes) {
-      const client = new TestClient(ports.network, { host: '127.0.0.1', port: place.port ?? 0 });
+    for (const { id, spec } of cluster.nodes) {
+      const client = new TestClient(ports.network, { host: '127.0.0.1', port: spec.port ?? 0 });
       await client.open();
       clients.set(id, client);
     }
@@ -67,12 +67,12 @@ class Nearby {
       await close();
     });
     const [partition] = await partitionsOf(cluster, 1, TOPIC);
-    return new Nearby(cluster, producer, clients, partition?.leader ?? 0);
+    return new RackCluster(cluster, producer, clients, partition?.leader ?? 0);
   }
 
-  async fetch(nodeId: number, fetchOffset: number, wanted: Wanted = {}): Promise<Answer> {
-    const { version = 12, rack = '', maxWaitMs = 0, leaderEpoch = -1, committed = false } = wanted;
-    const answer = await this.#client(nodeId).call(Fetch, version, {
+  async fetch(nodeId: number, fetchOffset: number, options: FetchOptions = {}): Promise<PartitionResponse> {
+    const { version = 12, rack = '', maxWaitMs = 0, leaderEpoch = -1, committed = false } = options;
+    const response = await this.#client(nodeId).call(Fetch, version, {
       maxWaitMs,
       minBytes: 1,
       isolationLevel: committed ? 1 : 0,
@@ -86,7 +86,7 @@ class Nearby {
         },
       ],
     });
-    return answer.responses[0]?.partitions[0] as Answer;
+    return response.responses[0]?.partitions[0] as PartitionResponse;
   }
 
   async write(values: readonly (string | Buffer)[], end: 'commit' | 'abort' = 'commit'): Promise<void> {
@@ -98,28 +98,28 @@ class Nearby {
   /**
    * Waits until the high watermark and last stable offset are equal on all nodes, and returns that offset.
    */
-  async settled(): Promise<number> {
+  async waitForStableOffset(): Promise<number> {
     return await eventually(
       'all nodes have the same high watermark',
       async () => {
-        const found = await Promise.all([1, 2, 3].map((id) => this.fetch(id, 0)));
-        const bounds = found.flatMap(({ highWatermark, lastStableOffset }) => [
+        const responses = await Promise.all([1, 2, 3].map((id) => this.fetch(id, 0)));
+        const bounds = responses.flatMap(({ highWatermark, lastStableOffset }) => [
           highWatermark,
           lastStableOffset,
         ]);
         return new Set(bounds).size === 1 ? bounds[0] : null;
       },
-      SOON,
+      CLUSTER_WAIT,
     );
   }
 
   async latestOffset(nodeId: number): Promise<string> {
-    const answer = await this.#client(nodeId).call(ListOffsets, 7, {
+    const response = await this.#client(nodeId).call(ListOffsets, 7, {
       replicaId: -1,
       isolationLevel: 0,
       topics: [{ name: TOPIC, partitions: [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1 }] }],
     });
-    return errorName(answer.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+    return errorName(response.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
   }
 
   #client(nodeId: number): TestClient {
@@ -127,44 +127,44 @@ class Nearby {
   }
 }
 
-function valuesOf({ records }: Answer): string[] {
+function valuesOf({ records }: PartitionResponse): string[] {
   return recordsIn(records).map(({ value }) => String(value).slice(0, 20));
 }
 
-async function sendsAway(nearby: Nearby): Promise<void> {
-  const { leader, followers } = nearby;
+async function checkRedirect(racks: RackCluster): Promise<void> {
+  const { leader, followers } = racks;
   const sizes = [1, 3_000, 70_000, 900_000];
-  for (const size of sizes) await nearby.write([`${size} ${'x'.repeat(size)}`]);
-  await nearby.write(['never'], 'abort');
-  await nearby.write(Array.from({ length: 300 }, (_, i) => `${i} ${'y'.repeat(i * 10)}`));
-  const end = await nearby.settled();
+  for (const size of sizes) await racks.write([`${size} ${'x'.repeat(size)}`]);
+  await racks.write(['never'], 'abort');
+  await racks.write(Array.from({ length: 300 }, (_, i) => `${i} ${'y'.repeat(i * 10)}`));
+  const end = await racks.waitForStableOffset();
 
   for (const follower of followers) {
-    const sent = await nearby.fetch(leader, 0, { rack: RACKS[follower] ?? '', maxWaitMs: LONG_MS });
-    assert.equal(sent.preferredReadReplica, follower);
-    assert.equal(sent.records?.length, 0);
-    assert.equal(sent.highWatermark, end);
+    const redirect = await racks.fetch(leader, 0, { rack: RACKS[follower] ?? '', maxWaitMs: LONG_WAIT_MS });
+    assert.equal(redirect.preferredReadReplica, follower);
+    assert.equal(redirect.records?.length, 0);
+    assert.equal(redirect.highWatermark, end);
     for (const committed of [false, true]) {
-      const own = await nearby.fetch(follower, 0, { rack: RACKS[follower] ?? '', committed });
-      const leaders = await nearby.fetch(leader, 0, { committed });
-      assert.equal(own.preferredReadReplica, -1);
-      assert.equal(valuesOf(own).length, valuesOf(leaders).length);
-      assert.deepEqual(own, leaders);
-      assert.equal(own.abortedTransactions?.length ?? 0, committed ? 1 : 0);
+      const fromFollower = await racks.fetch(follower, 0, { rack: RACKS[follower] ?? '', committed });
+      const fromLeader = await racks.fetch(leader, 0, { committed });
+      assert.equal(fromFollower.preferredReadReplica, -1);
+      assert.equal(valuesOf(fromFollower).length, valuesOf(fromLeader).length);
+      assert.deepEqual(fromFollower, fromLeader);
+      assert.equal(fromFollower.abortedTransactions?.length ?? 0, committed ? 1 : 0);
     }
   }
   // The leader serves the fetch itself if the rack is its own, is empty, or has no replica.
   for (const rack of [RACKS[leader] ?? '', '', 'z'])
-    assert.ok(((await nearby.fetch(leader, 0, { rack })).records?.length ?? 0) > 0, `rack ${rack}`);
+    assert.ok(((await racks.fetch(leader, 0, { rack })).records?.length ?? 0) > 0, `rack ${rack}`);
 }
 
-async function refuses(nearby: Nearby): Promise<void> {
-  const { leader, followers } = nearby;
-  await nearby.write(['one', 'two']);
-  const end = await nearby.settled();
+async function checkRejections(racks: RackCluster): Promise<void> {
+  const { leader, followers } = racks;
+  await racks.write(['one', 'two']);
+  const end = await racks.waitForStableOffset();
   const [follower = 0] = followers;
-  const errorOf = async (id: number, offset: number, wanted: Wanted = {}) =>
-    errorName((await nearby.fetch(id, offset, wanted)).errorCode);
+  const errorOf = async (id: number, offset: number, options: FetchOptions = {}) =>
+    errorName((await racks.fetch(id, offset, options)).errorCode);
 
   assert.equal(await errorOf(follower, end, { version: 11 }), 'NONE');
   assert.equal(await errorOf(follower, end, { version: 10 }), 'NOT_LEADER_OR_FOLLOWER');
@@ -174,40 +174,40 @@ async function refuses(nearby: Nearby): Promise<void> {
   // No follower has this offset either, so the leader returns the error instead of redirecting.
   assert.equal(await errorOf(leader, end + 1, { rack: RACKS[follower] ?? '' }), 'OFFSET_OUT_OF_RANGE');
   assert.equal(await errorOf(follower, end, { leaderEpoch: 99 }), 'UNKNOWN_LEADER_EPOCH');
-  assert.equal(await nearby.latestOffset(follower), 'NOT_LEADER_OR_FOLLOWER');
+  assert.equal(await racks.latestOffset(follower), 'NOT_LEADER_OR_FOLLOWER');
 
-  await cliOf(nearby.cluster, leader)
+  await cliOf(racks.cluster, leader)
     .text(['topics', 'delete-records', `${TOPIC}:0=1`])
     .catch(() => undefined);
 }
 
-async function answersSoon(nearby: Nearby): Promise<void> {
-  const { followers } = nearby;
-  await nearby.write(['first']);
-  let next = await nearby.settled();
+async function checkDelayedFetch(racks: RackCluster): Promise<void> {
+  const { followers } = racks;
+  await racks.write(['first']);
+  let next = await racks.waitForStableOffset();
   for (let round = 0; round < 20; round++) {
     const waiting = followers.map((id) =>
-      nearby.fetch(id, next, { maxWaitMs: LONG_MS / 4, committed: round % 2 === 0 }),
+      racks.fetch(id, next, { maxWaitMs: LONG_WAIT_MS / 4, committed: round % 2 === 0 }),
     );
-    await nearby.write([`${round} ${'x'.repeat(round * 40_000)}`]);
-    for (const answer of await Promise.all(waiting))
-      assert.equal(valuesOf(answer)[0]?.split(' ')[0], `${round}`);
-    next = await nearby.settled();
+    await racks.write([`${round} ${'x'.repeat(round * 40_000)}`]);
+    for (const response of await Promise.all(waiting))
+      assert.equal(valuesOf(response)[0]?.split(' ')[0], `${round}`);
+    next = await racks.waitForStableOffset();
   }
 }
 
 test('consumers fetch from followers', async (t) => {
   // With a long fetch wait, followers see a new high watermark in time only if the leader propagates it
   // immediately.
-  const nearby = await Nearby.start(t, { 'replica.fetch.wait.max.ms': String(LONG_MS) });
+  const racks = await RackCluster.start(t, { 'replica.fetch.wait.max.ms': String(LONG_WAIT_MS) });
   await t.test(
     'the leader redirects a consumer to the follower in its rack, which returns the same data',
-    () => sendsAway(nearby),
+    () => checkRedirect(racks),
   );
   await t.test('a delayed fetch on a follower completes as soon as records are committed', () =>
-    answersSoon(nearby),
+    checkDelayedFetch(racks),
   );
   await t.test('a follower rejects unknown offsets and epochs, old Fetch versions and ListOffsets', () =>
-    refuses(nearby),
+    checkRejections(racks),
   );
 });

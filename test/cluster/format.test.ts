@@ -57,8 +57,8 @@ async function prepare(t: TestContext, roles: readonly string[]): Promise<Node[]
       startTimeoutMs: 40_000,
     });
     const format = async (...options: string[]): Promise<void> => {
-      const words = ['format', '-c', file, '-t', CLUSTER_ID, ...options];
-      await run(process.execPath, [ODRADEK_PROGRAM, ...words], { timeoutMs: 30_000 });
+      const args = ['format', '-c', file, '-t', CLUSTER_ID, ...options];
+      await run(process.execPath, [ODRADEK_PROGRAM, ...args], { timeoutMs: 30_000 });
     };
     return { id, controllerPort, process: node, cli: new Cli(node.bootstrap), format };
   });
@@ -77,8 +77,10 @@ test('controllers formatted as initial voters elect one leader, and a broker fol
   await Promise.all(nodes.map((node) => node.process.start()));
   await nodes[3]?.cli.text(['topics', 'create', 'orders']);
   await untilHolds(async () => {
-    const answers = await Promise.all(nodes.map(({ cli }) => cli.json(['cluster'])));
-    const leaders = answers.map((answer) => (answer as { readonly controllerId: number }).controllerId);
+    const descriptions = await Promise.all(nodes.map(({ cli }) => cli.json(['cluster'])));
+    const leaders = descriptions.map(
+      (description) => (description as { readonly controllerId: number }).controllerId,
+    );
     assert.equal(new Set(leaders).size, 1, leaders.join());
   });
   for (const { cli } of nodes)

@@ -9,14 +9,14 @@ import { MemberProcess } from '../harness/member-process.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { rounds } from '../harness/rounds.ts';
 import { eventually } from '../harness/wait.ts';
-import { allInSync, cliOf, prepareOwn, REPLICATED } from './own-cluster.ts';
+import { waitForIsr, cliOf, prepareCluster, REPLICATED } from './own-cluster.ts';
 
 const PARTITIONS = 6;
-const RECORDS_A_ROUND = 1_200;
-const GO_ON = { timeoutMs: 40_000, intervalMs: 100 };
+const RECORDS_PER_ROUND = 1_200;
+const PROGRESS_WAIT = { timeoutMs: 40_000, intervalMs: 100 };
 
 /** A consumer group that collects the numbers its members consume. */
-interface Readers {
+interface TestGroup {
   readonly groupId: string;
   readonly numbers: () => readonly number[];
   /**
@@ -26,19 +26,19 @@ interface Readers {
 }
 
 /** Starts a group of two `odradek consume` processes. */
-function ownReaders(t: TestContext, cluster: NodeCluster): Readers {
-  const words = ['consume', 'numbers', '--group', 'own', '--follow', '--session-timeout', '10s'];
-  const members = [1, 2].map(() => MemberProcess.odradek(t, bootstrapOf(cluster), words));
+function startCliGroup(t: TestContext, cluster: NodeCluster): TestGroup {
+  const args = ['consume', 'numbers', '--group', 'own', '--follow', '--session-timeout', '10s'];
+  const members = [1, 2].map(() => MemberProcess.odradek(t, bootstrapOf(cluster), args));
   return {
     groupId: 'own',
     numbers: () => members.flatMap((member) => member.numbers()),
     close: async () => {
-      await Promise.all(members.map((member) => member.end('SIGINT')));
+      await Promise.all(members.map((member) => member.terminate('SIGINT')));
     },
   };
 }
 
-async function kafkajsReaders(cluster: NodeCluster): Promise<Readers> {
+async function startKafkajsGroup(cluster: NodeCluster): Promise<TestGroup> {
   const numbers: number[] = [];
   const kafka = new Kafka({
     brokers: bootstrapOf(cluster).split(','),
@@ -73,8 +73,8 @@ function bootstrapOf({ nodes }: NodeCluster): string {
 }
 
 /** Returns the group's committed offset for each partition, queried through the given node. */
-async function committed(cluster: NodeCluster, from: number, groupId: string): Promise<number[]> {
-  const [group] = (await cliOf(cluster, from).json(['groups', 'describe', groupId])) as {
+async function committedOffsets(cluster: NodeCluster, nodeId: number, groupId: string): Promise<number[]> {
+  const [group] = (await cliOf(cluster, nodeId).json(['groups', 'describe', groupId])) as {
     readonly offsets: readonly { readonly partition: number; readonly committedOffset: number }[];
   }[];
   const offsets = Array.from({ length: PARTITIONS }, () => 0);
@@ -86,36 +86,36 @@ async function committed(cluster: NodeCluster, from: number, groupId: string): P
 class Traffic {
   readonly #cluster: NodeCluster;
   readonly #producer: Producer;
-  readonly #groups: readonly Readers[];
+  readonly #groups: readonly TestGroup[];
   /** Log end offset of each partition. */
-  readonly ends = Array.from({ length: PARTITIONS }, () => 0);
+  readonly endOffsets = Array.from({ length: PARTITIONS }, () => 0);
   written = 0;
 
-  constructor(cluster: NodeCluster, producer: Producer, groups: readonly Readers[]) {
+  constructor(cluster: NodeCluster, producer: Producer, groups: readonly TestGroup[]) {
     this.#cluster = cluster;
     this.#producer = producer;
     this.#groups = groups;
   }
 
   /** @param nodeId a running node through which to query committed offsets */
-  async goOn(from: number): Promise<void> {
-    await Promise.all(Array.from({ length: RECORDS_A_ROUND }, () => this.#write(this.written++)));
+  async runRound(nodeId: number): Promise<void> {
+    await Promise.all(Array.from({ length: RECORDS_PER_ROUND }, () => this.#write(this.written++)));
     for (const { groupId, numbers } of this.#groups) {
-      const isRead = () => new Set(numbers()).size === this.written;
-      await eventually(`${groupId} has read ${this.written}`, isRead, GO_ON);
+      const hasConsumedAll = () => new Set(numbers()).size === this.written;
+      await eventually(`${groupId} has read ${this.written}`, hasConsumedAll, PROGRESS_WAIT);
       const isCommitted = async () =>
-        (await committed(this.#cluster, from, groupId)).join() === this.ends.join();
-      await eventually(`${groupId} has committed ${this.ends.join()}`, isCommitted, GO_ON);
+        (await committedOffsets(this.#cluster, nodeId, groupId)).join() === this.endOffsets.join();
+      await eventually(`${groupId} has committed ${this.endOffsets.join()}`, isCommitted, PROGRESS_WAIT);
     }
   }
 
   /** Asserts through the given node that every group has committed the log end offsets. */
-  async check(from: number): Promise<void> {
+  async assertCommitted(nodeId: number): Promise<void> {
     for (const { groupId } of this.#groups)
       assert.deepEqual(
-        await committed(this.#cluster, from, groupId),
-        this.ends,
-        `${groupId} at node ${from}`,
+        await committedOffsets(this.#cluster, nodeId, groupId),
+        this.endOffsets,
+        `${groupId} at node ${nodeId}`,
       );
   }
 
@@ -123,12 +123,12 @@ class Traffic {
     const partition = number % PARTITIONS;
     const { offset } = await this.#producer.send({ topic: 'numbers', partition, value: String(number) });
     assert.equal(offset, Math.floor(number / PARTITIONS), `record ${number} has the expected offset`);
-    this.ends[partition] = Math.max(this.ends[partition] ?? 0, offset + 1);
+    this.endOffsets[partition] = Math.max(this.endOffsets[partition] ?? 0, offset + 1);
   }
 }
 
 test('groups keep consuming and keep their offsets while nodes are killed and restarted', async (t) => {
-  const cluster = await prepareOwn(
+  const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
     REPLICATED,
@@ -138,22 +138,22 @@ test('groups keep consuming and keep their offsets while nodes are killed and re
   await cliOf(cluster, 1).text(['topics', 'create', 'numbers', '--partitions', String(PARTITIONS)]);
   const { ports, close } = realPorts();
   const producer = new Producer(ports, { bootstrap: bootstrapOf(cluster).split(',') });
-  const groups = [ownReaders(t, cluster), await kafkajsReaders(cluster)];
+  const groups = [startCliGroup(t, cluster), await startKafkajsGroup(cluster)];
   const traffic = new Traffic(cluster, producer, groups);
   try {
-    await traffic.goOn(1);
+    await traffic.runRound(1);
     for (const id of [1, 2, 3].slice(0, rounds(3))) {
       const other = (id % 3) + 1;
       const killedMs = performance.now();
       await cluster.node(id).process.kill();
-      await traffic.check(other);
-      await traffic.goOn(other);
-      const tookMs = Math.round(performance.now() - killedMs);
-      t.diagnostic(`node ${id}: consumed and committed ${tookMs} ms after it was killed`);
+      await traffic.assertCommitted(other);
+      await traffic.runRound(other);
+      const elapsedMs = Math.round(performance.now() - killedMs);
+      t.diagnostic(`node ${id}: consumed and committed ${elapsedMs} ms after it was killed`);
       await cluster.start([id]);
-      await allInSync(cluster, other, 'numbers');
-      await allInSync(cluster, other, '__consumer_offsets');
-      await traffic.check(id);
+      await waitForIsr(cluster, other, 'numbers');
+      await waitForIsr(cluster, other, '__consumer_offsets');
+      await traffic.assertCommitted(id);
     }
   } finally {
     producer.close();

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
+import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './own-cluster.ts';
 
-const OFFSETS = '__consumer_offsets';
-const REPORT = `${OFFSETS} has 1 replica, but offsets.topic.replication.factor is 3.`;
+const OFFSETS_TOPIC = '__consumer_offsets';
+const EXPECTED_WARNING = `${OFFSETS_TOPIC} has 1 replica, but offsets.topic.replication.factor is 3.`;
 
 test('an internal topic with too few replicas is reported by the CLI, logged once, and fixed by --internal', async (t) => {
-  const cluster = await prepareOwn(
+  const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
     REPLICATED,
@@ -21,29 +21,29 @@ test('an internal topic with too few replicas is reported by the CLI, logged onc
   await cli.text(['topics', 'create', 'orders']);
   await cli.text(['produce', 'orders'], { input: 'one\ntwo\n' });
   await cli.text(['consume', 'orders', '--group', 'billing', '-n', '1']);
-  assert.ok(!(await cli.text(['cluster'])).includes(OFFSETS));
+  assert.ok(!(await cli.text(['cluster'])).includes(OFFSETS_TOPIC));
   assert.equal(await cli.text(['topics', 'reassign', '--internal']), '', 'no replicas are missing');
 
-  const lower = async (): Promise<void> => {
-    await cli.text(['topics', 'reassign', OFFSETS, '--brokers', '2', '-r', '1']);
+  const reduceToOneReplica = async (): Promise<void> => {
+    await cli.text(['topics', 'reassign', OFFSETS_TOPIC, '--brokers', '2', '-r', '1']);
   };
-  await lower();
-  assert.ok((await cli.text(['cluster'])).includes(`\n${REPORT}\n`));
+  await reduceToOneReplica();
+  assert.ok((await cli.text(['cluster'])).includes(`\n${EXPECTED_WARNING}\n`));
   const { lackingTopics } = (await cli.json(['cluster'])) as { readonly lackingTopics: unknown };
   const setting = 'offsets.topic.replication.factor';
-  assert.deepEqual(lackingTopics, [{ topic: OFFSETS, replicas: 1, configured: 3, setting }]);
+  assert.deepEqual(lackingTopics, [{ topic: OFFSETS_TOPIC, replicas: 1, configured: 3, setting }]);
   const warnings = (): readonly string[] =>
     cluster.node(2).process.lines.filter(isEvent('topic.internal_under_replicated'));
-  await eventually('the leader logs a warning', () => warnings().length === 1, SOON);
+  await eventually('the leader logs a warning', () => warnings().length === 1, CLUSTER_WAIT);
 
   await cli.text(['topics', 'reassign', '--internal']);
-  for (const { replicas, isr } of await partitionsOf(cluster, 1, OFFSETS))
+  for (const { replicas, isr } of await partitionsOf(cluster, 1, OFFSETS_TOPIC))
     assert.deepEqual([replicas.length, isr.length], [3, 3]);
-  assert.ok(!(await cli.text(['cluster'])).includes(REPORT));
-  await lower();
+  assert.ok(!(await cli.text(['cluster'])).includes(EXPECTED_WARNING));
+  await reduceToOneReplica();
   assert.equal(warnings().length, 1, 'the warning is logged only once');
   assert.match(await cli.text(['groups', 'describe', 'billing']), / orders /);
 
-  const refused = await cli.failure(['topics', 'reassign', '--internal', '--brokers', '1,2']);
-  assert.match(refused.stderr, /cannot place 3 replicas per partition on 2 brokers/);
+  const rejected = await cli.failure(['topics', 'reassign', '--internal', '--brokers', '1,2']);
+  assert.match(rejected.stderr, /cannot place 3 replicas per partition on 2 brokers/);
 });

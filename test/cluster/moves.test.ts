@@ -11,7 +11,7 @@ import type { DirectoryCluster, DirectoryName } from '../harness/cluster/directo
 import { withClient } from '../harness/node-content.ts';
 import { eventually } from '../harness/wait.ts';
 import { startWithDirectories } from './own-directories.ts';
-import { SOON } from './own-cluster.ts';
+import { CLUSTER_WAIT } from './own-cluster.ts';
 
 const IDS = [1, 2, 3];
 const PARTITIONS = 4;
@@ -32,11 +32,11 @@ async function move(
   });
 }
 
-function otherThan(name: DirectoryName | null): DirectoryName {
+function otherDirectory(name: DirectoryName | null): DirectoryName {
   return name === 'a' ? 'b' : 'a';
 }
 
-async function untilMoved(
+async function waitForMove(
   cluster: DirectoryCluster,
   id: number,
   partition: number,
@@ -44,87 +44,87 @@ async function untilMoved(
 ): Promise<void> {
   await eventually(
     `partition ${partition} of node ${id} is in ${to}`,
-    () => cluster.placeOf(id, `orders-${partition}`) === to,
-    SOON,
+    () => cluster.directoryOnDisk(id, `orders-${partition}`) === to,
+    CLUSTER_WAIT,
   );
 }
 
-async function loaded(t: TestContext): Promise<{ cluster: DirectoryCluster; load: AcknowledgedLoad }> {
+async function startWithLoad(t: TestContext): Promise<{ cluster: DirectoryCluster; load: AcknowledgedLoad }> {
   const cluster = await startWithDirectories(t);
   await cluster.cli(1).text(['topics', 'create', 'orders', '--partitions', String(PARTITIONS)]);
   const { bootstrap } = cluster.nodes;
   const load = new AcknowledgedLoad({ bootstrap, topic: 'orders', partitions: PARTITIONS });
   t.after(() => load.close());
-  await load.more(50);
+  await load.waitForMore(50);
   return { cluster, load };
 }
 
 test('leaders and followers move between directories under load and across leadership changes', async (t) => {
-  const { cluster, load } = await loaded(t);
+  const { cluster, load } = await startWithLoad(t);
   for (let round = 0; round < 3; round++) {
     const moves = IDS.flatMap((id) =>
       Array.from({ length: PARTITIONS }, (_, partition) => {
-        const to = otherThan(cluster.placeOf(id, `orders-${partition}`));
+        const to = otherDirectory(cluster.directoryOnDisk(id, `orders-${partition}`));
         return { id, partition, to };
       }),
     );
     await Promise.all(moves.map(({ id, partition, to }) => move(cluster, id, [partition], to)));
-    const away = (round % 3) + 1;
-    const other = (away % 3) + 1;
-    await cluster.nodes.node(away).process.kill();
-    await load.more(5);
-    await cluster.nodes.start([away]);
-    for (const { id, partition, to } of moves) await untilMoved(cluster, id, partition, to);
-    await cluster.allInSync('orders');
+    const killedId = (round % 3) + 1;
+    const other = (killedId % 3) + 1;
+    await cluster.nodes.node(killedId).process.kill();
+    await load.waitForMore(5);
+    await cluster.nodes.start([killedId]);
+    for (const { id, partition, to } of moves) await waitForMove(cluster, id, partition, to);
+    await cluster.untilAllInSync('orders');
     await cluster.cli(other).text(['topics', 'elect-leaders', 'orders']);
   }
-  await cluster.untilKnown('orders', IDS);
+  await cluster.untilAssignmentsMatch('orders', IDS);
   t.diagnostic(`${await load.finish()} records`);
 });
 
 /** The directory name that identifies each step of a move. */
-const STEPS: readonly (readonly [what: string, RegExp])[] = [
+const STEPS: readonly (readonly [step: string, RegExp])[] = [
   ['the future replica is created', /^orders-\d+\.[0-9a-f]+-future$/],
   ['the original replica is marked for deletion', /^orders-\d+\.[0-9a-f]+-delete$/],
 ];
 
 test('a broker killed at any step of a move ends up with the complete replica in one directory', async (t) => {
-  const { cluster, load } = await loaded(t);
-  for (const [what, pattern] of STEPS) {
+  const { cluster, load } = await startWithLoad(t);
+  for (const [step, pattern] of STEPS) {
     const [first] = await cluster.partitions('orders');
     const leader = first?.leader ?? 1;
     for (const id of [leader, (leader % 3) + 1]) {
-      const to = otherThan(cluster.placeOf(id, 'orders-0'));
-      const isThere = (): boolean =>
+      const to = otherDirectory(cluster.directoryOnDisk(id, 'orders-0'));
+      const isAtStep = (): boolean =>
         (['a', 'b'] as const).some((name) =>
           readdirSync(cluster.pathOf(id, name)).some((entry) => pattern.test(entry)),
         );
-      await eventually('the previous move is cleaned up', () => !isThere(), SOON);
+      await eventually('the previous move is cleaned up', () => !isAtStep(), CLUSTER_WAIT);
       const { process } = cluster.nodes.node(id);
       const moving = move(cluster, id, [0], to).catch(() => undefined);
-      const deadlineMs = performance.now() + SOON.timeoutMs;
-      while (!isThere()) {
-        assert.ok(performance.now() < deadlineMs, what);
+      const deadlineMs = performance.now() + CLUSTER_WAIT.timeoutMs;
+      while (!isAtStep()) {
+        assert.ok(performance.now() < deadlineMs, step);
         await nextTurn();
       }
       await process.kill();
       await moving;
-      await load.more(5);
+      await load.waitForMore(5);
       await cluster.nodes.start([id]);
-      await untilMoved(cluster, id, 0, to);
-      await cluster.allInSync('orders');
-      await cluster.untilKnown('orders', [id]);
+      await waitForMove(cluster, id, 0, to);
+      await cluster.untilAllInSync('orders');
+      await cluster.untilAssignmentsMatch('orders', [id]);
     }
   }
   t.diagnostic(`${await load.finish()} records`);
 });
 
 test('reassigning a replica to another broker during a move leaves no directories behind', async (t) => {
-  const { cluster, load } = await loaded(t);
+  const { cluster, load } = await startWithLoad(t);
   const reassign = (brokers: string) =>
     cluster.cli(1).text(['topics', 'reassign', 'orders', '--brokers', brokers, '-r', '2']);
   await reassign('1,2');
-  const left = (id: number) =>
+  const remainingLogs = (id: number) =>
     (['a', 'b'] as const).flatMap((name) =>
       readdirSync(cluster.pathOf(id, name)).filter((entry) => entry.startsWith('orders-')),
     );
@@ -132,14 +132,18 @@ test('reassigning a replica to another broker during a move leaves no directorie
     [1, '2,3'],
     [2, '1,3'],
   ] as const) {
-    await load.more(10);
+    await load.waitForMore(10);
     const moves = [0, 1, 2, 3].map((partition) => {
-      const to = otherThan(cluster.placeOf(from, `orders-${partition}`));
+      const to = otherDirectory(cluster.directoryOnDisk(from, `orders-${partition}`));
       return move(cluster, from, [partition], to);
     });
     await Promise.all([...moves, reassign(brokers)]);
-    await eventually(`node ${from} has deleted its replicas`, () => left(from).length === 0, SOON);
-    await cluster.untilKnown('orders', brokers.split(',').map(Number));
+    await eventually(
+      `node ${from} has deleted its replicas`,
+      () => remainingLogs(from).length === 0,
+      CLUSTER_WAIT,
+    );
+    await cluster.untilAssignmentsMatch('orders', brokers.split(',').map(Number));
   }
   t.diagnostic(`${await load.finish()} records`);
 });

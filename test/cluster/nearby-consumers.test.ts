@@ -6,16 +6,16 @@ import { Consumer } from '../../src/client/consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { MIXED, numberOfSized, sizedValue } from '../harness/sized-records.ts';
+import { MIXED, parseSizedValue, sizedValue } from '../harness/sized-records.ts';
 import { eventually } from '../harness/wait.ts';
-import { allInSync, cliOf, metricsOf, SOON, startInRacks } from './own-cluster.ts';
+import { waitForIsr, cliOf, metricsOf, CLUSTER_WAIT, startInRacks } from './own-cluster.ts';
 
 const TOPIC = 'orders';
 const PARTITIONS = 3;
 const RECORDS = 600;
 
 /** Returns the record bytes that a node has served to consumers. */
-async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
+async function servedBytes(cluster: NodeCluster, id: number): Promise<number> {
   return Number(
     (await metricsOf(cluster, id, /^odradek_fetched_record_bytes_total /)).fetched_record_bytes_total,
   );
@@ -24,7 +24,7 @@ async function givenBytes(cluster: NodeCluster, id: number): Promise<number> {
 test('a consumer fetches from its rack, fails over when that node is killed, and switches back', async (t) => {
   const cluster = await startInRacks(t, { 'odradek.admin.port': '0' });
   await cliOf(cluster, 1).text(['topics', 'create', TOPIC, '--partitions', String(PARTITIONS)]);
-  await allInSync(cluster, 1, TOPIC);
+  await waitForIsr(cluster, 1, TOPIC);
   const { ports, close } = realPorts();
   const bootstrap = cluster.nodes.map(({ process }) => process.bootstrap);
   const producer = new Producer(ports, { bootstrap });
@@ -48,7 +48,7 @@ test('a consumer fetches from its rack, fails over when that node is killed, and
     while (next.some((number) => number < written))
       for (const { partition, records } of await consumer.fetch(1_000))
         for (const { value } of records) {
-          assert.equal(numberOfSized(value as Buffer, MIXED), next[partition]);
+          assert.equal(parseSizedValue(value as Buffer, MIXED), next[partition]);
           next[partition] = (next[partition] ?? 0) + PARTITIONS;
         }
   };
@@ -56,27 +56,27 @@ test('a consumer fetches from its rack, fails over when that node is killed, and
 
   await write();
   await read();
-  assert.ok((await givenBytes(cluster, 2)) > RECORDS * 100);
-  for (const id of [1, 3]) assert.equal(await givenBytes(cluster, id), 0, `node ${id} serves no records`);
+  assert.ok((await servedBytes(cluster, 2)) > RECORDS * 100);
+  for (const id of [1, 3]) assert.equal(await servedBytes(cluster, id), 0, `node ${id} serves no records`);
   await cliOf(cluster, 1).text(['consume', TOPIC, '--rack', 'c']);
-  assert.ok((await givenBytes(cluster, 3)) > RECORDS * 100);
-  assert.equal(await givenBytes(cluster, 1), 0);
+  assert.ok((await servedBytes(cluster, 3)) > RECORDS * 100);
+  assert.equal(await servedBytes(cluster, 1), 0);
 
   const writing = write();
   await Promise.all([cluster.node(2).process.kill(), writing, read()]);
   await write();
   await read();
-  assert.ok((await givenBytes(cluster, 1)) > 0);
+  assert.ok((await servedBytes(cluster, 1)) > 0);
 
   await cluster.start([2]);
-  await allInSync(cluster, 1, TOPIC);
+  await waitForIsr(cluster, 1, TOPIC);
   await eventually(
     'the restarted node serves the consumer again',
     async () => {
       await write();
       await read();
-      return (await givenBytes(cluster, 2)) > 0;
+      return (await servedBytes(cluster, 2)) > 0;
     },
-    SOON,
+    CLUSTER_WAIT,
   );
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Consumer } from '../../src/client/consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { cliOf, killEach, prepareOwn, REPLICATED } from './own-cluster.ts';
+import { cliOf, rollingKill, prepareCluster, REPLICATED } from './own-cluster.ts';
 
 const PARTITIONS = 6;
 /** Maximum number of records in flight, which amounts to several batches per partition. */
@@ -56,7 +56,7 @@ async function read(consumer: Consumer, end: () => number | null): Promise<void>
 }
 
 test('no record is lost, duplicated or reordered while nodes are killed under a producer and a consumer', async (t) => {
-  const cluster = await prepareOwn(
+  const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
     REPLICATED,
@@ -75,7 +75,7 @@ test('no record is lost, duplicated or reordered while nodes are killed under a 
   });
   const reading = read(consumer, () => written);
   try {
-    const killing = killEach(cluster, TOPIC).finally(() => {
+    const killing = rollingKill(cluster, TOPIC).finally(() => {
       isStopped = true;
     });
     await Promise.all([killing, writing, reading]);

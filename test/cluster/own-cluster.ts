@@ -15,10 +15,10 @@ export const REPLICATED: Readonly<Record<string, string>> = {
   'default.replication.factor': '3',
 };
 /** Long enough for a broker session to expire and a replica to catch up. */
-export const SOON = { timeoutMs: 20_000, intervalMs: 100 };
+export const CLUSTER_WAIT = { timeoutMs: 20_000, intervalMs: 100 };
 
 /** Prepares unformatted Odradek nodes with IDs starting at 1. They are stopped when the test ends. */
-export async function prepareOwn(
+export async function prepareCluster(
   t: TestContext,
   roles: readonly Roles[],
   settings: Readonly<Record<string, string>> = {},
@@ -44,34 +44,39 @@ export interface DescribedPartition {
 /** Describes a topic's partitions through the given node. */
 export async function partitionsOf(
   cluster: NodeCluster,
-  from: number,
+  nodeId: number,
   topic: string,
 ): Promise<readonly DescribedPartition[]> {
-  const [found] = (await cliOf(cluster, from).json(['topics', 'describe', topic])) as {
+  const [description] = (await cliOf(cluster, nodeId).json(['topics', 'describe', topic])) as {
     readonly partitions: readonly DescribedPartition[];
   }[];
-  return found?.partitions ?? [];
+  return description?.partitions ?? [];
 }
 
 /** Waits until every partition of the topic has `count` in-sync replicas. */
-export async function allInSync(cluster: NodeCluster, from: number, topic: string, count = 3): Promise<void> {
+export async function waitForIsr(
+  cluster: NodeCluster,
+  nodeId: number,
+  topic: string,
+  count = 3,
+): Promise<void> {
   await eventually(
     `${count} replicas of ${topic} are in sync`,
-    async () => (await partitionsOf(cluster, from, topic)).every(({ isr }) => isr.length === count),
-    SOON,
+    async () => (await partitionsOf(cluster, nodeId, topic)).every(({ isr }) => isr.length === count),
+    CLUSTER_WAIT,
   );
 }
 
 /**
  * Kills and restarts each of three nodes in turn, waiting for it to rejoin the topic's ISR before moving on.
  */
-export async function killEach(cluster: NodeCluster, topic: string): Promise<void> {
+export async function rollingKill(cluster: NodeCluster, topic: string): Promise<void> {
   for (const id of [1, 2, 3]) {
     const other = (id % 3) + 1;
     await cluster.node(id).process.kill();
     await cliOf(cluster, other).text(['topics', 'offsets', topic]);
     await cluster.start([id]);
-    await allInSync(cluster, other, topic);
+    await waitForIsr(cluster, other, topic);
   }
 }
 

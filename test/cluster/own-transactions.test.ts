@@ -6,7 +6,7 @@ import { ClientError } from '../../src/client/client-error.ts';
 import { Producer } from '../../src/client/producer.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { untilHolds } from '../harness/wait.ts';
-import { cliOf, killEach, prepareOwn, REPLICATED } from './own-cluster.ts';
+import { cliOf, rollingKill, prepareCluster, REPLICATED } from './own-cluster.ts';
 
 const TOPIC = 'rounds';
 const PARTITIONS = 3;
@@ -44,7 +44,7 @@ async function write(producer: Producer, isStopped: () => boolean) {
 
 test('transactions stay atomic while nodes are killed', async (t) => {
   const roles = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
-  const cluster = await prepareOwn(t, roles, SETTINGS);
+  const cluster = await prepareCluster(t, roles, SETTINGS);
   await cluster.format();
   await cluster.start();
   await cliOf(cluster, 1).text(['topics', 'create', TOPIC, '--partitions', String(PARTITIONS)]);
@@ -53,16 +53,16 @@ test('transactions stay atomic while nodes are killed', async (t) => {
   const producer = new Producer(ports, { bootstrap, transactionalId: 'steady', lingerMs: 0 });
   let isStopped = false;
   try {
-    const killing = killEach(cluster, TOPIC).finally(() => {
+    const killing = rollingKill(cluster, TOPIC).finally(() => {
       isStopped = true;
     });
     const [{ committed, failed }] = await Promise.all([write(producer, () => isStopped), killing]);
     t.diagnostic(`${committed.length} transactions committed, ${failed} failed`);
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      const words = ['consume', TOPIC, '-p', String(partition), '--isolation', 'read_committed'];
+      const args = ['consume', TOPIC, '-p', String(partition), '--isolation', 'read_committed'];
       // The EndTxn response is sent before the markers have reached all partitions.
       await untilHolds(async () => {
-        const values = (await cliOf(cluster, 1).text(words)).split('\n').slice(0, -1);
+        const values = (await cliOf(cluster, 1).text(args)).split('\n').slice(0, -1);
         assert.deepEqual(values.map(Number), committed);
       });
     }

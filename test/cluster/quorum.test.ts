@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
-import { cliOf, metricsOf, prepareOwn } from './own-cluster.ts';
+import { cliOf, metricsOf, prepareCluster } from './own-cluster.ts';
 
-interface ClusterAnswer {
+interface ClusterDescription {
   readonly controllerId: number;
 }
 
 /** Waits until the broker lists exactly these topics. Its metadata may lag behind that of other brokers. */
-async function sees(cluster: NodeCluster, id: number, expected: readonly string[]): Promise<void> {
+async function waitForTopics(cluster: NodeCluster, id: number, expected: readonly string[]): Promise<void> {
   await untilHolds(async () => {
     const topics = (await cliOf(cluster, id).json(['topics', 'list'])) as { readonly name: string }[];
     assert.deepEqual(topics.map(({ name }) => name).sort(), expected);
@@ -20,46 +20,46 @@ async function sees(cluster: NodeCluster, id: number, expected: readonly string[
 }
 
 test('two of three nodes form a cluster, which survives the loss and return of its active controller', async (t) => {
-  const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller']);
+  const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller']);
   await cluster.format();
   await cluster.start([1, 2]);
   await cliOf(cluster, 1).text(['topics', 'create', 'a', '--partitions', '4']);
-  await sees(cluster, 2, ['a']);
+  await waitForTopics(cluster, 2, ['a']);
   await cluster.start([3]);
-  await sees(cluster, 3, ['a']);
+  await waitForTopics(cluster, 3, ['a']);
 
-  const { controllerId } = (await cliOf(cluster, 1).json(['cluster'])) as ClusterAnswer;
+  const { controllerId } = (await cliOf(cluster, 1).json(['cluster'])) as ClusterDescription;
   const others = [1, 2, 3].filter((id) => id !== controllerId);
-  const [one = 0, other = 0] = others;
+  const [first = 0, second = 0] = others;
   await cluster.node(controllerId).process.kill();
-  await cliOf(cluster, one).text(['topics', 'create', 'b']);
-  await sees(cluster, other, ['a', 'b']);
+  await cliOf(cluster, first).text(['topics', 'create', 'b']);
+  await waitForTopics(cluster, second, ['a', 'b']);
 
   await cluster.start([controllerId]);
-  await sees(cluster, controllerId, ['a', 'b']);
+  await waitForTopics(cluster, controllerId, ['a', 'b']);
   for (const { process: node } of cluster.nodes) assert.equal((await node.stop()).code, 0);
 });
 
 test('broker-only nodes follow a controller-only node', async (t) => {
   const settings = { 'odradek.admin.port': '0' };
-  const cluster = await prepareOwn(t, ['controller', 'broker', 'broker'], settings);
+  const cluster = await prepareCluster(t, ['controller', 'broker', 'broker'], settings);
   await cluster.format();
   await cluster.start();
   await cliOf(cluster, 2).text(['topics', 'create', 'spread', '--partitions', '6']);
   const lines = Array.from({ length: 200 }, (_, i) => `line ${i}`);
   await cliOf(cluster, 2).text(['produce', 'spread'], { input: `${lines.join('\n')}\n` });
-  await sees(cluster, 3, ['spread']);
+  await waitForTopics(cluster, 3, ['spread']);
   const read = await cliOf(cluster, 3).text(['consume', 'spread']);
   assert.deepEqual(read.trimEnd().split('\n').sort(), [...lines].sort());
 
-  const refused = await cliOf(cluster, 3).failure([
+  const rejected = await cliOf(cluster, 3).failure([
     'topics',
     'create',
     'thrice',
     '--replication-factor',
     '3',
   ]);
-  assert.match(refused.stderr, /replication factor of 3 cannot be reached because only 2 broker/);
+  assert.match(rejected.stderr, /replication factor of 3 cannot be reached because only 2 broker/);
   assert.deepEqual(await metricsOf(cluster, 1, /_(active_|fenced_|offline_part|raft_current_st|timed)/), {
     active_broker_count: '2',
     active_controller_count: '1',
@@ -75,9 +75,12 @@ test('broker-only nodes follow a controller-only node', async (t) => {
     async () => (await metricsOf(cluster, 1, names))['fenced_broker_count'] === '1',
     { timeoutMs: 10_000, intervalMs: 100 },
   );
-  const dead = { fenced_broker_count: '1', offline_partitions_count: '3' };
+  const afterFencing = { fenced_broker_count: '1', offline_partitions_count: '3' };
   await untilHolds(async () =>
-    assert.deepEqual(await metricsOf(cluster, 1, names), { ...dead, timed_out_broker_heartbeat_count: '1' }),
+    assert.deepEqual(await metricsOf(cluster, 1, names), {
+      ...afterFencing,
+      timed_out_broker_heartbeat_count: '1',
+    }),
   );
   assert.deepEqual(await metricsOf(cluster, 2, /raft_current_state/), {
     'raft_current_state{state="observer"}': '1',
@@ -91,7 +94,7 @@ test('broker-only nodes follow a controller-only node', async (t) => {
 });
 
 test('a node that is waiting for the other controllers shuts down on request', async (t) => {
-  const cluster = await prepareOwn(t, ['broker,controller', 'controller', 'controller']);
+  const cluster = await prepareCluster(t, ['broker,controller', 'controller', 'controller']);
   await cluster.format();
   const { process: node } = cluster.node(1);
   node.launch();

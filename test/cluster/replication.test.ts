@@ -3,10 +3,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
-import { allInSync, cliOf, metricsOf, partitionsOf, prepareOwn, REPLICATED, SOON } from './own-cluster.ts';
+import {
+  waitForIsr,
+  cliOf,
+  metricsOf,
+  partitionsOf,
+  prepareCluster,
+  REPLICATED,
+  CLUSTER_WAIT,
+} from './own-cluster.ts';
 
 test('a killed node, even the active controller, is failed over before its session expires', async (t) => {
-  const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
+  const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     // Longer than any timeout in this test.
     'broker.session.timeout.ms': '600000',
@@ -16,8 +24,8 @@ test('a killed node, even the active controller, is failed over before its sessi
   await cliOf(cluster, 1).text(['topics', 'create', 'orders', '--partitions', '6']);
   const { controllerId } = (await cliOf(cluster, 1).json(['cluster'])) as { readonly controllerId: number };
   for (const id of [(controllerId % 3) + 1, controllerId]) {
-    await allInSync(cluster, id, 'orders');
-    const other = [1, 2, 3].find((one) => one !== id) ?? 0;
+    await waitForIsr(cluster, id, 'orders');
+    const other = [1, 2, 3].find((candidate) => candidate !== id) ?? 0;
     await cluster.node(id).process.kill();
     await eventually(
       `leadership has moved away from node ${id}`,
@@ -25,7 +33,7 @@ test('a killed node, even the active controller, is failed over before its sessi
         (await partitionsOf(cluster, other, 'orders')).every(
           ({ leader, isr }) => leader !== null && leader !== id && isr.length === 2,
         ),
-      SOON,
+      CLUSTER_WAIT,
     );
     await cliOf(cluster, other).text(['produce', 'orders'], { input: 'still\n' });
     await cluster.start([id]);
@@ -33,7 +41,7 @@ test('a killed node, even the active controller, is failed over before its sessi
 });
 
 test('acknowledged records remain readable after each node in turn is killed', async (t) => {
-  const cluster = await prepareOwn(
+  const cluster = await prepareCluster(
     t,
     ['broker,controller', 'broker,controller', 'broker,controller'],
     REPLICATED,
@@ -56,24 +64,24 @@ test('acknowledged records remain readable after each node in turn is killed', a
     const read = await cliOf(cluster, other).text(['consume', 'orders']);
     assert.deepEqual(read.trimEnd().split('\n').sort(), [...written].sort());
     await cluster.start([id]);
-    await allInSync(cluster, other, 'orders');
+    await waitForIsr(cluster, other, 'orders');
   }
 });
 
-const COUNTED =
+const REPLICATION_METRICS =
   /_(under_replicated_partitions|(under|at)_min_isr_partition_count|leader_partitions|isr_\w+_total|replica_fetcher_max_lag|\w*leader_elections_total|failed_replica_fetches_total|replication_bytes_in_total) /;
 
 /** Sums each replication metric over the given nodes. */
-async function metricsOver(cluster: NodeCluster, ids: readonly number[]): Promise<Record<string, number>> {
+async function sumMetrics(cluster: NodeCluster, ids: readonly number[]): Promise<Record<string, number>> {
   const sums: Record<string, number> = {};
   for (const id of ids)
-    for (const [name, value] of Object.entries(await metricsOf(cluster, id, COUNTED)))
+    for (const [name, value] of Object.entries(await metricsOf(cluster, id, REPLICATION_METRICS)))
       sums[name] = (sums[name] ?? 0) + Number(value);
   return sums;
 }
 
 test('metrics report under-replicated partitions, replicated bytes and leader elections', async (t) => {
-  const cluster = await prepareOwn(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
+  const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {
     ...REPLICATED,
     'odradek.admin.port': '0',
   });
@@ -85,42 +93,42 @@ test('metrics report under-replicated partitions, replicated bytes and leader el
   const lines = Array.from({ length: 500 }, (_, i) => `${i} ${'x'.repeat(i)}`);
   await cli.text(['produce', 'two'], { input: `${lines.join('\n')}\n` });
 
-  const whole = await untilHolds(async () => {
-    const metrics = await metricsOver(cluster, [1, 2, 3]);
+  const healthy = await untilHolds(async () => {
+    const metrics = await sumMetrics(cluster, [1, 2, 3]);
     assert.equal(metrics.leader_partitions, 9);
     assert.equal(metrics.replica_fetcher_max_lag, 0);
     return metrics;
   });
-  assert.equal(whole.under_replicated_partitions, 0);
-  assert.equal(whole.under_min_isr_partition_count, 0);
-  assert.equal(whole.at_min_isr_partition_count, 3);
-  assert.equal(whole.leader_elections_total, 0);
+  assert.equal(healthy.under_replicated_partitions, 0);
+  assert.equal(healthy.under_min_isr_partition_count, 0);
+  assert.equal(healthy.at_min_isr_partition_count, 3);
+  assert.equal(healthy.leader_elections_total, 0);
   const bytes = lines.join('').length;
-  const { replication_bytes_in_total: copied = 0 } = whole;
+  const { replication_bytes_in_total: copied = 0 } = healthy;
   assert.ok(copied > 2 * bytes && copied < 3 * bytes, `${copied} bytes were replicated to two followers`);
 
   await cluster.node(3).process.kill();
-  const lacking = await eventually(
+  const underReplicated = await eventually(
     'all partitions are under-replicated',
     async () => {
-      const metrics = await metricsOver(cluster, [1, 2]);
-      const { under_replicated_partitions: lacking, leader_elections_total: elections } = metrics;
+      const metrics = await sumMetrics(cluster, [1, 2]);
+      const { under_replicated_partitions: underReplicated, leader_elections_total: elections } = metrics;
       // Node 3 led three of the nine partitions, and each of the two remaining nodes counts those elections.
-      return lacking === 9 && elections === 2 * 3 ? metrics : null;
+      return underReplicated === 9 && elections === 2 * 3 ? metrics : null;
     },
-    SOON,
+    CLUSTER_WAIT,
   );
-  assert.equal(lacking.under_min_isr_partition_count, 3);
-  assert.equal(lacking.at_min_isr_partition_count, 6);
-  assert.equal(lacking.unclean_leader_elections_total, 0);
-  assert.ok((lacking.failed_replica_fetches_total ?? 0) > 0);
+  assert.equal(underReplicated.under_min_isr_partition_count, 3);
+  assert.equal(underReplicated.at_min_isr_partition_count, 6);
+  assert.equal(underReplicated.unclean_leader_elections_total, 0);
+  assert.ok((underReplicated.failed_replica_fetches_total ?? 0) > 0);
 
   await cluster.start([3]);
-  await allInSync(cluster, 1, 'two');
-  await allInSync(cluster, 1, 'three');
+  await waitForIsr(cluster, 1, 'two');
+  await waitForIsr(cluster, 1, 'three');
   await untilHolds(async () => {
-    const again = await metricsOver(cluster, [1, 2]);
-    assert.equal(again.under_replicated_partitions, 0);
-    assert.equal(again.isr_expands_total, 9);
+    const recovered = await sumMetrics(cluster, [1, 2]);
+    assert.equal(recovered.under_replicated_partitions, 0);
+    assert.equal(recovered.isr_expands_total, 9);
   });
 });

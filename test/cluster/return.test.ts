@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { createTopics, deleteTopic, withClient } from '../harness/node-content.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, prepareOwn } from './own-cluster.ts';
+import { cliOf, prepareCluster } from './own-cluster.ts';
 
 const SMALL_LOG = {
   'internal.metadata.log.segment.bytes': '20000',
@@ -15,7 +15,7 @@ const SMALL_LOG = {
 };
 
 /** Returns the log start offset of a node's metadata log. */
-function metadataStart(cluster: NodeCluster, id: number): number {
+function metadataLogStartOffset(cluster: NodeCluster, id: number): number {
   const files = readdirSync(join(cluster.node(id).dataDirectory, '__cluster_metadata-0'));
   return Math.min(...files.filter((name) => name.endsWith('.log')).map((name) => Number.parseInt(name, 10)));
 }
@@ -25,20 +25,20 @@ function logsOf(cluster: NodeCluster, id: number): string[] {
 }
 
 test('a returning broker handles topics that were deleted or recreated on other brokers while it was offline', async (t) => {
-  const cluster = await prepareOwn(t, ['controller', 'broker', 'broker'], SMALL_LOG);
+  const cluster = await prepareCluster(t, ['controller', 'broker', 'broker'], SMALL_LOG);
   await cluster.format();
   await cluster.start();
   const cli = cliOf(cluster, 2);
-  const old = Array.from({ length: 300 }, (_, i) => `old ${i} ${'x'.repeat(i * 3)}`);
+  const oldValues = Array.from({ length: 300 }, (_, i) => `old ${i} ${'x'.repeat(i * 3)}`);
   for (const topic of ['gone', 'again', 'kept']) {
     await cli.text(['topics', 'create', topic, '--partitions', '6']);
-    await cli.text(['produce', topic], { input: `${old.join('\n')}\n` });
+    await cli.text(['produce', topic], { input: `${oldValues.join('\n')}\n` });
   }
   await eventually('node 3 has created its logs', () => logsOf(cluster, 3).length === 9, {
     timeoutMs: 15_000,
   });
   await cluster.node(3).process.kill();
-  const known = metadataStart(cluster, 1);
+  const startOffsetBefore = metadataLogStartOffset(cluster, 1);
 
   await withClient(cluster.node(2).process.port, async (client) => {
     await deleteTopic(client, 'gone');
@@ -49,7 +49,7 @@ test('a returning broker handles topics that were deleted or recreated on other 
       { timeoutMs: 15_000, intervalMs: 200 },
     );
     await createTopics(client, ['again']);
-    for (let i = 0; metadataStart(cluster, 1) <= known + 100; i++) {
+    for (let i = 0; metadataLogStartOffset(cluster, 1) <= startOffsetBefore + 100; i++) {
       assert.ok(i < 100, 'the metadata log start offset advances');
       await createTopics(client, [`filler-${i}`], { 'retention.ms': '3600000', 'segment.ms': '3600000' });
       await deleteTopic(client, `filler-${i}`);
@@ -58,10 +58,13 @@ test('a returning broker handles topics that were deleted or recreated on other 
   await cli.text(['produce', 'again'], { input: 'new\n' });
 
   await cluster.start([3]);
-  const back = cliOf(cluster, 3);
-  assert.equal(await back.text(['consume', 'again']), 'new\n');
-  assert.deepEqual((await back.text(['consume', 'kept'])).trimEnd().split('\n').sort(), [...old].sort());
-  assert.match((await back.failure(['consume', 'gone'])).stderr, /gone/);
+  const restarted = cliOf(cluster, 3);
+  assert.equal(await restarted.text(['consume', 'again']), 'new\n');
+  assert.deepEqual(
+    (await restarted.text(['consume', 'kept'])).trimEnd().split('\n').sort(),
+    [...oldValues].sort(),
+  );
+  assert.match((await restarted.failure(['consume', 'gone'])).stderr, /gone/);
   await eventually('the logs of deleted topics are removed', () => logsOf(cluster, 3).length === 3, {
     timeoutMs: 10_000,
   });

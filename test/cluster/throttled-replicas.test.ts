@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import type { Cli } from '../harness/cli.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually, sleep } from '../harness/wait.ts';
-import { cliOf, metricsOf, partitionsOf, prepareOwn } from './own-cluster.ts';
+import { cliOf, metricsOf, partitionsOf, prepareCluster } from './own-cluster.ts';
 
 const WAIT = { timeoutMs: 120_000, intervalMs: 100 };
 const MB = 1_000_000;
@@ -22,7 +22,7 @@ const ROLES = [
 type Role = (typeof ROLES)[number]['role'];
 
 async function startCluster(t: TestContext): Promise<NodeCluster> {
-  const cluster = await prepareOwn(t, ['broker,controller', 'broker', 'broker'], {
+  const cluster = await prepareCluster(t, ['broker,controller', 'broker', 'broker'], {
     'auto.leader.rebalance.enable': 'false',
     'odradek.admin.port': '0',
   });
@@ -34,10 +34,10 @@ async function startCluster(t: TestContext): Promise<NodeCluster> {
 /** Produces `bytes` in total with acks=all, in values of up to 900 KB. */
 async function write(cli: Cli, topic: string, bytes: number): Promise<string[]> {
   const lines: string[] = [];
-  for (let left = bytes, i = 0; left > 0; i++) {
-    const size = Math.min(left, i % 10 === 9 ? 900_000 : 1_000 + i * 100);
+  for (let remainingBytes = bytes, i = 0; remainingBytes > 0; i++) {
+    const size = Math.min(remainingBytes, i % 10 === 9 ? 900_000 : 1_000 + i * 100);
     lines.push(`${i} `.padEnd(size, 'x'));
-    left -= size;
+    remainingBytes -= size;
   }
   await cli.text(['produce', topic], { input: `${lines.join('\n')}\n` });
   return lines;
@@ -75,12 +75,12 @@ async function setRate(cli: Cli, role: Role, rate: number): Promise<void> {
 }
 
 /** Returns the number of Fetch requests that broker 1 has received. */
-async function fetches(cluster: NodeCluster): Promise<number> {
+async function fetchCount(cluster: NodeCluster): Promise<number> {
   const name = 'requests_total{api="Fetch"}';
   return Number((await metricsOf(cluster, 1, /_requests_total\{api="Fetch"\}/))[name]);
 }
 
-async function isOn(cluster: NodeCluster, topic: string, count: number): Promise<boolean> {
+async function isInSync(cluster: NodeCluster, topic: string, count: number): Promise<boolean> {
   const [partition] = await partitionsOf(cluster, 1, topic);
   return partition?.isr.length === count && partition.replicas.length === count;
 }
@@ -95,19 +95,23 @@ test('an exhausted quota does not block in-sync replicas or consumers, and raisi
     await createOn(cli, topic, '1');
     await write(cli, topic, 16 * MB);
     await setRate(cli, role, 1);
-    for (const one of [topic, 'live']) await cli.text(['topics', 'alter', one, '-c', throttled]);
+    for (const name of [topic, 'live']) await cli.text(['topics', 'alter', name, '-c', throttled]);
     await cli.text(['topics', 'reassign', topic, '--brokers', '1,3', '-r', '2', '--no-wait']);
     const written = await write(cli, 'live', 8 * MB);
     const read = (await cli.text(['consume', 'live', '-n', String(written.length)])).trimEnd().split('\n');
     assert.equal(read.length, written.length);
-    assert.ok(await isOn(cluster, 'live', 2), 'in-sync replicas stay in sync');
-    assert.ok(!(await isOn(cluster, topic, 2)), `the ${role} throttles the new replica`);
-    const before = await fetches(cluster);
+    assert.ok(await isInSync(cluster, 'live', 2), 'in-sync replicas stay in sync');
+    assert.ok(!(await isInSync(cluster, topic, 2)), `the ${role} throttles the new replica`);
+    const before = await fetchCount(cluster);
     await sleep(3000);
-    const count = (await fetches(cluster)) - before;
+    const count = (await fetchCount(cluster)) - before;
     assert.ok(count < 100, `${count} fetches in 3 s; throttled fetchers must not busy-poll`);
     await setRate(cli, role, 1000 * MB);
-    await eventually('the replica catches up after the quota is raised', () => isOn(cluster, topic, 2), WAIT);
+    await eventually(
+      'the replica catches up after the quota is raised',
+      () => isInSync(cluster, topic, 2),
+      WAIT,
+    );
     await cli.text(['topics', 'alter', 'live', '-d', `${role}.replication.throttled.replicas`]);
   }
 });
@@ -121,20 +125,20 @@ test('throttled replicas are replicated at the configured rate', async (t) => {
   const copyRate = async (): Promise<number> => {
     const startMs = performance.now();
     await cli.text(['topics', 'reassign', 'orders', '--brokers', '1,3', '-r', '2', '--no-wait']);
-    await eventually('the replica is in sync', () => isOn(cluster, 'orders', 2), WAIT);
+    await eventually('the replica is in sync', () => isInSync(cluster, 'orders', 2), WAIT);
     const rate = (bytes * 1000) / (performance.now() - startMs);
     await cli.text(['topics', 'reassign', 'orders', '--brokers', '1', '-r', '1']);
     await sleep(100);
     return rate;
   };
-  const free = await copyRate();
+  const unthrottledRate = await copyRate();
   for (const { role, broker } of ROLES) {
-    const quota = Math.min(3 * MB, Math.round(free / 2));
+    const quota = Math.min(3 * MB, Math.round(unthrottledRate / 2));
     await setRate(cli, role, quota);
     await cli.text(['topics', 'alter', 'orders', '-c', `${role}.replication.throttled.replicas=0:${broker}`]);
     const rate = await copyRate();
     t.diagnostic(
-      `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(free / MB).toFixed(1)} MB/s unthrottled`,
+      `${role}: ${(rate / MB).toFixed(1)} of ${quota / MB} MB/s, ${(unthrottledRate / MB).toFixed(1)} MB/s unthrottled`,
     );
     assert.ok(rate < 1.3 * quota, `${rate} B/s is more than ${quota}`);
     assert.ok(rate > 0.2 * quota, `${rate} B/s is far below ${quota}`);

@@ -5,25 +5,25 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cli } from '../harness/cli.ts';
-import { untilKnown } from '../harness/cluster/elections.ts';
+import { untilRegistered } from '../harness/cluster/elections.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, prepareOwn } from './own-cluster.ts';
+import { cliOf, prepareCluster } from './own-cluster.ts';
 
-const THREE = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
+const THREE_COMBINED_NODES = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
 
-interface ClusterAnswer {
+interface ClusterDescription {
   readonly quorum: { readonly replicas: readonly { readonly nodeId: number; readonly role: string }[] };
 }
 
 async function votersOf(cluster: NodeCluster, id = 1): Promise<number[]> {
-  const { quorum } = (await cliOf(cluster, id).json(['cluster'])) as ClusterAnswer;
+  const { quorum } = (await cliOf(cluster, id).json(['cluster'])) as ClusterDescription;
   return quorum.replicas.filter(({ role }) => role !== 'observer').map(({ nodeId }) => nodeId);
 }
 
-function votersBecome(cluster: NodeCluster, expected: readonly number[]): Promise<unknown> {
+function waitForVoters(cluster: NodeCluster, expected: readonly number[]): Promise<unknown> {
   return eventually(
     `the voters are ${expected.join(', ')}`,
     async () => (await votersOf(cluster)).join() === expected.join(),
@@ -33,10 +33,10 @@ function votersBecome(cluster: NodeCluster, expected: readonly number[]): Promis
 
 test('controllers join automatically, and a removed controller does not rejoin until it restarts', async (t) => {
   const settings = { 'controller.quorum.auto.join.enable': 'true' };
-  const cluster = await prepareOwn(t, THREE, settings, 'standalone');
+  const cluster = await prepareCluster(t, THREE_COMBINED_NODES, settings, 'standalone');
   await cluster.format();
   await cluster.start();
-  await votersBecome(cluster, [1, 2, 3]);
+  await waitForVoters(cluster, [1, 2, 3]);
   await cliOf(cluster, 1).text(['cluster', 'remove-controller', '3', '--force']);
   // An auto-join request would be sent within two seconds.
   await sleep(3_000);
@@ -48,19 +48,19 @@ test('controllers join automatically, and a removed controller does not rejoin u
   assert.deepEqual(voterEvents, ['quorum.voter_added', 'quorum.voter_added', 'quorum.voter_removed']);
   await cluster.node(3).process.stop();
   await cluster.start([3]);
-  await votersBecome(cluster, [1, 2, 3]);
+  await waitForVoters(cluster, [1, 2, 3]);
 });
 
 test('a development node can grow into a three-node cluster and keep its records', async (t) => {
-  const cluster = await prepareOwn(t, THREE, {}, 'standalone');
+  const cluster = await prepareCluster(t, THREE_COMBINED_NODES, {}, 'standalone');
   const { dataDirectory } = cluster.node(1);
-  const { process: alone } = await prepareOdradek(dataDirectory);
-  t.after(() => alone.dispose());
-  await alone.start();
+  const { process: standalone } = await prepareOdradek(dataDirectory);
+  t.after(() => standalone.dispose());
+  await standalone.start();
   const lines = Array.from({ length: 2_000 }, (_, i) => `${i} ${'x'.repeat(i)}`);
   const input = `${lines.join('\n')}\n`;
-  await new Cli(alone.bootstrap).text(['produce', 'orders'], { input });
-  await alone.stop();
+  await new Cli(standalone.bootstrap).text(['produce', 'orders'], { input });
+  await standalone.stop();
 
   await cluster.start([1]);
   await cliOf(cluster, 1).text(['cluster', 'upgrade', 'kraft.version=1']);
@@ -68,7 +68,7 @@ test('a development node can grow into a three-node cluster and keep its records
   const [, clusterId = ''] = /^cluster\.id=(.*)$/m.exec(meta) ?? [];
   for (const id of [2, 3]) await cluster.node(id).format(clusterId, { voters: 'unknown' });
   await cluster.start([2, 3]);
-  await untilKnown(cliOf(cluster, 1), [2, 3]);
+  await untilRegistered(cliOf(cluster, 1), [2, 3]);
   await cliOf(cluster, 1).text(['cluster', 'add-controller', '2', '3']);
   assert.deepEqual(await votersOf(cluster), [1, 2, 3]);
   assert.equal(await cliOf(cluster, 3).text(['consume', 'orders']), input);
@@ -78,7 +78,7 @@ test('a development node can grow into a three-node cluster and keep its records
 
 test('the only controller refuses to start as a broker-only node and explains how to fix the config', async (t) => {
   for (const voters of ['standalone', 'configured'] as const) {
-    const cluster = await prepareOwn(t, ['broker,controller'], {}, voters);
+    const cluster = await prepareCluster(t, ['broker,controller'], {}, voters);
     const node = cluster.node(1);
     await cluster.format();
     await cluster.start();
@@ -91,25 +91,25 @@ test('the only controller refuses to start as a broker-only node and explains ho
     const settings = readFileSync(node.propertiesFile, 'utf8');
     writeFileSync(node.propertiesFile, settings.replace(/^controller\.quorum\.voters=.*\n/m, ''));
     node.process.launch();
-    assert.equal((await node.process.waitEnd(15_000)).code, 1);
-    const [line = '', ...more] = node.process.lines.filter((text) => text.includes('process.roles'));
+    assert.equal((await node.process.waitForExit(15_000)).code, 1);
+    const [line = '', ...otherLines] = node.process.lines.filter((text) => text.includes('process.roles'));
     assert.match(
       line,
       /process\.roles = "?broker"? .*node 1 is the only controller .*: use broker,controller, or /,
     );
-    assert.deepEqual(more, []);
+    assert.deepEqual(otherLines, []);
     node.configure({});
     await cluster.start();
   }
 });
 
 test('controllers log mismatched voter sets and cluster IDs', async (t) => {
-  const cluster = await prepareOwn(t, ['controller', 'controller', 'controller', 'broker']);
+  const cluster = await prepareCluster(t, ['controller', 'controller', 'controller', 'broker']);
   await cluster.format();
   const other = cluster.node(3);
 
-  const alone = { 'controller.quorum.voters': `3@${other.controllerAddress}` };
-  other.configure(alone);
+  const standalone = { 'controller.quorum.voters': `3@${other.controllerAddress}` };
+  other.configure(standalone);
   await cluster.start();
   await eventually(
     'a node logs the voter set mismatch',

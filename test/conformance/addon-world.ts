@@ -6,8 +6,8 @@ import { loadAddon } from '../../src/io/node/addon/loader.ts';
  * Defines tests that need the addon. If the addon is unavailable, defines a single skipped test that gives
  * the reason.
  */
-export function withAddon(what: string, define: (binding: AddonBinding) => void): void {
+export function withAddon(suiteName: string, define: (binding: AddonBinding) => void): void {
   const { binding, reason } = loadAddon();
   if (binding !== null) define(binding);
-  else test(`addon ${what}`, { skip: `no addon: ${reason}` }, () => {});
+  else test(`addon ${suiteName}`, { skip: `no addon: ${reason}` }, () => {});
 }

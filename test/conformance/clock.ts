@@ -14,7 +14,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.deepEqual(ranMs, []);
     await world.until(() => ranMs.length === 2, 'both timers');
     assert.ok((ranMs.at(-1) ?? 0) >= startMs + 5.5);
-    await world.pass(10);
+    await world.advance(10);
     assert.equal(ranMs.length, 2);
   });
 
@@ -36,7 +36,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     const { clock } = world;
     let ran = false;
     const handle = clock.schedule(clock.monotonicMs() + 2 ** 33, () => (ran = true));
-    await world.pass(5);
+    await world.advance(5);
     clock.cancel(handle);
     assert.equal(ran, false);
   });
@@ -57,7 +57,7 @@ export function clockSuite(name: string, makeWorld: () => World): void {
     assert.ok(Number.isSafeInteger(clock.wallMs()));
     let lastMs = clock.monotonicMs();
     for (let i = 0; i < 20; i++) {
-      await world.pass(0.2);
+      await world.advance(0.2);
       assert.ok(clock.monotonicMs() >= lastMs);
       lastMs = clock.monotonicMs();
     }

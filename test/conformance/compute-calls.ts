@@ -8,7 +8,7 @@ export interface ComputeWorld extends World {
 }
 
 /** Returns bytes whose first half is repetitive and whose second half is pseudorandom. */
-export function mixture(lengthBytes: number): Buffer {
+export function mixedBytes(lengthBytes: number): Buffer {
   const bytes = Buffer.alloc(lengthBytes, 'the quick brown fox ');
   let state = 1;
   for (let i = lengthBytes >> 1; i < lengthBytes; i++) {
@@ -25,7 +25,7 @@ export async function compressed(
   input: Buffer,
   level: number | null,
 ): Promise<Buffer> {
-  const result = await settled(world, (done) => world.compute.compress(codec, input, level, done));
+  const result = await awaitResult(world, (done) => world.compute.compress(codec, input, level, done));
   assert.ok(Buffer.isBuffer(result), String(result));
   return result;
 }
@@ -39,10 +39,10 @@ export function decompressed(
 ): Promise<Buffer | ComputeError> {
   const framed = Buffer.concat([Buffer.alloc(5, 1), input, Buffer.alloc(7, 2)]);
   const end = 5 + input.length;
-  return settled(world, (done) => world.compute.decompress(codec, framed, 5, end, maxOutputBytes, done));
+  return awaitResult(world, (done) => world.compute.decompress(codec, framed, 5, end, maxOutputBytes, done));
 }
 
-async function settled(
+async function awaitResult(
   world: ComputeWorld,
   start: (done: (error: ComputeError | null, output: Buffer | null) => void) => void,
 ): Promise<Buffer | ComputeError> {

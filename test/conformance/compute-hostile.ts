@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { compressed, type ComputeWorld, decompressed, mixture } from './compute-calls.ts';
+import { compressed, type ComputeWorld, decompressed, mixedBytes } from './compute-calls.ts';
 
 /** Conformance tests for compression levels, decompression bombs and malformed frames. */
-export function hostileSuite(name: string, makeWorld: () => ComputeWorld): void {
+export function edgeCaseSuite(name: string, makeWorld: () => ComputeWorld): void {
   levelSuite(name, makeWorld);
   bombSuite(name, makeWorld);
   framingSuite(name, makeWorld);
@@ -25,12 +25,12 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
         for (const input of [
           Buffer.alloc(0),
           Buffer.from('x'),
-          mixture(40),
+          mixedBytes(40),
           sentences(13_000),
-          mixture(150_000),
+          mixedBytes(150_000),
         ]) {
-          const packed = await compressed(world, codec, input, level);
-          const output = await decompressed(world, codec, packed, input.length);
+          const encoded = await compressed(world, codec, input, level);
+          const output = await decompressed(world, codec, encoded, input.length);
           assert.ok(Buffer.isBuffer(output), `level ${level}: ${String(output)}`);
           assert.ok(output.equals(input), `level ${level}`);
         }
@@ -54,37 +54,33 @@ function levelSuite(name: string, makeWorld: () => ComputeWorld): void {
 }
 
 function bombSuite(name: string, makeWorld: () => ComputeWorld): void {
-  const refusedAs = async (
-    codec: CompressionCodec,
-    input: Buffer,
-    maxOutputBytes: number,
-  ): Promise<string> => {
+  const outcome = async (codec: CompressionCodec, input: Buffer, maxOutputBytes: number): Promise<string> => {
     const result = await decompressed(makeWorld(), codec, input, maxOutputBytes);
     return Buffer.isBuffer(result) ? `${result.length} bytes` : result.reason;
   };
 
   test(`${name} compute: handles a very large number of empty blocks without per-block allocations`, async () => {
     // One megabyte each of empty stored LZ4 blocks and of empty snappy blocks.
-    const lz4 = Buffer.concat([LZ4_HEAD, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
-    assert.equal(await refusedAs(3, lz4, 1000), '0 bytes');
-    const snappy = Buffer.concat([SNAPPY_HEAD, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
-    assert.equal(await refusedAs(2, snappy, 1000), '0 bytes');
-    const ones = Buffer.concat([LZ4_HEAD, Buffer.alloc(1_000_000, '0100008061', 'hex'), Buffer.alloc(4)]);
-    assert.equal(await refusedAs(3, ones, 200_000), '200000 bytes');
-    assert.equal(await refusedAs(3, ones, 199_999), 'bounded');
+    const lz4 = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '00000080', 'hex'), Buffer.alloc(4)]);
+    assert.equal(await outcome(3, lz4, 1000), '0 bytes');
+    const snappy = Buffer.concat([SNAPPY_HEADER, Buffer.alloc(1_000_000, '0000000100', 'hex')]);
+    assert.equal(await outcome(2, snappy, 1000), '0 bytes');
+    const ones = Buffer.concat([LZ4_HEADER, Buffer.alloc(1_000_000, '0100008061', 'hex'), Buffer.alloc(4)]);
+    assert.equal(await outcome(3, ones, 200_000), '200000 bytes');
+    assert.equal(await outcome(3, ones, 199_999), 'bounded');
   });
 
   test(`${name} compute: the output limit applies across thousands of concatenated gzip members`, async () => {
     const member = await compressed(makeWorld(), 1, Buffer.alloc(1000, 'a'), null);
     const input = Buffer.concat(Array.from({ length: 5000 }, () => member));
-    assert.equal(await refusedAs(1, input, 4_999_999), 'bounded');
-    assert.equal(await refusedAs(1, input, 5_000_000), '5000000 bytes');
+    assert.equal(await outcome(1, input, 4_999_999), 'bounded');
+    assert.equal(await outcome(1, input, 5_000_000), '5000000 bytes');
   });
 
   test(`${name} compute: the output limit applies to LZ4 frames that expand 255-fold`, async () => {
     const input = await compressed(makeWorld(), 3, Buffer.alloc(30_000_000), null);
     assert.ok(input.length < 200_000);
-    assert.equal(await refusedAs(3, input, 29_999_999), 'bounded');
+    assert.equal(await outcome(3, input, 29_999_999), 'bounded');
   });
 }
 
@@ -116,29 +112,29 @@ function framingSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 
   test(`${name} compute: snappy blocks with wrong lengths are corrupt`, async () => {
-    const head = SNAPPY_HEAD.toString('hex');
-    assert.equal(await outcome(2, `${head} 00000007 05 10 68656c6c6f`), '"hello"');
+    const header = SNAPPY_HEADER.toString('hex');
+    assert.equal(await outcome(2, `${header} 00000007 05 10 68656c6c6f`), '"hello"');
     for (const length of ['00000008', '7fffffff', 'ffffffff', '80000000', '00000006', '00000000']) {
-      assert.equal(await outcome(2, `${head} ${length} 05 10 68656c6c6f`), 'corrupt', length);
+      assert.equal(await outcome(2, `${header} ${length} 05 10 68656c6c6f`), 'corrupt', length);
     }
     // The declared uncompressed length differs from the actual length.
-    assert.equal(await outcome(2, `${head} 00000007 04 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${head} 00000007 06 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${head} 0000000b ffffffff0f 10 68656c6c6f`), 'corrupt');
-    assert.equal(await outcome(2, `${head} 00000006 808080808080`), 'corrupt');
+    assert.equal(await outcome(2, `${header} 00000007 04 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(2, `${header} 00000007 06 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(2, `${header} 0000000b ffffffff0f 10 68656c6c6f`), 'corrupt');
+    assert.equal(await outcome(2, `${header} 00000006 808080808080`), 'corrupt');
   });
 }
 
-const LZ4_HEAD = Buffer.from('04224d18604082', 'hex');
-const SNAPPY_HEAD = Buffer.from('82534e41505059000000000100000001', 'hex');
+const LZ4_HEADER = Buffer.from('04224d18604082', 'hex');
+const SNAPPY_HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 
 /** Header checksums by declared content size, computed with the `lz4` command. */
-const HEAD_CHECKSUMS: Readonly<Record<string, string>> = { '6': '59', '4611686018427387904': '0a' };
+const HEADER_CHECKSUMS: Readonly<Record<string, string>> = { '6': '59', '4611686018427387904': '0a' };
 
 function lz4WithSize(sizeBytes: bigint): string {
   const size = Buffer.alloc(8);
   size.writeBigUInt64LE(sizeBytes);
-  return `04224d18 6840 ${size.toString('hex')} ${HEAD_CHECKSUMS[String(sizeBytes)]} 05000080 68656c6c6f 00000000`;
+  return `04224d18 6840 ${size.toString('hex')} ${HEADER_CHECKSUMS[String(sizeBytes)]} 05000080 68656c6c6f 00000000`;
 }
 
 /** Returns text with many short-range and long-range repetitions. */

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import type { CompressionCodec, ComputeError } from '../../src/io/compute.ts';
-import { compressed, type ComputeWorld, decompressed, mixture } from './compute-calls.ts';
-import { hostileSuite } from './compute-hostile.ts';
+import { compressed, type ComputeWorld, decompressed, mixedBytes } from './compute-calls.ts';
+import { edgeCaseSuite } from './compute-hostile.ts';
 import { streamsSuite } from './compute-streams.ts';
 import { pattern } from './world.ts';
 
@@ -11,14 +11,14 @@ import { pattern } from './world.ts';
 export function computeSuite(name: string, makeWorld: () => ComputeWorld): void {
   crcSuite(name, makeWorld);
   codecSuite(name, makeWorld);
-  boundSuite(name, makeWorld);
-  foreignSuite(name, makeWorld);
+  outputLimitSuite(name, makeWorld);
+  thirdPartyFormatSuite(name, makeWorld);
   streamsSuite(name, makeWorld);
-  hostileSuite(name, makeWorld);
+  edgeCaseSuite(name, makeWorld);
 }
 
 const CODECS: readonly CompressionCodec[] = [0, 1, 2, 3, 4];
-const NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
+const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
 function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
   test(`${name} compute: CRC-32C matches known test vectors`, () => {
@@ -36,11 +36,11 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
     const { compute } = makeWorld();
     const bytes = fc.uint8Array({ maxLength: 600 }).map((array) => Buffer.from(array));
     fc.assert(
-      fc.property(bytes, fc.nat(20), fc.nat(600), (data, offset, cut) => {
+      fc.property(bytes, fc.nat(20), fc.nat(600), (data, offset, split) => {
         const buffer = Buffer.concat([Buffer.alloc(offset, 7), data, Buffer.alloc(3, 9)]);
         const end = offset + data.length;
-        const middle = Math.min(offset + cut, end);
-        const expected = slowCrc32c(data);
+        const middle = Math.min(offset + split, end);
+        const expected = referenceCrc32c(data);
         assert.equal(compute.crc32c(buffer, offset, end), expected);
         const first = compute.crc32c(buffer, offset, middle);
         assert.equal(compute.crc32c(buffer, middle, end, first), expected);
@@ -51,14 +51,14 @@ function crcSuite(name: string, makeWorld: () => ComputeWorld): void {
 
 function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
   for (const codec of CODECS) {
-    test(`${name} compute: ${NAMES[codec]} round-trips small and large inputs`, async () => {
+    test(`${name} compute: ${CODEC_NAMES[codec]} round-trips small and large inputs`, async () => {
       const world = makeWorld();
       const inputs = [0, 1, 100, 32_768, 65_536, 65_537, 2_000_000].map((lengthBytes) =>
-        mixture(lengthBytes),
+        mixedBytes(lengthBytes),
       );
       for (const input of inputs) {
-        const packed = await compressed(world, codec, input, null);
-        const output = await decompressed(world, codec, packed, input.length);
+        const encoded = await compressed(world, codec, input, null);
+        const output = await decompressed(world, codec, encoded, input.length);
         assert.ok(Buffer.isBuffer(output), String(output));
         assert.ok(output.equals(input));
       }
@@ -69,38 +69,38 @@ function codecSuite(name: string, makeWorld: () => ComputeWorld): void {
     const world = makeWorld();
     const jobs = [10, 1_000_000, 10, 300_000, 50_000].flatMap((lengthBytes) =>
       CODECS.map(async (codec) => {
-        const packed = await compressed(world, codec, mixture(lengthBytes), null);
-        const output = await decompressed(world, codec, packed, lengthBytes);
+        const encoded = await compressed(world, codec, mixedBytes(lengthBytes), null);
+        const output = await decompressed(world, codec, encoded, lengthBytes);
         assert.equal((output as Buffer).length, lengthBytes);
       }),
     );
     await Promise.all(jobs);
-    await world.pass(5);
+    await world.advance(5);
   });
 }
 
-function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
+function outputLimitSuite(name: string, makeWorld: () => ComputeWorld): void {
   for (const codec of CODECS) {
-    test(`${name} compute: ${NAMES[codec]} fails if the output exceeds the limit`, async () => {
+    test(`${name} compute: ${CODEC_NAMES[codec]} fails if the output exceeds the limit`, async () => {
       const world = makeWorld();
       for (const lengthBytes of [1000, 2_000_000, 8_000_000]) {
-        const packed = await compressed(world, codec, Buffer.alloc(lengthBytes, 'abcd'), null);
-        const result = await decompressed(world, codec, packed, lengthBytes - 1);
+        const encoded = await compressed(world, codec, Buffer.alloc(lengthBytes, 'abcd'), null);
+        const result = await decompressed(world, codec, encoded, lengthBytes - 1);
         assert.equal((result as ComputeError).reason, 'bounded');
       }
     });
 
     if (codec === 0) continue;
-    test(`${name} compute: truncated or corrupt ${NAMES[codec]} input never crashes or exceeds the limit`, async () => {
+    test(`${name} compute: truncated or corrupt ${CODEC_NAMES[codec]} input never crashes or exceeds the limit`, async () => {
       const world = makeWorld();
-      const input = mixture(3000);
-      const packed = await compressed(world, codec, input, null);
+      const input = mixedBytes(3000);
+      const encoded = await compressed(world, codec, input, null);
       for (let i = 0; i < 60; i++) {
-        const end = Math.floor((packed.length * i) / 60);
-        const cut = await decompressed(world, codec, packed.subarray(0, end), 3000);
-        if (!Buffer.isBuffer(cut)) assert.ok(['corrupt', 'bounded'].includes(cut.reason));
-        else assert.ok(cut.length < 3000);
-        const changed = Buffer.from(packed);
+        const end = Math.floor((encoded.length * i) / 60);
+        const truncated = await decompressed(world, codec, encoded.subarray(0, end), 3000);
+        if (!Buffer.isBuffer(truncated)) assert.ok(['corrupt', 'bounded'].includes(truncated.reason));
+        else assert.ok(truncated.length < 3000);
+        const changed = Buffer.from(encoded);
         changed[end] = (changed[end] as number) ^ (1 << (i % 8));
         const result = await decompressed(world, codec, changed, 3000);
         if (Buffer.isBuffer(result)) assert.ok(result.length <= 3000);
@@ -111,11 +111,11 @@ function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
 
   test(`${name} compute: an input with too many tiny frames is rejected`, async () => {
     const world = makeWorld();
-    const one = await compressed(world, 4, Buffer.from('x'), null);
-    const many = Buffer.concat(Array.from({ length: 5000 }, () => one));
+    const frame = await compressed(world, 4, Buffer.from('x'), null);
+    const many = Buffer.concat(Array.from({ length: 5000 }, () => frame));
     const result = await decompressed(world, 4, many, 1_000_000);
     assert.equal((result as ComputeError).reason, 'bounded');
-    const few = Buffer.concat(Array.from({ length: 20 }, () => one));
+    const few = Buffer.concat(Array.from({ length: 20 }, () => frame));
     assert.equal(String(await decompressed(world, 4, few, 20)), 'x'.repeat(20));
   });
 
@@ -126,7 +126,7 @@ function boundSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
+function thirdPartyFormatSuite(name: string, makeWorld: () => ComputeWorld): void {
   const expectText = async (codec: CompressionCodec, hex: string, text: string): Promise<void> => {
     const input = Buffer.from(hex.replaceAll(' ', ''), 'hex');
     const output = await decompressed(makeWorld(), codec, input, 10_000);
@@ -135,9 +135,9 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
 
   test(`${name} compute: decompresses raw snappy blocks and concatenated snappy streams`, async () => {
     await expectText(2, '05 10 68656c6c6f', 'hello');
-    const head = '82534e4150505900 00000001 00000001';
+    const header = '82534e4150505900 00000001 00000001';
     const block = '00000007 05 10 68656c6c6f';
-    await expectText(2, `${head} ${block} ${head} ${block}`, 'hellohello');
+    await expectText(2, `${header} ${block} ${header} ${block}`, 'hellohello');
   });
 
   test(`${name} compute: a snappy block that declares gigabytes is rejected before any allocation`, async () => {
@@ -176,10 +176,12 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
     for (const codec of [1, 4] as const) {
       const world = makeWorld();
       for (const lengthBytes of [100, 900_000]) {
-        const one = await compressed(world, codec, mixture(lengthBytes), null);
-        const joined = Buffer.concat([one, one]);
+        const frame = await compressed(world, codec, mixedBytes(lengthBytes), null);
+        const joined = Buffer.concat([frame, frame]);
         const output = await decompressed(world, codec, joined, 2 * lengthBytes);
-        assert.ok((output as Buffer).equals(Buffer.concat([mixture(lengthBytes), mixture(lengthBytes)])));
+        assert.ok(
+          (output as Buffer).equals(Buffer.concat([mixedBytes(lengthBytes), mixedBytes(lengthBytes)])),
+        );
         const bounded = await decompressed(world, codec, joined, 2 * lengthBytes - 1);
         assert.equal((bounded as ComputeError).reason, 'bounded');
       }
@@ -187,7 +189,7 @@ function foreignSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function slowCrc32c(bytes: Buffer): number {
+function referenceCrc32c(bytes: Buffer): number {
   let crc = ~0;
   for (const byte of bytes) {
     crc ^= byte;

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { DiskError, ListedDirectories } from '../../src/io/disk.ts';
+import type { DiskError, SubdirectoryListing } from '../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from './disk.ts';
-import { called, pattern } from './world.ts';
+import { awaitCallback, pattern } from './world.ts';
 
 /** Conformance tests for directory operations: list, rename, remove, replace and lock. */
 export function diskDirectoriesSuite(name: string, factory: DiskFactory): void {
-  namesSuite(name, factory);
-  insideSuite(name, factory);
+  listAndRenameSuite(name, factory);
+  listSubdirectoriesSuite(name, factory);
   removeSuite(name, factory);
   replaceSuite(name, factory);
   lockSuite(name, factory);
 }
 
-function namesSuite(name: string, factory: DiskFactory): void {
+function listAndRenameSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a listing reports kinds and sizes, sorted by the bytes of the names`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
@@ -41,7 +41,7 @@ function namesSuite(name: string, factory: DiskFactory): void {
       const { disk, root } = world;
       const codes: string[] = [];
       for (const path of [`${root}/d`, `${root}/d`, `${root}/none/d`])
-        disk.makeDirectoryLater(path, (error) => codes.push(error?.code ?? 'made'));
+        disk.makeDirectoryAsync(path, (error) => codes.push(error?.code ?? 'made'));
       await world.until(() => codes.length === 3, 'three callbacks');
       assert.deepEqual([codes.filter((code) => code === 'made').length, codes.includes('ENOENT')], [2, true]);
       assert.deepEqual(
@@ -71,24 +71,25 @@ function namesSuite(name: string, factory: DiskFactory): void {
     }));
 }
 
-function insideSuite(name: string, factory: DiskFactory): void {
+function listSubdirectoriesSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: listing all subdirectories in one call matches listing each separately`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
-      const inside = (path: string) =>
-        called<ListedDirectories>(world, (done) => disk.listInside(path, done));
+      const listSubdirectories = (path: string) =>
+        awaitCallback<SubdirectoryListing>(world, (done) => disk.listSubdirectories(path, done));
       for (const path of ['b/c', 'empty', 'é\u{1f600}']) disk.makeDirectory(`${root}/${path}`);
       for (const path of ['file', 'b/z', 'b/\u{ff5e}', 'b/\u{1f600}', 'é\u{1f600}/0 1', 'b/c/deeper'])
         disk.open(`${root}/${path}`, 'create').close();
       await append(world, disk.open(`${root}/b/z`, 'read-write'), pattern(17));
-      const found = await inside(root);
-      assert.deepEqual(found(''), disk.list(root));
+      const entriesOf = await listSubdirectories(root);
+      assert.deepEqual(entriesOf(''), disk.list(root));
       for (const directory of ['b', 'empty', 'é\u{1f600}'])
-        assert.deepEqual(found(directory), disk.list(`${root}/${directory}`), directory);
-      assert.equal(found('b')?.find((entry) => entry.name === 'z')?.sizeBytes, 17);
-      assert.deepEqual([found('file'), found('none')], [null, null]);
-      assert.deepEqual((await inside(`${root}/empty`))(''), []);
-      for (const path of ['none', 'file']) assert.equal((await inside(`${root}/${path}`))(''), null);
+        assert.deepEqual(entriesOf(directory), disk.list(`${root}/${directory}`), directory);
+      assert.equal(entriesOf('b')?.find((entry) => entry.name === 'z')?.sizeBytes, 17);
+      assert.deepEqual([entriesOf('file'), entriesOf('none')], [null, null]);
+      assert.deepEqual((await listSubdirectories(`${root}/empty`))(''), []);
+      for (const path of ['none', 'file'])
+        assert.equal((await listSubdirectories(`${root}/${path}`))(''), null);
     }));
 }
 
@@ -127,15 +128,15 @@ function replaceSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: overlapping replacements of a file apply in order`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
-      const ended: string[] = [];
+      const completed: string[] = [];
       for (const content of ['first, and long', 'second', 'third']) {
         disk.replaceFile(`${root}/small`, Buffer.from(content), (error) => {
           assert.equal(error, null);
-          ended.push(content);
+          completed.push(content);
         });
       }
-      await world.until(() => ended.length === 3, 'replacements');
-      assert.deepEqual(ended, ['first, and long', 'second', 'third']);
+      await world.until(() => completed.length === 3, 'replacements');
+      assert.deepEqual(completed, ['first, and long', 'second', 'third']);
       assert.equal(disk.readFile(`${root}/small`).toString(), 'third');
       assert.deepEqual(
         disk.list(root).map((entry) => entry.name),
@@ -147,14 +148,16 @@ function replaceSuite(name: string, factory: DiskFactory): void {
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const replace = (content: string) =>
-        called<DiskError | null>(world, (done) => disk.replaceFile(`${root}/s`, Buffer.from(content), done));
+        awaitCallback<DiskError | null>(world, (done) =>
+          disk.replaceFile(`${root}/s`, Buffer.from(content), done),
+        );
       assert.equal(await replace('old'), null);
       world.fail('flush', 'EIO', 1);
       assert.equal((await replace('new'))?.code, 'EIO');
       assert.equal(disk.readFile(`${root}/s`).toString(), 'old');
       assert.equal(await replace('newer'), null);
       assert.equal(disk.readFile(`${root}/s`).toString(), 'newer');
-      const missing = await called<DiskError | null>(world, (done) =>
+      const missing = await awaitCallback<DiskError | null>(world, (done) =>
         disk.replaceFile(`${root}/none/s`, Buffer.from('x'), done),
       );
       assert.equal(missing?.code, 'ENOENT');
@@ -163,7 +166,7 @@ function replaceSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: flushing a directory succeeds only if it exists`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const flush = (path: string) =>
-        called<DiskError | null>(world, (done) => world.disk.flushDirectory(path, done));
+        awaitCallback<DiskError | null>(world, (done) => world.disk.flushDirectory(path, done));
       assert.equal(await flush(world.root), null);
       assert.equal((await flush(`${world.root}/none`))?.code, 'ENOENT');
     }));

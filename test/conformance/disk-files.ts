@@ -2,33 +2,33 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ColdRead, type DiskCallback, type DiskError } from '../../src/io/disk.ts';
 import { append, contentOf, type DiskFactory, withDisk } from './disk.ts';
-import { called, pattern } from './world.ts';
+import { awaitCallback, pattern } from './world.ts';
 
 /**
  * Conformance tests for file operations (open, append, read, write, truncate and flush) and their failures.
  */
 export function diskFilesSuite(name: string, factory: DiskFactory): void {
   openSuite(name, factory);
-  coldSuite(name, factory);
+  coldReadSuite(name, factory);
   optionalSuite(name, factory);
   appendSuite(name, factory);
   flushSuite(name, factory);
   failureSuite(name, factory);
 }
 
-function coldSuite(name: string, factory: DiskFactory): void {
+function coldReadSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: recently written data is read without blocking`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
       await append(world, file, pattern(100_000));
       const target = Buffer.alloc(50_000);
       assert.equal(
-        world.disk.withoutWaiting(() => file.read(60_000, target, 0, 50_000)),
+        world.disk.nonBlocking(() => file.read(60_000, target, 0, 50_000)),
         40_000,
       );
       assert.deepEqual(target.subarray(0, 40_000), pattern(100_000).subarray(60_000));
       assert.equal(
-        world.disk.withoutWaiting(() => file.read(100_000, target, 0, 10)),
+        world.disk.nonBlocking(() => file.read(100_000, target, 0, 10)),
         0,
         'a read at the end of the file does not block',
       );
@@ -39,16 +39,16 @@ function coldSuite(name: string, factory: DiskFactory): void {
       const path = `${world.root}/f`;
       const file = world.disk.open(path, 'create');
       await append(world, file, pattern(500_000));
-      assert.equal(await called<DiskError | null>(world, (done) => file.flush(done)), null);
+      assert.equal(await awaitCallback<DiskError | null>(world, (done) => file.flush(done)), null);
       const target = Buffer.alloc(8000);
-      const read = (): number => world.disk.withoutWaiting(() => file.read(300_000, target, 0, 8000));
+      const read = (): number => world.disk.nonBlocking(() => file.read(300_000, target, 0, 8000));
       if (!world.evict(path)) {
         assert.equal(read(), 8000, 'an implementation that cannot detect cache misses just reads');
         return;
       }
       let cold: ColdRead | null = null;
       // The kernel may keep pages that another CPU has just touched, so retry the eviction.
-      for (let tries = 0; cold === null && tries < 100; tries++) {
+      for (let attempts = 0; cold === null && attempts < 100; attempts++) {
         try {
           world.evict(path);
           read();
@@ -58,7 +58,7 @@ function coldSuite(name: string, factory: DiskFactory): void {
         }
       }
       assert.ok(cold !== null, 'the read would have blocked');
-      await called<null>(world, (done) => cold.warm(() => done(null)));
+      await awaitCallback<null>(world, (done) => cold.warm(() => done(null)));
       assert.equal(read(), 8000);
       assert.deepEqual(target, pattern(500_000).subarray(300_000, 308_000));
       world.evict(path);
@@ -73,19 +73,19 @@ function optionalSuite(name: string, factory: DiskFactory): void {
       const path = `${world.root}/f`;
       const file = world.disk.open(path, 'create');
       await append(world, file, pattern(500_000));
-      assert.equal(await called<DiskError | null>(world, (done) => file.flush(done)), null);
+      assert.equal(await awaitCallback<DiskError | null>(world, (done) => file.flush(done)), null);
       const range = file.lease(100_000, 300_000);
       const target = Buffer.alloc(8002);
       const read = (offset: number): void =>
-        range.readWithoutWaiting === undefined
+        range.readNonBlocking === undefined
           ? range.read(target, 2, offset, 8000)
-          : range.readWithoutWaiting(target, 2, offset, 8000);
+          : range.readNonBlocking(target, 2, offset, 8000);
       world.evict(path);
       try {
         read(50_000);
       } catch (error) {
         assert.ok(error instanceof ColdRead, String(error));
-        await called<null>(world, (done) => error.warm(() => done(null)));
+        await awaitCallback<null>(world, (done) => error.warm(() => done(null)));
         // A cache miss also prefetches the rest of the lease.
         read(292_000);
         read(50_000);
@@ -101,14 +101,14 @@ function optionalSuite(name: string, factory: DiskFactory): void {
       const directory = `${world.root}/metadata`;
       disk.prioritize?.(directory);
       disk.makeDirectory(directory);
-      const files = ['a', 'b', 'c'].map((one) => disk.open(`${directory}/${one}`, 'create'));
+      const files = ['a', 'b', 'c'].map((fileName) => disk.open(`${directory}/${fileName}`, 'create'));
       for (const file of files) await append(world, file, pattern(1000));
       const steps: ((done: DiskCallback) => void)[] = [
         ...files.map((file) => (done: DiskCallback) => file.flush(done)),
         (done) => disk.replaceFile(`${directory}/state`, pattern(10), done),
         (done) => disk.flushDirectory(directory, done),
       ];
-      const errors = await called<(DiskError | null)[]>(world, (done) => {
+      const errors = await awaitCallback<(DiskError | null)[]>(world, (done) => {
         const results: (DiskError | null)[] = [];
         for (const step of steps)
           step((error) => {
@@ -189,8 +189,8 @@ function openSuite(name: string, factory: DiskFactory): void {
 
 function appendSuite(name: string, factory: DiskFactory): void {
   for (const shortWrites of [false, true]) {
-    const how = shortWrites ? ', even with short writes' : '';
-    test(`${name} disk: appends complete in submission order${how}`, (context) =>
+    const suffix = shortWrites ? ', even with short writes' : '';
+    test(`${name} disk: appends complete in submission order${suffix}`, (context) =>
       withDisk(context, factory, { shortWrites }, async (world) => {
         const file = world.disk.open(`${world.root}/f`, 'create');
         const order: number[] = [];
@@ -229,14 +229,14 @@ function flushSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: an append submitted from the callback of another is ordered after it`, (context) =>
     withDisk(context, factory, {}, async (world) => {
       const file = world.disk.open(`${world.root}/f`, 'create');
-      let ended = 0;
+      let completed = 0;
       const next = (i: number): void =>
         file.append([Buffer.from(String(i))], () => {
-          ended++;
+          completed++;
           if (i < 9) next(i + 1);
         });
       next(0);
-      await world.until(() => ended === 10, 'appends');
+      await world.until(() => completed === 10, 'appends');
       assert.equal(contentOf(file).toString(), '0123456789');
     }));
 
@@ -263,12 +263,12 @@ function flushSuite(name: string, factory: DiskFactory): void {
     withDisk(context, factory, {}, async (world) => {
       const { disk, root } = world;
       const file = disk.open(`${root}/f`, 'create');
-      const ended: string[] = [];
-      file.append([pattern(100_000)], (error) => ended.push(`append ${error}`));
-      file.flush((error) => ended.push(`flush ${error}`));
-      disk.replaceFile(`${root}/small`, Buffer.from('x'), (error) => ended.push(`replace ${error}`));
-      await called<null>(world, (done) => disk.close(() => done(null)));
-      assert.deepEqual(ended.sort(), ['append null', 'flush null', 'replace null']);
+      const completed: string[] = [];
+      file.append([pattern(100_000)], (error) => completed.push(`append ${error}`));
+      file.flush((error) => completed.push(`flush ${error}`));
+      disk.replaceFile(`${root}/small`, Buffer.from('x'), (error) => completed.push(`replace ${error}`));
+      await awaitCallback<null>(world, (done) => disk.close(() => done(null)));
+      assert.deepEqual(completed.sort(), ['append null', 'flush null', 'replace null']);
     }));
 }
 
@@ -305,7 +305,7 @@ function failureSuite(name: string, factory: DiskFactory): void {
       await append(world, file, pattern(100));
       world.fail('flush', 'EIO', 1);
       for (let i = 0; i < 2; i++) {
-        const error = await called<Error | null>(world, (done) => file.flush(done));
+        const error = await awaitCallback<Error | null>(world, (done) => file.flush(done));
         assert.match(String(error), /EIO/);
       }
     }));

@@ -6,15 +6,15 @@ import { pattern } from './world.ts';
 
 /** Conformance tests for the lifetime and revocation of file leases. */
 export function diskLeasesSuite(name: string, factory: DiskFactory): void {
-  lifeSuite(name, factory);
+  lifetimeSuite(name, factory);
   revocationSuite(name, factory);
   descriptorSuite(name, factory);
 }
 
-function lifeSuite(name: string, factory: DiskFactory): void {
+function lifetimeSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: a lease can read only its own range`, (context) =>
     withDisk(context, factory, {}, async (world) => {
-      const file = await filled(world, 'f', 1000);
+      const file = await createFile(world, 'f', 1000);
       const range = file.lease(100, 50);
       assert.deepEqual([range.position, range.lengthBytes, range.path], [100, 50, `${world.root}/f`]);
       assert.deepEqual(bytesOf(range), pattern(1000).subarray(100, 150));
@@ -29,7 +29,7 @@ function lifeSuite(name: string, factory: DiskFactory): void {
 
   test(`${name} disk: a lease ends with its last reference, and any later use fails an assertion`, (context) =>
     withDisk(context, factory, {}, async (world) => {
-      const file = await filled(world, 'f', 100);
+      const file = await createFile(world, 'f', 100);
       const range = file.lease(0, 100);
       range.retain();
       range.release();
@@ -44,14 +44,14 @@ function lifeSuite(name: string, factory: DiskFactory): void {
     withDisk(context, factory, { maxDescriptors: 2 }, async (world) => {
       const { disk, root } = world;
       disk.makeDirectory(`${root}/d`);
-      const files = await Promise.all(['a', 'b', 'd/c', 'd/e'].map((path) => filled(world, path, 300)));
+      const files = await Promise.all(['a', 'b', 'd/c', 'd/e'].map((path) => createFile(world, path, 300)));
       const ranges = files.map((file, index) => file.lease(index, 200));
       files[0]?.unlink();
       files[1]?.close();
       files[2]?.renameTo(`${root}/d/moved`);
       disk.removeTree(`${root}/d`);
       disk.open(`${root}/a`, 'create').close();
-      for (let i = 0; i < 10; i++) (await filled(world, `other-${i}`, 10)).close();
+      for (let i = 0; i < 10; i++) (await createFile(world, `other-${i}`, 10)).close();
       ranges.forEach((range, index) => {
         assert.deepEqual(bytesOf(range), pattern(300).subarray(index, index + 200));
         assert.equal(range.revoked, false);
@@ -63,8 +63,8 @@ function lifeSuite(name: string, factory: DiskFactory): void {
 function revocationSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: truncation first revokes the leases that extend past the new size`, (context) =>
     withDisk(context, factory, {}, async (world) => {
-      const file = await filled(world, 'f', 1000);
-      const [before, across, behind] = [file.lease(0, 400), file.lease(300, 200), file.lease(600, 100)];
+      const file = await createFile(world, 'f', 1000);
+      const [before, across, after] = [file.lease(0, 400), file.lease(300, 200), file.lease(600, 100)];
       const revoked: string[] = [];
       before.onRevoked(() => revoked.push('before'));
       across.onRevoked(() => {
@@ -74,28 +74,28 @@ function revocationSuite(name: string, factory: DiskFactory): void {
         assert.equal(across.revoked, true);
         across.release();
       });
-      behind.onRevoked(() => assert.fail('a removed callback must not be called'));
-      behind.onRevoked(null);
+      after.onRevoked(() => assert.fail('a removed callback must not be called'));
+      after.onRevoked(null);
       file.truncate(400);
       assert.deepEqual(revoked, ['across']);
-      assert.deepEqual([before.revoked, behind.revoked], [false, true]);
+      assert.deepEqual([before.revoked, after.revoked], [false, true]);
       assert.deepEqual(bytesOf(before), pattern(400));
-      assert.throws(() => bytesOf(behind), { name: 'DiskError' });
-      behind.onRevoked(() => revoked.push('after, immediately'));
+      assert.throws(() => bytesOf(after), { name: 'DiskError' });
+      after.onRevoked(() => revoked.push('after, immediately'));
       assert.deepEqual(revoked, ['across', 'after, immediately']);
       await append(world, file, pattern(600, 5));
       assert.throws(
-        () => bytesOf(behind),
+        () => bytesOf(after),
         { name: 'DiskError' },
         'a revoked lease does not read new bytes at the same position',
       );
       before.release();
-      behind.release();
+      after.release();
     }));
 
   test(`${name} disk: growing a file revokes nothing`, (context) =>
     withDisk(context, factory, {}, async (world) => {
-      const file = await filled(world, 'f', 100);
+      const file = await createFile(world, 'f', 100);
       const range = file.lease(0, 100);
       file.truncate(100);
       file.truncate(5000);
@@ -105,13 +105,13 @@ function revocationSuite(name: string, factory: DiskFactory): void {
 
   test(`${name} disk: a lease is revoked when it reaches the maximum age`, (context) =>
     withDisk(context, factory, { maxLeaseAgeMs: 200 }, async (world) => {
-      const file = await filled(world, 'f', 100);
+      const file = await createFile(world, 'f', 100);
       const old = file.lease(0, 10);
-      const ended = file.lease(10, 10);
+      const released = file.lease(10, 10);
       let calls = 0;
       old.onRevoked(() => calls++);
-      ended.release();
-      await world.pass(120);
+      released.release();
+      await world.advance(120);
       const young = file.lease(20, 10);
       await world.until(() => old.revoked, 'the revocation');
       assert.equal(calls, 1);
@@ -125,7 +125,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: 64 descriptors serve a thousand files while slow readers hold leases`, (context) =>
     withDisk(context, factory, { maxDescriptors: 64 }, async (world) => {
       const files: DiskFile[] = [];
-      for (let i = 0; i < 1000; i++) files.push(await filled(world, `segment-${i}`, 64, i));
+      for (let i = 0; i < 1000; i++) files.push(await createFile(world, `segment-${i}`, 64, i));
       const held = files.slice(0, 40).map((file) => file.lease(0, 64));
       const target = Buffer.alloc(64);
       for (let round = 0; round < 2; round++) {
@@ -135,12 +135,12 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
           assert.deepEqual(target.subarray(0, 40), pattern(64, i).subarray(8, 48));
           range.release();
         });
-        let most = 0;
+        let maxOpen = 0;
         for (const file of files) {
           assert.equal(file.read(60, target, 0, 10), 4);
-          most = Math.max(most, world.openDescriptors() ?? 0);
+          maxOpen = Math.max(maxOpen, world.openDescriptors() ?? 0);
         }
-        assert.ok(most <= 64, `${most} descriptors`);
+        assert.ok(maxOpen <= 64, `${maxOpen} descriptors`);
       }
       held.forEach((range, i) => {
         assert.deepEqual(bytesOf(range), pattern(64, i));
@@ -151,7 +151,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
   test(`${name} disk: leases may exceed the descriptor limit, which is restored once they are released`, (context) =>
     withDisk(context, factory, { maxDescriptors: 8 }, async (world) => {
       const files: DiskFile[] = [];
-      for (let i = 0; i < 50; i++) files.push(await filled(world, `segment-${i}`, 64, i));
+      for (let i = 0; i < 50; i++) files.push(await createFile(world, `segment-${i}`, 64, i));
       const held = files.map((file) => file.lease(0, 64));
       for (const file of files) file.unlink();
       held.forEach((range, i) => assert.deepEqual(bytesOf(range), pattern(64, i)));
@@ -162,13 +162,15 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
 
   test(`${name} disk: appends continue after the file's descriptor is evicted`, (context) =>
     withDisk(context, factory, { maxDescriptors: 3 }, async (world) => {
-      const files = await Promise.all(Array.from({ length: 12 }, (_, i) => filled(world, `f-${i}`, 10, i)));
-      let ended = 0;
+      const files = await Promise.all(
+        Array.from({ length: 12 }, (_, i) => createFile(world, `f-${i}`, 10, i)),
+      );
+      let completed = 0;
       for (let round = 1; round <= 5; round++) {
-        for (const [i, file] of files.entries()) file.append([pattern(10, i + round)], () => ended++);
+        for (const [i, file] of files.entries()) file.append([pattern(10, i + round)], () => completed++);
         for (const file of files) file.flush((error) => assert.equal(error, null));
       }
-      await world.until(() => ended === 60, 'appends');
+      await world.until(() => completed === 60, 'appends');
       for (const [i, file] of files.entries()) {
         const expected = Array.from({ length: 6 }, (_, round) => pattern(10, i + round));
         assert.deepEqual(world.disk.readFile(file.path), Buffer.concat(expected));
@@ -176,7 +178,7 @@ function descriptorSuite(name: string, factory: DiskFactory): void {
     }));
 }
 
-async function filled(world: DiskWorld, name: string, lengthBytes: number, seed = 0): Promise<DiskFile> {
+async function createFile(world: DiskWorld, name: string, lengthBytes: number, seed = 0): Promise<DiskFile> {
   const file = world.disk.open(`${world.root}/${name}`, 'create');
   assert.equal(await append(world, file, pattern(lengthBytes, seed)), null);
   return file;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import type test from 'node:test';
 import type { Disk, DiskError, DiskFile } from '../../src/io/disk.ts';
-import { called, type World } from './world.ts';
+import { awaitCallback, type World } from './world.ts';
 
 /** A `Disk` implementation under test. */
 export interface DiskWorld extends World {
@@ -62,18 +62,18 @@ export async function withDisk(
 
 /** Appends and waits for completion. Returns the error code, or null on success. */
 export async function append(world: DiskWorld, file: DiskFile, ...parts: Buffer[]): Promise<string | null> {
-  const error = await called<DiskError | null>(world, (done) => file.append(parts, done));
+  const error = await awaitCallback<DiskError | null>(world, (done) => file.append(parts, done));
   return error?.code ?? null;
 }
 
 /** Reads the entire content of an open file. */
 export function contentOf(file: DiskFile): Buffer {
   const content = Buffer.alloc(file.sizeBytes);
-  let at = 0;
-  while (at < content.length) {
-    const read = file.read(at, content, at, content.length - at);
+  let position = 0;
+  while (position < content.length) {
+    const read = file.read(position, content, position, content.length - position);
     assert.ok(read > 0, 'the file is shorter than its reported size');
-    at += read;
+    position += read;
   }
   return content;
 }

@@ -11,7 +11,7 @@ httpSuite('node', () => ({
   ...realWorld(),
   http: new NodeHttpServer(),
   host: '127.0.0.1',
-  ask: async (port, method, path) => {
+  request: async (port, method, path) => {
     try {
       const response = await fetch(`http://127.0.0.1:${port}${path}?query=1`, { method });
       const contentType = response.headers.get('content-type') ?? '';
@@ -29,11 +29,11 @@ httpSuite('virtual', () => {
     ...world,
     http,
     host: 'broker-1',
-    ask: async (port, method, path) => {
-      const answers: (HttpResponse | null)[] = [];
-      http.request(port, method, path, (response) => answers.push(response));
-      await world.until(() => answers.length > 0, 'a response');
-      return answers[0] ?? null;
+    request: async (port, method, path) => {
+      const responses: (HttpResponse | null)[] = [];
+      http.request(port, method, path, (response) => responses.push(response));
+      await world.until(() => responses.length > 0, 'a response');
+      return responses[0] ?? null;
     },
   };
 });

@@ -9,7 +9,7 @@ export interface HttpWorld extends World {
   readonly http: HttpServer;
   readonly host: string;
   /** Returns null if the server is unreachable. */
-  ask(port: number, method: string, path: string): Promise<HttpResponse | null>;
+  request(port: number, method: string, path: string): Promise<HttpResponse | null>;
 }
 
 /** Conformance tests for `HttpServer` implementations. */
@@ -19,14 +19,14 @@ export function httpSuite(name: string, makeWorld: () => HttpWorld): void {
     const seen: unknown[] = [];
     const listener = await listen(world, 0, (request, respond) => {
       seen.push(request);
-      const answer = { status: 200, contentType: 'text/plain; charset=utf-8', body: 'grüße\n' };
+      const okResponse = { status: 200, contentType: 'text/plain; charset=utf-8', body: 'grüße\n' };
       if (request.path === '/later')
-        world.clock.schedule(world.clock.monotonicMs() + 5, () => respond(answer));
-      else respond(answer);
+        world.clock.schedule(world.clock.monotonicMs() + 5, () => respond(okResponse));
+      else respond(okResponse);
     });
     assert.ok(listener.port > 0);
     for (const path of ['/metrics', '/later']) {
-      const response = await world.ask(listener.port, 'GET', path);
+      const response = await world.request(listener.port, 'GET', path);
       assert.equal(response?.status, 200);
       assert.equal(response?.contentType, 'text/plain; charset=utf-8');
       assert.equal(response?.body, 'grüße\n');
@@ -36,7 +36,7 @@ export function httpSuite(name: string, makeWorld: () => HttpWorld): void {
       { method: 'GET', path: '/later' },
     ]);
     await close(world, listener);
-    assert.equal(await world.ask(listener.port, 'GET', '/'), null);
+    assert.equal(await world.request(listener.port, 'GET', '/'), null);
   });
 
   test(`${name} http: listening on a port in use fails`, async () => {

@@ -12,7 +12,7 @@ export function networkFramesSuite(name: string, factory: NetworkFactory): void 
   splitSuite(name, factory);
   viewSuite(name, factory);
   recycleSuite(name, factory);
-  boundSuite(name, factory);
+  frameSizeSuite(name, factory);
 }
 
 function splitSuite(name: string, factory: NetworkFactory): void {
@@ -22,12 +22,12 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       const frames = [pattern(9), Buffer.alloc(0), pattern(1, 1), pattern(13, 2)];
       const stream = framed(...frames);
       let expected = 0;
-      for (let cut = 0; cut <= stream.length; cut++) {
-        world.client.send(clientId, [stream.subarray(0, cut)]);
-        await world.pass(0.5);
-        world.client.send(clientId, [stream.subarray(cut)]);
+      for (let split = 0; split <= stream.length; split++) {
+        world.client.send(clientId, [stream.subarray(0, split)]);
+        await world.advance(0.5);
+        world.client.send(clientId, [stream.subarray(split)]);
         expected += frames.length;
-        await world.until(() => server.frames.length === expected, `frames split at ${cut}`);
+        await world.until(() => server.frames.length === expected, `frames split at ${split}`);
       }
       server.received.forEach((bytes, i) => assert.deepEqual(bytes, frames[i % frames.length]));
     }));
@@ -38,7 +38,7 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       const frames = [pattern(3), Buffer.alloc(0), pattern(20, 1)];
       for (const byte of framed(...frames)) {
         world.client.send(clientId, [Buffer.from([byte])]);
-        await world.pass(0.2);
+        await world.advance(0.2);
       }
       await world.until(() => server.frames.length === 3, 'three frames');
       assert.deepEqual(server.received, frames);
@@ -51,15 +51,15 @@ function splitSuite(name: string, factory: NetworkFactory): void {
       const sizes = [0, 1, 100, 4096, 70_000, 65_532, 65_536, 300_000, 3_000_000];
       const frames = Array.from({ length: 120 }, (_, i) => pattern(random.below(random.pick(sizes) + 1), i));
       const stream = framed(...frames);
-      for (let at = 0; at < stream.length; ) {
-        const end = Math.min(stream.length, at + random.between(1, 200_000));
-        const piece = stream.subarray(at, end);
-        client.outside(() => world.client.send(clientId, [piece]));
-        at = end;
-        if (random.chance(0.5)) server.give(serverId, random.below(9));
-        if (random.chance(0.3)) await world.pass(random.chance(0.2) ? 1 : 0.1);
+      for (let position = 0; position < stream.length; ) {
+        const end = Math.min(stream.length, position + random.between(1, 200_000));
+        const chunk = stream.subarray(position, end);
+        client.withoutCallbacks(() => world.client.send(clientId, [chunk]));
+        position = end;
+        if (random.chance(0.5)) server.setCredits(serverId, random.below(9));
+        if (random.chance(0.3)) await world.advance(random.chance(0.2) ? 1 : 0.1);
       }
-      server.give(serverId, 1000);
+      server.setCredits(serverId, 1000);
       await world.until(() => server.frames.length === frames.length, 'all frames');
       server.received.forEach((bytes, i) => assert.ok(bytes.equals(frames[i] as Buffer), `frame ${i}`));
     }));
@@ -82,7 +82,7 @@ function viewSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
       const frames = [pattern(50, 1), pattern(60, 2), pattern(400_000, 3), pattern(70, 4), pattern(80, 5)];
-      const kept: Buffer[] = [];
+      const retained: Buffer[] = [];
       const views: Buffer[] = [];
       let seen = 0;
       server.onTable = (table) => {
@@ -91,11 +91,11 @@ function viewSuite(name: string, factory: NetworkFactory): void {
             views.push(table.buffer(i).subarray(table.start(i), table.end(i)));
             continue;
           }
-          const own = table.retain(i);
-          kept.push(own);
+          const retainedFrame = table.retain(i);
+          retained.push(retainedFrame);
           assert.deepEqual(
             table.buffer(i).subarray(table.start(i), table.end(i)),
-            own,
+            retainedFrame,
             'the table is still readable after retain',
           );
         }
@@ -104,7 +104,7 @@ function viewSuite(name: string, factory: NetworkFactory): void {
       await world.until(() => server.frames.length === 5, 'five frames');
       world.client.send(clientId, [framed(...Array.from({ length: 3000 }, () => Buffer.alloc(100, 0xaa)))]);
       await world.until(() => server.frames.length === 3005, 'more frames');
-      assert.deepEqual(kept.slice(0, 3), [frames[0], frames[2], frames[4]]);
+      assert.deepEqual(retained.slice(0, 3), [frames[0], frames[2], frames[4]]);
       assert.notDeepEqual(views[0], frames[1]);
       assert.notDeepEqual(views[1], frames[3]);
       assert.deepEqual(server.received.slice(0, 5), frames);
@@ -113,16 +113,16 @@ function viewSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: the caller owns a retained large frame and may modify it`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
-      const kept: Buffer[] = [];
+      const retained: Buffer[] = [];
       server.onTable = (table) => {
-        for (let i = 0; i < table.count; i++) kept.push(table.retain(i));
+        for (let i = 0; i < table.count; i++) retained.push(table.retain(i));
       };
       for (let round = 0; round < 4; round++) {
         world.client.send(clientId, [framed(pattern(1_500_000, round))]);
-        await world.until(() => kept.length === round + 1, 'a frame');
-        kept[round]?.fill(round, 0, 10);
+        await world.until(() => retained.length === round + 1, 'a frame');
+        retained[round]?.fill(round, 0, 10);
       }
-      kept.forEach((bytes, round) => {
+      retained.forEach((bytes, round) => {
         assert.equal(bytes.length, 1_500_000);
         assert.ok(bytes.subarray(10).equals(pattern(1_500_000, round).subarray(10)));
         assert.ok(bytes.subarray(0, 10).every((byte) => byte === round));
@@ -134,7 +134,7 @@ function recycleSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: recycling buffers does not affect frames that are still retained`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, clientId } = await connectPair(world);
-      const kept: { readonly bytes: Buffer; readonly expected: Buffer }[] = [];
+      const retained: { readonly bytes: Buffer; readonly expected: Buffer }[] = [];
       const sizes = [100, 3000, 20_000, 70_000, 400_000, 1_500_000];
       let seen = 0;
       server.onTable = (table) => {
@@ -142,7 +142,7 @@ function recycleSuite(name: string, factory: NetworkFactory): void {
           const expected = pattern(sizes[seen % sizes.length] as number, seen);
           const bytes = table.retain(i);
           assert.ok(bytes.equals(expected), `frame ${seen} is intact`);
-          if (seen % 5 === 0) kept.push({ bytes, expected });
+          if (seen % 5 === 0) retained.push({ bytes, expected });
           else world.server.recycle(bytes);
         }
       };
@@ -150,12 +150,12 @@ function recycleSuite(name: string, factory: NetworkFactory): void {
         world.client.send(clientId, [framed(pattern(sizes[round % sizes.length] as number, round))]);
         await world.until(() => seen === round + 1, 'a frame');
       }
-      for (const { bytes, expected } of kept)
+      for (const { bytes, expected } of retained)
         assert.ok(bytes.equals(expected), 'the memory of a retained frame was not reused');
     }));
 }
 
-function boundSuite(name: string, factory: NetworkFactory): void {
+function frameSizeSuite(name: string, factory: NetworkFactory): void {
   for (const sizeBytes of [-1, -(2 ** 31), 1001, 2 ** 31 - 1]) {
     test(`${name} network: a frame size of ${sizeBytes} closes only the offending connection`, (context) =>
       withNetwork(context, factory, async (world) => {
@@ -191,7 +191,7 @@ function boundSuite(name: string, factory: NetworkFactory): void {
       const { server, serverId, clientId } = await connectPair(world);
       for (const byte of [0xff, 0xff, 0xff, 0xfe]) {
         world.client.send(clientId, [Buffer.from([byte])]);
-        await world.pass(0.5);
+        await world.advance(0.5);
       }
       await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'frame-size');
@@ -204,11 +204,11 @@ function boundSuite(name: string, factory: NetworkFactory): void {
       const before = process.memoryUsage().arrayBuffers;
       world.client.send(clientId, [sizePrefix(2 ** 30), pattern(100_000)]);
       await world.until(() => serverLimits.budget.usedBytes >= 100_000, 'the bytes to arrive');
-      await world.pass(5);
+      await world.advance(5);
       const { usedBytes } = serverLimits.budget;
       assert.ok(usedBytes <= 100_000 + 2 * 1024 * 1024, `${usedBytes} bytes are charged to the budget`);
-      const grown = process.memoryUsage().arrayBuffers - before;
-      assert.ok(grown < 8 * 1024 * 1024, `${grown} bytes were allocated`);
+      const allocatedBytes = process.memoryUsage().arrayBuffers - before;
+      assert.ok(allocatedBytes < 8 * 1024 * 1024, `${allocatedBytes} bytes were allocated`);
       assert.equal(server.frames.length, 0);
     }));
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { connectPair, framed, limits, type NetworkFactory, Recorder, withNetwork } from './network.ts';
-import { called, pattern } from './world.ts';
+import { awaitCallback, pattern } from './world.ts';
 
 /** Conformance tests for listening, connecting and closing. */
-export function networkLifeSuite(name: string, factory: NetworkFactory): void {
+export function networkLifecycleSuite(name: string, factory: NetworkFactory): void {
   listenSuite(name, factory);
   connectSuite(name, factory);
   closeSuite(name, factory);
@@ -37,7 +37,7 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       const { listener, server, client, clientId } = await connectPair(world);
       listener.close();
       listener.close();
-      await world.pass(1);
+      await world.advance(1);
       const refused = world.client.connect({
         host: world.host,
         port: listener.port,
@@ -48,8 +48,8 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       assert.equal(client.closed.get(refused)?.reason, 'connect');
       world.client.send(clientId, [framed(pattern(5))]);
       await world.until(() => server.frames.length === 1, 'a frame');
-      const again = { host: world.host, port: listener.port, limits: limits(), handler: server };
-      assert.equal(world.server.listen(again).port, listener.port, 'the port is free again');
+      const sameAddress = { host: world.host, port: listener.port, limits: limits(), handler: server };
+      assert.equal(world.server.listen(sameAddress).port, listener.port, 'the port is free again');
     }));
 
   test(`${name} network: a paused listener closes or queues new connections`, (context) =>
@@ -57,13 +57,13 @@ function listenSuite(name: string, factory: NetworkFactory): void {
       const { listener, server, client, clientId } = await connectPair(world);
       const connect = () =>
         world.client.connect({ host: world.host, port: listener.port, limits: limits(), handler: client });
-      server.outside(() => listener.setAccepting(false));
+      server.withoutCallbacks(() => listener.setAccepting(false));
       const second = connect();
-      await world.pass(20);
+      await world.advance(20);
       assert.equal(server.opened.size, 1);
       world.client.send(clientId, [framed(pattern(5))]);
       await world.until(() => server.frames.length === 1, 'a frame on the existing connection');
-      server.outside(() => listener.setAccepting(true));
+      server.withoutCallbacks(() => listener.setAccepting(true));
       if (client.closed.has(second)) connect();
       await world.until(() => server.opened.size === 2, 'another connection');
     }));
@@ -96,8 +96,8 @@ function connectSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (world) => {
       const { listener, client } = await connectPair(world);
       listener.close();
-      await world.pass(1);
-      const id = client.outside(() =>
+      await world.advance(1);
+      const id = client.withoutCallbacks(() =>
         world.client.connect({ host: world.host, port: listener.port, limits: limits(), handler: client }),
       );
       assert.ok(!client.closed.has(id));
@@ -116,9 +116,9 @@ function connectSuite(name: string, factory: NetworkFactory): void {
         limits: limits(),
         handler: client,
       });
-      client.outside(() => world.client.close(id, 'now'));
+      client.withoutCallbacks(() => world.client.close(id, 'now'));
       await world.until(() => client.closed.has(id), 'the connection to close');
-      await world.pass(5);
+      await world.advance(5);
       assert.equal(client.closed.get(id)?.reason, 'local');
       assert.ok(!client.opened.has(id));
     }));
@@ -128,7 +128,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
   test(`${name} network: an immediate close is reported once, asynchronously, at both ends`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world);
-      server.outside(() => {
+      server.withoutCallbacks(() => {
         world.server.close(serverId, 'now');
         world.server.close(serverId, 'now');
       });
@@ -138,7 +138,7 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       assert.ok(['peer', 'reset'].includes(client.closed.get(clientId)?.reason ?? ''));
       world.server.setCredits(serverId, 5);
       world.server.close(serverId, 'drain');
-      await world.pass(3);
+      await world.advance(3);
     }));
 
   test(`${name} network: a draining close sends all queued data first`, (context) =>
@@ -146,9 +146,9 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       const frames = Array.from({ length: 12 }, (_, i) => pattern(1_000_000, i));
       for (const frame of frames) world.server.send(serverId, [framed(frame)]);
-      server.outside(() => world.server.close(serverId, 'drain'));
-      await world.pass(5);
-      client.give(clientId, 100);
+      server.withoutCallbacks(() => world.server.close(serverId, 'drain'));
+      await world.advance(5);
+      client.setCredits(clientId, 100);
       await world.until(() => client.closed.size === 1 && server.closed.size === 1, 'both ends to close');
       assert.equal(client.frames.length, 12);
       client.received.forEach((bytes, i) => assert.ok(bytes.equals(frames[i] as Buffer)));
@@ -162,18 +162,18 @@ function closeSuite(name: string, factory: NetworkFactory): void {
       server.onTable = () => world.server.close(serverId, 'now');
       world.client.send(clientId, [framed(pattern(10)), framed(pattern(20))]);
       await world.until(() => server.closed.size === 1, 'the connection to close');
-      await world.pass(3);
+      await world.advance(3);
       assert.ok(server.frames.length <= 2);
       const before = server.frames.length;
       world.client.send(clientId, [framed(pattern(10))]);
-      await world.pass(3);
+      await world.advance(3);
       assert.equal(server.frames.length, before);
     }));
 
   test(`${name} network: shutdown closes listeners and connections before it calls back`, (context) =>
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world);
-      await called<null>(world, (done) => world.server.shutdown(() => done(null)));
+      await awaitCallback<null>(world, (done) => world.server.shutdown(() => done(null)));
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       if (world.client !== world.server) {
         await world.until(() => client.closed.has(clientId), 'the peer to close');
@@ -186,15 +186,15 @@ function idleSuite(name: string, factory: NetworkFactory): void {
     withNetwork(context, factory, async (world) => {
       const { server, client, serverId, clientId } = await connectPair(world, { clientCredits: 0 });
       for (let i = 0; i < 24; i++) world.server.send(serverId, [framed(pattern(1 << 20, i))]);
-      await world.pass(20);
+      await world.advance(20);
       world.server.close(serverId, 'drain');
-      await world.pass(300);
+      await world.advance(300);
       assert.ok(world.server.idleMs(serverId) >= 200, `${world.server.idleMs(serverId)} ms`);
       assert.equal(server.closed.size, 0);
-      client.give(clientId, 12);
+      client.setCredits(clientId, 12);
       await world.until(() => client.frames.length === 12, 'half of the frames');
       await world.until(() => world.server.idleMs(serverId) < 200, 'the peer to read some data');
-      server.outside(() => world.server.close(serverId, 'now'));
+      server.withoutCallbacks(() => world.server.close(serverId, 'now'));
       await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.equal(server.closed.get(serverId)?.reason, 'local');
       assert.equal(world.server.idleMs(serverId), 0);

@@ -10,7 +10,7 @@ import type {
   NetworkHandler,
 } from '../../src/io/network.ts';
 import { pattern, type World } from './world.ts';
-import { excuseFailure } from '../harness/error-guard.ts';
+import { markExpected } from '../harness/error-guard.ts';
 
 /**
  * Two mutually reachable networks, possibly the same instance, and a disk for file ranges. Receive buffers
@@ -48,11 +48,11 @@ export async function withNetwork(
 }
 
 /** Returns limits generous enough that no test reaches them by accident. */
-export function limits(changes: Partial<ConnectionLimits> = {}): ConnectionLimits {
+export function limits(overrides: Partial<ConnectionLimits> = {}): ConnectionLimits {
   return {
     maxFrameBytes: 16 * 1024 * 1024,
     budget: { maxBytes: 256 * 1024 * 1024, usedBytes: 0 },
-    ...changes,
+    ...overrides,
   };
 }
 
@@ -67,13 +67,13 @@ export class Recorder implements NetworkHandler {
   /** Called with each frame table before its frames are recorded. */
   onTable: ((frames: FrameTable) => void) | null = null;
   /** Credits granted in `onOpen`. */
-  readonly #firstCredits: number;
+  readonly #initialCredits: number;
   readonly #network: Network;
-  #inside = false;
+  #isInsideCall = false;
 
-  constructor(network: Network, firstCredits = 1_000_000) {
+  constructor(network: Network, initialCredits = 1_000_000) {
     this.#network = network;
-    this.#firstCredits = firstCredits;
+    this.#initialCredits = initialCredits;
   }
 
   /** The only connection opened so far. */
@@ -87,31 +87,31 @@ export class Recorder implements NetworkHandler {
     return this.frames.map((frame) => frame.bytes);
   }
 
-  give(connection: ConnectionId, credits: number): void {
+  setCredits(connection: ConnectionId, credits: number): void {
     this.credits.set(connection, credits);
-    this.outside(() => this.#network.setCredits(connection, credits));
+    this.withoutCallbacks(() => this.#network.setCredits(connection, credits));
   }
 
   /** Runs `call` and fails if the network invokes a handler synchronously during it. */
-  outside<T>(call: () => T): T {
-    const before = this.#inside;
-    this.#inside = true;
+  withoutCallbacks<T>(call: () => T): T {
+    const before = this.#isInsideCall;
+    this.#isInsideCall = true;
     try {
       return call();
     } finally {
-      this.#inside = before;
+      this.#isInsideCall = before;
     }
   }
 
   onOpen(connection: ConnectionId, peer: { readonly host: string; readonly port: number }): void {
-    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(!this.#isInsideCall, 'handlers must not be called synchronously');
     assert.ok(!this.opened.has(connection), 'a connection is opened once');
     this.opened.set(connection, peer);
-    this.give(connection, this.#firstCredits);
+    this.setCredits(connection, this.#initialCredits);
   }
 
   onFrames(frames: FrameTable): void {
-    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(!this.#isInsideCall, 'handlers must not be called synchronously');
     assert.ok(frames.count > 0, 'a frame table must not be empty');
     const counts = new Map<ConnectionId, number>();
     for (let i = 0; i < frames.count; i++) {
@@ -123,9 +123,9 @@ export class Recorder implements NetworkHandler {
       counts.set(connection, (counts.get(connection) ?? 0) + 1);
     }
     for (const [connection, count] of counts) {
-      const left = (this.credits.get(connection) ?? 0) - count;
-      assert.ok(left >= 0, 'frames must not exceed the credits');
-      this.credits.set(connection, left);
+      const remaining = (this.credits.get(connection) ?? 0) - count;
+      assert.ok(remaining >= 0, 'frames must not exceed the credits');
+      this.credits.set(connection, remaining);
     }
     this.onTable?.(frames);
     for (let i = 0; i < frames.count; i++) {
@@ -135,14 +135,14 @@ export class Recorder implements NetworkHandler {
   }
 
   onClose(connection: ConnectionId, reason: CloseReason, detail: string): void {
-    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(!this.#isInsideCall, 'handlers must not be called synchronously');
     assert.ok(!this.closed.has(connection), 'a connection is closed once');
     assert.ok(this.opened.has(connection) || reason === 'connect' || reason === 'local');
     this.closed.set(connection, { reason, detail });
   }
 
   onDrain(connection: ConnectionId): void {
-    assert.ok(!this.#inside, 'handlers must not be called synchronously');
+    assert.ok(!this.#isInsideCall, 'handlers must not be called synchronously');
     assert.ok(
       this.opened.has(connection) && !this.closed.has(connection),
       'onDrain is called only for open connections',
@@ -152,7 +152,7 @@ export class Recorder implements NetworkHandler {
 }
 
 /** The two ends of a connection. */
-export interface Pair {
+export interface ConnectionPair {
   readonly listener: Listener;
   readonly server: Recorder;
   readonly client: Recorder;
@@ -164,7 +164,7 @@ export interface Pair {
 export async function connectPair(
   world: NetworkWorld,
   options: { serverLimits?: ConnectionLimits; serverCredits?: number; clientCredits?: number } = {},
-): Promise<Pair> {
+): Promise<ConnectionPair> {
   const server = new Recorder(world.server, options.serverCredits);
   const client = new Recorder(world.client, options.clientCredits);
   const listener = world.server.listen({
@@ -201,7 +201,7 @@ export function sizePrefix(lengthBytes: number): Buffer {
 }
 
 /** Creates a file filled with `pattern` bytes. */
-export async function fileOf(world: NetworkWorld, name: string, lengthBytes: number): Promise<DiskFile> {
+export async function createFile(world: NetworkWorld, name: string, lengthBytes: number): Promise<DiskFile> {
   const file = world.disk.open(`${world.root}/${name}`, 'create');
   let done = false;
   file.append([pattern(lengthBytes)], (error) => {
@@ -217,7 +217,7 @@ export function isReleased(range: FileRange): boolean {
   try {
     range.retain();
   } catch (error) {
-    excuseFailure(error);
+    markExpected(error);
     return true;
   }
   range.release();

@@ -6,7 +6,7 @@ import type { FileOperations } from '../../src/io/node/file-operations.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import type { DiskFactory } from './disk.ts';
 import { realWorld } from './real-world.ts';
-import { called } from './world.ts';
+import { awaitCallback } from './world.ts';
 
 /**
  * Creates `NodeDisk` instances in a temporary directory with the given file operations. Mounts a small tmpfs
@@ -39,7 +39,8 @@ export function nodeDiskFactory(makeOperations: () => FileOperations): DiskFacto
       },
       openDescriptors: () => disk.descriptors.openDescriptors,
       end: async () => {
-        for (const one of [disk, otherDisk]) await called<null>(world, (done) => one.close(() => done(null)));
+        for (const candidate of [disk, otherDisk])
+          await awaitCallback<null>(world, (done) => candidate.close(() => done(null)));
         if (capacityBytes !== undefined) spawnSync('umount', [root]);
         fs.rmSync(root, { recursive: true, force: true });
       },
@@ -56,7 +57,7 @@ function isOnDevice(root: string): boolean {
 /** Wraps real file operations to inject errors and short writes. */
 class FaultyOperations {
   readonly operations: FileOperations;
-  readonly #failures: { operation: string; code: string; left: number }[] = [];
+  readonly #failures: { operation: string; code: string; remaining: number }[] = [];
   #writes = 0;
 
   constructor(real: FileOperations, shortWrites: boolean) {
@@ -65,27 +66,27 @@ class FaultyOperations {
       open: (path, mode) => real.open(path, mode),
       close: (descriptor) => real.close(descriptor),
       write: (descriptor, parts, position, lane, done) => {
-        const code = this.#strike('append');
+        const code = this.#takeFault('append');
         if (code !== null) return done(code, 0);
         const short = shortWrites && ++this.#writes % 4 !== 0;
-        real.write(descriptor, short ? shorter(parts) : parts, position, lane, done);
+        real.write(descriptor, short ? firstHalf(parts) : parts, position, lane, done);
       },
-      writeNow: (descriptor, data, position) => real.writeNow(descriptor, data, position),
+      writeSync: (descriptor, data, position) => real.writeSync(descriptor, data, position),
       read: (descriptor, ...rest) => real.read(descriptor, ...rest),
       readCached: (descriptor, ...rest) => real.readCached(descriptor, ...rest),
       ...(real.readAsync === undefined ? {} : { readAsync: real.readAsync.bind(real) }),
       warm: (descriptor, ...rest) => real.warm(descriptor, ...rest),
       list: (path) => real.list(path),
-      listInside: (path, done) => real.listInside(path, done),
+      listSubdirectories: (path, done) => real.listSubdirectories(path, done),
       reserveDescriptors: (count) => real.reserveDescriptors(count),
-      noReadAhead: (descriptor) => real.noReadAhead(descriptor),
+      disableReadAhead: (descriptor) => real.disableReadAhead(descriptor),
       truncate: (descriptor, sizeBytes) => {
-        const code = this.#strike('cut');
+        const code = this.#takeFault('cut');
         if (code !== null) throw Object.assign(new Error(code), { code });
         real.truncate(descriptor, sizeBytes);
       },
       sync: (descriptor, lane, done) => {
-        const code = this.#strike('flush');
+        const code = this.#takeFault('flush');
         if (code === null) real.sync(descriptor, lane, done);
         else setImmediate(done, code);
       },
@@ -95,19 +96,21 @@ class FaultyOperations {
   }
 
   fail(operation: string, code: string, times: number): void {
-    this.#failures.push({ operation, code, left: times });
+    this.#failures.push({ operation, code, remaining: times });
   }
 
-  #strike(operation: string): string | null {
-    const failure = this.#failures.find((one) => one.operation === operation && one.left > 0);
+  #takeFault(operation: string): string | null {
+    const failure = this.#failures.find(
+      (candidate) => candidate.operation === operation && candidate.remaining > 0,
+    );
     if (failure === undefined) return null;
-    failure.left--;
+    failure.remaining--;
     return failure.code;
   }
 }
 
 /** Returns the first half of the bytes, but at least one byte. */
-function shorter(parts: readonly Buffer[]): readonly Buffer[] {
-  const whole = Buffer.concat(parts);
-  return [whole.subarray(0, Math.max(1, whole.length >> 1))];
+function firstHalf(parts: readonly Buffer[]): readonly Buffer[] {
+  const joined = Buffer.concat(parts);
+  return [joined.subarray(0, Math.max(1, joined.length >> 1))];
 }

@@ -9,7 +9,7 @@ import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 
 const IMPLEMENTATIONS = ['addon', 'portable'] as const;
-const noAddon = loadAddon().reason;
+const addonUnavailableReason = loadAddon().reason;
 const hasPython = spawnSync('python3', ['-c', 'import fcntl']).status === 0;
 const PYTHON = `
 import fcntl, sys
@@ -20,23 +20,21 @@ sys.stdin.read()
 `;
 
 for (const holder of IMPLEMENTATIONS) {
-  for (const taker of IMPLEMENTATIONS) {
+  for (const contender of IMPLEMENTATIONS) {
     const skip =
-      noAddon !== null && (holder === 'addon' || taker === 'addon') ? `no addon: ${noAddon}` : false;
+      addonUnavailableReason !== null && (holder === 'addon' || contender === 'addon')
+        ? `no addon: ${addonUnavailableReason}`
+        : false;
     test(
-      `a lock held by one process (${holder}) excludes another (${taker}), and the error names the holder`,
+      `a lock held by one process (${holder}) excludes another (${contender}), and the error names the holder`,
       { skip },
       (context) =>
-        inDirectory(context, async (path) => {
+        withLockPath(context, async (path) => {
           const script = join(import.meta.dirname, 'hold-lock.ts');
-          const child = await holding(context, spawn(process.execPath, [script, holder, path]));
-          const { disk } = createPorts({ prefer: taker });
-          assert.throws(() => disk.lock(path), refusalNaming(child));
-          assert.throws(
-            () => disk.lock(path),
-            refusalNaming(child),
-            'a failed attempt does not release the lock',
-          );
+          const child = await waitForLock(context, spawn(process.execPath, [script, holder, path]));
+          const { disk } = createPorts({ prefer: contender });
+          assert.throws(() => disk.lock(path), lockedBy(child));
+          assert.throws(() => disk.lock(path), lockedBy(child), 'a failed attempt does not release the lock');
           child.kill('SIGKILL');
           await once(child, 'exit');
           disk.lock(path).release();
@@ -47,21 +45,21 @@ for (const holder of IMPLEMENTATIONS) {
   }
 }
 
-for (const taker of IMPLEMENTATIONS) {
+for (const contender of IMPLEMENTATIONS) {
   const skip = !hasPython
     ? 'needs python3'
-    : taker === 'addon' && noAddon !== null
-      ? `no addon: ${noAddon}`
+    : contender === 'addon' && addonUnavailableReason !== null
+      ? `no addon: ${addonUnavailableReason}`
       : false;
   test(
-    `the ${taker} lock and the fcntl lock used by Apache Kafka are mutually exclusive`,
+    `the ${contender} lock and the fcntl lock used by Apache Kafka are mutually exclusive`,
     { skip },
     (context) =>
-      inDirectory(context, async (path) => {
+      withLockPath(context, async (path) => {
         fs.writeFileSync(path, '');
-        const child = await holding(context, spawn('python3', ['-c', PYTHON, path]));
-        const { disk } = createPorts({ prefer: taker });
-        assert.throws(() => disk.lock(path), refusalNaming(child));
+        const child = await waitForLock(context, spawn('python3', ['-c', PYTHON, path]));
+        const { disk } = createPorts({ prefer: contender });
+        assert.throws(() => disk.lock(path), lockedBy(child));
         child.stdin?.end();
         await once(child, 'exit');
         const lock = disk.lock(path);
@@ -83,7 +81,7 @@ interface Context {
   after(callback: () => void): void;
 }
 
-function refusalNaming(child: ChildProcess): (error: Error & { code?: string }) => boolean {
+function lockedBy(child: ChildProcess): (error: Error & { code?: string }) => boolean {
   return (error) => {
     assert.equal(error.code, 'ELOCKED');
     if (process.platform === 'linux') assert.match(error.message, new RegExp(`process ${child.pid}\\b`));
@@ -92,16 +90,16 @@ function refusalNaming(child: ChildProcess): (error: Error & { code?: string }) 
 }
 
 /** Waits until the child process reports that it holds the lock. */
-async function holding(context: Context, child: ChildProcess): Promise<ChildProcess> {
+async function waitForLock(context: Context, child: ChildProcess): Promise<ChildProcess> {
   context.after(() => void child.kill('SIGKILL'));
   child.stderr?.pipe(process.stderr);
   assert.ok(child.stdout !== null);
-  const [said] = (await once(child.stdout, 'data')) as [Buffer];
-  assert.match(String(said), /^held/);
+  const [output] = (await once(child.stdout, 'data')) as [Buffer];
+  assert.match(String(output), /^held/);
   return child;
 }
 
-async function inDirectory(context: Context, body: (path: string) => Promise<void>): Promise<void> {
+async function withLockPath(context: Context, body: (path: string) => Promise<void>): Promise<void> {
   const directory = fs.mkdtempSync(join(tmpdir(), 'odradek-lock-'));
   context.after(() => fs.rmSync(directory, { recursive: true, force: true }));
   await body(join(directory, '.lock'));

@@ -7,7 +7,7 @@ import type { FileOperations } from '../../src/io/node/file-operations.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import type { NetworkFactory } from './network.ts';
 import { realWorld } from './real-world.ts';
-import { called } from './world.ts';
+import { awaitCallback } from './world.ts';
 
 /** Creates two real networks on the loopback interface, and a disk with a low descriptor limit. */
 export function nodeNetworkFactory(parts: {
@@ -29,9 +29,9 @@ export function nodeNetworkFactory(parts: {
       root,
       end: async () => {
         for (const network of [client, server]) {
-          await called<null>(world, (done) => network.shutdown(() => done(null)));
+          await awaitCallback<null>(world, (done) => network.shutdown(() => done(null)));
         }
-        await called<null>(world, (done) => disk.close(() => done(null)));
+        await awaitCallback<null>(world, (done) => disk.close(() => done(null)));
         fs.rmSync(root, { recursive: true, force: true });
       },
     };

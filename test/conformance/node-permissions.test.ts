@@ -7,10 +7,11 @@ import test from 'node:test';
 import { loadAddon } from '../../src/io/node/addon/loader.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 
-const noAddon = loadAddon().reason;
+const addonUnavailableReason = loadAddon().reason;
 
 for (const prefer of ['addon', 'portable'] as const) {
-  const skip = prefer === 'addon' && noAddon !== null ? `no addon: ${noAddon}` : false;
+  const skip =
+    prefer === 'addon' && addonUnavailableReason !== null ? `no addon: ${addonUnavailableReason}` : false;
   for (const [umask, fileMode, directoryMode] of [
     [0o000, '666', '777'],
     [0o002, '664', '775'],
@@ -26,7 +27,7 @@ for (const prefer of ['addon', 'portable'] as const) {
       const before = process.umask(umask);
       try {
         disk.makeDirectory(join(root, 'a/b'));
-        await new Promise((done) => disk.makeDirectoryLater(join(root, 'c'), done));
+        await new Promise((done) => disk.makeDirectoryAsync(join(root, 'c'), done));
         const file = disk.open(join(root, 'file'), 'create');
         file.close();
         await new Promise((done) => disk.replaceFile(join(root, 'replaced'), Buffer.from('x'), done));

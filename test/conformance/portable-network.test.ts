@@ -2,7 +2,7 @@ import { PortableFileOperations } from '../../src/io/node/portable/file-operatio
 import { PortableNetwork } from '../../src/io/node/portable/network.ts';
 import { networkFlowSuite } from './network-flow.ts';
 import { networkFramesSuite } from './network-frames.ts';
-import { networkLifeSuite } from './network-life.ts';
+import { networkLifecycleSuite } from './network-life.ts';
 import { networkSendSuite } from './network-send.ts';
 import { nodeNetworkFactory } from './node-network-world.ts';
 
@@ -13,4 +13,4 @@ const factory = nodeNetworkFactory({
 networkFramesSuite('portable', factory);
 networkFlowSuite('portable', factory);
 networkSendSuite('portable', factory);
-networkLifeSuite('portable', factory);
+networkLifecycleSuite('portable', factory);

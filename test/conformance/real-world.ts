@@ -15,7 +15,7 @@ export function realWorld(): World {
         await sleep(1);
       }
     },
-    pass: async (durationMs) => {
+    advance: async (durationMs) => {
       await sleep(durationMs);
     },
   };

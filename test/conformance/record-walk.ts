@@ -3,7 +3,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import type { ComputeWorld } from './compute-calls.ts';
 
-interface SomeRecord {
+interface TestRecord {
   readonly timestampDelta: bigint;
   readonly offsetDelta: number;
   readonly key: Buffer | null;
@@ -12,7 +12,7 @@ interface SomeRecord {
 }
 
 const bytes = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array));
-const record: fc.Arbitrary<SomeRecord> = fc.record({
+const record: fc.Arbitrary<TestRecord> = fc.record({
   timestampDelta: fc.bigInt({ min: -(2n ** 53n) + 1n, max: 2n ** 53n - 1n }),
   offsetDelta: fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),
   key: fc.option(bytes),
@@ -35,11 +35,11 @@ function validSuite(name: string, makeWorld: () => ComputeWorld): void {
         fc.boolean(),
         fc.nat(9),
         (records, sequential, offset) => {
-          const all = records.map((one, i) => (sequential ? { ...one, offsetDelta: i } : one));
+          const all = records.map((item, i) => (sequential ? { ...item, offsetDelta: i } : item));
           const encoded = Buffer.concat(all.map(encodeRecord));
           const buffer = Buffer.concat([Buffer.alloc(offset, 0xff), encoded, Buffer.alloc(3, 0xff)]);
           const walk = compute.walkRecords(buffer, offset, offset + encoded.length, all.length);
-          const deltas = all.map((one) => Number(one.timestampDelta));
+          const deltas = all.map((item) => Number(item.timestampDelta));
           const max = deltas.length === 0 ? 0 : Math.max(...deltas);
           assert.deepEqual(
             { ...walk },
@@ -49,9 +49,9 @@ function validSuite(name: string, makeWorld: () => ComputeWorld): void {
               maxTimestampDelta: max,
               offsetDeltaOfMaxTimestamp: all[deltas.indexOf(max)]?.offsetDelta ?? -1,
               minTimestampDelta: deltas.length === 0 ? 0 : Math.min(...deltas),
-              sequentialOffsets: all.every((one, i) => one.offsetDelta === i),
-              hasNullKey: all.some((one) => one.key === null),
-              firstNullKeyIndex: all.findIndex((one) => one.key === null),
+              sequentialOffsets: all.every((item, i) => item.offsetDelta === i),
+              hasNullKey: all.some((item) => item.key === null),
+              firstNullKeyIndex: all.findIndex((item) => item.key === null),
             },
           );
         },
@@ -64,13 +64,13 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   test(`${name} compute: a wrong record count or truncated input is corrupt`, () => {
     const { compute } = makeWorld();
     fc.assert(
-      fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, at) => {
+      fc.property(fc.array(record, { minLength: 1, maxLength: 4 }), fc.nat(), (records, position) => {
         const encoded = Buffer.concat(records.map(encodeRecord));
         const status = (end: number, count: number): string =>
           compute.walkRecords(encoded, 0, end, count).status;
         assert.equal(status(encoded.length, records.length + 1), 'corrupt');
         assert.equal(status(encoded.length, records.length - 1), 'corrupt');
-        assert.equal(status(at % encoded.length, records.length), 'corrupt');
+        assert.equal(status(position % encoded.length, records.length), 'corrupt');
       }),
     );
   });
@@ -88,16 +88,16 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   test(`${name} compute: timestamp deltas beyond 2^53 are reported as an overflow instead of being rounded`, () => {
     const { compute } = makeWorld();
     for (const timestampDelta of [2n ** 53n, -(2n ** 53n), 2n ** 63n - 1n, -(2n ** 63n)]) {
-      const one = encodeRecord({ timestampDelta, offsetDelta: 0, key: null, value: null, headers: [] });
-      assert.equal(compute.walkRecords(one, 0, one.length, 1).status, 'overflow');
+      const item = encodeRecord({ timestampDelta, offsetDelta: 0, key: null, value: null, headers: [] });
+      assert.equal(compute.walkRecords(item, 0, item.length, 1).status, 'overflow');
     }
   });
 
   test(`${name} compute: overlong varints, negative header counts and null header keys are corrupt`, () => {
     const { compute } = makeWorld();
     const status = (hex: string): string => {
-      const bytesOfOne = Buffer.from(hex.replaceAll(' ', ''), 'hex');
-      return compute.walkRecords(bytesOfOne, 0, bytesOfOne.length, 1).status;
+      const encoded = Buffer.from(hex.replaceAll(' ', ''), 'hex');
+      return compute.walkRecords(encoded, 0, encoded.length, 1).status;
     };
     // Length 6, then attributes, timestamp delta, offset delta, null key, null value and no headers.
     assert.equal(status('0c 00 00 00 01 01 00'), 'ok');
@@ -111,20 +111,20 @@ function malformedSuite(name: string, makeWorld: () => ComputeWorld): void {
   });
 }
 
-function encodeRecord(record: SomeRecord): Buffer {
+function encodeRecord(record: TestRecord): Buffer {
   const body = Buffer.concat([
     Buffer.alloc(1),
     varint(record.timestampDelta),
     varint(BigInt(record.offsetDelta)),
-    sized(record.key),
-    sized(record.value),
+    lengthPrefixed(record.key),
+    lengthPrefixed(record.value),
     varint(BigInt(record.headers.length)),
-    ...record.headers.flatMap((header) => [sized(header.key), sized(header.value)]),
+    ...record.headers.flatMap((header) => [lengthPrefixed(header.key), lengthPrefixed(header.value)]),
   ]);
   return Buffer.concat([varint(BigInt(body.length)), body]);
 }
 
-function sized(bytes: Buffer | null): Buffer {
+function lengthPrefixed(bytes: Buffer | null): Buffer {
   return bytes === null ? varint(-1n) : Buffer.concat([varint(BigInt(bytes.length)), bytes]);
 }
 

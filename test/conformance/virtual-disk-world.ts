@@ -2,7 +2,7 @@ import { Random } from '../../src/base/random.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import type { DiskFactory } from './disk.ts';
 import { virtualWorld } from './virtual-world.ts';
-import { called } from './world.ts';
+import { awaitCallback } from './world.ts';
 
 /** Creates virtual disks that either complete operations inline or simulate SSD latency. */
 export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
@@ -29,7 +29,7 @@ export function virtualDiskFactory(latency: 'inline' | 'ssd'): DiskFactory {
       },
       openDescriptors: () => null,
       end: async () => {
-        await called<null>(world, (done) => disk.close(() => done(null)));
+        await awaitCallback<null>(world, (done) => disk.close(() => done(null)));
       },
     };
   };

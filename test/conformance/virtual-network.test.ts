@@ -1,6 +1,6 @@
 import { networkFlowSuite } from './network-flow.ts';
 import { networkFramesSuite } from './network-frames.ts';
-import { networkLifeSuite } from './network-life.ts';
+import { networkLifecycleSuite } from './network-life.ts';
 import { networkSendSuite } from './network-send.ts';
 import { virtualNetworkFactory } from './virtual-network-world.ts';
 
@@ -10,5 +10,5 @@ for (const seed of [1, 2]) {
   networkFramesSuite(name, factory);
   networkFlowSuite(name, factory);
   networkSendSuite(name, factory);
-  networkLifeSuite(name, factory);
+  networkLifecycleSuite(name, factory);
 }

@@ -10,7 +10,7 @@ export function virtualWorld(): World & { readonly clock: VirtualClock } {
     until: async (condition, what) => {
       assert.ok(await clock.driveUntilTrue(condition, 60_000), `timed out waiting for ${what}`);
     },
-    pass: async (durationMs) => {
+    advance: async (durationMs) => {
       const endMs = clock.monotonicMs() + durationMs;
       await clock.driveUntilTrue(() => false, durationMs);
       clock.runUntil(endMs);

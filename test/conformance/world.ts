@@ -10,13 +10,13 @@ export interface World {
   /** Waits until the condition holds, and fails the test on timeout. */
   until(condition: () => boolean, what: string): Promise<void>;
   /** Waits for `durationMs` of real or virtual time. */
-  pass(durationMs: number): Promise<void>;
+  advance(durationMs: number): Promise<void>;
 }
 
 /**
  * Starts a callback-style operation and returns its result. Fails the test if the callback is called twice.
  */
-export async function called<T>(world: World, start: (done: (value: T) => void) => void): Promise<T> {
+export async function awaitCallback<T>(world: World, start: (done: (value: T) => void) => void): Promise<T> {
   const values: T[] = [];
   start((value) => {
     values.push(value);

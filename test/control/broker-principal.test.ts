@@ -5,7 +5,7 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../src/security/authorizer.ts';
 import { CreateTopics, DescribeQuorum, FindCoordinator } from '../broker/apis.ts';
 import { BROKER_NODE, CONTROLLER_NODE, NODES, VirtualCluster } from '../requests/virtual-cluster.ts';
-import { METADATA_LOG, topicCreation } from './virtual-nodes.ts';
+import { DESCRIBE_QUORUM_REQUEST, createTopicsRequest } from './virtual-nodes.ts';
 
 const LITERAL = 3;
 const ALLOW = 3;
@@ -34,7 +34,7 @@ test("DescribeQuorum is authorized against the client's principal, not the forwa
   const expected = { admin: ErrorCode.NONE, nobody: ErrorCode.CLUSTER_AUTHORIZATION_FAILED };
   for (const user of ['admin', 'nobody'] as const) {
     const client = await cluster.connect(BROKER_NODE, user);
-    const { errorCode } = await cluster.wait(client.call(DescribeQuorum, 2, METADATA_LOG));
+    const { errorCode } = await cluster.wait(client.call(DescribeQuorum, 2, DESCRIBE_QUORUM_REQUEST));
     assert.equal(errorCode, expected[user]);
   }
 });
@@ -43,9 +43,11 @@ test('ClusterAction allows a broker to create only internal topics', async () =>
   const cluster = await startWithClusterAction();
   const client = await cluster.connect(BROKER_NODE, 'admin');
   await cluster.wait(client.call(FindCoordinator, 3, { key: 'g', keyType: 0 }));
-  await cluster.pass(500);
+  await cluster.advance(500);
   assert.ok(cluster.image().topics.byName('__consumer_offsets'));
   const asBroker = await cluster.connect(CONTROLLER_NODE, null, 'CONTROLLER');
-  const { topics } = await cluster.wait(asBroker.call(CreateTopics, 7, topicCreation('t', [BROKER_NODE])));
+  const { topics } = await cluster.wait(
+    asBroker.call(CreateTopics, 7, createTopicsRequest('t', [BROKER_NODE])),
+  );
   assert.equal(topics[0]?.errorCode, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
 });

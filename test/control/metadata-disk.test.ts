@@ -30,11 +30,11 @@ for (const [role, topology] of Object.entries(TOPOLOGIES)) {
     const freeSpace = fillMetadataDisk(follower);
     await cluster.createTopic('late', [peer.id]);
     const eventsBefore = cluster.clock.eventsRun;
-    await cluster.pass(3000);
+    await cluster.advance(3000);
     assert.ok(cluster.clock.eventsRun - eventsBefore < 3000, 'the follower does not spin');
     freeSpace();
     await cluster.until(() => follower.image.topics.byName('late') !== undefined, 1000);
-    await cluster.pass(20_000);
+    await cluster.advance(20_000);
     assert.equal(follower.failure, null);
   });
 
@@ -73,7 +73,7 @@ test('a node stops serving when a snapshot that it needs does not fit on its dis
   const cluster = await VirtualNodes.start({ ...TOPOLOGIES['an observer'], settings });
   const follower = cluster.node(1);
   follower.freeze();
-  await cluster.pass(3000);
+  await cluster.advance(3000);
   const matches = (path: string): boolean => path.endsWith('.part');
   follower.disk.faults.add({ operation: 'append', matches, code: 'ENOSPC' });
   follower.thaw();
@@ -85,7 +85,7 @@ test('the only voter survives a full metadata disk and resumes when space is fre
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const controller = cluster.node(9);
   const freeSpace = fillMetadataDisk(controller);
-  await cluster.pass(30_000);
+  await cluster.advance(30_000);
   freeSpace();
   await cluster.createTopic('t', [1]);
   assert.equal(controller.failure, null);

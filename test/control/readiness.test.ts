@@ -15,7 +15,7 @@ test('losing the quorum is logged and fails /readyz until the quorum recovers', 
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9], settings });
   const survivors = [cluster.node(1), cluster.node(7)];
   for (const id of [8, 9]) cluster.node(id).freeze();
-  await cluster.pass(70_000);
+  await cluster.advance(70_000);
   for (const node of survivors) {
     const { status, body } = await node.http('/readyz');
     assert.equal(status, 503);
@@ -24,7 +24,7 @@ test('losing the quorum is logged and fails /readyz until the quorum recovers', 
     assert.deepEqual(node.logged('error'), ['quorum.unavailable']);
   }
   for (const id of [8, 9]) cluster.node(id).thaw();
-  await cluster.pass(6000);
+  await cluster.advance(6000);
   for (const node of survivors) assert.equal((await node.http('/readyz')).status, 200);
 });
 
@@ -32,7 +32,7 @@ test('an election does not fail /readyz', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [7, 8, 9] });
   (await cluster.activeController()).freeze();
   for (let second = 0; second < 12; second++) {
-    await cluster.pass(1000);
+    await cluster.advance(1000);
     assert.equal((await cluster.node(1).http('/readyz')).status, 200);
   }
 });
@@ -40,12 +40,12 @@ test('an election does not fail /readyz', async () => {
 test('a broker whose heartbeats get no response fails /readyz even though it still fetches metadata', async () => {
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const resume = cluster.internet.stallResponses('heartbeat-1');
-  await cluster.pass(10_000);
+  await cluster.advance(10_000);
   const { status, body } = await cluster.node(1).http('/readyz');
   assert.equal(status, 503);
   assert.match(String(body), /heartbeats to the controller are failing/);
   resume();
-  await cluster.pass(5000);
+  await cluster.advance(5000);
   assert.equal((await cluster.node(1).http('/readyz')).status, 200);
 });
 
@@ -53,14 +53,14 @@ test("controllers that deny each other's requests log a hint about super.users",
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], settings });
   for (const node of cluster.nodes) void node.start();
-  await cluster.pass(11_000);
+  await cluster.advance(11_000);
   assert.match(diagnosisOf(cluster.node(1)), /CLUSTER_AUTHORIZATION_FAILED.*super\.users/);
   assert.equal((await cluster.node(1).http('/readyz')).status, 503);
 });
 
 test('controllers formatted without any voter log that as the reason', async () => {
-  const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], isWithoutVoters: true });
+  const cluster = new VirtualNodes({ brokers: [], controllers: [1, 2], hasNoVoters: true });
   for (const node of cluster.nodes) void node.start();
-  await cluster.pass(11_000);
+  await cluster.advance(11_000);
   assert.match(diagnosisOf(cluster.node(1)), /no voters are known/);
 });

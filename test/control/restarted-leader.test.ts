@@ -9,13 +9,13 @@ const LEADERLESS_MS = 900;
 test('observers back off from a restarted controller that is no longer the quorum leader', async () => {
   const controllers = [7, 8, 9];
   const cluster = await VirtualNodes.start({ brokers: [1], controllers });
-  const former = await cluster.activeController();
-  const others = controllers.filter((id) => id !== former.id).map((id) => cluster.node(id));
+  const oldLeader = await cluster.activeController();
+  const others = controllers.filter((id) => id !== oldLeader.id).map((id) => cluster.node(id));
   // Without a majority there is no successor, so the broker keeps fetching from the former leader.
-  for (const node of [...others, former]) node.kill();
-  const restarted = former.start();
-  await cluster.pass(LEADERLESS_MS);
-  const { body } = await cluster.wait(former.http('/metrics'));
+  for (const node of [...others, oldLeader]) node.kill();
+  const restarted = oldLeader.start();
+  await cluster.advance(LEADERLESS_MS);
+  const { body } = await cluster.wait(oldLeader.http('/metrics'));
   const fetches = Number(/requests_total\{api="Fetch"\} (\d+)/.exec(String(body))?.[1]);
   // The broker has two backoffs for this node: one as its leader and one as a bootstrap server.
   assert.ok(fetches > 1 && fetches <= (2 * LEADERLESS_MS) / RETRY_BACKOFF_MS, `${fetches} Fetch requests`);

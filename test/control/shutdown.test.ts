@@ -18,9 +18,9 @@ test('leadership moves immediately even though an acks=all write is pending', as
   assert.equal(await cluster.wait(produce(toOld, 't')), ErrorCode.NONE);
   cluster.node(2).freeze();
   const waiting = produce(toOld, 't');
-  await cluster.pass(50);
+  await cluster.advance(50);
   const stopped = cluster.node(1).stop();
-  await cluster.pass(50);
+  await cluster.advance(50);
   cluster.node(2).thaw();
   await cluster.until(() => leaderSeenBy(cluster.node(2)) === 2, 200);
   assert.equal(await cluster.wait(produce(toNew, 't')), ErrorCode.NONE);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { CreateTopics } from '../broker/apis.ts';
-import { produce, topicCreation, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+import { produce, createTopicsRequest, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
 
 const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
 const DEDICATED = { brokers: [1, 2, 3], controllers: [7, 8, 9] };
@@ -28,7 +28,7 @@ for (const [name, topology] of Object.entries({ combined: COMBINED, dedicated: D
     const [active, first, second] = await activeAndOthers(cluster);
     const fenced = watchFencing(first, [first.id, second.id]);
     active.freeze();
-    await cluster.pass(20_000);
+    await cluster.advance(20_000);
     assert.deepEqual(fenced(), []);
   });
 
@@ -56,7 +56,9 @@ test('heartbeats are not blocked by forwarded requests', async () => {
   const fenced = watchFencing(cluster.node(9), [1]);
   const clients = [];
   for (let i = 0; i < 200; i++) clients.push(await cluster.connect(1));
-  const creations = clients.map((client, i) => client.call(CreateTopics, 7, topicCreation(`t${i}`, [1])));
+  const creations = clients.map((client, i) =>
+    client.call(CreateTopics, 7, createTopicsRequest(`t${i}`, [1])),
+  );
   assert.ok(
     (await cluster.timed(Promise.all(creations))) > 450,
     'the queue takes longer than a session timeout to drain',
@@ -68,11 +70,11 @@ test('a forwarded request fails at its own timeout and is not retried afterward'
   const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
   const client = await cluster.connect(1);
   cluster.node(9).kill();
-  const creation = client.call(CreateTopics, 7, topicCreation('t', [1], 3000));
+  const creation = client.call(CreateTopics, 7, createTopicsRequest('t', [1], 3000));
   assert.ok((await cluster.timed(creation)) < 3100);
   assert.equal((await creation).topics[0]?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
   await cluster.wait(cluster.node(9).start());
-  await cluster.pass(3000);
+  await cluster.advance(3000);
   assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
 });
 
@@ -100,7 +102,7 @@ test('a request that cannot be re-encoded fails without retries on every broker'
   frame.fill(0xff, start, start + value.length);
   for (const node of cluster.nodes) {
     const client = await cluster.connect(node.id);
-    const response = client.expect(99);
+    const response = client.expectResponse(99);
     client.sendRaw(frame);
     assert.ok((await cluster.timed(response)) < 100);
     assert.ok(node.logged('warn').includes('broker.controller_request_failed'));

@@ -8,7 +8,7 @@ import {
   BrokerHeartbeatResponse,
 } from '../../src/protocol/messages/broker-heartbeat.ts';
 import { CreateTopics, Envelope } from '../broker/apis.ts';
-import { topicCreation, VirtualNodes } from './virtual-nodes.ts';
+import { createTopicsRequest, VirtualNodes } from './virtual-nodes.ts';
 
 const BrokerHeartbeat = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };
 
@@ -17,9 +17,11 @@ test('a controller that has not loaded its ACLs returns NOT_CONTROLLER instead o
   const cluster = new VirtualNodes({ brokers: [], controllers: [7, 8, 9], settings });
   // Without a majority, the controller never loads any metadata.
   void cluster.node(7).start();
-  await cluster.pass(1000);
+  await cluster.advance(1000);
   const client = await cluster.connect(7, 9093);
-  const frame = Buffer.concat(encodeRequest(CreateTopics, 7, 1, 'test', topicCreation('t', [1])) as Buffer[]);
+  const frame = Buffer.concat(
+    encodeRequest(CreateTopics, 7, 1, 'test', createTopicsRequest('t', [1])) as Buffer[],
+  );
   const envelope = {
     requestData: frame.subarray(4),
     requestPrincipal: encodePrincipal('User:app'),

@@ -28,7 +28,7 @@ const CLUSTER_ID = 'q1Sh-9_ISia_zwGINzRvyQ';
 export const METADATA_LOG_DIRECTORY = '/data/__cluster_metadata-0';
 
 /** The body of a DescribeQuorum request for the metadata log. */
-export const METADATA_LOG = {
+export const DESCRIBE_QUORUM_REQUEST = {
   topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
 };
 
@@ -38,7 +38,7 @@ export interface Topology {
   readonly controllers: readonly number[];
   readonly settings?: Readonly<Record<string, string>>;
   /** Uses `controller.quorum.bootstrap.servers` and formats no node as a voter. */
-  readonly isWithoutVoters?: boolean;
+  readonly hasNoVoters?: boolean;
   readonly seed?: number;
 }
 
@@ -57,7 +57,7 @@ export class VirtualNode {
   readonly #config: BrokerConfig;
   readonly #clock: MachineClock;
   #admin: HttpHandler | null = null;
-  #endProcess: () => void = () => undefined;
+  #crashProcess: () => void = () => undefined;
 
   constructor(cluster: VirtualNodes, id: number, topology: Topology) {
     this.id = id;
@@ -82,7 +82,7 @@ export class VirtualNode {
     const network = internet.host(this.host, { clock: this.#clock });
     const storage = { clock, disk: this.disk, compute: new VirtualCompute(clock), random: random.fork() };
     const config = this.#config;
-    this.#endProcess = () => {
+    this.#crashProcess = () => {
       clock.stop();
       network.crash('process');
       this.disk.crash('process');
@@ -116,7 +116,7 @@ export class VirtualNode {
   }
 
   kill(): void {
-    this.#endProcess();
+    this.#crashProcess();
     this.broker = null;
   }
 
@@ -142,17 +142,17 @@ export class VirtualNode {
   }
 
   #logger(): Logger {
-    const at =
+    const logAt =
       (level: string) =>
       (message: string, fields: LogFields = {}): void => {
         if (level !== 'debug') this.lines.push({ level, message, fields });
         reportLog(level, message, fields);
       };
     const logger: Logger = {
-      debug: at('debug'),
-      info: at('info'),
-      warn: at('warn'),
-      error: at('error'),
+      debug: logAt('debug'),
+      info: logAt('info'),
+      warn: logAt('warn'),
+      error: logAt('error'),
       child: () => logger,
     };
     return logger;
@@ -188,7 +188,7 @@ export class VirtualNodes {
   }
 
   node(id: number): VirtualNode {
-    const node = this.nodes.find((one) => one.id === id);
+    const node = this.nodes.find((candidate) => candidate.id === id);
     assert.ok(node);
     return node;
   }
@@ -214,7 +214,7 @@ export class VirtualNodes {
     return this.clock.monotonicMs() - startMs;
   }
 
-  async pass(durationMs: number): Promise<void> {
+  async advance(durationMs: number): Promise<void> {
     await this.wait(
       new Promise<void>((resolve) => this.clock.schedule(this.clock.monotonicMs() + durationMs, resolve)),
     );
@@ -228,7 +228,7 @@ export class VirtualNodes {
 
   async activeController(): Promise<VirtualNode> {
     const client = await this.connect(this.#topology.brokers[0] ?? -1);
-    const { topics } = await this.wait(client.call(DescribeQuorum, 2, METADATA_LOG));
+    const { topics } = await this.wait(client.call(DescribeQuorum, 2, DESCRIBE_QUORUM_REQUEST));
     client.close();
     return this.node(topics[0]?.partitions[0]?.leaderId ?? -1);
   }
@@ -236,14 +236,14 @@ export class VirtualNodes {
   /** Creates a single-partition topic by sending the request to its first replica. */
   async createTopic(name: string, replicas: readonly number[]): Promise<void> {
     const client = await this.connect(replicas[0] ?? -1);
-    const { topics } = await this.wait(client.call(CreateTopics, 7, topicCreation(name, replicas)));
+    const { topics } = await this.wait(client.call(CreateTopics, 7, createTopicsRequest(name, replicas)));
     client.close();
     assert.equal(topics[0]?.errorCode, ErrorCode.NONE);
   }
 }
 
 /** Builds a CreateTopics request for a single-partition topic. */
-export function topicCreation(name: string, replicas: readonly number[], timeoutMs = 30_000) {
+export function createTopicsRequest(name: string, replicas: readonly number[], timeoutMs = 30_000) {
   const assignments = [{ partitionIndex: 0, brokerIds: [...replicas] }];
   return {
     topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
@@ -259,7 +259,7 @@ export async function produce(client: TestClient, topic: string, acks = -1): Pro
 }
 
 function settingsOf(id: number, topology: Topology): Record<string, string> {
-  const { brokers, controllers, settings, isWithoutVoters = false } = topology;
+  const { brokers, controllers, settings, hasNoVoters = false } = topology;
   const roles = [
     ...(brokers.includes(id) ? [{ role: 'broker', listener: `PLAINTEXT://n${id}:9092` }] : []),
     ...(controllers.includes(id) ? [{ role: 'controller', listener: `CONTROLLER://n${id}:9093` }] : []),
@@ -269,7 +269,7 @@ function settingsOf(id: number, topology: Topology): Record<string, string> {
     'process.roles': roles.map(({ role }) => role).join(','),
     listeners: roles.map(({ listener }) => listener).join(','),
     'controller.listener.names': 'CONTROLLER',
-    ...(isWithoutVoters
+    ...(hasNoVoters
       ? { 'controller.quorum.bootstrap.servers': controllers.map((voter) => `n${voter}:9093`).join(',') }
       : { 'controller.quorum.voters': controllers.map((voter) => `${voter}@n${voter}:9093`).join(',') }),
     'odradek.auto.format': 'false',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../src/records/builder.ts';
-import { type Bench, compute, recordsIn } from '../broker/records.ts';
+import { type BrokerHarness, compute, recordsIn } from '../broker/records.ts';
 import { readTopic } from './reading.ts';
-import { type Content, type Outcome, START_MS } from './content.ts';
+import { type Dataset, type Outcome, START_MS } from './content.ts';
 
 const KEYS = 3;
 /** Batches per half, and records per batch. */
@@ -13,7 +13,7 @@ const RECORDS = 2;
  * A compacted topic. Every surviving record must match what was written at its offset, and the newest record
  * of each key must be present.
  */
-export class CompactedTopic implements Content {
+export class CompactedTopic implements Dataset {
   readonly topic = 'compacted';
   readonly isCompacted = true;
   /** `key=value` by offset. */
@@ -21,7 +21,7 @@ export class CompactedTopic implements Content {
   /** The newest `key=value` of each key. */
   readonly #newest = new Map<string, string>();
 
-  async write(bench: Bench, half: number): Promise<void> {
+  async write(bench: BrokerHarness, half: number): Promise<void> {
     if (half === 0) {
       const configs = { 'cleanup.policy': 'compact', 'segment.ms': '3000', 'index.interval.bytes': '150' };
       await bench.createTopic(this.topic, 1, configs);
@@ -43,13 +43,13 @@ export class CompactedTopic implements Content {
     }
   }
 
-  async check(bench: Bench, isBelieved: boolean): Promise<Outcome> {
+  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     const seen = new Set<string>();
     const known = new Set(this.#written.values());
     const outcome = await readTopic(bench, this.topic, {}, (view, bytes, position) => {
       for (const { offset, key, value } of recordsIn(bytes.subarray(position, position + view.sizeBytes))) {
         const text = `${String(key)}=${String(value)}`;
-        if (isBelieved) assert.ok(known.has(text), `${text} was never written`);
+        if (allowsBadHeader) assert.ok(known.has(text), `${text} was never written`);
         else
           assert.equal(
             text,
@@ -59,7 +59,7 @@ export class CompactedTopic implements Content {
         seen.add(text);
       }
     });
-    const isWhole = [...this.#newest.values()].every((text) => seen.has(text));
-    return outcome === 'complete' && !isWhole ? 'incomplete' : outcome;
+    const isComplete = [...this.#newest.values()].every((text) => seen.has(text));
+    return outcome === 'complete' && !isComplete ? 'incomplete' : outcome;
   }
 }

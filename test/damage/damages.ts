@@ -5,10 +5,10 @@ import type { Random } from '../../src/base/random.ts';
 export const KINDS = ['bit', 'inverted', 'zero', 'cut'] as const;
 
 /** Fraction of random corruptions that truncate the file to zero bytes. */
-const EMPTIED = 0.3;
+const EMPTY_FILE_CHANCE = 0.3;
 
 /** A corruption of one file. */
-export interface Damage {
+export interface Corruption {
   readonly path: string;
   readonly kind: (typeof KINDS)[number];
   /** Position of the modified byte, or the new file size. */
@@ -25,7 +25,7 @@ export type DirectoryImage = ReadonlyMap<string, Buffer>;
  * length.
  * @param random selects the bit to flip in each byte
  */
-export function* everyDamage(image: DirectoryImage, random: Random): Generator<Damage> {
+export function* allCorruptions(image: DirectoryImage, random: Random): Generator<Corruption> {
   for (const [path, content] of image) {
     for (let position = 0; position < content.length; position++) {
       for (const kind of KINDS) {
@@ -36,19 +36,19 @@ export function* everyDamage(image: DirectoryImage, random: Random): Generator<D
 }
 
 /** Returns `count` random corruptions, spread evenly over the non-empty files. */
-export function someDamages(image: DirectoryImage, count: number, random: Random): Damage[] {
+export function randomCorruptions(image: DirectoryImage, count: number, random: Random): Corruption[] {
   const files = [...image].filter(([, content]) => content.length > 0);
-  const left = [...files];
-  return Array.from({ length: count }, (): Damage => {
-    if (left.length === 0) left.push(...files);
-    const [[path, content]] = left.splice(random.below(left.length), 1) as [[string, Buffer]];
-    if (random.chance(EMPTIED)) return { path, kind: 'cut', position: 0, bit: 0 };
+  const remaining = [...files];
+  return Array.from({ length: count }, (): Corruption => {
+    if (remaining.length === 0) remaining.push(...files);
+    const [[path, content]] = remaining.splice(random.below(remaining.length), 1) as [[string, Buffer]];
+    if (random.chance(EMPTY_FILE_CHANCE)) return { path, kind: 'cut', position: 0, bit: 0 };
     return { path, kind: random.pick(KINDS), position: random.below(content.length), bit: random.below(8) };
   });
 }
 
 /** Returns the file contents with the corruption applied. */
-export function damaged(content: Buffer, { kind, position, bit }: Damage): Buffer {
+export function applyCorruption(content: Buffer, { kind, position, bit }: Corruption): Buffer {
   if (kind === 'cut') return content.subarray(0, position);
   const bytes = Buffer.from(content);
   const before = bytes[position] as number;
@@ -57,14 +57,14 @@ export function damaged(content: Buffer, { kind, position, bit }: Damage): Buffe
 }
 
 /** Formats a corruption for messages and `--case`; the inverse of `parseCorruption`. */
-export function damageText({ path, kind, position, bit }: Damage): string {
+export function formatCorruption({ path, kind, position, bit }: Corruption): string {
   return `${path}:${position}:${kind}${kind === 'bit' ? bit : ''}`;
 }
 
 /** Parses the output of `formatCorruption`. */
-export function parseDamage(text: string): Damage {
+export function parseCorruption(text: string): Corruption {
   const [path = '', position, kind = ''] = text.split(':');
-  const known = KINDS.find((one) => kind.startsWith(one));
+  const known = KINDS.find((candidate) => kind.startsWith(candidate));
   if (known === undefined) throw new Error(`invalid corruption "${text}": expected PATH:POSITION:KIND`);
   return { path, kind: known, position: Number(position), bit: Number(kind.slice(known.length)) };
 }

@@ -1,27 +1,27 @@
 /** Builds corruptions that target a specific field, for regression tests. */
 import assert from 'node:assert/strict';
 import { BatchField, BatchView } from '../../src/records/batch.ts';
-import type { Damage, DirectoryImage } from './damages.ts';
+import type { Corruption, DirectoryImage } from './damages.ts';
 import { DATA } from './sample.ts';
 
 /** A batch header field, or the start of the records. */
-export type Place = keyof typeof BatchField | 'records';
+export type BatchPart = keyof typeof BatchField | 'records';
 
 /** Corrupts byte `byte` of a field in the batch of `topic` that contains `offset`. */
-export function inBatch(
+export function corruptBatchField(
   image: DirectoryImage,
   topic: string,
   offset: number,
-  place: Place,
-  change: Partial<Damage> & { readonly byte?: number } = {},
-): Damage {
+  part: BatchPart,
+  change: Partial<Corruption> & { readonly byte?: number } = {},
+): Corruption {
   const view = new BatchView();
   for (const [path, content] of image) {
     if (!path.startsWith(`${DATA}/${topic}-0/`) || !path.endsWith('.log')) continue;
     for (let at = 0; at < content.length; at += view.sizeBytes) {
       view.at(content, at);
       if (view.baseOffset > offset || view.lastOffset < offset) continue;
-      const start = at + (place === 'records' ? BatchField.recordCount + 4 : BatchField[place]);
+      const start = at + (part === 'records' ? BatchField.recordCount + 4 : BatchField[part]);
       return { path, kind: 'inverted', bit: 0, ...change, position: start + (change.byte ?? 0) };
     }
   }
@@ -29,13 +29,13 @@ export function inBatch(
 }
 
 /** Corrupts byte `byte` of the last entry in the topic's last non-empty file with the given suffix. */
-export function inLastEntry(
+export function corruptLastEntry(
   image: DirectoryImage,
   topic: string,
   suffix: string,
   entryBytes: number,
   byte: number,
-): Damage {
+): Corruption {
   const [path, content] =
     [...image].findLast(
       ([name, { length }]) => name.startsWith(`${DATA}/${topic}-0/`) && name.endsWith(suffix) && length > 0,
@@ -44,7 +44,7 @@ export function inLastEntry(
 }
 
 /** Corrupts one byte of a committed offset. */
-export function inCommit(image: DirectoryImage, offset: number): Damage {
+export function corruptCommittedOffset(image: DirectoryImage, offset: number): Corruption {
   const value = Buffer.alloc(8);
   value.writeBigInt64BE(BigInt(offset));
   for (const [path, content] of image) {

@@ -6,8 +6,8 @@ import {
   OffsetCommit as COMMIT,
   OffsetFetch as FETCH,
 } from '../broker/apis.ts';
-import type { Bench } from '../broker/records.ts';
-import type { Content, Outcome } from './content.ts';
+import type { BrokerHarness } from '../broker/records.ts';
+import type { Dataset, Outcome } from './content.ts';
 
 const GROUPS = ['one', 'two'] as const;
 /** Commits per group in each half. */
@@ -17,7 +17,7 @@ export const LAST_COMMIT = 1000 + 2 * COMMITS - 1;
 /** Spaced out so that segments roll between commits. */
 const COMMIT_EVERY_MS = 400;
 /** Maximum attempts while the coordinator is loading. */
-const TRIES = 20;
+const MAX_TRIES = 20;
 const RETRY_MS = 50;
 /** Errors returned by a coordinator that is loading or unavailable. */
 const LOADING: ReadonlySet<number> = new Set([
@@ -30,18 +30,18 @@ const LOADING: ReadonlySet<number> = new Set([
  * Committed offsets in `__consumer_offsets`. A group must get its latest offset, unless the broker reports
  * data loss.
  */
-export class GroupOffsets implements Content {
+export class GroupOffsets implements Dataset {
   readonly topic = '__consumer_offsets';
   readonly isCompacted = true;
   /** The committed offsets of each group, oldest first. */
   readonly #committed = new Map<string, number[]>(GROUPS.map((group) => [group, []]));
 
-  async write(bench: Bench, half: number): Promise<void> {
+  async write(bench: BrokerHarness, half: number): Promise<void> {
     const { world, client } = bench;
     await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: [...GROUPS] }));
     for (let n = half * COMMITS; n < (half + 1) * COMMITS; n++) {
       for (const [i, group] of GROUPS.entries()) await this.#commit(bench, group, 1000 * (i + 1) + n);
-      await world.pass(COMMIT_EVERY_MS);
+      await world.advance(COMMIT_EVERY_MS);
     }
     const joined = await world.wait(
       client.call(BEAT, 1, {
@@ -56,32 +56,32 @@ export class GroupOffsets implements Content {
     assert.equal(joined.errorCode, ErrorCode.NONE, joined.errorMessage ?? '');
   }
 
-  async #commit(bench: Bench, group: string, committedOffset: number): Promise<void> {
+  async #commit(bench: BrokerHarness, group: string, committedOffset: number): Promise<void> {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }];
     for (let tries = 0; ; tries++) {
-      const answer = await bench.world.wait(
+      const response = await bench.world.wait(
         bench.client.call(COMMIT, 8, {
           groupId: group,
           memberId: '',
           topics: [{ name: 'plain', partitions }],
         }),
       );
-      const errorCode = answer.topics[0]?.partitions[0]?.errorCode ?? -1;
+      const errorCode = response.topics[0]?.partitions[0]?.errorCode ?? -1;
       if (errorCode === ErrorCode.NONE) break;
-      assert.ok(LOADING.has(errorCode) && tries < TRIES, `commit ${committedOffset}: error ${errorCode}`);
-      await bench.world.pass(RETRY_MS);
+      assert.ok(LOADING.has(errorCode) && tries < MAX_TRIES, `commit ${committedOffset}: error ${errorCode}`);
+      await bench.world.advance(RETRY_MS);
     }
     this.#committed.get(group)?.push(committedOffset);
   }
 
-  async check(bench: Bench): Promise<Outcome> {
+  async check(bench: BrokerHarness): Promise<Outcome> {
     let outcome: Outcome = 'complete';
     for (const [group, offsets] of this.#committed) {
-      const found = await offsetOf(bench, group);
-      if (found === offsets.at(-1)) continue;
+      const fetched = await offsetOf(bench, group);
+      if (fetched === offsets.at(-1)) continue;
       assert.ok(
-        found < 0 || offsets.includes(found),
-        `${group} received offset ${found}, which it never committed`,
+        fetched < 0 || offsets.includes(fetched),
+        `${group} received offset ${fetched}, which it never committed`,
       );
       outcome = 'incomplete';
     }
@@ -90,18 +90,18 @@ export class GroupOffsets implements Content {
 }
 
 /** Returns the group's committed offset, or -1 if there is none or the coordinator is unavailable. */
-async function offsetOf(bench: Bench, groupId: string): Promise<number> {
-  for (let tries = 0; tries < TRIES; tries++) {
-    const answer = await bench.world.wait(
+async function offsetOf(bench: BrokerHarness, groupId: string): Promise<number> {
+  for (let tries = 0; tries < MAX_TRIES; tries++) {
+    const response = await bench.world.wait(
       bench.client.call(FETCH, 8, {
         groups: [{ groupId, topics: [{ name: 'plain', partitionIndexes: [0] }] }],
         requireStable: true,
       }),
     );
-    const [group] = answer.groups;
+    const [group] = response.groups;
     if (group?.errorCode === ErrorCode.NONE) return Number(group.topics[0]?.partitions[0]?.committedOffset);
     assert.ok(LOADING.has(group?.errorCode ?? -1), `offsets of ${groupId}: error ${group?.errorCode}`);
-    await bench.world.pass(RETRY_MS);
+    await bench.world.advance(RETRY_MS);
   }
   return -1;
 }

@@ -5,13 +5,13 @@ import { fork } from 'node:child_process';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { Random } from '../../src/base/random.ts';
-import { damageText, everyDamage, parseDamage } from './damages.ts';
-import { ENDS, type End, makeSample } from './sample.ts';
-import { startOn } from './start.ts';
+import { formatCorruption, allCorruptions, parseCorruption } from './damages.ts';
+import { SHUTDOWN_MODES, type ShutdownMode, makeSample } from './sample.ts';
+import { verifyStartup } from './start.ts';
 
 const HELP = `npm run damage -- [options]
 
-  --end E         how the previous run ended: ${ENDS.join(', ')} (default: all)
+  --end E         how the previous run ended: ${SHUTDOWN_MODES.join(', ')} (default: all)
   --file TEXT     corrupt only files whose path contains TEXT
   --case C        run one corruption, as printed in a failure; use with --end
   --part I/N      run every Nth corruption, starting with the Ith (default 1/1)
@@ -37,53 +37,54 @@ const { values } = parseArgs({
 const MAX_PRINTED = 40;
 
 /** Parses a `--part` value such as `2/5`. */
-function partOf(text: string): readonly [index: number, of: number] {
-  const [index = 1, of = 1] = text.split('/').map(Number);
-  return [index, of];
+function parsePart(text: string): readonly [index: number, total: number] {
+  const [index = 1, total = 1] = text.split('/').map(Number);
+  return [index, total];
 }
 
 /** Runs this process's share of the corruptions for one shutdown mode and returns the number of failures. */
-async function run(end: End, untilMs: number): Promise<number> {
-  const [index, of] = partOf(values.part);
-  const sample = await makeSample(end);
+async function run(mode: ShutdownMode, deadlineMs: number): Promise<number> {
+  const [index, total] = parsePart(values.part);
+  const sample = await makeSample(mode);
   const outcomes = new Map<string, number>();
   const count = (outcome: string): number => {
     const times = (outcomes.get(outcome) ?? 0) + 1;
     outcomes.set(outcome, times);
     return times;
   };
-  const all =
+  const corruptions =
     values.case === undefined
-      ? everyDamage(sample.image, new Random(Number(values.seed)))
-      : [parseDamage(values.case)];
+      ? allCorruptions(sample.image, new Random(Number(values.seed)))
+      : [parseCorruption(values.case)];
   let i = 0;
-  for (const damage of all) {
-    if (i++ % of !== index - 1 || !damage.path.includes(values.file)) continue;
-    if (performance.now() > untilMs) {
-      console.log(`time limit reached at ${damageText(damage)}`);
+  for (const corruption of corruptions) {
+    if (i++ % total !== index - 1 || !corruption.path.includes(values.file)) continue;
+    if (performance.now() > deadlineMs) {
+      console.log(`time limit reached at ${formatCorruption(corruption)}`);
       break;
     }
     try {
-      count(await startOn(sample, damage));
+      count(await verifyStartup(sample, corruption));
     } catch (error) {
-      if (count('failed') <= MAX_PRINTED) console.log(`${end}, ${damageText(damage)}: ${String(error)}`);
+      if (count('failed') <= MAX_PRINTED)
+        console.log(`${mode}, ${formatCorruption(corruption)}: ${String(error)}`);
     }
   }
-  console.log(`${end}: ${[...outcomes].map(([outcome, times]) => `${times} ${outcome}`).join(', ')}`);
+  console.log(`${mode}: ${[...outcomes].map(([outcome, times]) => `${times} ${outcome}`).join(', ')}`);
   return outcomes.get('failed') ?? 0;
 }
 
 /** Splits the work across child processes and returns how many of them failed. */
-async function share(jobs: number): Promise<number> {
+async function runInParallel(jobs: number): Promise<number> {
   const args = process.argv.slice(2);
-  const [index, of] = partOf(values.part);
+  const [index, total] = parsePart(values.part);
   const codes = Array.from({ length: jobs }, (_, i) => {
     const child = fork(import.meta.filename, [
       ...args,
       '--jobs',
       '1',
       '--part',
-      `${index + i * of}/${of * jobs}`,
+      `${index + i * total}/${total * jobs}`,
     ]);
     return new Promise<number>((resolve) => {
       child.on('exit', (code) => resolve(code ?? 1));
@@ -96,16 +97,16 @@ if (values.help) {
   console.log(HELP);
   process.exit(0);
 }
-const ends = ENDS.filter((end) => values.end === undefined || values.end === end);
-if (ends.length === 0) {
+const modes = SHUTDOWN_MODES.filter((end) => values.end === undefined || values.end === end);
+if (modes.length === 0) {
   console.error(`invalid --end "${values.end}"\n\n${HELP}`);
   process.exit(2);
 }
 const jobs = Number(values.jobs);
 let failed = 0;
-if (jobs > 1) failed = await share(jobs);
+if (jobs > 1) failed = await runInParallel(jobs);
 else {
-  const untilMs = performance.now() + Number(values.minutes) * 60_000;
-  for (const end of ends) failed += await run(end, untilMs);
+  const deadlineMs = performance.now() + Number(values.minutes) * 60_000;
+  for (const end of modes) failed += await run(end, deadlineMs);
 }
 process.exit(failed === 0 ? 0 : 1);

@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
-import { BATCH_SIZE_LIMITS } from '../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS } from '../../sim/batch-sizes.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { ListOffsets } from '../broker/apis.ts';
-import { batchOf, type Bench, compute } from '../broker/records.ts';
+import { batchOf, type BrokerHarness, compute } from '../broker/records.ts';
 import { readTopic } from './reading.ts';
-import { type Content, type Outcome, START_MS } from './content.ts';
+import { type Dataset, type Outcome, START_MS } from './content.ts';
 
 /** Position in a batch of the first byte covered by the CRC. */
-const COVERED_AT = 21;
+const CRC_COVERAGE_START = 21;
 /** Batches per half, and records per batch. */
 const BATCHES = 5;
 const RECORDS = 2;
 
 /** Describes the batches written to a topic. */
-interface Making {
+interface TopicSpec {
   readonly topic: string;
   readonly codec: CompressionCodec;
   readonly producerId: number;
@@ -23,7 +23,7 @@ interface Making {
   readonly valueBytes?: readonly number[];
 }
 
-const MADE: readonly Making[] = [
+const SPECS: readonly TopicSpec[] = [
   { topic: 'plain', codec: 0, producerId: -1 },
   { topic: 'gzip', codec: 1, producerId: -1 },
   { topic: 'zstd', codec: 4, producerId: 7 },
@@ -42,29 +42,29 @@ interface WrittenBatch {
  * A topic of ordinary batches in several segments. Every batch must read back unchanged and be found by
  * offset and by timestamp.
  */
-export class PlainTopic implements Content {
+export class PlainTopic implements Dataset {
   readonly topic: string;
   readonly isCompacted = false;
-  readonly #made: Making;
+  readonly #spec: TopicSpec;
   readonly #batches = new Map<number, WrittenBatch>();
 
-  constructor(made: Making) {
-    this.topic = made.topic;
-    this.#made = made;
+  constructor(spec: TopicSpec) {
+    this.topic = spec.topic;
+    this.#spec = spec;
   }
 
   /** Returns an uncompressed topic, a compressed one, and a compressed one with an idempotent producer. */
   static all(): PlainTopic[] {
-    return MADE.map((made) => new PlainTopic(made));
+    return SPECS.map((spec) => new PlainTopic(spec));
   }
 
   /** Returns a topic with batches near the broker's buffer sizes, up to the maximum batch size. */
   static large(): PlainTopic {
-    const valueBytes = BATCH_SIZE_LIMITS.map((limit) => limit - OVERHEAD_BYTES);
+    const valueBytes = BATCH_SIZE_THRESHOLDS.map((limit) => limit - OVERHEAD_BYTES);
     return new PlainTopic({ topic: 'large', codec: 0, producerId: 7, valueBytes });
   }
 
-  async write(bench: Bench, half: number): Promise<void> {
+  async write(bench: BrokerHarness, half: number): Promise<void> {
     const { topic } = this;
     if (half === 0)
       await bench.createTopic(topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
@@ -80,7 +80,7 @@ export class PlainTopic implements Content {
   }
 
   #batch(n: number, timestampMs: number): Promise<Buffer> {
-    const { topic, codec, producerId, valueBytes } = this.#made;
+    const { topic, codec, producerId, valueBytes } = this.#spec;
     const values = Array.from({ length: RECORDS }, (_, k) => `${topic} ${n} ${k} xxxxxxxx`);
     const lastBytes = valueBytes?.[n % valueBytes.length] ?? 0;
     values[RECORDS - 1] = (values[RECORDS - 1] as string).padEnd(lastBytes, 'x');
@@ -94,15 +94,15 @@ export class PlainTopic implements Content {
     });
   }
 
-  async check(bench: Bench, isBelieved: boolean): Promise<Outcome> {
+  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     const seen = new Set<string>();
     const outcome = await readTopic(bench, this.topic, {}, (view, bytes, position) => {
       const covered = coveredBytes(bytes, position);
       const known = this.#batches.get(view.baseOffset);
       // With a corrupt header the batch may appear at another offset, but its contents must have been
       // written.
-      const isKnown = isBelieved
-        ? [...this.#batches.values()].some((one) => one.covered === covered)
+      const isKnown = allowsBadHeader
+        ? [...this.#batches.values()].some((written) => written.covered === covered)
         : known?.covered === covered;
       assert.ok(
         isKnown,
@@ -112,12 +112,12 @@ export class PlainTopic implements Content {
     });
     if (outcome !== 'complete') return outcome;
     if (seen.size < this.#batches.size) return 'incomplete';
-    if (!isBelieved) await this.#lookUp(bench);
+    if (!allowsBadHeader) await this.#checkLookups(bench);
     return 'complete';
   }
 
   /** Checks that every batch is found by offset and by timestamp. */
-  async #lookUp(bench: Bench): Promise<void> {
+  async #checkLookups(bench: BrokerHarness): Promise<void> {
     const { topic } = this;
     for (const [baseOffset, { lastOffset, timestampMs }] of this.#batches) {
       const { records } = await bench.fetch(topic, lastOffset, { maxBytes: 1 });
@@ -127,20 +127,20 @@ export class PlainTopic implements Content {
       );
       assert.equal(new BatchView().at(records, 0).baseOffset, baseOffset);
       const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: timestampMs }];
-      const answer = await bench.world.wait(
+      const response = await bench.world.wait(
         bench.client.call(ListOffsets, 5, {
           replicaId: -1,
           isolationLevel: 0,
           topics: [{ name: topic, partitions }],
         }),
       );
-      const found = Number(answer.topics[0]?.partitions[0]?.offset);
-      assert.equal(found, baseOffset, `wrong offset for timestamp ${timestampMs} in ${topic}`);
+      const foundOffset = Number(response.topics[0]?.partitions[0]?.offset);
+      assert.equal(foundOffset, baseOffset, `wrong offset for timestamp ${timestampMs} in ${topic}`);
     }
   }
 }
 
 function coveredBytes(bytes: Buffer, start: number): string {
   const end = start + new BatchView().at(bytes, start).sizeBytes;
-  return bytes.toString('latin1', start + COVERED_AT, end);
+  return bytes.toString('latin1', start + CRC_COVERAGE_START, end);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC, isCrcValid } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { type Bench, compute, type FetchOptions, recordsIn } from '../broker/records.ts';
+import { type BrokerHarness, compute, type FetchOptions, recordsIn } from '../broker/records.ts';
 import type { Outcome } from './content.ts';
 
 /** Maximum fetches needed to read a whole topic. */
@@ -11,7 +11,7 @@ const MAX_FETCHES = 100;
 const MAX_TRIES = 5;
 const RETRY_MS = 100;
 /** Key of the records written after the broker has started on the corrupt directory. */
-const AFTERWARDS = Buffer.from('afterwards');
+const POST_RECOVERY_KEY = Buffer.from('afterwards');
 /** Errors for a partition that the broker does not serve. */
 const NOT_SERVED: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -36,7 +36,7 @@ export type OnBatch = (
  * @throws AssertionError if the end is not reached within `MAX_FETCHES`
  */
 export async function readTopic(
-  bench: Bench,
+  bench: BrokerHarness,
   topic: string,
   options: FetchOptions,
   onBatch: OnBatch,
@@ -44,7 +44,7 @@ export async function readTopic(
   let first = await bench.fetch(topic, 0, options);
   // A lazy log is recovered on first access, and clients retry until that completes.
   for (let tries = 0; first.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER && tries < MAX_TRIES; tries++) {
-    await bench.world.pass(RETRY_MS);
+    await bench.world.advance(RETRY_MS);
     first = await bench.fetch(topic, 0, options);
   }
   if (NOT_SERVED.has(first.errorCode)) return 'incomplete';
@@ -63,7 +63,7 @@ export async function readTopic(
       if (view.sizeBytes < BATCH_HEADER_BYTES || position + view.sizeBytes > records.length) break;
       if (view.magic !== CURRENT_MAGIC || !isCrcValid(compute, records, position, view.sizeBytes))
         return 'detectable';
-      if (!records.subarray(position, position + view.sizeBytes).includes(AFTERWARDS))
+      if (!records.subarray(position, position + view.sizeBytes).includes(POST_RECOVERY_KEY))
         onBatch(view, records, position, data.abortedTransactions ?? []);
       next = Math.max(next, view.endOffset);
       // No client could fetch this offset.
@@ -75,9 +75,9 @@ export async function readTopic(
 }
 
 /** Checks that the log still accepts a record and returns it at the acknowledged offset. */
-export async function writeOn(bench: Bench, topic: string): Promise<void> {
+export async function assertWritable(bench: BrokerHarness, topic: string): Promise<void> {
   const timestampMs = bench.world.wallMs();
-  const records = [{ key: AFTERWARDS, value: Buffer.from(`at ${timestampMs}`), timestampMs }];
+  const records = [{ key: POST_RECOVERY_KEY, value: Buffer.from(`at ${timestampMs}`), timestampMs }];
   const { errorCode, baseOffset } = await bench.produce(topic, buildBatch({ records }, compute));
   if (NOT_SERVED.has(errorCode)) return;
   assert.equal(errorCode, ErrorCode.NONE, `${topic} rejected a write after recovery`);
@@ -85,7 +85,7 @@ export async function writeOn(bench: Bench, topic: string): Promise<void> {
   const [record] = recordsIn(data.records, Number(baseOffset));
   assert.deepEqual(
     record?.key,
-    AFTERWARDS,
+    POST_RECOVERY_KEY,
     `the record written to ${topic} at offset ${baseOffset} is missing`,
   );
 }

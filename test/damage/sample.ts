@@ -1,10 +1,10 @@
 /** Creates a sample data directory by running a complete broker on a virtual disk. */
 import assert from 'node:assert/strict';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
-import { Bench } from '../broker/records.ts';
+import { BrokerHarness } from '../broker/records.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { CompactedTopic } from './compacted-topic.ts';
-import type { Content } from './content.ts';
+import type { Dataset } from './content.ts';
 import type { DirectoryImage } from './damages.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { PlainTopic } from './plain-topic.ts';
@@ -16,7 +16,7 @@ export const DATA = '/data';
 /** A data directory and the datasets written to it. */
 export interface Sample {
   readonly image: DirectoryImage;
-  readonly contents: readonly Content[];
+  readonly datasets: readonly Dataset[];
   /**
    * Whether startup skips validation of a segment. That holds for all segments after a clean shutdown, and
    * otherwise for those below the recovery point.
@@ -28,14 +28,14 @@ export interface Sample {
  * How the broker's last run ended. `crash` occurs before any recovery point is checkpointed; `late crash`
  * occurs after the recovery points have passed the sealed segments.
  */
-export const ENDS = ['clean stop', 'crash', 'late crash'] as const;
-export type End = (typeof ENDS)[number];
+export const SHUTDOWN_MODES = ['clean stop', 'crash', 'late crash'] as const;
+export type ShutdownMode = (typeof SHUTDOWN_MODES)[number];
 
 /** Settings used both to write a sample and to read it back. */
 export const SETTINGS = { 'offsets.topic.num.partitions': '1' } as const;
 
 /** Even a small amount of data yields several segments, work for the cleaner and a metadata snapshot. */
-const WRITING = {
+const WRITE_SETTINGS = {
   ...SETTINGS,
   'log.roll.ms': '1000',
   'log.segment.delete.delay.ms': '0',
@@ -44,40 +44,43 @@ const WRITING = {
   'metadata.log.max.record.bytes.between.snapshots': '1500',
 } as const;
 
-function smallContents(): Content[] {
+function defaultDatasets(): Dataset[] {
   return [...PlainTopic.all(), new Transactions(), new CompactedTopic(), new GroupOffsets()];
 }
 
 /** Writes the datasets in two halves with a restart in between, then ends the broker in the given mode. */
-export async function makeSample(end: End, contents: readonly Content[] = smallContents()): Promise<Sample> {
-  const world = virtualWorld(5 + ENDS.indexOf(end));
-  const settings = { ...WRITING, 'log.initial.task.delay.ms': end === 'crash' ? '3600000' : '500' };
-  const bench = await Bench.open(world, settings);
+export async function makeSample(
+  mode: ShutdownMode,
+  datasets: readonly Dataset[] = defaultDatasets(),
+): Promise<Sample> {
+  const world = virtualWorld(5 + SHUTDOWN_MODES.indexOf(mode));
+  const settings = { ...WRITE_SETTINGS, 'log.initial.task.delay.ms': mode === 'crash' ? '3600000' : '500' };
+  const bench = await BrokerHarness.open(world, settings);
   for (const half of [0, 1]) {
-    for (const content of contents) await content.write(bench, half);
-    await world.pass(10_000);
+    for (const dataset of datasets) await dataset.write(bench, half);
+    await world.advance(10_000);
     if (half === 1) break;
-    if (end === 'crash') {
+    if (mode === 'crash') {
       world.kill();
       await bench.startAgain(settings);
     } else await bench.restart(settings);
   }
-  if (end === 'clean stop') await world.wait(bench.broker.close());
+  if (mode === 'clean stop') await world.wait(bench.broker.close());
   else world.kill();
   const image = new Map<string, Buffer>();
   collect(world.disk, DATA, image);
   const points = recoveryPoints(image);
   assert.equal(
     points.size > 0,
-    end !== 'crash',
+    mode !== 'crash',
     'recovery points must be checkpointed in every mode except an early crash',
   );
   const isTrusted = (path: string): boolean => {
     const [, partition, base] = /\/([^/]+)\/(\d{20})\.log$/.exec(path) ?? [];
     if (partition === undefined) return false;
-    return end === 'clean stop' || Number(base) < (points.get(partition) ?? 0);
+    return mode === 'clean stop' || Number(base) < (points.get(partition) ?? 0);
   };
-  return { image, contents, isTrusted };
+  return { image, datasets, isTrusted };
 }
 
 /** Parses the recovery point checkpoint into offsets by partition directory. */

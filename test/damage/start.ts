@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
-import { Bench } from '../broker/records.ts';
+import { BrokerHarness } from '../broker/records.ts';
 import { type LoggedLine, type VirtualTestWorld, virtualWorld } from '../broker/worlds.ts';
 import { isEvent } from '../harness/logged-events.ts';
-import { damaged, type Damage, type DirectoryImage } from './damages.ts';
-import { writeOn } from './reading.ts';
-import type { Content, Outcome } from './content.ts';
+import { applyCorruption, type Corruption, type DirectoryImage } from './damages.ts';
+import { assertWritable } from './reading.ts';
+import type { Dataset, Outcome } from './content.ts';
 import { SETTINGS, type Sample } from './sample.ts';
 
 /** Events that recur at every startup until an operator intervenes. */
-const isLasting = isEvent(
+const isRecurring = isEvent(
   'replica.corrupt',
   'replica.unrepairable',
   'log.records_missing_in_segment',
@@ -29,41 +29,41 @@ const UNCOVERED_BYTES = 17;
  * @throws AssertionError if the broker serves data that was not written, loses data silently, fails to start
  * without naming the file, or has not finished its repairs by the second startup
  */
-export async function startOn(sample: Sample, damage: Damage): Promise<Outcome | 'rejected'> {
+export async function verifyStartup(sample: Sample, corruption: Corruption): Promise<Outcome | 'rejected'> {
   const world = virtualWorld(9);
-  const content = sample.image.get(damage.path) as Buffer;
-  await restore(world, new Map([...sample.image, [damage.path, damaged(content, damage)]]));
-  let bench: Bench;
+  const content = sample.image.get(corruption.path) as Buffer;
+  await restore(world, new Map([...sample.image, [corruption.path, applyCorruption(content, corruption)]]));
+  let bench: BrokerHarness;
   try {
-    bench = await Bench.open(world, SETTINGS);
+    bench = await BrokerHarness.open(world, SETTINGS);
   } catch (error) {
-    checkRefusal(error, damage, world.lines);
+    checkStartupError(error, corruption, world.lines);
     return 'rejected';
   }
-  const outcome = await readAll(bench, sample, damage);
+  const outcome = await readAll(bench, sample, corruption);
   // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
   // directory.
-  if (outcome === 'incomplete' && !damage.path.endsWith('/meta.properties'))
-    assert.ok(world.lines.some(isAlarm), 'data loss must be logged as a warning or error');
-  for (const { topic } of contentsAt(sample, damage)) {
-    if (!topic.startsWith('__')) await writeOn(bench, topic);
+  if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
+    assert.ok(world.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
+  for (const { topic } of affectedDatasets(sample, corruption)) {
+    if (!topic.startsWith('__')) await assertWritable(bench, topic);
   }
   bench.broker.checkInvariants();
   await world.wait(bench.broker.close());
   const before = world.lines.length;
   await bench.startAgain(SETTINGS);
-  const again = await readAll(bench, sample, damage);
+  const secondOutcome = await readAll(bench, sample, corruption);
   // After a directory id change, the replicas must first be reassigned to the new directory.
-  if (!damage.path.endsWith('/meta.properties'))
-    assert.equal(again, outcome, 'the second startup must serve the same data as the first');
-  const alarms = world.lines.slice(before).filter((line) => isAlarm(line) && !isLasting(line));
-  assert.deepEqual(alarms.map(lineText), [], 'the second startup must not log new warnings or errors');
+  if (!corruption.path.endsWith('/meta.properties'))
+    assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
+  const warnings = world.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
+  assert.deepEqual(warnings.map(lineText), [], 'the second startup must not log new warnings or errors');
   bench.broker.checkInvariants();
   world.kill();
   return outcome;
 }
 
-function checkRefusal(error: unknown, { path }: Damage, lines: readonly LoggedLine[]): void {
+function checkStartupError(error: unknown, { path }: Corruption, lines: readonly LoggedLine[]): void {
   assert.ok(error instanceof BrokerError, `expected a BrokerError, got ${String((error as Error).stack)}`);
   const text = `${error.message} ${String((error.cause as Error | undefined)?.message ?? '')}`;
   const name = path.slice(path.lastIndexOf('/') + 1);
@@ -73,33 +73,36 @@ function checkRefusal(error: unknown, { path }: Damage, lines: readonly LoggedLi
   );
 }
 
-async function readAll(bench: Bench, sample: Sample, damage: Damage): Promise<Outcome> {
+async function readAll(bench: BrokerHarness, sample: Sample, corruption: Corruption): Promise<Outcome> {
   let outcome: Outcome = 'complete';
-  for (const content of contentsAt(sample, damage)) {
-    const isHit = damage.path.includes(`/${content.topic}-0/`);
-    const mayBeBelieved = sample.isTrusted(damage.path) || content.isCompacted;
-    const found = await content.check(bench, isHit && mayBeBelieved && isUncovered(sample, damage));
-    if (found === 'detectable')
+  for (const dataset of affectedDatasets(sample, corruption)) {
+    const isAffected = corruption.path.includes(`/${dataset.topic}-0/`);
+    const mayHaveBadHeader = sample.isTrusted(corruption.path) || dataset.isCompacted;
+    const result = await dataset.check(
+      bench,
+      isAffected && mayHaveBadHeader && isOutsideCrc(sample, corruption),
+    );
+    if (result === 'detectable')
       assert.ok(
-        isHit && sample.isTrusted(damage.path),
-        `${content.topic}: only a segment that skipped recovery may return corrupt data`,
+        isAffected && sample.isTrusted(corruption.path),
+        `${dataset.topic}: only a segment that skipped recovery may return corrupt data`,
       );
-    if (found !== 'complete') outcome = found;
+    if (result !== 'complete') outcome = result;
   }
   return outcome;
 }
 
 /** Returns the datasets that the corruption can affect. A partition's files affect only that partition. */
-function contentsAt({ contents }: Sample, { path }: Damage): readonly Content[] {
-  const hit = contents.filter(({ topic }) => path.includes(`/${topic}-0/`));
-  return hit.length > 0 ? hit : contents;
+function affectedDatasets({ datasets }: Sample, { path }: Corruption): readonly Dataset[] {
+  const affected = datasets.filter(({ topic }) => path.includes(`/${topic}-0/`));
+  return affected.length > 0 ? affected : datasets;
 }
 
 /**
  * Whether the corruption is in the leading bytes of a batch, which the CRC does not cover. As in Kafka, these
  * bytes are not verified in a trusted segment (ADR 14).
  */
-function isUncovered(sample: Sample, { path, kind, position }: Damage): boolean {
+function isOutsideCrc(sample: Sample, { path, kind, position }: Corruption): boolean {
   const content = sample.image.get(path) as Buffer;
   if (kind === 'cut' || !path.endsWith('.log')) return false;
   let at = 0;
@@ -115,11 +118,11 @@ export async function restore(world: VirtualTestWorld, image: DirectoryImage): P
     const file = world.disk.open(path, 'create');
     if (content.length > 0) file.append([content], (error) => assert.equal(error, null));
   }
-  await world.pass(1000);
+  await world.advance(1000);
   world.disk.crash('process');
 }
 
-function isAlarm({ level }: LoggedLine): boolean {
+function isWarningOrError({ level }: LoggedLine): boolean {
   return level === 'warn' || level === 'error';
 }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { AbortedFilter } from '../../src/client/aborted-filter.ts';
+import { AbortedTransactionFilter } from '../../src/client/aborted-filter.ts';
 import { buildControlBatch } from '../../src/records/control-records.ts';
-import { batchOf, type Bench, compute, recordsIn, valuesOf } from '../broker/records.ts';
+import { batchOf, type BrokerHarness, compute, recordsIn, valuesOf } from '../broker/records.ts';
 import { readTopic } from './reading.ts';
-import { type Content, type Outcome, START_MS } from './content.ts';
+import { type Dataset, type Outcome, START_MS } from './content.ts';
 
 const READ_COMMITTED = 1;
 /** Transactions per half. */
@@ -14,13 +14,13 @@ const TRANSACTIONS = 5;
  * Overlapping transactions of two producers. A read_committed consumer must never see an aborted record,
  * whichever file is corrupt.
  */
-export class Transactions implements Content {
+export class Transactions implements Dataset {
   readonly topic = 'transactional';
   readonly isCompacted = false;
   /** Values of the committed transactions. */
   readonly #committed = new Set<string>();
 
-  async write(bench: Bench, half: number): Promise<void> {
+  async write(bench: BrokerHarness, half: number): Promise<void> {
     if (half === 0)
       await bench.createTopic(this.topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
     for (let i = half * TRANSACTIONS; i < (half + 1) * TRANSACTIONS; i++) {
@@ -30,20 +30,20 @@ export class Transactions implements Content {
       await this.#append(bench, batchOf([value], { ...from, transactional: true }, timestampMs));
       // Each marker follows the start of the other producer's next transaction, so one transaction stays open
       // across the restart.
-      if (i > 0) await this.#end(bench, i - 1, timestampMs);
+      if (i > 0) await this.#appendMarker(bench, i - 1, timestampMs);
       if (typeOf(i) === 'COMMIT') this.#committed.add(value);
     }
-    if (half === 1) await this.#end(bench, 2 * TRANSACTIONS - 1, START_MS + 2 * TRANSACTIONS * 1000);
+    if (half === 1) await this.#appendMarker(bench, 2 * TRANSACTIONS - 1, START_MS + 2 * TRANSACTIONS * 1000);
   }
 
-  #end(bench: Bench, i: number, timestampMs: number): Promise<void> {
+  #appendMarker(bench: BrokerHarness, i: number, timestampMs: number): Promise<void> {
     const records = [{ type: typeOf(i), coordinatorEpoch: 0 }];
     const marker = { records, timestampMs, producerId: producerOf(i), producerEpoch: 0 };
     return this.#append(bench, buildControlBatch(marker, compute));
   }
 
   /** Appends directly to the partition, as a coordinator does. */
-  async #append(bench: Bench, buffer: Buffer): Promise<void> {
+  async #append(bench: BrokerHarness, buffer: Buffer): Promise<void> {
     const partition = bench.broker.partition(this.topic, 0);
     assert.ok(partition !== null);
     const nowMs = bench.world.wallMs();
@@ -59,20 +59,20 @@ export class Transactions implements Content {
     );
   }
 
-  async check(bench: Bench, isBelieved: boolean): Promise<Outcome> {
+  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     // Batches are matched to transactions by offset, which a corrupt header invalidates.
-    if (isBelieved) return 'detectable';
+    if (allowsBadHeader) return 'detectable';
     const seen = new Set<string>();
-    let answer: unknown = null;
-    let filter = new AbortedFilter([]);
+    let currentResponse: unknown = null;
+    let filter = new AbortedTransactionFilter([]);
     const outcome = await readTopic(
       bench,
       this.topic,
       { isolationLevel: READ_COMMITTED },
       (view, bytes, position, aborted) => {
-        if (answer !== bytes) filter = new AbortedFilter(aborted);
-        answer = bytes;
-        if (filter.leavesOut(view) || view.isControl) return;
+        if (currentResponse !== bytes) filter = new AbortedTransactionFilter(aborted);
+        currentResponse = bytes;
+        if (filter.shouldSkip(view) || view.isControl) return;
         for (const value of valuesOf(recordsIn(bytes.subarray(position, position + view.sizeBytes)))) {
           assert.ok(
             this.#committed.has(value),

@@ -20,9 +20,9 @@ import { MIXED, sizedValue } from '../harness/sized-records.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-const CLEAN_MARKER = '.kafka_cleanshutdown';
+const CLEAN_SHUTDOWN_FILE = '.kafka_cleanshutdown';
 
-function valuesOf(count: number, first = 0): Buffer[] {
+function generateValues(count: number, first = 0): Buffer[] {
   return Array.from({ length: count }, (_, i) => sizedValue(first + i, MIXED));
 }
 
@@ -33,9 +33,9 @@ async function partitionLedBy(cluster: Cluster, topic: string, { nodeId }: Clust
   await admin.connect();
   const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });
   await admin.disconnect();
-  const found = topics[0]?.partitions.find(({ leader }) => leader === nodeId);
-  assert.ok(found !== undefined, `node ${nodeId} leads a partition of ${topic}`);
-  return found.partitionId;
+  const partition = topics[0]?.partitions.find(({ leader }) => leader === nodeId);
+  assert.ok(partition !== undefined, `node ${nodeId} leads a partition of ${topic}`);
+  return partition.partitionId;
 }
 
 /** Writes values to one partition and returns all of the partition's values. */
@@ -48,8 +48,8 @@ async function writeAndRead(
     'orders',
     values.map((value) => ({ value, partition })),
   );
-  const found = await cluster.records('orders', { partition });
-  return found.map(({ value }) => value as Buffer);
+  const records = await cluster.records('orders', { partition });
+  return records.map(({ value }) => value as Buffer);
 }
 
 for (const io of ['addon', 'portable'])
@@ -63,17 +63,17 @@ for (const io of ['addon', 'portable'])
     for (const [i, node] of cluster.nodes.entries()) {
       if (io === 'portable' && i > 0) break;
       const other = cluster.nodes[(i + 1) % 3] as ClusterNode;
-      const own = await partitionLedBy(cluster, 'orders', node);
-      const others = await partitionLedBy(cluster, 'orders', other);
-      const before = await writeAndRead(cluster, own, valuesOf(1_500, i * 10_000));
+      const ownPartition = await partitionLedBy(cluster, 'orders', node);
+      const otherPartition = await partitionLedBy(cluster, 'orders', other);
+      const before = await writeAndRead(cluster, ownPartition, generateValues(1_500, i * 10_000));
       await node.kill();
       assert.equal(node.isRunning, false);
-      const meanwhile = await cluster.records('orders', { partition: others });
-      const values = valuesOf(1_500, i * 10_000 + 5_000);
-      const found = await writeAndRead(cluster, others, values);
-      assert.ok(Buffer.concat(found.slice(meanwhile.length)).equals(Buffer.concat(values)));
+      const existing = await cluster.records('orders', { partition: otherPartition });
+      const values = generateValues(1_500, i * 10_000 + 5_000);
+      const records = await writeAndRead(cluster, otherPartition, values);
+      assert.ok(Buffer.concat(records.slice(existing.length)).equals(Buffer.concat(values)));
       await node.start();
-      const after = await cluster.records('orders', { partition: own });
+      const after = await cluster.records('orders', { partition: ownPartition });
       assert.ok(Buffer.concat(after.map(({ value }) => value as Buffer)).equals(Buffer.concat(before)));
     }
   });
@@ -84,7 +84,7 @@ test('a node killed under load keeps every acknowledged record without duplicate
     const partition = await partitionLedBy(cluster, 'orders', node);
     let acknowledged = 0;
     const halfway = Promise.withResolvers<void>();
-    const writing = valuesOf(2_000, round * 10_000).map(async (value) => {
+    const writing = generateValues(2_000, round * 10_000).map(async (value) => {
       await cluster.produce('orders', { value, partition });
       if (++acknowledged === 200) halfway.resolve();
       return value;
@@ -94,11 +94,13 @@ test('a node killed under load keeps every acknowledged record without duplicate
     await node.kill();
     const before = acknowledged;
     await node.start();
-    const written = (await settled).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    const found = (await cluster.records('orders', { partition })).map(({ value }) => String(value));
-    const distinct = new Set(found);
+    const written = (await settled).flatMap((result) =>
+      result.status === 'fulfilled' ? [result.value] : [],
+    );
+    const records = (await cluster.records('orders', { partition })).map(({ value }) => String(value));
+    const distinct = new Set(records);
     assert.ok(before < 2_000, 'the node was killed while writes were in flight');
-    assert.equal(distinct.size, found.length);
+    assert.equal(distinct.size, records.length);
     assert.deepEqual(
       written.filter((value) => !distinct.has(String(value))),
       [],
@@ -119,13 +121,13 @@ test('kill closes connections immediately, and only a graceful stop writes the c
   );
   await second.kill();
   await closed;
-  assert.equal(existsSync(join(second.dataDirectory, CLEAN_MARKER)), false);
+  assert.equal(existsSync(join(second.dataDirectory, CLEAN_SHUTDOWN_FILE)), false);
   // The kill released the directory and port, so the node can start again.
   await second.start();
   await third.stop();
-  assert.equal(existsSync(join(third.dataDirectory, CLEAN_MARKER)), true);
+  assert.equal(existsSync(join(third.dataDirectory, CLEAN_SHUTDOWN_FILE)), true);
   await third.start();
-  assert.equal(existsSync(join(third.dataDirectory, CLEAN_MARKER)), false);
+  assert.equal(existsSync(join(third.dataDirectory, CLEAN_SHUTDOWN_FILE)), false);
   await Promise.all([first.stop(), first.stop()]);
   assert.deepEqual(
     cluster.nodes.map(({ isRunning }) => isRunning),
@@ -147,10 +149,10 @@ test('a node can be killed during startup and shutdown', async () => {
   const all = cluster.nodes.map((node) => node.kill());
   await Promise.all(all);
   // A lone node cannot reach a controller, but that must not block closing the cluster.
-  const alone = assert.rejects(second.start(), { code: 'START_ABANDONED' });
+  const loneStart = assert.rejects(second.start(), { code: 'START_ABANDONED' });
   await eventually('the node starts', () => second.isRunning, { timeoutMs: 1_000 });
   await cluster.close();
-  await alone;
+  await loneStart;
 });
 
 test("a cluster's data directory can be reopened only with the same number of nodes", async (t) => {
@@ -158,15 +160,15 @@ test("a cluster's data directory can be reopened only with the same number of no
   t.after(directory.remove);
   const dataDirectory = join(directory.path, 'data');
   const first = await Broker.startCluster({ dataDirectory, topics: ['orders'] });
-  const values = valuesOf(2_000);
+  const values = generateValues(2_000);
   await first.produce('orders', values);
   await assert.rejects(Broker.startCluster({ dataDirectory }), { code: 'DIRECTORY_LOCKED' });
   await first.close();
   await assert.rejects(Broker.startCluster({ dataDirectory, nodes: 5 }), /a cluster of 3 nodes, not 5/);
   await assert.rejects(Broker.start({ dataDirectory }), /contains a multi-node cluster/);
   await using second = await Broker.startCluster({ dataDirectory });
-  const found = await second.records('orders');
-  assert.equal(found.length, values.length);
+  const records = await second.records('orders');
+  assert.equal(records.length, values.length);
 });
 
 test('an unclosed cluster lets the process exit and removes its directory', async (t) => {
@@ -191,15 +193,15 @@ test('consumers read from the node in their rack', async () => {
     racks: ['a', 'b', 'c'],
     topics: { orders: { partitions: 3 } },
   });
-  const values = valuesOf(900);
+  const values = generateValues(900);
   await cluster.produce('orders', values);
   // kafkajs logs each redirect to a preferred read replica.
-  const moves: string[] = [];
+  const redirects: string[] = [];
   const kafka = new Kafka({
     brokers: cluster.bootstrapServers.split(','),
     logLevel: logLevel.INFO,
     logCreator: () => (entry) => {
-      if (entry.log.message.startsWith('Preferred read replica')) moves.push(entry.log.message);
+      if (entry.log.message.startsWith('Preferred read replica')) redirects.push(entry.log.message);
     },
   });
   const consumer = kafka.consumer({ groupId: 'nearby', rackId: 'b' });
@@ -215,13 +217,13 @@ test('consumers read from the node in their rack', async () => {
   await consumer.disconnect();
   assert.equal(bytes, expected);
   assert.deepEqual(
-    moves,
+    redirects,
     Array(2).fill('Preferred read replica is now 2'),
     'node 2 already leads the third partition',
   );
 });
 
-const REFUSED: readonly (readonly [ClusterOptions, RegExp])[] = [
+const INVALID_OPTIONS: readonly (readonly [ClusterOptions, RegExp])[] = [
   [{ nodes: 0 }, /Invalid value 0 for nodes: expected an integer from 1 to 20/],
   [{ nodes: 2.5 }, /Invalid value 2\.5 for nodes/],
   [{ settings: { 'node.id': 4 } }, /node\.id = "4" .* assigned per node/],
@@ -229,7 +231,7 @@ const REFUSED: readonly (readonly [ClusterOptions, RegExp])[] = [
   [{ racks: ['a', 'b', 'c', 'd'] }, /there are 4 racks for 3 nodes/],
   [{ port: 65_535 }, /cannot assign ports to 3 nodes starting at listener port 65535/],
 ];
-for (const [options, message] of REFUSED)
+for (const [options, message] of INVALID_OPTIONS)
   test(`starting a cluster with ${JSON.stringify(options)} fails with a descriptive error`, async () => {
     await assert.rejects(Broker.startCluster(options), (error: BrokerError) => {
       assert.equal(error.code, 'CONFIG_INVALID');

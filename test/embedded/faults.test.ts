@@ -58,7 +58,7 @@ test('kafkajs retries after an injected error, and the failed attempts write not
   assert.deepEqual(await valuesFrom(from), ['kafkajs']);
 });
 
-const RETRIED: readonly FaultOptions[] = [
+const RETRIABLE_FAULTS: readonly FaultOptions[] = [
   { error: 'NOT_LEADER_OR_FOLLOWER', times: 2 },
   { error: 'NOT_ENOUGH_REPLICAS' },
   { disconnect: 'before' },
@@ -67,7 +67,7 @@ const RETRIED: readonly FaultOptions[] = [
   { delayMs: 50, error: 'REQUEST_TIMED_OUT' },
   { delayMs: 50 },
 ];
-for (const options of RETRIED)
+for (const options of RETRIABLE_FAULTS)
   test(`an idempotent producer writes exactly once despite ${JSON.stringify(options)}`, async () => {
     const from = await endOffset();
     const values = ['x'.repeat(900_000), 'small', 'y'.repeat(900_000)];
@@ -107,11 +107,11 @@ test('a consumer recovers from failed fetches and lookups', async () => {
   const consumer = new Consumer(ports, { bootstrap: [broker.bootstrapServers], retryBackoffMs: 10 });
   consumer.assign([{ topic: TOPIC, partition: 0, offset: 'earliest' }]);
   const deadlineMs = performance.now() + 10_000;
-  let found = 0;
-  while (found === 0 && performance.now() < deadlineMs)
-    for (const { records } of await consumer.fetch(1_000).catch(() => [])) found += records.length;
+  let recordCount = 0;
+  while (recordCount === 0 && performance.now() < deadlineMs)
+    for (const { records } of await consumer.fetch(1_000).catch(() => [])) recordCount += records.length;
   consumer.close();
-  assert.ok(found > 0);
+  assert.ok(recordCount > 0);
   assert.deepEqual(
     faults.map(({ struck }) => struck),
     [1, 1, 2, 1, 1],
@@ -140,13 +140,13 @@ test('a kafkajs group forms despite coordinator errors', async () => {
 });
 
 test('a fault affects only the specified topic and client, and can be cleared', async () => {
-  const ofTopic = broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', topic: 'others' });
-  const ofClient = broker.failNext('Metadata', { disconnect: 'before', clientId: 'somebody else' });
+  const topicFault = broker.failNext('Produce', { error: 'TOPIC_AUTHORIZATION_FAILED', topic: 'others' });
+  const clientFault = broker.failNext('Metadata', { disconnect: 'before', clientId: 'somebody else' });
   await withProducer(async (producer) => {
     await producer.send({ topic: TOPIC, value: 'x' });
     await assert.rejects(producer.send({ topic: 'others', value: 'x' }), /TOPIC_AUTHORIZATION_FAILED/);
   });
-  assert.deepEqual([ofTopic.struck, ofClient.struck], [1, 0]);
+  assert.deepEqual([topicFault.struck, clientFault.struck], [1, 0]);
   const cleared = broker.failNext('Produce', { error: 'INVALID_RECORD', times: 100 });
   const kept = broker.failNext('Produce', { delayMs: 1 });
   cleared.clear();
@@ -177,14 +177,14 @@ test('close does not wait out an injected delay', async () => {
   producer.close();
 });
 
-const REFUSED: readonly (readonly [string, object, RegExp])[] = [
+const INVALID_FAULTS: readonly (readonly [string, object, RegExp])[] = [
   ['Produced', { error: 'NOT_CONTROLLER' }, /unknown API Produced; did you mean Produce\?/],
   ['Produce', { error: 'NOT_LEADER_OR_FOLOWER' }, /did you mean NOT_LEADER_OR_FOLLOWER\?/],
   ['Produce', {}, /at least one of error, disconnect and delayMs/],
   ['Produce', { disconnect: 'now' }, /"before" or "after"/],
   ['Produce', { error: 'INVALID_RECORD', times: 0 }, /1 or more/],
 ];
-for (const [api, options, message] of REFUSED)
+for (const [api, options, message] of INVALID_FAULTS)
   test(`the fault ${api} ${JSON.stringify(options)} is rejected`, () => {
     assert.throws(() => broker.failNext(api, options), message);
   });

@@ -117,8 +117,8 @@ for (const io of IMPLEMENTATIONS)
     await once(clients.stdout, 'data');
     const startedMs = performance.now();
     await Promise.all([broker.close(), broker.close()]);
-    const tookMs = performance.now() - startedMs;
-    assert.ok(tookMs < 4_000, `close took ${tookMs} ms`);
+    const elapsedMs = performance.now() - startedMs;
+    assert.ok(elapsedMs < 4_000, `close took ${elapsedMs} ms`);
     assert.equal(existsSync(broker.dataDirectory), false);
   });
 

@@ -39,7 +39,7 @@ test('configured topics exist after startup, and no others are created', async (
 
 test('records are read back exactly as produced', async () => {
   const timestamp = Date.UTC(2026, 1, 3);
-  const given: Producible[] = [
+  const input: Producible[] = [
     { key: 'a', value: 'text', headers: { trace: '7', none: null }, timestamp, partition: 1 },
     { key: Buffer.from([255]), value: null, timestamp: new Date(timestamp + 1), partition: 1 },
     {
@@ -51,15 +51,15 @@ test('records are read back exactly as produced', async () => {
       partition: 0,
     },
   ];
-  assert.deepEqual(await broker.produce('orders', given), [
+  assert.deepEqual(await broker.produce('orders', input), [
     { partition: 1, offset: 0 },
     { partition: 1, offset: 1 },
     { partition: 0, offset: 0 },
   ]);
-  const found = await broker.records('orders');
-  const places = found.map(({ topic, partition, offset }) => `${topic}-${partition}@${offset}`);
-  assert.deepEqual(places, ['orders-0@0', 'orders-1@0', 'orders-1@1']);
-  const [bytes, text, tombstone] = found;
+  const records = await broker.records('orders');
+  const locations = records.map(({ topic, partition, offset }) => `${topic}-${partition}@${offset}`);
+  assert.deepEqual(locations, ['orders-0@0', 'orders-1@0', 'orders-1@1']);
+  const [bytes, text, tombstone] = records;
   assert.deepEqual(bytes?.value, Buffer.from([1, 2]));
   assert.deepEqual(
     bytes?.headers.map(({ key, value }) => `${key}=${String(value)}`),
@@ -115,19 +115,19 @@ test('compressed records from another client can be read', async () => {
     compression: CompressionTypes.GZIP,
   });
   await producer.disconnect();
-  const found = await broker.records('empty');
+  const records = await broker.records('empty');
   assert.deepEqual(
-    found.map(({ value }) => ({ value: String(value) })),
+    records.map(({ value }) => ({ value: String(value) })),
     messages,
   );
 });
 
 test('invalid records are rejected', async () => {
-  const refused: unknown[] = [7, null, { value: { a: 1 } }, { value: 'x', timestamp: Number.NaN }, {}];
-  for (const record of refused)
+  const invalid: unknown[] = [7, null, { value: { a: 1 } }, { value: 'x', timestamp: Number.NaN }, {}];
+  for (const record of invalid)
     await assert.rejects(broker.produce('orders', record as Producible), { code: 'RECORD_INVALID' });
-  const beyond = broker.produce('orders', { value: 'x', partition: 9 });
-  await assert.rejects(beyond, { code: 'UNKNOWN_TOPIC_OR_PARTITION' });
+  const unknownPartition = broker.produce('orders', { value: 'x', partition: 9 });
+  await assert.rejects(unknownPartition, { code: 'UNKNOWN_TOPIC_OR_PARTITION' });
 });
 
 test('produce and records use the bound listener, not the advertised address', async () => {
@@ -138,7 +138,7 @@ test('produce and records use the bound listener, not the advertised address', a
   assert.equal((await other.records('orders')).length, 1);
 });
 
-const REFUSED: readonly (readonly [StartOptions, RegExp])[] = [
+const INVALID_OPTIONS: readonly (readonly [StartOptions, RegExp])[] = [
   [{ settings: { 'num.partition': 3 } }, /Unknown setting num\.partition; did you mean num\.partitions\?/],
   [{ settings: { 'num.partitions': 'three' } }, /num\.partitions = "three" .* allowed: an integer/],
   [{ settings: { 'num.partitions': 1.5 } }, /num\.partitions = "1\.5" .* allowed: an integer/],
@@ -151,7 +151,7 @@ const REFUSED: readonly (readonly [StartOptions, RegExp])[] = [
   [{ topics: { a: { partitions: 0 } } }, /Topic a: Invalid value 0 for partitions/],
   [{ topics: ['no spaces'] }, /Topic no spaces: .*INVALID_TOPIC_EXCEPTION/],
 ];
-for (const [options, message] of REFUSED)
+for (const [options, message] of INVALID_OPTIONS)
   test(`starting with ${JSON.stringify(options)} fails with a descriptive error`, async () => {
     await assert.rejects(Broker.start(options), (error: BrokerError) => {
       assert.equal(error.code, 'CONFIG_INVALID');

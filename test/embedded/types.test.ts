@@ -8,7 +8,7 @@ import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const TIMEOUT_MS = 120_000;
-const USE = `
+const USER_PROGRAM = `
 import { Broker, type ClusterNode, type FaultOptions, type Producible, type StartOptions, type TopicRecord } from 'odradek';
 
 const options: StartOptions = {
@@ -40,13 +40,13 @@ export async function use(): Promise<string | undefined> {
 test('a program that uses every feature compiles, even for targets without disposables', async (t) => {
   const directory = temporaryDirectory('embedding-types');
   t.after(directory.remove);
-  const compile = async (project: string, ...more: readonly string[]) => {
+  const compile = async (project: string, ...args: readonly string[]) => {
     const compiler = join(ROOT_DIRECTORY, 'node_modules/typescript/bin/tsc');
-    await run(process.execPath, [compiler, '-p', project, ...more], { timeoutMs: TIMEOUT_MS });
+    await run(process.execPath, [compiler, '-p', project, ...args], { timeoutMs: TIMEOUT_MS });
   };
   const types = join(directory.path, 'types');
   await compile(join(ROOT_DIRECTORY, 'tsconfig.types.json'), '--outDir', types);
-  writeFileSync(join(directory.path, 'use.mts'), USE);
+  writeFileSync(join(directory.path, 'use.mts'), USER_PROGRAM);
   for (const target of ['es2020', 'esnext']) {
     const project = join(directory.path, `tsconfig.${target}.json`);
     const compilerOptions = {

@@ -45,8 +45,8 @@ test('compact keeps the last value of each key, including just-written records',
   for (const round of [1, 2]) {
     await write(round);
     await broker.compact('states');
-    const found = await broker.records('states');
-    const newest = found.map(({ key, value }) => `${String(key)}: ${String(value)}`);
+    const remaining = await broker.records('states');
+    const newest = remaining.map(({ key, value }) => `${String(key)}: ${String(value)}`);
     const expected = Array.from({ length: 50 }, (_, i) => `key ${i}: ${round}/${4_950 + i}`);
     assert.deepEqual(newest.toSorted(), expected.toSorted());
   }

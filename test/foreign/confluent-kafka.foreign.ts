@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { findTool, ROOT_DIRECTORY } from '../harness/environment.ts';
-import { GroupWatch } from '../harness/group-watch.ts';
+import { GroupMonitor } from '../harness/group-watch.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
@@ -21,7 +21,7 @@ const PROTOCOLS: readonly string[] = ['classic', 'consumer'];
 
 for (const protocol of PROTOCOLS) {
   test(`confluent-kafka consumers in a ${protocol} group read every record as members join, leave, pause and are killed`, async (t) => {
-    const python = await provide();
+    const python = await providePython();
     const target = await startTarget(t, {
       'group.initial.rebalance.delay.ms': '0',
       'group.consumer.session.timeout.ms': '6000',
@@ -30,40 +30,44 @@ for (const protocol of PROTOCOLS) {
       'group.consumer.min.heartbeat.interval.ms': '1000',
     });
     const { bootstrap } = target.process;
-    const watch = await GroupWatch.begin(t, bootstrap, { groupId: 'g', topic: 't', partitions: PARTITIONS });
-    const begin = () => new MemberProcess(t, python, [MEMBER, bootstrap, 'g', 't', protocol]);
-    const members = [begin(), begin(), begin()];
+    const watch = await GroupMonitor.start(t, bootstrap, {
+      groupId: 'g',
+      topic: 't',
+      partitions: PARTITIONS,
+    });
+    const startMember = () => new MemberProcess(t, python, [MEMBER, bootstrap, 'g', 't', protocol]);
+    const members = [startMember(), startMember(), startMember()];
     const [first, second, third] = members;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
-    const all = () => members.flatMap((member) => member.numbers());
-    await watch.settled(3, STEP_TIMEOUT_MS);
+    const consumedNumbers = () => members.flatMap((member) => member.numbers());
+    await watch.untilStable(3, STEP_TIMEOUT_MS);
     assert.equal((await watch.describe()).type, protocol);
     await watch.write(120);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
-    await first.end('SIGTERM');
-    await watch.settled(2, STEP_TIMEOUT_MS);
+    await watch.untilAllRead(consumedNumbers, STEP_TIMEOUT_MS);
+    await first.terminate('SIGTERM');
+    await watch.untilStable(2, STEP_TIMEOUT_MS);
     second.signal('SIGSTOP');
-    await watch.settled(1, STEP_TIMEOUT_MS);
+    await watch.untilStable(1, STEP_TIMEOUT_MS);
     await watch.write(120);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
+    await watch.untilAllRead(consumedNumbers, STEP_TIMEOUT_MS);
     second.signal('SIGCONT');
-    await watch.settled(2, STEP_TIMEOUT_MS);
+    await watch.untilStable(2, STEP_TIMEOUT_MS);
     third.signal('SIGKILL');
-    members.push(begin());
+    members.push(startMember());
     await watch.write(120);
-    await watch.settled(2, STEP_TIMEOUT_MS);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
+    await watch.untilStable(2, STEP_TIMEOUT_MS);
+    await watch.untilAllRead(consumedNumbers, STEP_TIMEOUT_MS);
     await target.process.kill();
     await target.process.start();
-    await watch.settled(2, STEP_TIMEOUT_MS);
+    await watch.untilStable(2, STEP_TIMEOUT_MS);
     await watch.write(120);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
-    await watch.allCommitted(STEP_TIMEOUT_MS);
+    await watch.untilAllRead(consumedNumbers, STEP_TIMEOUT_MS);
+    await watch.untilAllCommitted(STEP_TIMEOUT_MS);
   });
 }
 
 /** Installs the wheel into a cached virtual environment and returns the path of its interpreter. */
-async function provide(): Promise<string> {
+async function providePython(): Promise<string> {
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const directory = join(cache, `confluent-kafka-${VERSION}`);
   const python = join(directory, 'venv', 'bin', 'python');

@@ -38,7 +38,7 @@ for (const [spec, excluded] of Object.entries(SPECS)) {
   test(`node-rdkafka's ${spec} spec passes`, async (t) => {
     const { node, directory } = await provideNodeRdkafka();
     const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });
-    await makeTopics(target.process.bootstrap);
+    await createTopics(target.process.bootstrap);
     const mocha = (...args: string[]) =>
       run(node, [join(directory, 'node_modules', '.bin', 'mocha'), ...args, `e2e/${spec}.spec.js`], {
         timeoutMs: PROCESS_TIMEOUT_MS,
@@ -50,7 +50,7 @@ for (const [spec, excluded] of Object.entries(SPECS)) {
     const { tests } = JSON.parse(listing.stdout) as { tests: { fullTitle: string }[] };
     const titles = tests
       .map(({ fullTitle }) => fullTitle)
-      .filter((title) => !excluded.some((one) => one.test(title)));
+      .filter((title) => !excluded.some((exclusion) => exclusion.test(title)));
     assert.ok(titles.length > 0, 'the spec has no tests');
     for (const [index, title] of titles.entries())
       await t.test(title, async () => {
@@ -70,7 +70,7 @@ for (const [spec, excluded] of Object.entries(SPECS)) {
   });
 }
 
-async function makeTopics(bootstrap: string): Promise<void> {
+async function createTopics(bootstrap: string): Promise<void> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [bootstrap] });
   const outcomes = await admin.createTopics(TOPICS.map((name) => ({ name, numPartitions: 1 })));

@@ -35,21 +35,21 @@ test('the Kafka Streams smoke test passes while its instances are killed', async
     writeFileSync(file, lines.join('\n'));
     return new MemberProcess(t, tools.java, tools.javaArguments(PROGRAM, [file, command], JAVA_FLAGS));
   };
-  const works = (instance: MemberProcess): Promise<unknown> =>
+  const untilProcessing = (instance: MemberProcess): Promise<unknown> =>
     eventually('the instance is processing records', () => instance.output.includes('processed'), WAIT);
   let instance = start('process', 'first');
   const driver = start('run', 'driver');
   for (const next of ['second', 'third']) {
-    await works(instance);
+    await untilProcessing(instance);
     assert.doesNotMatch(
       driver.output,
       /^(SUCCESS|FAILURE)$/m,
       'the driver finished before the instance was killed',
     );
-    await instance.end('SIGKILL');
+    await instance.terminate('SIGKILL');
     instance = start('process', next);
   }
-  await works(instance);
+  await untilProcessing(instance);
   const isVerified = (): boolean => /^(SUCCESS|FAILURE)$/m.test(driver.output);
   await eventually('the driver has finished verifying', isVerified, {
     timeoutMs: DRIVER_TIMEOUT_MS,

@@ -149,7 +149,7 @@ const DESCRIBED_SETTINGS: readonly Operation[] = [
 ];
 
 /** Static configs whose values differ between the two brokers under comparison. */
-const STARTED_WITH: ReadonlySet<string> = new Set([
+const INSTANCE_SPECIFIC_CONFIGS: ReadonlySet<string> = new Set([
   'advertised.listeners',
   'controller.quorum.voters',
   'group.initial.rebalance.delay.ms',
@@ -161,38 +161,38 @@ const STARTED_WITH: ReadonlySet<string> = new Set([
 
 function brokerCases(): Record<string, AdminCase> {
   const cases: Record<string, AdminCase> = {};
-  for (const [where, name] of [
+  for (const [scope, name] of [
     ['all brokers', ''],
     ['one broker', '1'],
   ] as const) {
     for (const [config, value] of BROKER_SETTINGS) {
-      cases[`${where}: ${config}=${value}`] = () => [
+      cases[`${scope}: ${config}=${value}`] = () => [
         dryRun(alter(BROKER, name, [config, value])),
-        dryRun(replace([BROKER, name, [[config, value], ...keep(name)]])),
+        dryRun(replace([BROKER, name, [[config, value], ...requiredConfigs(name)]])),
       ];
     }
-    cases[`${where}: described`] = () => [
+    cases[`${scope}: described`] = () => [
       alter(BROKER, name, ...DESCRIBED_SETTINGS),
       describe(
         BROKER,
         name,
         DESCRIBED_SETTINGS.map(([config]) => config),
       ),
-      replace([BROKER, name, keep(name)]),
+      replace([BROKER, name, requiredConfigs(name)]),
     ];
-    cases[`${where}: duplicate config`] = () => [
+    cases[`${scope}: duplicate config`] = () => [
       alter(BROKER, name, ['log.retention.ms', '1000000'], ['log.retention.ms', '2000000']),
     ];
-    cases[`${where}: a null value`] = () => [alter(BROKER, name, ['log.retention.ms', null])];
-    cases[`${where}: an unknown operation`] = () => [alter(BROKER, name, ['log.retention.ms', '1000000', 9])];
-    cases[`${where}: APPEND and SUBTRACT`] = () => [
+    cases[`${scope}: a null value`] = () => [alter(BROKER, name, ['log.retention.ms', null])];
+    cases[`${scope}: an unknown operation`] = () => [alter(BROKER, name, ['log.retention.ms', '1000000', 9])];
+    cases[`${scope}: APPEND and SUBTRACT`] = () => [
       alter(BROKER, name, ['log.cleanup.policy', 'compact', APPEND]),
       describe(BROKER, name, ['log.cleanup.policy']),
       alter(BROKER, name, ['log.cleanup.policy', 'delete,compact', SUBTRACT]),
       alter(BROKER, name, ['log.retention.ms', '1', APPEND]),
-      replace([BROKER, name, keep(name)]),
+      replace([BROKER, name, requiredConfigs(name)]),
     ];
-    cases[`${where}: DELETE of an unset config`] = () => [
+    cases[`${scope}: DELETE of an unset config`] = () => [
       alter(BROKER, name, ['log.retention.ms', null, DELETE]),
       alter(BROKER, name, ['node.id', null, DELETE]),
       alter(BROKER, name, ['no.such', null, DELETE]),
@@ -220,7 +220,7 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
     alter(BROKER, '', ['log.cleaner.threads', '2'], ['log.cleaner.dedupe.buffer.size', '2000000']),
     alter(BROKER, '', ['log.cleaner.threads', '2'], ['log.cleaner.dedupe.buffer.size', '4000000']),
     alter(BROKER, '1', ['log.cleaner.threads', '4']),
-    replace([BROKER, '', keep('')], [BROKER, '1', []]),
+    replace([BROKER, '', requiredConfigs('')], [BROKER, '1', []]),
   ],
   'synonyms of per-broker and cluster-wide configs': () => [
     alter(
@@ -240,7 +240,7 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
       'log.roll.ms',
     ]),
     describe(BROKER, ''),
-    replace([BROKER, '', keep('')], [BROKER, '1', []]),
+    replace([BROKER, '', requiredConfigs('')], [BROKER, '1', []]),
   ],
 };
 
@@ -248,7 +248,7 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
  * Configs that AlterConfigs must retain. With eligible leader replicas enabled, the cluster-wide
  * `min.insync.replicas` cannot be removed.
  */
-function keep(name: string): readonly Operation[] {
+function requiredConfigs(name: string): readonly Operation[] {
   return name === '' ? [['min.insync.replicas', '1']] : [];
 }
 
@@ -258,7 +258,7 @@ export const CLUSTER_CASES: Readonly<Record<string, AdminCase>> = {
     describe(
       BROKER,
       '1',
-      Object.keys(kafkaBrokerConfigs).filter((name) => !STARTED_WITH.has(name)),
+      Object.keys(kafkaBrokerConfigs).filter((name) => !INSTANCE_SPECIFIC_CONFIGS.has(name)),
     ),
   ],
   'UpdateFeatures: one feature twice': () => [

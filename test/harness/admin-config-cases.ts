@@ -14,7 +14,7 @@ import {
   alterAll,
   replace,
   describe,
-  throttled,
+  throttledReplicas,
 } from './admin-requests.ts';
 
 /** Independent cases, which may run concurrently. */
@@ -73,9 +73,9 @@ export const CONFIG_CASES: Readonly<Record<string, AdminCase>> = {
     describe(TOPIC, a, ['cleanup.policy', 'flush.ms']),
   ],
   'IncrementalAlterConfigs: APPEND past 32,767 characters': ({ a }) => [
-    alter(TOPIC, a, ['follower.replication.throttled.replicas', throttled(32_760)]),
+    alter(TOPIC, a, ['follower.replication.throttled.replicas', throttledReplicas(32_760)]),
     alter(TOPIC, a, ['follower.replication.throttled.replicas', '99999:1', APPEND]),
-    alter(TOPIC, a, ['leader.replication.throttled.replicas', throttled(32_767)]),
+    alter(TOPIC, a, ['leader.replication.throttled.replicas', throttledReplicas(32_767)]),
   ],
   'AlterConfigs: one topic twice': ({ a, b }) => [
     replace(

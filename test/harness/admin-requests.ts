@@ -5,7 +5,7 @@ import {
   DESCRIBE_CONFIGS,
   FETCH,
   PRODUCE,
-  callOf,
+  defineCall,
 } from '../../src/client/apis.ts';
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../src/protocol/messages/alter-configs.ts';
 import {
@@ -41,18 +41,18 @@ import { PortableCompute } from '../../src/io/node/portable/compute.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import type { AnyCall, Fields } from './table-member.ts';
 
-export const ALTER_CONFIGS = callOf(AlterConfigsRequest, AlterConfigsResponse);
-export const INCREMENTAL_ALTER_CONFIGS = callOf(
+export const ALTER_CONFIGS = defineCall(AlterConfigsRequest, AlterConfigsResponse);
+export const INCREMENTAL_ALTER_CONFIGS = defineCall(
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 );
-export const CREATE_PARTITIONS = callOf(CreatePartitionsRequest, CreatePartitionsResponse);
-export const ELECT_LEADERS = callOf(ElectLeadersRequest, ElectLeadersResponse);
-export const ALTER_REPLICA_LOG_DIRS = callOf(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
-export const DESCRIBE_LOG_DIRS = callOf(DescribeLogDirsRequest, DescribeLogDirsResponse);
-export const LIST_CONFIG_RESOURCES = callOf(ListConfigResourcesRequest, ListConfigResourcesResponse);
-export const OFFSET_FOR_LEADER_EPOCH = callOf(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
-export const UPDATE_FEATURES = callOf(UpdateFeaturesRequest, UpdateFeaturesResponse);
+export const CREATE_PARTITIONS = defineCall(CreatePartitionsRequest, CreatePartitionsResponse);
+export const ELECT_LEADERS = defineCall(ElectLeadersRequest, ElectLeadersResponse);
+export const ALTER_REPLICA_LOG_DIRS = defineCall(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);
+export const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
+export const LIST_CONFIG_RESOURCES = defineCall(ListConfigResourcesRequest, ListConfigResourcesResponse);
+export const OFFSET_FOR_LEADER_EPOCH = defineCall(OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse);
+export const UPDATE_FEATURES = defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse);
 
 /** Config resource type of a topic. */
 export const TOPIC = 2;
@@ -76,7 +76,7 @@ export type Step = readonly [call: AnyCall, version: number, body: Fields];
  * Resources available to a case: two dedicated topics with two partitions each, their IDs, and a log
  * directory.
  */
-export interface CaseNames {
+export interface CaseResources {
   readonly a: string;
   readonly b: string;
   readonly idOf: (topic: string) => string;
@@ -84,7 +84,7 @@ export interface CaseNames {
 }
 
 /** Returns the requests of a case, which are sent sequentially. */
-export type AdminCase = (names: CaseNames) => Step[];
+export type AdminCase = (names: CaseResources) => Step[];
 
 const COMPUTE = new PortableCompute();
 
@@ -92,19 +92,19 @@ const COMPUTE = new PortableCompute();
 export const NO_ID = 'AAAAAAAAAAAAAAAAAAAAAA';
 
 /** A CreateTopics entry with one partition, unless `fields` overrides it. */
-export function createTopic(name: string, fields: Fields = {}): Fields {
+export function newTopic(name: string, fields: Fields = {}): Fields {
   return { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [], ...fields };
 }
 
-export function create(topics: readonly Fields[], validateOnly = false): Step {
+export function createTopics(topics: readonly Fields[], validateOnly = false): Step {
   return [CREATE_TOPICS, 7, { topics, timeoutMs: 10_000, validateOnly }];
 }
 
-export function remove(topics: readonly Fields[]): Step {
+export function deleteTopics(topics: readonly Fields[]): Step {
   return [DELETE_TOPICS, 6, { topics, topicNames: [], timeoutMs: 10_000 }];
 }
 
-export function grow(topics: readonly Fields[], validateOnly = false): Step {
+export function createPartitions(topics: readonly Fields[], validateOnly = false): Step {
   return [CREATE_PARTITIONS, 3, { topics, timeoutMs: 10_000, validateOnly }];
 }
 
@@ -164,7 +164,7 @@ export function dryRun([call, version, body]: Step): Step {
 }
 
 /** Returns a throttled replica list of exactly `length` characters. */
-export function throttled(length: number): string {
+export function throttledReplicas(length: number): string {
   let text = '0:1';
   for (let partition = 1; text.length + 20 < length; partition++) text += `,${partition}:1`;
   return `${text},7:${'0'.repeat(length - text.length - 4)}1`;
@@ -190,7 +190,7 @@ export function fetch(topics: readonly Fields[]): Step {
   ];
 }
 
-export function fetched(partition: number, fetchOffset: number): Fields {
+export function fetchPartition(partition: number, fetchOffset: number): Fields {
   return {
     partition,
     currentLeaderEpoch: -1,
@@ -202,15 +202,15 @@ export function fetched(partition: number, fetchOffset: number): Fields {
 }
 
 /** A ListOffsets partition entry that requests the latest offset. */
-export function listed(partitionIndex: number): Fields {
+export function listOffsetsPartition(partitionIndex: number): Fields {
   return { partitionIndex, currentLeaderEpoch: -1, timestamp: -1 };
 }
 
 /** An OffsetForLeaderEpoch partition entry for epoch 0. */
-export function epochOf(partition: number): Fields {
+export function epochPartition(partition: number): Fields {
   return { partition, currentLeaderEpoch: -1, leaderEpoch: 0 };
 }
 
-export function committed(partitionIndex: number, committedOffset: number): Fields {
+export function commitPartition(partitionIndex: number, committedOffset: number): Fields {
   return { partitionIndex, committedOffset, committedLeaderEpoch: -1, committedMetadata: null };
 }

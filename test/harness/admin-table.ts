@@ -6,67 +6,68 @@ import { untilApplied } from './applied-metadata.ts';
 import type { RawConnection } from './raw-connection.ts';
 import type { AnyCall, Fields } from './table-member.ts';
 
-const ANSWER_TIMEOUT_MS = 60_000;
+const RESPONSE_TIMEOUT_MS = 60_000;
 
 /** The environment of a case, which owns two topics with two partitions each. */
-export interface AdminWorld {
+export interface AdminCaseContext {
   readonly connection: RawConnection;
   readonly port: number;
   /** Prefix of the case's topic names. */
-  readonly unique: string;
+  readonly prefix: string;
   readonly topicIds: ReadonlyMap<string, string>;
   /** A directory in `log.dirs`. */
   readonly logDirectory: string;
 }
 
 /** Whether the request changes broker state when it succeeds. */
-function changes([, , body]: Step): boolean {
+function isMutating([, , body]: Step): boolean {
   if ('validateOnly' in body) return body['validateOnly'] !== true;
   return 'groupId' in body || 'dirs' in body || 'topicNames' in body;
 }
 
 /** Runs a case and returns its normalized responses. */
-export async function adminAnswers(world: AdminWorld, adminCase: AdminCase): Promise<string[]> {
-  const { unique, topicIds, logDirectory } = world;
+export async function runAdminCase(context: AdminCaseContext, adminCase: AdminCase): Promise<string[]> {
+  const { prefix, topicIds, logDirectory } = context;
   const idOf = (name: string): string => topicIds.get(name) ?? NO_ID;
-  const steps = adminCase({ a: `${unique}-a`, b: `${unique}-b`, idOf, dir: logDirectory });
-  const answers: string[] = [];
+  const steps = adminCase({ a: `${prefix}-a`, b: `${prefix}-b`, idOf, dir: logDirectory });
+  const responses: string[] = [];
   for (const [i, step] of steps.entries()) {
-    const answer = await answerOf(world, step);
-    answers.push(answer);
-    if (i + 1 < steps.length && changes(step) && answer.includes('"NONE"')) await untilApplied(world.port);
+    const response = await normalizedResponse(context, step);
+    responses.push(response);
+    if (i + 1 < steps.length && isMutating(step) && response.includes('"NONE"'))
+      await untilApplied(context.port);
   }
-  return answers;
+  return responses;
 }
 
 /** Returns the normalized metadata of the case's topics after the broker has applied all changes. */
-export async function topicsLeft(world: AdminWorld): Promise<string> {
-  await untilApplied(world.port);
-  const names = ['-a', '-b', '-ax', '-ay'].map((end) => `${world.unique}${end}`);
+export async function remainingTopics(context: AdminCaseContext): Promise<string> {
+  await untilApplied(context.port);
+  const names = ['-a', '-b', '-ax', '-ay'].map((suffix) => `${context.prefix}${suffix}`);
   const topics = names.map((name) => ({ name, topicId: NO_ID }));
-  return await answerOf(world, [METADATA, 12, { topics, allowAutoTopicCreation: false }]);
+  return await normalizedResponse(context, [METADATA, 12, { topics, allowAutoTopicCreation: false }]);
 }
 
-async function answerOf(world: AdminWorld, [call, version, body]: Step): Promise<string> {
-  const answer = await ask(world.connection, call, version, body);
-  return JSON.stringify(comparable('', answer))
-    .replaceAll(world.unique, '')
-    .replaceAll(world.logDirectory, 'DIR');
+async function normalizedResponse(context: AdminCaseContext, [call, version, body]: Step): Promise<string> {
+  const response = await sendRequest(context.connection, call, version, body);
+  return JSON.stringify(normalize('', response))
+    .replaceAll(context.prefix, '')
+    .replaceAll(context.logDirectory, 'DIR');
 }
 
-async function ask(
+async function sendRequest(
   connection: RawConnection,
   call: AnyCall,
   version: number,
   body: Fields,
 ): Promise<unknown> {
   connection.write(Buffer.concat(call.encode(version, 1, 'table', body) as Buffer[]));
-  const frame = await connection.readFrame(ANSWER_TIMEOUT_MS);
+  const frame = await connection.readFrame(RESPONSE_TIMEOUT_MS);
   return call.decode(version, frame, 0, frame.length);
 }
 
 /** Fields that are expected to differ between brokers. */
-const OWN_FIELDS = new Set([
+const BROKER_SPECIFIC_FIELDS = new Set([
   'errorMessage',
   'throttleTimeMs',
   'clusterId',
@@ -83,11 +84,11 @@ const OWN_FIELDS = new Set([
  * Makes a value comparable across brokers: names error codes, sorts lists, masks topic IDs and drops
  * broker-specific fields.
  */
-function comparable(key: string, value: unknown): unknown {
+function normalize(key: string, value: unknown): unknown {
   if (key === 'errorCode') return errorName(value as number);
   if (key === 'topicId') return value === NO_ID ? 'none' : 'id';
   if (Array.isArray(value)) {
-    const items = value.map((item) => comparable('', item));
+    const items = value.map((item) => normalize('', item));
     // Synonyms are listed in order of precedence, so their order matters.
     return key === 'synonyms'
       ? items
@@ -95,6 +96,6 @@ function comparable(key: string, value: unknown): unknown {
   }
   if (typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null) return value;
-  const fields = Object.entries(value).filter(([name]) => !OWN_FIELDS.has(name));
-  return Object.fromEntries(fields.map(([name, field]) => [name, comparable(name, field)]));
+  const fields = Object.entries(value).filter(([name]) => !BROKER_SPECIFIC_FIELDS.has(name));
+  return Object.fromEntries(fields.map(([name, field]) => [name, normalize(name, field)]));
 }

@@ -10,37 +10,37 @@ import {
   type AdminCase,
   type Step,
   NO_ID,
-  createTopic,
-  create,
-  remove,
-  grow,
+  newTopic,
+  createTopics,
+  deleteTopics,
+  createPartitions,
   describe,
   produce,
   batch,
   fetch,
-  fetched,
-  listed,
-  epochOf,
-  committed,
+  fetchPartition,
+  listOffsetsPartition,
+  epochPartition,
+  commitPartition,
 } from './admin-requests.ts';
 
 /** Independent cases, which may run concurrently. */
 export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   'CreateTopics: duplicate name': ({ a }) => [
-    create([createTopic(`${a}x`), createTopic(`${a}x`), createTopic(`${a}y`)]),
+    createTopics([newTopic(`${a}x`), newTopic(`${a}x`), newTopic(`${a}y`)]),
   ],
   'CreateTopics: the same name three times': ({ a }) => [
-    create([createTopic(`${a}x`), createTopic(`${a}x`), createTopic(`${a}x`)]),
+    createTopics([newTopic(`${a}x`), newTopic(`${a}x`), newTopic(`${a}x`)]),
   ],
-  'CreateTopics: duplicate name of an existing topic': ({ a }) => [create([createTopic(a), createTopic(a)])],
-  'CreateTopics: an empty name': () => [create([createTopic('')])],
+  'CreateTopics: duplicate name of an existing topic': ({ a }) => [createTopics([newTopic(a), newTopic(a)])],
+  'CreateTopics: an empty name': () => [createTopics([newTopic('')])],
   'CreateTopics: malformed names': () => [
-    create([createTopic('a b'), createTopic('..'), createTopic('x'.repeat(250))]),
+    createTopics([newTopic('a b'), newTopic('..'), newTopic('x'.repeat(250))]),
   ],
-  'CreateTopics: the metadata topic': () => [create([createTopic('__cluster_metadata')])],
+  'CreateTopics: the metadata topic': () => [createTopics([newTopic('__cluster_metadata')])],
   'CreateTopics: duplicate config': ({ a }) => [
-    create([
-      createTopic(`${a}x`, {
+    createTopics([
+      newTopic(`${a}x`, {
         configs: [
           { name: 'retention.ms', value: '1' },
           { name: 'retention.ms', value: '2' },
@@ -50,18 +50,18 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     describe(TOPIC, `${a}x`, ['retention.ms']),
   ],
   'CreateTopics: a config without a value': ({ a }) => [
-    create([createTopic(`${a}x`, { configs: [{ name: 'retention.ms', value: null }] })]),
+    createTopics([newTopic(`${a}x`, { configs: [{ name: 'retention.ms', value: null }] })]),
   ],
   'CreateTopics: an unknown config': ({ a }) => [
-    create([createTopic(`${a}x`, { configs: [{ name: 'no.such', value: '1' }] })]),
+    createTopics([newTopic(`${a}x`, { configs: [{ name: 'no.such', value: '1' }] })]),
   ],
   'CreateTopics: internal.segment.bytes is returned when set': ({ a }) => [
-    create([createTopic(`${a}x`, { configs: [{ name: 'internal.segment.bytes', value: '4096' }] })]),
+    createTopics([newTopic(`${a}x`, { configs: [{ name: 'internal.segment.bytes', value: '4096' }] })]),
     describe(TOPIC, `${a}x`, ['internal.segment.bytes']),
   ],
   'CreateTopics: configs in the response': ({ a }) => [
-    create([
-      createTopic(`${a}x`, {
+    createTopics([
+      newTopic(`${a}x`, {
         configs: [
           { name: 'cleanup.policy', value: 'compact' },
           { name: 'retention.ms', value: '007' },
@@ -70,8 +70,8 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     ]),
   ],
   'CreateTopics: a partition assigned twice': ({ a }) => [
-    create([
-      createTopic(`${a}x`, {
+    createTopics([
+      newTopic(`${a}x`, {
         numPartitions: -1,
         replicationFactor: -1,
         assignments: [
@@ -82,8 +82,8 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     ]),
   ],
   'CreateTopics: duplicate broker in an assignment': ({ a }) => [
-    create([
-      createTopic(`${a}x`, {
+    createTopics([
+      newTopic(`${a}x`, {
         numPartitions: -1,
         replicationFactor: -1,
         assignments: [{ partitionIndex: 0, brokerIds: [1, 1] }],
@@ -91,14 +91,14 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     ]),
   ],
   'DeleteTopics: duplicate name': ({ a, b }) => [
-    remove([
+    deleteTopics([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: b, topicId: NO_ID },
     ]),
   ],
   'DeleteTopics: the same name three times': ({ a }) => [
-    remove([
+    deleteTopics([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
@@ -108,72 +108,74 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
     [DELETE_TOPICS, 5, { topics: [], topicNames: [a, a, b], timeoutMs: 10_000 }],
   ],
   'DeleteTopics: duplicate ID': ({ a, b, idOf }) => [
-    remove([
+    deleteTopics([
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(b) },
     ]),
   ],
   'DeleteTopics: the same topic by name and by ID': ({ a, b, idOf }) => [
-    remove([
+    deleteTopics([
       { name: a, topicId: NO_ID },
       { name: null, topicId: idOf(a) },
       { name: b, topicId: NO_ID },
     ]),
   ],
   'DeleteTopics: twice by ID and once by name': ({ a, idOf }) => [
-    remove([
+    deleteTopics([
       { name: null, topicId: idOf(a) },
       { name: null, topicId: idOf(a) },
       { name: a, topicId: NO_ID },
     ]),
   ],
   'DeleteTopics: twice by name and once by ID': ({ a, idOf }) => [
-    remove([
+    deleteTopics([
       { name: a, topicId: NO_ID },
       { name: a, topicId: NO_ID },
       { name: null, topicId: idOf(a) },
     ]),
   ],
   'DeleteTopics: entries with both or neither of name and ID': ({ a, idOf }) => [
-    remove([
+    deleteTopics([
       { name: a, topicId: idOf(a) },
       { name: null, topicId: NO_ID },
     ]),
   ],
   'DeleteTopics: unknown topics': () => [
-    remove([
+    deleteTopics([
       { name: 'no-such', topicId: NO_ID },
       { name: null, topicId: 'BBBBBBBBBBBBBBBBBBBBBA' },
     ]),
   ],
   'DeleteTopics: duplicate unknown topic': () => [
-    remove([
+    deleteTopics([
       { name: 'no-such', topicId: NO_ID },
       { name: 'no-such', topicId: NO_ID },
     ]),
   ],
   'DeleteTopics: malformed names': () => [
-    remove([
+    deleteTopics([
       { name: 'a b', topicId: NO_ID },
       { name: '', topicId: NO_ID },
     ]),
   ],
   'CreatePartitions: duplicate topic': ({ a, b }) => [
-    grow([
+    createPartitions([
       { name: a, count: 3, assignments: null },
       { name: a, count: 4, assignments: null },
       { name: b, count: 3, assignments: null },
     ]),
   ],
   'CreatePartitions: invalid counts': ({ a, b }) => [
-    grow([
+    createPartitions([
       { name: a, count: 2, assignments: null },
       { name: b, count: -1, assignments: null },
       { name: '', count: 3, assignments: null },
     ]),
   ],
-  'CreatePartitions: validate only': ({ a }) => [grow([{ name: a, count: 3, assignments: null }], true)],
+  'CreatePartitions: validate only': ({ a }) => [
+    createPartitions([{ name: a, count: 3, assignments: null }], true),
+  ],
   'ListOffsets: duplicate partition': ({ a }) => [
     [
       LIST_OFFSETS,
@@ -182,7 +184,12 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
         replicaId: -1,
         isolationLevel: 0,
         timeoutMs: 1_000,
-        topics: [{ name: a, partitions: [listed(0), listed(0), listed(1)] }],
+        topics: [
+          {
+            name: a,
+            partitions: [listOffsetsPartition(0), listOffsetsPartition(0), listOffsetsPartition(1)],
+          },
+        ],
       },
     ],
     [
@@ -193,8 +200,8 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
         isolationLevel: 0,
         timeoutMs: 1_000,
         topics: [
-          { name: a, partitions: [listed(0)] },
-          { name: a, partitions: [listed(0), listed(1)] },
+          { name: a, partitions: [listOffsetsPartition(0)] },
+          { name: a, partitions: [listOffsetsPartition(0), listOffsetsPartition(1)] },
         ],
       },
     ],
@@ -206,8 +213,8 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
       {
         replicaId: -1,
         topics: [
-          { topic: a, partitions: [epochOf(0), epochOf(0)] },
-          { topic: a, partitions: [epochOf(0)] },
+          { topic: a, partitions: [epochPartition(0), epochPartition(0)] },
+          { topic: a, partitions: [epochPartition(0)] },
         ],
       },
     ],
@@ -303,17 +310,17 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
         replicaId: -1,
         isolationLevel: 0,
         timeoutMs: 1_000,
-        topics: [{ name: a, partitions: [listed(0), listed(1)] }],
+        topics: [{ name: a, partitions: [listOffsetsPartition(0), listOffsetsPartition(1)] }],
       },
     ],
   ],
   'Fetch: one partition twice': ({ a, idOf }) => [
     produce([{ name: a, partitionData: [batch(0, 3)] }]),
-    fetch([{ topicId: idOf(a), partitions: [fetched(0, 0), fetched(0, 99)] }]),
-    fetch([{ topicId: idOf(a), partitions: [fetched(0, 99), fetched(0, 0)] }]),
+    fetch([{ topicId: idOf(a), partitions: [fetchPartition(0, 0), fetchPartition(0, 99)] }]),
+    fetch([{ topicId: idOf(a), partitions: [fetchPartition(0, 99), fetchPartition(0, 0)] }]),
     fetch([
-      { topicId: idOf(a), partitions: [fetched(0, 99)] },
-      { topicId: idOf(a), partitions: [fetched(0, 0)] },
+      { topicId: idOf(a), partitions: [fetchPartition(0, 99)] },
+      { topicId: idOf(a), partitions: [fetchPartition(0, 0)] },
     ]),
   ],
   'ElectLeaders: preferred election that is not needed, unknown partitions': ({ a }) => [
@@ -346,8 +353,8 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
         memberId: '',
         groupInstanceId: null,
         topics: [
-          { name: a, partitions: [committed(0, 1), committed(0, 2)] },
-          { name: b, partitions: [committed(0, 3)] },
+          { name: a, partitions: [commitPartition(0, 1), commitPartition(0, 2)] },
+          { name: b, partitions: [commitPartition(0, 3)] },
         ],
       },
     ],
@@ -371,8 +378,15 @@ export const TOPIC_CASES: Readonly<Record<string, AdminCase>> = {
   ],
 };
 
-function elect(electionType: number, wanted: Readonly<Record<string, number[]>>, version = 2): Step {
-  const topicPartitions = Object.entries(wanted).map(([topic, partitions]) => ({ topic, partitions }));
+function elect(
+  electionType: number,
+  partitionsByTopic: Readonly<Record<string, number[]>>,
+  version = 2,
+): Step {
+  const topicPartitions = Object.entries(partitionsByTopic).map(([topic, partitions]) => ({
+    topic,
+    partitions,
+  }));
   const type = version === 0 ? {} : { electionType };
   return [ELECT_LEADERS, version, { ...type, topicPartitions, timeoutMs: 5_000 }];
 }

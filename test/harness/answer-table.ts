@@ -16,14 +16,14 @@ import { eventually } from './wait.ts';
 const CONCURRENCY = 40;
 
 /** A coordinator's states and requests. Every combination is one case, run against both Kafka and Odradek. */
-export interface AnswerTable {
+export interface ResponseTable {
   readonly settings: Readonly<Record<string, string>>;
   /** Partition counts by topic name. */
   readonly topics: Readonly<Record<string, number>>;
   /** Single-partition topics assigned to a second broker, which is killed before the cases run. */
   readonly leaderless?: readonly string[];
   /** Resolves when the coordinator under test is ready. */
-  isReady(port: number): Promise<void>;
+  untilReady(port: number): Promise<void>;
   readonly states: readonly string[];
   readonly requests: readonly string[];
   entry(
@@ -36,7 +36,7 @@ export interface AnswerTable {
 }
 
 /** Runs every case on both brokers and asserts that the results differ exactly where `deviations` says. */
-export async function compareTable(t: TestContext, table: AnswerTable): Promise<void> {
+export async function compareTable(t: TestContext, table: ResponseTable): Promise<void> {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const directory = temporaryDirectory('answer-table');
@@ -45,13 +45,13 @@ export async function compareTable(t: TestContext, table: AnswerTable): Promise<
   const odradek =
     leaderless === undefined
       ? (await prepareOdradek(join(directory.path, 'odradek'), settings)).process
-      : await survivorOf(t, ODRADEK_NODE, { settings, leaderless });
-  const actual = await entriesOf(odradek, table);
+      : await startWithLeaderlessTopics(t, ODRADEK_NODE, { settings, leaderless });
+  const actual = await runCases(odradek, table);
   const kafka =
     leaderless === undefined
       ? (await prepareKafka(tools, directory.path, settings)).process
-      : await survivorOf(t, kafkaProgram(tools), { settings, leaderless });
-  const expected = await entriesOf(kafka, table);
+      : await startWithLeaderlessTopics(t, kafkaProgram(tools), { settings, leaderless });
+  const expected = await runCases(kafka, table);
   assert.equal(expected.size, table.states.length * table.requests.length);
 
   const different = [...expected].filter(([name, entry]) => actual.get(name) !== entry);
@@ -61,18 +61,18 @@ export async function compareTable(t: TestContext, table: AnswerTable): Promise<
     .map(([name, entry]) => `${name}\n    Kafka   ${entry}\n    Odradek ${actual.get(name)}`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   const names = new Set(different.map(([name]) => name));
-  const settled = Object.keys(table.deviations).filter((name) => !names.has(name));
-  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from the deviations');
+  const obsolete = Object.keys(table.deviations).filter((name) => !names.has(name));
+  assert.deepEqual(obsolete, [], 'these cases now match Kafka; remove them from the deviations');
 }
 
 /** Starts two brokers, creates the `leaderless` topics on the second, kills it, and returns the first. */
-async function survivorOf(
+async function startWithLeaderlessTopics(
   t: TestContext,
   program: NodeProgram,
   {
     settings,
     leaderless,
-  }: { readonly settings: AnswerTable['settings']; readonly leaderless: readonly string[] },
+  }: { readonly settings: ResponseTable['settings']; readonly leaderless: readonly string[] },
 ): Promise<BrokerProcess> {
   const cluster = await NodeCluster.start(t, {
     voters: 'configured',
@@ -88,17 +88,19 @@ async function survivorOf(
   const outcomes = await admin.createTopics(leaderless.map((name) => ({ name, assignments })));
   for (const { error } of outcomes) assert.equal(error, null);
   await cluster.node(2).process.kill();
-  const isDone = async (): Promise<boolean> => {
+  const areLeaderless = async (): Promise<boolean> => {
     const topics = await admin.describeTopics([...leaderless]);
     return topics.every(({ partitions }) => partitions[0]?.leader === -1);
   };
-  await eventually('the partitions of the killed broker are leaderless', isDone, { timeoutMs: 30_000 });
+  await eventually('the partitions of the killed broker are leaderless', areLeaderless, {
+    timeoutMs: 30_000,
+  });
   admin.close();
   await close();
   return cluster.node(1).process;
 }
 
-async function entriesOf(broker: BrokerProcess, table: AnswerTable): Promise<Map<string, string>> {
+async function runCases(broker: BrokerProcess, table: ResponseTable): Promise<Map<string, string>> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
   if (!broker.running) await broker.start();
@@ -111,17 +113,17 @@ async function entriesOf(broker: BrokerProcess, table: AnswerTable): Promise<Map
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
     const described = await admin.describeTopics(Object.keys(table.topics));
     const topicIds = new Map(described.map(({ name, topicId }) => [name, topicId]));
-    await table.isReady(broker.port);
+    await table.untilReady(broker.port);
     const cases = table.states.flatMap((state) => table.requests.map((request) => ({ state, request })));
     const entries = new Map<string, string>();
-    const work = async (): Promise<void> => {
+    const worker = async (): Promise<void> => {
       for (let next = cases.shift(); next !== undefined; next = cases.shift()) {
         const { state, request } = next;
         const entry = await table.entry({ port: broker.port, topicIds }, state, request);
         entries.set(`${state} | ${request}`, entry);
       }
     };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    await Promise.all(Array.from({ length: CONCURRENCY }, worker));
     return entries;
   } finally {
     admin.close();

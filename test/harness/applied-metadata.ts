@@ -3,7 +3,7 @@ import {
   DescribeConfigsResponse,
 } from '../../src/protocol/messages/describe-configs.ts';
 import type { TestClient } from '../broker/test-client.ts';
-import { latest, setConfig, withClient } from './node-content.ts';
+import { callLatest, setConfig, withClient } from './node-content.ts';
 import { eventually } from './wait.ts';
 
 const CLIENT_METRICS = 16;
@@ -11,7 +11,7 @@ const CONFIG = 'interval.ms';
 /** When the first change becomes visible, earlier changes may still be propagating within the broker. */
 const ROUNDS = 2;
 
-let next = 1_000;
+let nextSentinel = 1_000;
 
 /**
  * Resolves when the broker has applied every change that its controller has acknowledged. Kafka's controller
@@ -20,22 +20,22 @@ let next = 1_000;
  */
 export async function untilApplied(port: number): Promise<void> {
   await withClient(port, async (client) => {
-    for (let round = 0; round < ROUNDS; round++) await follow(client, String(next++));
+    for (let round = 0; round < ROUNDS; round++) await awaitSentinel(client, String(nextSentinel++));
   });
 }
 
-async function follow(client: TestClient, value: string): Promise<void> {
+async function awaitSentinel(client: TestClient, value: string): Promise<void> {
   const resource = [CLIENT_METRICS, `applied-${value}`] as const;
   await setConfig(client, resource, CONFIG, value);
-  const isKnown = async (): Promise<boolean> => {
-    const { results } = await latest(client, DescribeConfigsRequest, DescribeConfigsResponse, {
+  const isApplied = async (): Promise<boolean> => {
+    const { results } = await callLatest(client, DescribeConfigsRequest, DescribeConfigsResponse, {
       resources: [{ resourceType: resource[0], resourceName: resource[1], configurationKeys: [CONFIG] }],
       includeSynonyms: false,
       includeDocumentation: false,
     });
     return results[0]?.configs[0]?.value === value;
   };
-  await eventually('the broker has applied the sentinel config', isKnown, {
+  await eventually('the broker has applied the sentinel config', isApplied, {
     timeoutMs: 20_000,
     intervalMs: 5,
   });

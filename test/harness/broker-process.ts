@@ -3,13 +3,13 @@ import { type WriteStream, createWriteStream } from 'node:fs';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { reportOutputLine } from './error-guard.ts';
-import { answers } from './raw-connection.ts';
-import { DeadlineError, eventually, PATIENCE } from './wait.ts';
+import { isResponsive } from './raw-connection.ts';
+import { DeadlineError, eventually, TIMEOUT_FACTOR } from './wait.ts';
 
 /** Older output lines are discarded. */
 const MAX_KEPT_LINES = 5_000;
 /** Timeout of each readiness probe during startup. */
-const ANSWER_TIMEOUT_MS = 1_000;
+const PROBE_TIMEOUT_MS = 1_000;
 
 export interface BrokerCommand {
   /** Used in error messages. */
@@ -27,7 +27,7 @@ export interface BrokerCommand {
   readonly logFile?: string;
 }
 
-export interface ProcessEnd {
+export interface ExitStatus {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
@@ -36,8 +36,8 @@ export interface ProcessEnd {
 export class BrokerProcess {
   readonly #command: BrokerCommand;
   #child: ChildProcess | null = null;
-  #end: Promise<ProcessEnd> | null = null;
-  #ended: ProcessEnd | null = null;
+  #exitPromise: Promise<ExitStatus> | null = null;
+  #exitStatus: ExitStatus | null = null;
   #lines: string[] = [];
   readonly #log: WriteStream | null;
 
@@ -63,7 +63,7 @@ export class BrokerProcess {
   }
 
   get running(): boolean {
-    return this.#child !== null && this.#ended === null;
+    return this.#child !== null && this.#exitStatus === null;
   }
 
   /** Lines of stdout and stderr since the last start, oldest first. */
@@ -81,8 +81,8 @@ export class BrokerProcess {
       await eventually(
         `${this.#command.name} responds on ${this.bootstrap}`,
         async () => {
-          if (this.#ended !== null) return 'ended';
-          return await answers(this.port, ANSWER_TIMEOUT_MS, this.#command.host);
+          if (this.#exitStatus !== null) return 'ended';
+          return await isResponsive(this.port, PROBE_TIMEOUT_MS, this.#command.host);
         },
         { timeoutMs: this.#command.startTimeoutMs, intervalMs: 25 },
       );
@@ -90,15 +90,15 @@ export class BrokerProcess {
       await this.kill();
       throw new DeadlineError(this.#withOutput('did not start in time'), { cause: error });
     }
-    if (this.#ended !== null)
-      throw new Error(this.#withOutput(`exited during startup with ${text(this.#ended)}`));
+    if (this.#exitStatus !== null)
+      throw new Error(this.#withOutput(`exited during startup with ${describeExit(this.#exitStatus)}`));
   }
 
   /** Starts the broker without waiting for readiness. */
   launch(): void {
     if (this.running) throw new Error(`${this.#command.name} is already running`);
     this.#lines = [];
-    this.#ended = null;
+    this.#exitStatus = null;
     const child = spawn(this.#command.command, this.#command.args, {
       env: { ...process.env, ...this.#command.env },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -113,10 +113,10 @@ export class BrokerProcess {
         if (this.#lines.length > MAX_KEPT_LINES) this.#lines.shift();
       });
     }
-    this.#end = new Promise((resolve) => {
-      const finish = (end: ProcessEnd) => {
-        this.#ended = end;
-        resolve(end);
+    this.#exitPromise = new Promise((resolve) => {
+      const finish = (status: ExitStatus) => {
+        this.#exitStatus = status;
+        resolve(status);
       };
       child.once('error', (error) => {
         this.#lines.push(String(error));
@@ -130,17 +130,17 @@ export class BrokerProcess {
   async kill(): Promise<void> {
     if (!this.running) return;
     this.#child?.kill('SIGKILL');
-    await this.#end;
+    await this.#exitPromise;
   }
 
   /**
    * Sends SIGTERM and waits for the exit.
    * @throws Error on timeout, after killing the process.
    */
-  async stop(timeoutMs = 20_000): Promise<ProcessEnd> {
-    if (!this.running) return this.#ended ?? { code: null, signal: null };
+  async stop(timeoutMs = 20_000): Promise<ExitStatus> {
+    if (!this.running) return this.#exitStatus ?? { code: null, signal: null };
     this.#child?.kill('SIGTERM');
-    return await this.waitEnd(timeoutMs);
+    return await this.waitForExit(timeoutMs);
   }
 
   /** Sends a signal without waiting. */
@@ -152,18 +152,18 @@ export class BrokerProcess {
    * Waits for the process to exit.
    * @throws Error on timeout, after killing the process.
    */
-  async waitEnd(timeoutMs: number): Promise<ProcessEnd> {
+  async waitForExit(timeoutMs: number): Promise<ExitStatus> {
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<null>((resolve) => {
-      timer = setTimeout(() => resolve(null), timeoutMs * PATIENCE);
+    const timeout = new Promise<null>((resolve) => {
+      timer = setTimeout(() => resolve(null), timeoutMs * TIMEOUT_FACTOR);
     });
-    const end = await Promise.race([this.#end, late]);
+    const status = await Promise.race([this.#exitPromise, timeout]);
     clearTimeout(timer);
-    if (end === null) {
+    if (status === null) {
       await this.kill();
-      throw new DeadlineError(this.#withOutput(`did not exit within ${timeoutMs * PATIENCE} ms`));
+      throw new DeadlineError(this.#withOutput(`did not exit within ${timeoutMs * TIMEOUT_FACTOR} ms`));
     }
-    return end;
+    return status;
   }
 
   /** Stops the broker and ignores failures. Intended for test cleanup. */
@@ -171,14 +171,14 @@ export class BrokerProcess {
     await this.stop().catch(() => undefined);
   }
 
-  #withOutput(what: string): string {
-    const end = this.#lines.slice(-40).join('\n');
-    return `${this.#command.name} ${what}\n--- output of ${this.#command.command} ${this.#command.args.join(' ')}\n${end}`;
+  #withOutput(problem: string): string {
+    const tail = this.#lines.slice(-40).join('\n');
+    return `${this.#command.name} ${problem}\n--- output of ${this.#command.command} ${this.#command.args.join(' ')}\n${tail}`;
   }
 }
 
-function text(end: ProcessEnd): string {
-  return end.signal ?? `code ${end.code}`;
+function describeExit(status: ExitStatus): string {
+  return status.signal ?? `code ${status.code}`;
 }
 
 const children = new Set<ChildProcess>();

@@ -13,7 +13,7 @@ import { codecOf } from '../../src/protocol/codec.ts';
 import { ConsumerProtocolSubscription } from '../../src/protocol/messages/consumer-protocol-subscription.ts';
 import type { DescribeGroupsResponse } from '../../src/protocol/messages/describe-groups.ts';
 import type { RawConnection } from './raw-connection.ts';
-import { type Fields, type ProbeRequest, TableGroup, TableMember, tellAnswer } from './table-member.ts';
+import { type Fields, type ProbeRequest, TableGroup, TableMember, formatResponse } from './table-member.ts';
 import { eventually } from './wait.ts';
 
 /** Topics that the table requires. The groups subscribe to the first. */
@@ -84,40 +84,40 @@ class ClassicTableGroup extends TableGroup<TableMember> {
   async #join(member: TableMember): Promise<void> {
     const { name, memberId, instanceId } = member;
     const body = this.joinBody({ memberId, groupInstanceId: instanceId });
-    const answer = await member.ask(JOIN_GROUP, instanceId === null ? 3 : 5, body);
-    if (answer?.['errorCode'] !== 0) throw new Error(`${name} cannot join: ${JSON.stringify(answer)}`);
-    member.memberId = answer['memberId'] as string;
-    this.#generation = answer['generationId'] as number;
+    const response = await member.request(JOIN_GROUP, instanceId === null ? 3 : 5, body);
+    if (response?.['errorCode'] !== 0) throw new Error(`${name} cannot join: ${JSON.stringify(response)}`);
+    member.memberId = response['memberId'] as string;
+    this.#generation = response['generationId'] as number;
   }
 
   /** Adds a member and makes the existing members rejoin. */
-  async #arrive(name: string, instanceId: string | null = null): Promise<void> {
-    const present = [...this.members.values()].filter(({ memberId }) => memberId !== '');
-    const arrival = this.#join(await this.member(name, instanceId));
-    if (present.length > 0) await this.#reach('PreparingRebalance');
-    await Promise.all([arrival, ...present.map((member) => this.#join(member))]);
+  async #addMember(name: string, instanceId: string | null = null): Promise<void> {
+    const existing = [...this.members.values()].filter(({ memberId }) => memberId !== '');
+    const newMemberJoin = this.#join(await this.member(name, instanceId));
+    if (existing.length > 0) await this.#untilState('PreparingRebalance');
+    await Promise.all([newMemberJoin, ...existing.map((member) => this.#join(member))]);
   }
 
-  async #reach(state: string): Promise<void> {
-    const isThere = async (): Promise<boolean> => (await this.describe()).state === state;
-    await eventually(`${this.groupId} is ${state}`, isThere, { timeoutMs: 20_000, intervalMs: 20 });
+  async #untilState(state: string): Promise<void> {
+    const isInState = async (): Promise<boolean> => (await this.describe()).state === state;
+    await eventually(`${this.groupId} is ${state}`, isInState, { timeoutMs: 20_000, intervalMs: 20 });
   }
 
-  async bring(state: TableState): Promise<void> {
+  async driveTo(state: TableState): Promise<void> {
     if (state === 'none') return;
     const a = await this.member('A');
     if (state === 'simple') {
-      await a.ask(OFFSET_COMMIT, 9, this.commitBody(-1, ''));
+      await a.request(OFFSET_COMMIT, 9, this.commitBody(-1, ''));
       return;
     }
     if (state === 'Empty') {
-      await this.#arrive('A');
-      await a.ask(LEAVE_GROUP, 5, this.leaveBody([{ memberId: a.memberId }]));
+      await this.#addMember('A');
+      await a.request(LEAVE_GROUP, 5, this.leaveBody([{ memberId: a.memberId }]));
       return;
     }
-    await this.#arrive('A');
-    await this.#arrive('B');
-    await this.#arrive('S', 's');
+    await this.#addMember('A');
+    await this.#addMember('B');
+    await this.#addMember('S', 's');
     if (state === 'CompletingRebalance') return;
     const assignments = [...this.members.values()]
       .filter(({ memberId }) => memberId !== '')
@@ -127,19 +127,23 @@ class ClassicTableGroup extends TableGroup<TableMember> {
       }));
     for (const member of this.members.values()) {
       if (member.memberId === '') continue;
-      const said = member === a ? assignments : [];
-      const answer = await member.ask(SYNC_GROUP, 5, this.syncBody(member.name, { assignments: said }));
-      if (answer?.['errorCode'] !== 0)
-        throw new Error(`${member.name} cannot sync: ${JSON.stringify(answer)}`);
+      const sentAssignments = member === a ? assignments : [];
+      const response = await member.request(
+        SYNC_GROUP,
+        5,
+        this.syncBody(member.name, { assignments: sentAssignments }),
+      );
+      if (response?.['errorCode'] !== 0)
+        throw new Error(`${member.name} cannot sync: ${JSON.stringify(response)}`);
     }
     if (state === 'Stable') return;
-    const late = await this.member(state === 'pending' ? 'P' : 'N');
-    const answer = late.ask(JOIN_GROUP, state === 'pending' ? 9 : 3, this.joinBody({}));
-    if (state === 'pending') late.memberId = (await answer)?.['memberId'] as string;
+    const newcomer = await this.member(state === 'pending' ? 'P' : 'N');
+    const response = newcomer.request(JOIN_GROUP, state === 'pending' ? 9 : 3, this.joinBody({}));
+    if (state === 'pending') newcomer.memberId = (await response)?.['memberId'] as string;
     else {
       // The JoinGroup stays pending for the rest of the case.
-      answer.catch(() => undefined);
-      await this.#reach('PreparingRebalance');
+      response.catch(() => undefined);
+      await this.#untilState('PreparingRebalance');
     }
   }
 
@@ -172,9 +176,9 @@ class ClassicTableGroup extends TableGroup<TableMember> {
   }
 
   async describe(): Promise<{ readonly state: string; readonly members: string }> {
-    const watcher = await this.member('watcher');
-    const answer = await watcher.ask(DESCRIBE_GROUPS, 6, { groups: [this.groupId] });
-    const [group] = (answer?.['groups'] ?? []) as DescribedGroup[];
+    const observer = await this.member('watcher');
+    const response = await observer.request(DESCRIBE_GROUPS, 6, { groups: [this.groupId] });
+    const [group] = (response?.['groups'] ?? []) as DescribedGroup[];
     const members = group?.members.map(({ clientId, groupInstanceId }) => `${clientId}/${groupInstanceId}`);
     return { state: group?.groupState ?? '', members: members?.sort().join(' ') ?? '' };
   }
@@ -360,10 +364,10 @@ export async function tableEntry(port: number, state: TableState, name: string):
   const groupId = `${state} ${name}`;
   const group = new ClassicTableGroup(port, groupId);
   try {
-    await group.bring(state);
-    const answer = await group.probe((TABLE_PROBES[name] as Probe)(group));
+    await group.driveTo(state);
+    const response = await group.probe((TABLE_PROBES[name] as Probe)(group));
     const after = await group.describe();
-    return `${tellAnswer(answer, groupId, [...group.members.values()])} → ${after.state} [${after.members}]`;
+    return `${formatResponse(response, groupId, [...group.members.values()])} → ${after.state} [${after.members}]`;
   } finally {
     group.close();
   }

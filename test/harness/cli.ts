@@ -14,17 +14,17 @@ process.on('exit', () => rmSync(CONFIG_HOME, { recursive: true, force: true }));
 /** Runs CLI commands against one cluster, each in a separate process. */
 export class Cli {
   readonly bootstrap: string;
-  readonly #option: string;
+  readonly #bootstrapFlag: string;
 
-  /** @param option the flag that `bootstrap` is passed with. */
-  constructor(bootstrap: string, option = '--bootstrap-server') {
+  /** @param bootstrapFlag the flag that `bootstrap` is passed with. */
+  constructor(bootstrap: string, bootstrapFlag = '--bootstrap-server') {
     this.bootstrap = bootstrap;
-    this.#option = option;
+    this.#bootstrapFlag = bootstrapFlag;
   }
 
   /** Runs `odradek` with the given arguments. Accepts any exit code by default. */
-  async call(words: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
-    return await run(process.execPath, this.arguments(words), {
+  async call(args: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
+    return await run(process.execPath, this.arguments(args), {
       timeoutMs: COMMAND_TIMEOUT_MS,
       expectCodes: 'any',
       ...options,
@@ -33,27 +33,27 @@ export class Cli {
   }
 
   /** Returns the `node` arguments for a command, including the bootstrap address. */
-  arguments(words: readonly string[]): string[] {
-    return [ODRADEK_PROGRAM, ...words, this.#option, this.bootstrap];
+  arguments(args: readonly string[]): string[] {
+    return [ODRADEK_PROGRAM, ...args, this.#bootstrapFlag, this.bootstrap];
   }
 
   /**
    * Runs a command and returns its stdout.
    * @throws Error with the full output if the command fails.
    */
-  async text(words: readonly string[], options: Partial<RunOptions> = {}): Promise<string> {
-    const { stdout } = await this.call(words, { ...options, expectCodes: [0] });
+  async text(args: readonly string[], options: Partial<RunOptions> = {}): Promise<string> {
+    const { stdout } = await this.call(args, { ...options, expectCodes: [0] });
     return stdout;
   }
 
   /** Runs a command with `--json` and returns the parsed output. */
-  async json(words: readonly string[], options: Partial<RunOptions> = {}): Promise<unknown> {
-    return JSON.parse(await this.text([...words, '--json'], options));
+  async json(args: readonly string[], options: Partial<RunOptions> = {}): Promise<unknown> {
+    return JSON.parse(await this.text([...args, '--json'], options));
   }
 
   /** Runs a command and returns its exit code and stderr. */
-  async failure(words: readonly string[]): Promise<{ code: number | null; stderr: string }> {
-    const { code, stderr } = await this.call(words);
+  async failure(args: readonly string[]): Promise<{ code: number | null; stderr: string }> {
+    const { code, stderr } = await this.call(args);
     return { code, stderr };
   }
 }

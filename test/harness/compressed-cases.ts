@@ -1,12 +1,12 @@
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import type { CompressionCodec, Compute } from '../../src/io/compute.ts';
-import { compressNow } from '../../src/io/node/compression.ts';
+import { compressSync } from '../../src/io/node/compression.ts';
 import { BATCH_HEADER_BYTES, BatchField, computeBatchCrc } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 
 const RECORDS = 40;
 const JUNK = Buffer.from('junk that is longer than the smallest member of a gzip stream');
-const SNAPPY_HEAD_BYTES = 16;
+const SNAPPY_HEADER_BYTES = 16;
 
 /** Returns batches with unusual compressed payloads: concatenated streams, trailing bytes and truncations. */
 export function compressedCases(
@@ -20,7 +20,7 @@ export function compressedCases(
   }));
   const plain = buildBatch({ records }, compute);
   const body = plain.subarray(BATCH_HEADER_BYTES);
-  const seal = (codec: CompressionCodec, compressed: Buffer): Buffer => {
+  const toBatch = (codec: CompressionCodec, compressed: Buffer): Buffer => {
     const batch = Buffer.concat([plain.subarray(0, BATCH_HEADER_BYTES), compressed]);
     batch.writeInt32BE(batch.length - 12, BatchField.batchLength);
     batch.writeInt16BE(codec, BatchField.attributes);
@@ -34,13 +34,13 @@ export function compressedCases(
     [4, zstdStreams(body)],
   ];
   return streams.flatMap(([codec, bodies]) =>
-    Object.entries(bodies).map(([name, compressed]) => ({ name, bytes: seal(codec, compressed) })),
+    Object.entries(bodies).map(([name, compressed]) => ({ name, bytes: toBatch(codec, compressed) })),
   );
 }
 
 /** Returns the stream alone and with various trailing bytes. */
-function followed(codec: string, stream: Buffer): Record<string, Buffer> {
-  const behind = {
+function withTrailingBytes(codec: string, stream: Buffer): Record<string, Buffer> {
+  const trailers = {
     '1 zero byte': Buffer.alloc(1),
     '4 zero bytes': Buffer.alloc(4),
     '8 zero bytes': Buffer.alloc(8),
@@ -49,7 +49,7 @@ function followed(codec: string, stream: Buffer): Record<string, Buffer> {
     junk: JUNK,
   };
   const cases: Record<string, Buffer> = { [`${codec} stream`]: stream };
-  for (const [name, bytes] of Object.entries(behind)) {
+  for (const [name, bytes] of Object.entries(trailers)) {
     cases[`${codec} stream and ${name}`] = Buffer.concat([stream, bytes]);
   }
   return cases;
@@ -61,81 +61,81 @@ function halves(body: Buffer): [Buffer, Buffer] {
 }
 
 function gzipStreams(body: Buffer): Record<string, Buffer> {
-  const whole = gzipSync(body);
+  const complete = gzipSync(body);
   const [first, second] = halves(body).map((half) => gzipSync(half)) as [Buffer, Buffer];
   return {
-    ...followed('gzip', whole),
+    ...withTrailingBytes('gzip', complete),
     'gzip: two members': Buffer.concat([first, second]),
     'gzip: two members and junk': Buffer.concat([first, second, JUNK]),
-    'gzip: 200 members': Buffer.concat(pieces(body, 200).map((piece) => gzipSync(piece))),
-    'gzip: an extra member with records': Buffer.concat([whole, gzipSync(body)]),
-    'gzip: an empty member at the end': Buffer.concat([whole, gzipSync('')]),
-    'gzip: a trailing member header': Buffer.concat([whole, whole.subarray(0, 10)]),
-    'gzip: a partial trailing member header': Buffer.concat([whole, whole.subarray(0, 5)]),
-    'gzip: a damaged member behind the last': Buffer.concat([whole, whole.subarray(0, 10), JUNK]),
-    'gzip: a wrong checksum': Buffer.concat([whole.subarray(0, -8), Buffer.alloc(8)]),
-    'gzip: cut short': whole.subarray(0, -9),
-    'gzip: no trailer': whole.subarray(0, -8),
+    'gzip: 200 members': Buffer.concat(splitIntoChunks(body, 200).map((chunk) => gzipSync(chunk))),
+    'gzip: an extra member with records': Buffer.concat([complete, gzipSync(body)]),
+    'gzip: an empty member at the end': Buffer.concat([complete, gzipSync('')]),
+    'gzip: a trailing member header': Buffer.concat([complete, complete.subarray(0, 10)]),
+    'gzip: a partial trailing member header': Buffer.concat([complete, complete.subarray(0, 5)]),
+    'gzip: a damaged member behind the last': Buffer.concat([complete, complete.subarray(0, 10), JUNK]),
+    'gzip: a wrong checksum': Buffer.concat([complete.subarray(0, -8), Buffer.alloc(8)]),
+    'gzip: cut short': complete.subarray(0, -9),
+    'gzip: no trailer': complete.subarray(0, -8),
   };
 }
 
 function snappyStreams(body: Buffer): Record<string, Buffer> {
-  const whole = compressNow(2, body, null);
-  const [first, second] = halves(body).map((half) => compressNow(2, half, null)) as [Buffer, Buffer];
-  const raw = whole.subarray(SNAPPY_HEAD_BYTES + 4);
+  const complete = compressSync(2, body, null);
+  const [first, second] = halves(body).map((half) => compressSync(2, half, null)) as [Buffer, Buffer];
+  const raw = complete.subarray(SNAPPY_HEADER_BYTES + 4);
   return {
-    ...followed('snappy', whole),
-    ...followed('raw snappy', raw),
+    ...withTrailingBytes('snappy', complete),
+    ...withTrailingBytes('raw snappy', raw),
     'snappy: two streams': Buffer.concat([first, second]),
-    'snappy: two blocks': Buffer.concat([first, second.subarray(SNAPPY_HEAD_BYTES)]),
-    'snappy: an extra stream with records': Buffer.concat([whole, whole]),
-    'snappy: a trailing stream header': Buffer.concat([whole, whole.subarray(0, SNAPPY_HEAD_BYTES)]),
-    'snappy: cut short': whole.subarray(0, -1),
+    'snappy: two blocks': Buffer.concat([first, second.subarray(SNAPPY_HEADER_BYTES)]),
+    'snappy: an extra stream with records': Buffer.concat([complete, complete]),
+    'snappy: a trailing stream header': Buffer.concat([complete, complete.subarray(0, SNAPPY_HEADER_BYTES)]),
+    'snappy: cut short': complete.subarray(0, -1),
     'raw snappy: cut short': raw.subarray(0, -1),
   };
 }
 
 function lz4Streams(body: Buffer): Record<string, Buffer> {
-  const whole = compressNow(3, body, null);
-  const [first, second] = halves(body).map((half) => compressNow(3, half, null)) as [Buffer, Buffer];
+  const complete = compressSync(3, body, null);
+  const [first, second] = halves(body).map((half) => compressSync(3, half, null)) as [Buffer, Buffer];
   return {
-    ...followed('lz4', whole),
+    ...withTrailingBytes('lz4', complete),
     'lz4: two frames': Buffer.concat([first, second]),
     'lz4: two blocks': Buffer.concat([first.subarray(0, -4), second.subarray(7)]),
-    'lz4: an extra frame with records': Buffer.concat([whole, whole]),
-    'lz4: a skippable frame after': Buffer.concat([whole, skippable()]),
-    'lz4: a skippable frame before': Buffer.concat([skippable(), whole]),
-    'lz4: no end mark': whole.subarray(0, -4),
-    'lz4: cut short': whole.subarray(0, -5),
+    'lz4: an extra frame with records': Buffer.concat([complete, complete]),
+    'lz4: a skippable frame after': Buffer.concat([complete, skippableFrame()]),
+    'lz4: a skippable frame before': Buffer.concat([skippableFrame(), complete]),
+    'lz4: no end mark': complete.subarray(0, -4),
+    'lz4: cut short': complete.subarray(0, -5),
   };
 }
 
 function zstdStreams(body: Buffer): Record<string, Buffer> {
-  const whole = zstdCompressSync(body);
+  const complete = zstdCompressSync(body);
   const [first, second] = halves(body).map((half) => zstdCompressSync(half)) as [Buffer, Buffer];
   return {
-    ...followed('zstd', whole),
+    ...withTrailingBytes('zstd', complete),
     'zstd: two frames': Buffer.concat([first, second]),
-    'zstd: 200 frames': Buffer.concat(pieces(body, 200).map((piece) => zstdCompressSync(piece))),
-    'zstd: an extra frame with records': Buffer.concat([whole, whole]),
-    'zstd: an empty frame at the end': Buffer.concat([whole, zstdCompressSync('')]),
+    'zstd: 200 frames': Buffer.concat(splitIntoChunks(body, 200).map((chunk) => zstdCompressSync(chunk))),
+    'zstd: an extra frame with records': Buffer.concat([complete, complete]),
+    'zstd: an empty frame at the end': Buffer.concat([complete, zstdCompressSync('')]),
     'zstd: an empty frame between': Buffer.concat([first, zstdCompressSync(''), second]),
-    'zstd: a skippable frame after': Buffer.concat([whole, skippable()]),
-    'zstd: a skippable frame before': Buffer.concat([skippable(), whole]),
-    'zstd: a skippable frame between': Buffer.concat([first, skippable(), second]),
-    'zstd: cut short': whole.subarray(0, -1),
+    'zstd: a skippable frame after': Buffer.concat([complete, skippableFrame()]),
+    'zstd: a skippable frame before': Buffer.concat([skippableFrame(), complete]),
+    'zstd: a skippable frame between': Buffer.concat([first, skippableFrame(), second]),
+    'zstd: cut short': complete.subarray(0, -1),
   };
 }
 
 /** Returns a skippable frame, which LZ4 and zstd decoders ignore. */
-function skippable(): Buffer {
-  const head = Buffer.alloc(8);
-  head.writeUInt32LE(0x184d2a50, 0);
-  head.writeUInt32LE(JUNK.length, 4);
-  return Buffer.concat([head, JUNK]);
+function skippableFrame(): Buffer {
+  const header = Buffer.alloc(8);
+  header.writeUInt32LE(0x184d2a50, 0);
+  header.writeUInt32LE(JUNK.length, 4);
+  return Buffer.concat([header, JUNK]);
 }
 
-function pieces(body: Buffer, count: number): Buffer[] {
-  const at = (index: number): number => Math.floor((body.length * index) / count);
-  return Array.from({ length: count }, (_, i) => body.subarray(at(i), at(i + 1)));
+function splitIntoChunks(body: Buffer, count: number): Buffer[] {
+  const boundary = (index: number): number => Math.floor((body.length * index) / count);
+  return Array.from({ length: count }, (_, i) => body.subarray(boundary(i), boundary(i + 1)));
 }

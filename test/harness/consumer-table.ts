@@ -9,7 +9,7 @@ import {
   OFFSET_FETCH,
   SYNC_GROUP,
 } from '../../src/client/group-apis.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import { codecOf } from '../../src/protocol/codec.ts';
 import {
   ConsumerGroupHeartbeatRequest,
@@ -24,16 +24,16 @@ import {
   type ProbeRequest,
   TableGroup,
   TableMember,
-  tellAnswer,
+  formatResponse,
 } from './table-member.ts';
 
-const BEAT = callOf(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
+const CONSUMER_GROUP_HEARTBEAT = defineCall(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse);
 
 /** Partition counts of the required topics. 60 divides evenly among one to six members. */
 export const CONSUMER_TABLE_TOPICS = { subscribed: 60, other: 60 } as const;
-const ALL = Array.from({ length: CONSUMER_TABLE_TOPICS.subscribed }, (_, i) => i);
+const ALL_PARTITIONS = Array.from({ length: CONSUMER_TABLE_TOPICS.subscribed }, (_, i) => i);
 /** Matches a broker-generated member ID. */
-const MADE_ID = /"[\w-]{22}"/g;
+const GENERATED_MEMBER_ID = /"[\w-]{22}"/g;
 const UNKNOWN_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAABg';
 const TIMEOUT_MS = 600_000;
 const MAX_ROUNDS = 20;
@@ -97,7 +97,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 
   /** Returns a heartbeat for member `name` that reports no changes. */
-  beatBody(name: string, fields: Fields = {}): Fields {
+  heartbeatBody(name: string, fields: Fields = {}): Fields {
     return {
       groupId: this.groupId,
       memberId: this.idOf(name),
@@ -108,7 +108,7 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
   }
 
   joinBody(name: string, fields: Fields = {}): Fields {
-    return this.beatBody(name, {
+    return this.heartbeatBody(name, {
       memberEpoch: 0,
       rebalanceTimeoutMs: TIMEOUT_MS,
       subscribedTopicNames: ['subscribed'],
@@ -117,35 +117,39 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     });
   }
 
-  async #beat(member: ConsumerMember, body: Fields): Promise<void> {
-    const answer = (await member.ask(BEAT, 1, body)) as ConsumerGroupHeartbeatResponse | null;
-    if (answer?.errorCode !== 0)
-      throw new Error(`heartbeat of ${member.name} was rejected: ${JSON.stringify(answer)}`);
-    member.epoch = answer.memberEpoch;
-    if (answer.assignment !== null) member.owned = answer.assignment.topicPartitions;
+  async #heartbeat(member: ConsumerMember, body: Fields): Promise<void> {
+    const response = (await member.request(
+      CONSUMER_GROUP_HEARTBEAT,
+      1,
+      body,
+    )) as ConsumerGroupHeartbeatResponse | null;
+    if (response?.errorCode !== 0)
+      throw new Error(`heartbeat of ${member.name} was rejected: ${JSON.stringify(response)}`);
+    member.epoch = response.memberEpoch;
+    if (response.assignment !== null) member.owned = response.assignment.topicPartitions;
   }
 
   async #join(name: string, instanceId: string | null = null): Promise<void> {
     const member = await this.member(name, instanceId);
-    await this.#beat(member, this.joinBody(name));
+    await this.#heartbeat(member, this.joinBody(name));
   }
 
-  async #settle(): Promise<void> {
+  async #untilStable(): Promise<void> {
     for (let round = 0; round < MAX_ROUNDS; round++) {
       for (const member of this.members.values()) {
         if (member.epoch > 0)
-          await this.#beat(member, this.beatBody(member.name, { topicPartitions: member.owned }));
+          await this.#heartbeat(member, this.heartbeatBody(member.name, { topicPartitions: member.owned }));
       }
       if ((await this.describe()).includes('"groupState":"Stable"')) return;
     }
     throw new Error(`${this.groupId} did not become stable: ${await this.describe()}`);
   }
 
-  async bring(state: ConsumerTableState): Promise<void> {
+  async driveTo(state: ConsumerTableState): Promise<void> {
     if (state === 'none') return;
     if (state === 'simple') {
-      const someone = await this.member('someone');
-      await someone.ask(OFFSET_COMMIT, 9, this.commitBody(-1, ''));
+      const standalone = await this.member('someone');
+      await standalone.request(OFFSET_COMMIT, 9, this.commitBody(-1, ''));
       return;
     }
     if (state === 'classic' || state === 'connect' || state === 'mixed')
@@ -154,27 +158,35 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
     await this.#join('A');
     if (state === 'mixed') return;
     if (state === 'Empty') {
-      await (await this.member('A')).ask(BEAT, 1, this.beatBody('A', { memberEpoch: -1 }));
+      await (await this.member('A')).request(
+        CONSUMER_GROUP_HEARTBEAT,
+        1,
+        this.heartbeatBody('A', { memberEpoch: -1 }),
+      );
       return;
     }
     await this.#join('B');
     await this.#join('S', 's');
-    await this.#settle();
+    await this.#untilStable();
     if (state === 'Reconciling') await this.#join('N');
     if (state === 'away') {
-      await (await this.member('S')).ask(BEAT, 1, this.beatBody('S', { memberEpoch: -2 }));
+      await (await this.member('S')).request(
+        CONSUMER_GROUP_HEARTBEAT,
+        1,
+        this.heartbeatBody('S', { memberEpoch: -2 }),
+      );
     }
   }
 
   async #joinClassic(isConnect: boolean): Promise<void> {
     const member = await this.member('C');
     const type = isConnect ? 'connect' : 'consumer';
-    const joined = await member.ask(JOIN_GROUP, 3, this.classicBody({ protocolType: type }));
+    const joined = await member.request(JOIN_GROUP, 3, this.classicBody({ protocolType: type }));
     member.memberId = joined?.['memberId'] as string;
     member.epoch = joined?.['generationId'] as number;
     const { memberId } = member;
-    const assignments = [{ memberId, assignment: isConnect ? Buffer.from('own') : everything() }];
-    await member.ask(SYNC_GROUP, 3, { ...this.classicMemberBody('C'), assignments });
+    const assignments = [{ memberId, assignment: isConnect ? Buffer.from('own') : fullAssignment() }];
+    await member.request(SYNC_GROUP, 3, { ...this.classicMemberBody('C'), assignments });
   }
 
   /** @param owned the partitions that the member claims to own. */
@@ -218,37 +230,38 @@ class ConsumerTableGroup extends TableGroup<ConsumerMember> {
 
   /** Returns the normalized description of the group and its members. */
   async describe(): Promise<string> {
-    const watcher = await this.member('watcher');
-    const answer = await watcher.ask(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
-    return this.tell({ groups: answer?.['groups'] });
+    const observer = await this.member('watcher');
+    const response = await observer.request(CONSUMER_GROUP_DESCRIBE, 1, { groupIds: [this.groupId] });
+    return this.normalize({ groups: response?.['groups'] });
   }
 
   /**
    * Like `formatResponse`, but also replaces topic IDs with names and partition lists with their length,
    * because the assignment depends on the order of the IDs.
    */
-  tell(answer: Fields | null): string {
-    let text = tellAnswer(answer, this.groupId, [...this.members.values()]);
+  normalize(response: Fields | null): string {
+    let text = formatResponse(response, this.groupId, [...this.members.values()]);
     for (const [name, topicId] of this.#topicIds) text = text.replaceAll(topicId, name);
-    return JSON.stringify(JSON.parse(text.replaceAll(MADE_ID, '"a new id"')), (_, value: unknown) =>
-      Array.isArray(value) ? inOrder(value) : value,
+    return JSON.stringify(
+      JSON.parse(text.replaceAll(GENERATED_MEMBER_ID, '"a new id"')),
+      (_, value: unknown) => (Array.isArray(value) ? normalizeList(value) : value),
     );
   }
 }
 
 /** Returns a classic assignment of all partitions of the topic. */
-function everything(): Buffer {
-  const assignedPartitions = [{ topic: 'subscribed', partitions: ALL }];
+function fullAssignment(): Buffer {
+  const assignedPartitions = [{ topic: 'subscribed', partitions: ALL_PARTITIONS }];
   const assignment = codecOf(ConsumerProtocolAssignment, 1).encode({ assignedPartitions, userData: null }, 2);
   assignment.writeInt16BE(1, 0);
   return assignment;
 }
 
 /** Sorts a list, or replaces a list of partition numbers with its length. */
-function inOrder(list: readonly unknown[]): unknown {
-  if (list.length > 0 && list.every((each) => typeof each === 'number')) return list.length;
+function normalizeList(list: readonly unknown[]): unknown {
+  if (list.length > 0 && list.every((item) => typeof item === 'number')) return list.length;
   return list
-    .map((each) => JSON.stringify(each))
+    .map((item) => JSON.stringify(item))
     .sort()
     .map((text) => JSON.parse(text) as unknown);
 }
@@ -256,15 +269,19 @@ function inOrder(list: readonly unknown[]): unknown {
 /** Builds the request under test: sender, API, version and body. */
 type Probe = (group: ConsumerTableGroup) => ProbeRequest;
 
-function beat(name: string, fields: (group: ConsumerTableGroup) => Fields = () => ({}), version = 1): Probe {
-  return (group) => [name, BEAT, version, group.beatBody(name, fields(group))];
+function heartbeat(
+  name: string,
+  fields: (group: ConsumerTableGroup) => Fields = () => ({}),
+  version = 1,
+): Probe {
+  return (group) => [name, CONSUMER_GROUP_HEARTBEAT, version, group.heartbeatBody(name, fields(group))];
 }
 
 function join(name: string, fields: Fields = {}, version = 1): Probe {
-  return (group) => [name, BEAT, version, group.joinBody(name, fields)];
+  return (group) => [name, CONSUMER_GROUP_HEARTBEAT, version, group.joinBody(name, fields)];
 }
 
-const bySomeone = (call: AnyCall, version: number, body: (group: ConsumerTableGroup) => Fields): Probe => {
+const request = (call: AnyCall, version: number, body: (group: ConsumerTableGroup) => Fields): Probe => {
   return (group) => ['X', call, version, body(group)];
 };
 
@@ -289,48 +306,48 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'join: static member rejoins': join('S'),
   'join: member rejoins': join('A'),
   'join: invalid epoch': join('X', { memberEpoch: -3 }),
-  'heartbeat: member': beat('A'),
-  'heartbeat: member, reports owned partitions': beat('A', (group) => ({
+  'heartbeat: member': heartbeat('A'),
+  'heartbeat: member, reports owned partitions': heartbeat('A', (group) => ({
     topicPartitions: group.ownedBy('A'),
   })),
-  'heartbeat: member, owns nothing': beat('A', () => ({ topicPartitions: [] })),
-  'heartbeat: member, full request': beat('A', (group) => ({
+  'heartbeat: member, owns nothing': heartbeat('A', () => ({ topicPartitions: [] })),
+  'heartbeat: member, full request': heartbeat('A', (group) => ({
     rebalanceTimeoutMs: TIMEOUT_MS,
     subscribedTopicNames: ['subscribed'],
     topicPartitions: group.ownedBy('A'),
   })),
-  'heartbeat: member, different topics': beat('A', () => ({ subscribedTopicNames: ['other'] })),
-  'heartbeat: static member': beat('S'),
-  'heartbeat: static member without an instance ID': beat('S', () => ({ instanceId: null })),
-  'heartbeat: unknown instance ID': beat('A', () => ({ instanceId: 'x' })),
-  'heartbeat: wrong instance ID': beat('A', () => ({ instanceId: 's' })),
-  'heartbeat: previous epoch': beat('A', (group) => ({ memberEpoch: group.epochOf('A') - 1 })),
-  'heartbeat: previous epoch, reports owned partitions': beat('A', (group) => ({
+  'heartbeat: member, different topics': heartbeat('A', () => ({ subscribedTopicNames: ['other'] })),
+  'heartbeat: static member': heartbeat('S'),
+  'heartbeat: static member without an instance ID': heartbeat('S', () => ({ instanceId: null })),
+  'heartbeat: unknown instance ID': heartbeat('A', () => ({ instanceId: 'x' })),
+  'heartbeat: wrong instance ID': heartbeat('A', () => ({ instanceId: 's' })),
+  'heartbeat: previous epoch': heartbeat('A', (group) => ({ memberEpoch: group.epochOf('A') - 1 })),
+  'heartbeat: previous epoch, reports owned partitions': heartbeat('A', (group) => ({
     memberEpoch: group.epochOf('A') - 1,
     topicPartitions: group.ownedBy('A'),
   })),
-  'heartbeat: future epoch': beat('A', (group) => ({ memberEpoch: group.epochOf('A') + 1 })),
-  'heartbeat: unknown member ID': beat('X'),
-  'leave: member': beat('A', () => ({ memberEpoch: -1 })),
-  'leave: static member': beat('S', () => ({ memberEpoch: -1 })),
-  'leave: static member, temporarily': beat('S', () => ({ memberEpoch: -2 })),
-  'leave: dynamic member, temporarily': beat('A', () => ({ memberEpoch: -2 })),
-  'leave: wrong instance ID': beat('A', () => ({ memberEpoch: -1, instanceId: 's' })),
-  'leave: unknown member ID': beat('X', () => ({ memberEpoch: -1 })),
-  'commit: member': bySomeone(OFFSET_COMMIT, 9, (group) =>
+  'heartbeat: future epoch': heartbeat('A', (group) => ({ memberEpoch: group.epochOf('A') + 1 })),
+  'heartbeat: unknown member ID': heartbeat('X'),
+  'leave: member': heartbeat('A', () => ({ memberEpoch: -1 })),
+  'leave: static member': heartbeat('S', () => ({ memberEpoch: -1 })),
+  'leave: static member, temporarily': heartbeat('S', () => ({ memberEpoch: -2 })),
+  'leave: dynamic member, temporarily': heartbeat('A', () => ({ memberEpoch: -2 })),
+  'leave: wrong instance ID': heartbeat('A', () => ({ memberEpoch: -1, instanceId: 's' })),
+  'leave: unknown member ID': heartbeat('X', () => ({ memberEpoch: -1 })),
+  'commit: member': request(OFFSET_COMMIT, 9, (group) =>
     group.commitBody(group.epochOf('A'), group.idOf('A')),
   ),
-  'commit: member, version 8': bySomeone(OFFSET_COMMIT, 8, (group) =>
+  'commit: member, version 8': request(OFFSET_COMMIT, 8, (group) =>
     group.commitBody(group.epochOf('A'), group.idOf('A')),
   ),
-  'commit: previous epoch': bySomeone(OFFSET_COMMIT, 9, (group) =>
+  'commit: previous epoch': request(OFFSET_COMMIT, 9, (group) =>
     group.commitBody(group.epochOf('A') - 1, group.idOf('A')),
   ),
-  'commit: unknown member ID': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(1, 'nobody')),
-  'commit: standalone consumer': bySomeone(OFFSET_COMMIT, 9, (group) => group.commitBody(-1, '')),
-  'commit: by topic ID': bySomeone(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('other')),
-  'commit: unknown topic ID': bySomeone(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('nowhere')),
-  'offsets: by topic ID': bySomeone(OFFSET_FETCH, 10, (group) => ({
+  'commit: unknown member ID': request(OFFSET_COMMIT, 9, (group) => group.commitBody(1, 'nobody')),
+  'commit: standalone consumer': request(OFFSET_COMMIT, 9, (group) => group.commitBody(-1, '')),
+  'commit: by topic ID': request(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('other')),
+  'commit: unknown topic ID': request(OFFSET_COMMIT, 10, (group) => group.commitByIdBody('nowhere')),
+  'offsets: by topic ID': request(OFFSET_FETCH, 10, (group) => ({
     groups: [
       {
         groupId: group.groupId,
@@ -341,15 +358,15 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
       },
     ],
   })),
-  'offsets: all, version 10': bySomeone(OFFSET_FETCH, 10, ({ groupId }) => ({
+  'offsets: all, version 10': request(OFFSET_FETCH, 10, ({ groupId }) => ({
     groups: [{ groupId, topics: null }],
   })),
-  'offsets: member': bySomeone(OFFSET_FETCH, 9, (group) => ({
+  'offsets: member': request(OFFSET_FETCH, 9, (group) => ({
     groups: [
       { groupId: group.groupId, topics: null, memberId: group.idOf('A'), memberEpoch: group.epochOf('A') },
     ],
   })),
-  'offsets: previous epoch': bySomeone(OFFSET_FETCH, 9, (group) => ({
+  'offsets: previous epoch': request(OFFSET_FETCH, 9, (group) => ({
     groups: [
       {
         groupId: group.groupId,
@@ -359,70 +376,70 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
       },
     ],
   })),
-  'offsets: unknown member ID': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
+  'offsets: unknown member ID': request(OFFSET_FETCH, 9, ({ groupId }) => ({
     groups: [{ groupId, topics: null, memberId: 'nobody', memberEpoch: 1 }],
   })),
-  'offsets: standalone consumer': bySomeone(OFFSET_FETCH, 9, ({ groupId }) => ({
+  'offsets: standalone consumer': request(OFFSET_FETCH, 9, ({ groupId }) => ({
     groups: [{ groupId, topics: null }],
   })),
-  'delete offsets': bySomeone(OFFSET_DELETE, 0, ({ groupId }) => ({
+  'delete offsets': request(OFFSET_DELETE, 0, ({ groupId }) => ({
     groupId,
     topics: ['subscribed', 'other'].map((name) => ({ name, partitions: [{ partitionIndex: 0 }] })),
   })),
-  'delete the group': bySomeone(DELETE_GROUPS, 2, ({ groupId }) => ({ groupsNames: [groupId] })),
-  'classic join': bySomeone(JOIN_GROUP, 3, (group) => group.classicBody()),
-  'classic join, version 9': bySomeone(JOIN_GROUP, 9, (group) => group.classicBody()),
-  'classic join, different protocol type': bySomeone(JOIN_GROUP, 3, (group) =>
+  'delete the group': request(DELETE_GROUPS, 2, ({ groupId }) => ({ groupsNames: [groupId] })),
+  'classic join': request(JOIN_GROUP, 3, (group) => group.classicBody()),
+  'classic join, version 9': request(JOIN_GROUP, 9, (group) => group.classicBody()),
+  'classic join, different protocol type': request(JOIN_GROUP, 3, (group) =>
     group.classicBody({ protocolType: 'connect' }),
   ),
-  'classic join, instance ID of an existing static member': bySomeone(JOIN_GROUP, 5, (group) =>
+  'classic join, instance ID of an existing static member': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ groupInstanceId: 's' }),
   ),
-  'classic member: join, gives nothing up': bySomeone(JOIN_GROUP, 5, (group) =>
-    group.classicBody({ memberId: group.idOf('C') }, ALL),
+  'classic member: join, gives nothing up': request(JOIN_GROUP, 5, (group) =>
+    group.classicBody({ memberId: group.idOf('C') }, ALL_PARTITIONS),
   ),
-  'classic member: join, owns nothing': bySomeone(JOIN_GROUP, 5, (group) =>
+  'classic member: join, owns nothing': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ memberId: group.idOf('C') }),
   ),
-  'classic member: join, gives half up': bySomeone(JOIN_GROUP, 5, (group) =>
-    group.classicBody({ memberId: group.idOf('C') }, ALL.slice(0, ALL.length / 2)),
+  'classic member: join, gives half up': request(JOIN_GROUP, 5, (group) =>
+    group.classicBody({ memberId: group.idOf('C') }, ALL_PARTITIONS.slice(0, ALL_PARTITIONS.length / 2)),
   ),
-  'classic member: join, no protocol in common': bySomeone(JOIN_GROUP, 5, (group) =>
+  'classic member: join, no protocol in common': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({
       memberId: group.idOf('C'),
       protocols: [{ name: 'own', metadata: Buffer.alloc(0) }],
     }),
   ),
-  'classic member: sync': bySomeone(SYNC_GROUP, 3, (group) => ({
+  'classic member: sync': request(SYNC_GROUP, 3, (group) => ({
     ...group.classicMemberBody('C'),
     assignments: [],
   })),
-  'classic member: heartbeat': bySomeone(HEARTBEAT, 4, (group) => group.classicMemberBody('C')),
-  'classic member: heartbeat, older generation': bySomeone(HEARTBEAT, 4, (group) => ({
+  'classic member: heartbeat': request(HEARTBEAT, 4, (group) => group.classicMemberBody('C')),
+  'classic member: heartbeat, older generation': request(HEARTBEAT, 4, (group) => ({
     ...group.classicMemberBody('C'),
     generationId: 0,
   })),
-  'classic member: leave': bySomeone(LEAVE_GROUP, 5, (group) => ({
+  'classic member: leave': request(LEAVE_GROUP, 5, (group) => ({
     groupId: group.groupId,
     members: [{ memberId: group.idOf('C') }],
   })),
-  'classic member: commit': bySomeone(OFFSET_COMMIT, 8, (group) =>
+  'classic member: commit': request(OFFSET_COMMIT, 8, (group) =>
     group.commitBody(group.epochOf('C'), group.idOf('C')),
   ),
-  'classic member: heartbeat with the consumer protocol': beat('C'),
+  'classic member: heartbeat with the consumer protocol': heartbeat('C'),
   'classic member: join with the consumer protocol': join('C'),
-  'consumer member: classic sync': bySomeone(SYNC_GROUP, 3, (group) => ({
+  'consumer member: classic sync': request(SYNC_GROUP, 3, (group) => ({
     groupId: group.groupId,
     generationId: group.epochOf('A'),
     memberId: group.idOf('A'),
     assignments: [],
   })),
-  'consumer member: classic heartbeat': bySomeone(HEARTBEAT, 4, (group) => ({
+  'consumer member: classic heartbeat': request(HEARTBEAT, 4, (group) => ({
     groupId: group.groupId,
     generationId: group.epochOf('A'),
     memberId: group.idOf('A'),
   })),
-  'consumer member: classic leave': bySomeone(LEAVE_GROUP, 5, (group) => ({
+  'consumer member: classic leave': request(LEAVE_GROUP, 5, (group) => ({
     groupId: group.groupId,
     members: [{ memberId: group.idOf('A') }, { memberId: '', groupInstanceId: 's' }],
   })),
@@ -436,9 +453,9 @@ export async function consumerTableEntry(
 ): Promise<string> {
   const group = new ConsumerTableGroup(broker.port, broker.topicIds, `${state} ${name}`);
   try {
-    await group.bring(state);
-    const answer = await group.probe((CONSUMER_TABLE_PROBES[name] as Probe)(group));
-    return `${group.tell(answer)} → ${await group.describe()}`;
+    await group.driveTo(state);
+    const response = await group.probe((CONSUMER_TABLE_PROBES[name] as Probe)(group));
+    return `${group.normalize(response)} → ${await group.describe()}`;
   } finally {
     group.close();
   }

@@ -1,11 +1,11 @@
 import { Admin } from '../../src/client/admin.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
 import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
-import { clientLogin } from '../../src/security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../../src/security/sasl/client-login.ts';
 import { realPorts } from './own-client.ts';
 
 /** Authenticates with PLAIN on a SASL_PLAINTEXT listener and creates a delegation token for that user. */
@@ -19,15 +19,15 @@ export async function createDelegationToken(
     ['sasl.jaas.config', `${module} required username="${user}" password="${password}";`],
   ]);
   const { ports, close } = realPorts();
-  const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
+  const security = { tls: null, createSaslClient: saslClientFromProperties(nodeSecurityPorts, properties) };
   const admin = new Admin(ports, { bootstrap: [bootstrap], security, timeoutMs: 10_000 });
   try {
-    const call = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
+    const call = defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
     const owner = { ownerPrincipalType: null, ownerPrincipalName: null };
-    const answer = await admin.request(call, () => ({ ...owner, renewers: [], maxLifetimeMs: -1 }));
-    if (answer.errorCode !== 0)
-      throw new Error(`CreateDelegationToken failed with error code ${answer.errorCode}`);
-    return { id: answer.tokenId, hmac: Buffer.from(answer.hmac).toString('base64') };
+    const response = await admin.request(call, () => ({ ...owner, renewers: [], maxLifetimeMs: -1 }));
+    if (response.errorCode !== 0)
+      throw new Error(`CreateDelegationToken failed with error code ${response.errorCode}`);
+    return { id: response.tokenId, hmac: Buffer.from(response.hmac).toString('base64') };
   } finally {
     admin.close();
     await close();

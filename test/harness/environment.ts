@@ -48,9 +48,9 @@ export function skipOrFail(t: TestContext, reason: string): void {
   t.skip(reason);
 }
 
-function positiveInteger(name: string, otherwise: number): number {
+function positiveInteger(name: string, defaultValue: number): number {
   const text = process.env[name];
-  if (text === undefined || text === '') return otherwise;
+  if (text === undefined || text === '') return defaultValue;
   const value = Number(text);
   if (!Number.isSafeInteger(value) || value <= 0)
     throw new Error(`invalid ${name}=${text}: expected a positive integer`);

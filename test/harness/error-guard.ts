@@ -13,7 +13,7 @@ import { eventOf } from './logged-events.ts';
 /** A summary of suppressed log lines is treated as the event that it summarizes. */
 const SUPPRESSED_EVENT = /"suppressedEvent":"([^"]+)"/;
 /** Matches exceptions that indicate a programming error, as printed by the logger or by Node. */
-const BUG = /\b(TypeError|RangeError|ReferenceError)( \[\w+\])?: /;
+const PROGRAMMING_ERROR = /\b(TypeError|RangeError|ReferenceError)( \[\w+\])?: /;
 
 /**
  * An event code, an event code with a pattern that the line must match, or a pattern alone. A bare pattern
@@ -37,13 +37,13 @@ export function expectErrors(...expected: ExpectedError[]): void {
 }
 
 /** Declares that the test itself provoked and caught this assertion failure. */
-export function excuseFailure(error: unknown): void {
+export function markExpected(error: unknown): void {
   unexpected.delete(error);
 }
 
 /** Every test logger must call this for every line. */
 export function reportLog(level: string, message: string, fields: LogFields = {}): void {
-  if (level !== 'error' && ![message, ...Object.values(fields)].some(isBug)) return;
+  if (level !== 'error' && ![message, ...Object.values(fields)].some(isProgrammingError)) return;
   const details = Object.entries(fields).map(([name, value]) =>
     value instanceof Error ? `${name}=${value.stack}` : `${name}=${String(value)}`,
   );
@@ -52,7 +52,7 @@ export function reportLog(level: string, message: string, fields: LogFields = {}
 
 /** Must be called for every output line of a broker process. */
 export function reportOutputLine(processName: string, line: string): void {
-  if (line.includes('"level":"error"') || line.includes('AssertionFailure') || BUG.test(line))
+  if (line.includes('"level":"error"') || line.includes('AssertionFailure') || PROGRAMMING_ERROR.test(line))
     report({}, `Error log of ${processName}: ${line}`, SUPPRESSED_EVENT.exec(line)?.[1] ?? eventOf(line));
 }
 
@@ -79,9 +79,9 @@ export function installErrorGuard(): void {
   });
 }
 
-function isBug(value: unknown): boolean {
+function isProgrammingError(value: unknown): boolean {
   const text = value instanceof Error ? describeError(value) : value;
-  return typeof text === 'string' && BUG.test(text);
+  return typeof text === 'string' && PROGRAMMING_ERROR.test(text);
 }
 
 function report(key: unknown, description: string, event?: unknown): void {
@@ -113,23 +113,23 @@ function observeAssertionFailures(): void {
       }
     },
   );
-  const excuse = (error: unknown): never => {
-    excuseFailure(error);
+  const markAndRethrow = (error: unknown): never => {
+    markExpected(error);
     throw error;
   };
   const { throws, rejects } = assert;
   assert.throws = (run: () => unknown, ...rest: unknown[]): void => {
-    const excused = (): unknown => {
+    const wrapped = (): unknown => {
       try {
         return run();
       } catch (error) {
-        return excuse(error);
+        return markAndRethrow(error);
       }
     };
-    Reflect.apply(throws, assert, [excused, ...rest]);
+    Reflect.apply(throws, assert, [wrapped, ...rest]);
   };
   assert.rejects = (run: Promise<unknown> | (() => Promise<unknown>), ...rest: unknown[]): Promise<void> => {
-    const excused = () => (typeof run === 'function' ? run() : run).catch(excuse);
-    return Reflect.apply(rejects, assert, [excused, ...rest]);
+    const wrapped = () => (typeof run === 'function' ? run() : run).catch(markAndRethrow);
+    return Reflect.apply(rejects, assert, [wrapped, ...rest]);
   };
 }

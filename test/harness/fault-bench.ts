@@ -14,7 +14,7 @@ import { isEvent } from './logged-events.ts';
 import { prepareOdradek } from './odradek-broker.ts';
 import { realPorts } from './own-client.ts';
 import { temporaryDirectory } from './temporary.ts';
-import { eventually, PATIENCE } from './wait.ts';
+import { eventually, TIMEOUT_FACTOR } from './wait.ts';
 
 /** A Produce version that identifies topics by name. */
 const PRODUCE_VERSION = 11;
@@ -24,7 +24,7 @@ const READ_TIMEOUT_MS = 120_000;
 /** The topic used by all fault tests. It has one partition in each log directory. */
 export const TOPIC = 't';
 
-export interface Produced {
+export interface ProduceResult {
   readonly errorCode: ErrorCode;
   readonly baseOffset: number;
 }
@@ -33,7 +33,7 @@ export interface Produced {
  * A broker process with two log directories and a metadata directory for tests to inject faults into. Tracks
  * acknowledged records for later verification.
  */
-export class FaultBench {
+export class FaultFixture {
   readonly broker: BrokerProcess;
   /** The two log directories. */
   readonly directories: readonly [string, string];
@@ -54,27 +54,27 @@ export class FaultBench {
     t: TestContext,
     prepare: (parent: string) => () => void = () => () => undefined,
     settings: Readonly<Record<string, string>> = {},
-  ): Promise<FaultBench> {
+  ): Promise<FaultFixture> {
     const { path, remove } = temporaryDirectory('faults');
-    const undo = prepare(path);
+    const cleanup = prepare(path);
     const directories = [join(path, 'a'), join(path, 'b')] as const;
     const { process: broker } = await prepareOdradek(directories.join(','), {
       'metadata.log.dir': join(path, 'metadata'),
       ...settings,
     });
-    const bench = new FaultBench(broker, directories);
+    const fixture = new FaultFixture(broker, directories);
     t.after(async () => {
-      await bench.#close();
-      undo();
+      await fixture.#close();
+      cleanup();
       remove();
     });
     await broker.start();
-    return bench;
+    return fixture;
   }
 
   /** Creates `TOPIC` and waits until both partition directories exist. */
   async createTopic(configs: Readonly<Record<string, string>> = {}): Promise<void> {
-    await this.makeTopic(TOPIC, 2, configs);
+    await this.createNamedTopic(TOPIC, 2, configs);
     await eventually(
       'both partition directories exist',
       () =>
@@ -86,7 +86,7 @@ export class FaultBench {
   }
 
   /** Creates a topic, retrying while the controller is unavailable. */
-  async makeTopic(
+  async createNamedTopic(
     name: string,
     numPartitions: number,
     configs: Readonly<Record<string, string>> = {},
@@ -113,23 +113,23 @@ export class FaultBench {
   }
 
   /** Produces one record without retries and tracks it if it is acknowledged. */
-  async produce(partition: number, value: string): Promise<Produced> {
-    return this.#produceOver(await this.#connected(), partition, value);
+  async produce(partition: number, value: string): Promise<ProduceResult> {
+    return this.#produceWith(await this.#sharedClient(), partition, value);
   }
 
   /** Like `produce`, but uses a new connection. */
-  async produceApart(partition: number, value: string): Promise<Produced> {
-    return this.#produceOver(await this.#connect(), partition, value);
+  async produceOnNewConnection(partition: number, value: string): Promise<ProduceResult> {
+    return this.#produceWith(await this.#connect(), partition, value);
   }
 
-  async #produceOver(client: TestClient, partition: number, value: string): Promise<Produced> {
-    const answer = await client.call(Produce, PRODUCE_VERSION, {
+  async #produceWith(client: TestClient, partition: number, value: string): Promise<ProduceResult> {
+    const response = await client.call(Produce, PRODUCE_VERSION, {
       transactionalId: null,
       acks: -1,
       timeoutMs: 30_000,
       topicData: [{ name: TOPIC, partitionData: [{ index: partition, records: batchOf([value]) }] }],
     });
-    const { errorCode, baseOffset } = answer.responses[0]?.partitionResponses[0] ?? {
+    const { errorCode, baseOffset } = response.responses[0]?.partitionResponses[0] ?? {
       errorCode: ErrorCode.UNKNOWN_SERVER_ERROR,
       baseOffset: -1,
     };
@@ -149,7 +149,7 @@ export class FaultBench {
 
   /** Returns the partition's leader according to Metadata, or -1. */
   async leaderOf(partition: number): Promise<number> {
-    const client = await this.#connected();
+    const client = await this.#sharedClient();
     const { topics } = await client.call(Metadata, METADATA_VERSION, {
       topics: [{ name: TOPIC }],
       allowAutoTopicCreation: false,
@@ -159,7 +159,7 @@ export class FaultBench {
 
   /** Requests a move of the replica to the log directory `path`. */
   async moveReplica(partition: number, path: string): Promise<ErrorCode> {
-    const client = await this.#connected();
+    const client = await this.#sharedClient();
     const { results } = await client.call(AlterReplicaLogDirs, 2, {
       dirs: [{ path, topics: [{ name: TOPIC, partitions: [partition] }] }],
     });
@@ -169,19 +169,19 @@ export class FaultBench {
   /** Asserts that every acknowledged record of the partition can be read at its acknowledged offset. */
   async checkAcknowledged(partition: number): Promise<void> {
     const expected = this.#acknowledged.get(partition) ?? new Map<number, string>();
-    const left = new Map(expected);
+    const unread = new Map(expected);
     const consumer = new Consumer(this.#ports.ports, { bootstrap: [this.broker.bootstrap] });
     consumer.assign([{ topic: TOPIC, partition, offset: 'earliest' }]);
-    const deadlineMs = performance.now() + READ_TIMEOUT_MS * PATIENCE;
+    const deadlineMs = performance.now() + READ_TIMEOUT_MS * TIMEOUT_FACTOR;
     try {
-      while (left.size > 0) {
-        assert.ok(performance.now() < deadlineMs, `cannot read ${left.size} acknowledged records`);
+      while (unread.size > 0) {
+        assert.ok(performance.now() < deadlineMs, `cannot read ${unread.size} acknowledged records`);
         for (const { records } of await consumer.fetch(2_000)) {
           for (const { offset, value } of records) {
-            const wanted = expected.get(offset);
-            if (wanted !== undefined)
-              assert.ok(value?.toString() === wanted, `wrong value at offset ${offset}`);
-            left.delete(offset);
+            const expectedValue = expected.get(offset);
+            if (expectedValue !== undefined)
+              assert.ok(value?.toString() === expectedValue, `wrong value at offset ${offset}`);
+            unread.delete(offset);
           }
         }
       }
@@ -211,8 +211,8 @@ export class FaultBench {
     );
   }
 
-  async #connected(): Promise<TestClient> {
-    if (this.#client === null || this.#client.closed !== null) this.#client = await this.#connect();
+  async #sharedClient(): Promise<TestClient> {
+    if (this.#client === null || this.#client.closeReason !== null) this.#client = await this.#connect();
     return this.#client;
   }
 

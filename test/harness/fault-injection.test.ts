@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { toolOrSkip } from './environment.ts';
 import { FaultInjection } from './fault-injection.ts';
 
-const FAULT = { calls: 'getpriority', what: 'error=EIO' };
+const FAULT = { calls: 'getpriority', action: 'error=EIO' };
 /** Calls getpriority in a loop and exits on the first error. */
 const PROGRAM = `
   fs.writeSync(1, 'ready');
@@ -25,6 +25,6 @@ test('attach succeeds if the fault kills the process immediately, and fails if t
   await once(child.stdout, 'data');
   const injection = await FaultInjection.attach(strace, child.pid ?? 0, FAULT);
   assert.deepEqual(await exited, [7, null]);
-  await injection.lift();
+  await injection.detach();
   await assert.rejects(FaultInjection.attach(strace, child.pid ?? 0, FAULT), /is not running/);
 });

@@ -7,11 +7,11 @@ const DETACH_TIMEOUT_MS = 10_000;
 /** Injects errors or delays into the system calls of a running process with `strace -e inject`. */
 export class FaultInjection {
   readonly #child: ChildProcess;
-  readonly #endWithTest = (): void => void this.#child.kill('SIGKILL');
+  readonly #killOnExit = (): void => void this.#child.kill('SIGKILL');
 
   private constructor(child: ChildProcess) {
     this.#child = child;
-    process.once('exit', this.#endWithTest);
+    process.once('exit', this.#killOnExit);
   }
 
   /**
@@ -24,22 +24,22 @@ export class FaultInjection {
   static async attach(
     strace: string,
     pid: number,
-    { calls, what, paths = [] }: { calls: string; what: string; paths?: readonly string[] },
+    { calls, action, paths = [] }: { calls: string; action: string; paths?: readonly string[] },
   ): Promise<FaultInjection> {
-    const args = ['-e', `trace=${calls}`, '-e', `inject=${calls}:${what}`, '-e', 'signal=none'];
+    const args = ['-e', `trace=${calls}`, '-e', `inject=${calls}:${action}`, '-e', 'signal=none'];
     for (const path of paths) args.push('-P', path);
     return new FaultInjection(await attachStrace(strace, pid, [...args, '-o', '/dev/null']));
   }
 
   /** Detaches strace, which ends the injection. */
-  async lift(): Promise<void> {
-    process.off('exit', this.#endWithTest);
+  async detach(): Promise<void> {
+    process.off('exit', this.#killOnExit);
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
-    const ended = new Promise((resolve) => this.#child.once('exit', resolve));
+    const exited = new Promise((resolve) => this.#child.once('exit', resolve));
     this.#child.kill('SIGINT');
     // strace hangs if the process exited while strace was attaching to it.
-    const patience = setTimeout(() => this.#child.kill('SIGKILL'), DETACH_TIMEOUT_MS);
-    await ended;
-    clearTimeout(patience);
+    const killTimer = setTimeout(() => this.#child.kill('SIGKILL'), DETACH_TIMEOUT_MS);
+    await exited;
+    clearTimeout(killTimer);
   }
 }

@@ -9,23 +9,23 @@ import {
   UnregisterBrokerResponse,
 } from '../../src/protocol/messages/unregister-broker.ts';
 import { type KafkaBroker, KAFKA_CLUSTER_ID } from './kafka-broker.ts';
-import { latest, withClient } from './node-content.ts';
+import { callLatest, withClient } from './node-content.ts';
 
 const BROKER_ID = 7;
 
 /** Registers a second broker with Kafka's controller, without ever starting it, and then unregisters it. */
-export async function addAndRemoveBroker({ process, controllerPort }: KafkaBroker): Promise<void> {
+export async function registerAndUnregisterBroker({ process, controllerPort }: KafkaBroker): Promise<void> {
   await withClient(controllerPort, async (client) => {
-    const answer = await latest(client, BrokerRegistrationRequest, BrokerRegistrationResponse, {
+    const response = await callLatest(client, BrokerRegistrationRequest, BrokerRegistrationResponse, {
       ...registration(BROKER_ID),
       clusterId: KAFKA_CLUSTER_ID,
     });
-    assert.equal(answer.errorCode, 0);
+    assert.equal(response.errorCode, 0);
   });
   await withClient(process.port, async (client) => {
-    const answer = await latest(client, UnregisterBrokerRequest, UnregisterBrokerResponse, {
+    const response = await callLatest(client, UnregisterBrokerRequest, UnregisterBrokerResponse, {
       brokerId: BROKER_ID,
     });
-    assert.equal(answer.errorCode, 0, answer.errorMessage ?? '');
+    assert.equal(response.errorCode, 0, response.errorMessage ?? '');
   });
 }

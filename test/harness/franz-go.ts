@@ -16,7 +16,7 @@ const BUILD_TIMEOUT_MS = 300_000;
  * cached outside the repository.
  * @param allowBuild if false, only a cached build is used.
  */
-export async function franzGo(builds: boolean): Promise<{ program: string } | { reason: string }> {
+export async function provideFranzGo(allowBuild: boolean): Promise<{ program: string } | { reason: string }> {
   const digest = createHash('sha256');
   for (const file of FILES) digest.update(readFileSync(join(SOURCE, file)));
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
@@ -25,7 +25,7 @@ export async function franzGo(builds: boolean): Promise<{ program: string } | { 
   if (existsSync(program)) return { program };
   const go = findTool('go');
   if (go === null) return { reason: 'Go is not installed' };
-  if (!builds) return { reason: 'the franz-go client is not built yet; run the full matrix to build it' };
+  if (!allowBuild) return { reason: 'the franz-go client is not built yet; run the full matrix to build it' };
   const partial = `${directory}.${process.pid}`;
   mkdirSync(partial, { recursive: true });
   try {

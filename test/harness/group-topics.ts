@@ -5,7 +5,7 @@ import { untilHolds } from './wait.ts';
 export const PARTITIONS = 4;
 
 /** Returns a kafkajs client with enough retries to outlast broker startup. */
-export function kafkaOf(bootstrap: string, clientId: string): Kafka {
+export function kafkajsClient(bootstrap: string, clientId: string): Kafka {
   return new Kafka({
     brokers: [bootstrap],
     clientId,
@@ -15,17 +15,22 @@ export function kafkaOf(bootstrap: string, clientId: string): Kafka {
 }
 
 /** Creates a topic with `count` records spread across its partitions. */
-export async function filledTopic(bootstrap: string, topic: string, count: number): Promise<void> {
-  const admin = kafkaOf(bootstrap, 'writer').admin();
+export async function createFilledTopic(bootstrap: string, topic: string, count: number): Promise<void> {
+  const admin = kafkajsClient(bootstrap, 'writer').admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic, numPartitions: PARTITIONS }] });
   await admin.disconnect();
-  await fill(bootstrap, topic, 0, count);
+  await produceNumbers(bootstrap, topic, 0, count);
 }
 
 /** Produces the numbers in `[from, to)` round-robin across the partitions. */
-export async function fill(bootstrap: string, topic: string, from: number, to: number): Promise<void> {
-  const producer = kafkaOf(bootstrap, 'writer').producer();
+export async function produceNumbers(
+  bootstrap: string,
+  topic: string,
+  from: number,
+  to: number,
+): Promise<void> {
+  const producer = kafkajsClient(bootstrap, 'writer').producer();
   await producer.connect();
   const messages = [];
   for (let i = from; i < to; i++) messages.push({ partition: i % PARTITIONS, value: String(i) });
@@ -34,8 +39,8 @@ export async function fill(bootstrap: string, topic: string, from: number, to: n
 }
 
 /** Returns the sum of the offsets that group `g` has committed for topic `t`. */
-export async function committed(bootstrap: string): Promise<number> {
-  const admin = kafkaOf(bootstrap, 'asker').admin();
+export async function committedOffsetSum(bootstrap: string): Promise<number> {
+  const admin = kafkajsClient(bootstrap, 'asker').admin();
   await admin.connect();
   // kafkajs does not retry COORDINATOR_LOAD_IN_PROGRESS.
   const offsets = await untilHolds(() => admin.fetchOffsets({ groupId: 'g', topics: ['t'] }));

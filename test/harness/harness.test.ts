@@ -7,16 +7,16 @@ import { test } from 'node:test';
 import { BrokerProcess } from './broker-process.ts';
 import { findTool } from './environment.ts';
 import {
-  differenceOfFiles,
+  compareFiles,
   isNumberedValue,
   NUMBERED_RECORD_BYTES,
   numberedValue,
   writeNumberedFile,
 } from './numbered-records.ts';
-import { takePorts } from './ports.ts';
-import { answers, apiVersionsRequest, frame, RawConnection } from './raw-connection.ts';
+import { reservePorts } from './ports.ts';
+import { isResponsive, apiVersionsRequest, frame, RawConnection } from './raw-connection.ts';
 import { run } from './run.ts';
-import { totalsOf } from './strace.ts';
+import { parseTrace } from './strace.ts';
 import { freePort, temporaryDirectory } from './temporary.ts';
 
 const NODE = process.execPath;
@@ -43,18 +43,18 @@ test('comparing files reports the first record that differs in content, length o
   const actual = join(directory.path, 'actual');
   writeNumberedFile(expected, 3_000);
   writeNumberedFile(actual, 3_000);
-  assert.equal(differenceOfFiles(expected, actual), null);
+  assert.equal(compareFiles(expected, actual), null);
 
   truncateSync(actual, 2_999 * (NUMBERED_RECORD_BYTES + 1));
-  assert.match(differenceOfFiles(expected, actual) ?? '', /shorter .*record 2999/);
+  assert.match(compareFiles(expected, actual) ?? '', /shorter .*record 2999/);
 
   appendFileSync(actual, `${numberedValue(2_998).toString()}\n`);
-  assert.match(differenceOfFiles(expected, actual) ?? '', /record 2999/);
+  assert.match(compareFiles(expected, actual) ?? '', /record 2999/);
 
   const bytes = readFileSync(expected);
   bytes[1_500 * (NUMBERED_RECORD_BYTES + 1) + 100] = 0x21;
   writeFileSync(actual, bytes);
-  assert.match(differenceOfFiles(expected, actual) ?? '', /record 1500/);
+  assert.match(compareFiles(expected, actual) ?? '', /record 1500/);
 });
 
 test('run captures output and throws if the command fails, hangs or is missing', async () => {
@@ -76,7 +76,7 @@ test('run captures output and throws if the command fails, hangs or is missing',
 });
 
 test('strace output is summed per system call, including failed and interrupted calls', () => {
-  const totals = totalsOf(
+  const totals = parseTrace(
     [
       '101 sendfile(20, 21, [0], 1000) = 600',
       '101 sendfile(20, 21, [600], 400) = -1 EAGAIN (Resource temporarily unavailable)',
@@ -115,16 +115,16 @@ test('a raw connection splits its input into frames and detects a close', async 
 });
 
 test('reserved ports are consecutive and never handed out twice', async () => {
-  const taken = new Set<number>();
+  const reserved = new Set<number>();
   for (let i = 0; i < 100; i++) {
-    const ports = await takePorts(3);
+    const ports = await reservePorts(3);
     assert.deepEqual(
       ports,
-      [0, 1, 2].map((place) => (ports[0] ?? 0) + place),
+      [0, 1, 2].map((offset) => (ports[0] ?? 0) + offset),
     );
-    for (const port of ports) taken.add(port);
+    for (const port of ports) reserved.add(port);
   }
-  assert.equal(taken.size, 300);
+  assert.equal(reserved.size, 300);
 });
 
 /** A fake broker that responds to ApiVersions and prints "goodbye" on SIGTERM. */
@@ -152,7 +152,7 @@ test('a broker process can be started, stopped, restarted and killed on the same
     startTimeoutMs: 30_000,
   });
   t.after(() => broker.dispose());
-  assert.equal(await answers(port), false);
+  assert.equal(await isResponsive(port), false);
   await broker.start();
   assert.ok(broker.running);
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
@@ -160,7 +160,7 @@ test('a broker process can be started, stopped, restarted and killed on the same
   await broker.start();
   await broker.kill();
   assert.ok(!broker.running);
-  assert.equal(await answers(port), false);
+  assert.equal(await isResponsive(port), false);
 });
 
 test('a broker that exits during startup causes an error that includes its output', async () => {

@@ -22,14 +22,14 @@ interface Stage extends Image {
   readonly name: string;
 }
 
-function quoted(text: string): string {
+function shellQuote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
 /** Returns a shell preamble that mounts the image and defines `inside COMMAND` to run a command in it. */
-function mounting({ upper, directory, variables, user }: Image): string {
+function mountScript({ upper, directory, variables, user }: Image): string {
   const merged = `${upper}.root`;
-  const settings = variables.map(quoted).join(' ');
+  const settings = variables.map(shellQuote).join(' ');
   return `
 set -eu
 # A copy of a file system that another test has mounted would keep it alive.
@@ -38,16 +38,16 @@ mkdir -p ${merged} ${upper}.work
 mount -t overlay overlay -o lowerdir=/,upperdir=${upper},workdir=${upper}.work ${merged}
 for each in proc dev; do mount --rbind /$each ${merged}/$each; done
 cd ${merged}
-inside() { exec chroot --userspec=${user} . env ${settings} sh -c 'cd "$0" && exec "$@"' ${quoted(directory)} "$@"; }
+inside() { exec chroot --userspec=${user} . env ${settings} sh -c 'cd "$0" && exec "$@"' ${shellQuote(directory)} "$@"; }
 `;
 }
 
-async function inNamespace(script: string): Promise<void> {
+async function runInNamespace(script: string): Promise<void> {
   await run('unshare', ['--mount', 'bash', '-c', script], { timeoutMs: BUILD_TIMEOUT_MS });
 }
 
 /** Splits a Dockerfile into instructions, dropping comments and joining continuation lines. */
-function instructions(text: string): { readonly word: string; readonly rest: string }[] {
+function parseInstructions(text: string): { readonly keyword: string; readonly operands: string }[] {
   const lines = text
     .replaceAll(/^#.*\n/gm, '')
     .replaceAll('\\\n', ' ')
@@ -55,13 +55,13 @@ function instructions(text: string): { readonly word: string; readonly rest: str
   return lines
     .filter((line) => line.trim() !== '')
     .map((line) => {
-      const [word = ''] = line.split(' ', 1);
-      return { word, rest: line.slice(word.length + 1).trim() };
+      const [keyword = ''] = line.split(' ', 1);
+      return { keyword, operands: line.slice(keyword.length + 1).trim() };
     });
 }
 
-function copying(rest: string, stages: readonly Stage[], context: string, stage: Stage): string {
-  const words = rest.split(' ');
+function copyCommand(operands: string, stages: readonly Stage[], context: string, stage: Stage): string {
+  const words = operands.split(' ');
   const from = words[0]?.startsWith('--from=') ? words.shift()?.slice('--from='.length) : undefined;
   const source = from === undefined ? context : stages.find(({ name }) => name === from)?.upper;
   if (source === undefined) throw new Error(`unknown stage ${from}`);
@@ -74,23 +74,26 @@ function copying(rest: string, stages: readonly Stage[], context: string, stage:
  * @param context the directory that `COPY` reads from.
  * @throws Error if an instruction is unsupported or fails.
  */
-export async function buildImage(dockerfile: string, context: string, work: string): Promise<Image> {
+export async function buildImage(dockerfile: string, context: string, workDirectory: string): Promise<Image> {
   const stages: Stage[] = [];
   let stage: Stage | undefined;
-  for (const { word, rest } of instructions(readFileSync(dockerfile, 'utf8'))) {
-    if (word === 'FROM') {
-      stage = newStage(join(work, `stage-${stages.length}`), rest);
-      await inNamespace(
-        `${mounting(stage)} id -u node >/dev/null 2>&1 || chroot . useradd --create-home node`,
+  for (const { keyword, operands } of parseInstructions(readFileSync(dockerfile, 'utf8'))) {
+    if (keyword === 'FROM') {
+      stage = newStage(join(workDirectory, `stage-${stages.length}`), operands);
+      await runInNamespace(
+        `${mountScript(stage)} id -u node >/dev/null 2>&1 || chroot . useradd --create-home node`,
       );
       stages.push(stage);
       continue;
     }
-    if (stage === undefined) throw new Error(`${word} appears before FROM`);
-    if (word === 'RUN') await inNamespace(`${mounting(stage)} inside bash -c ${quoted(rest)}`);
-    else if (word === 'COPY') await inNamespace(mounting(stage) + copying(rest, stages, context, stage));
-    else stage = configured(stage, word, rest);
-    if (word === 'WORKDIR') await inNamespace(`${mounting({ ...stage, directory: '/' })} mkdir -p .${rest}`);
+    if (stage === undefined) throw new Error(`${keyword} appears before FROM`);
+    if (keyword === 'RUN')
+      await runInNamespace(`${mountScript(stage)} inside bash -c ${shellQuote(operands)}`);
+    else if (keyword === 'COPY')
+      await runInNamespace(mountScript(stage) + copyCommand(operands, stages, context, stage));
+    else stage = applyInstruction(stage, keyword, operands);
+    if (keyword === 'WORKDIR')
+      await runInNamespace(`${mountScript({ ...stage, directory: '/' })} mkdir -p .${operands}`);
     stages[stages.length - 1] = stage;
   }
   if (stage === undefined) throw new Error('the Dockerfile has no FROM instruction');
@@ -98,13 +101,13 @@ export async function buildImage(dockerfile: string, context: string, work: stri
 }
 
 /** Creates a stage that consists of the host system and the running Node binary. */
-function newStage(upper: string, rest: string): Stage {
+function newStage(upper: string, operands: string): Stage {
   const node = join(upper, 'usr/local/bin/node');
   mkdirSync(dirname(node), { recursive: true });
   copyFileSync(process.execPath, node);
   const certificates = process.env['NODE_EXTRA_CA_CERTS'];
   return {
-    name: /\bAS (\S+)/i.exec(rest)?.[1] ?? '',
+    name: /\bAS (\S+)/i.exec(operands)?.[1] ?? '',
     upper,
     user: 'root',
     directory: '/',
@@ -113,28 +116,28 @@ function newStage(upper: string, rest: string): Stage {
   };
 }
 
-function configured(stage: Stage, word: string, rest: string): Stage {
-  switch (word) {
+function applyInstruction(stage: Stage, keyword: string, operands: string): Stage {
+  switch (keyword) {
     case 'USER':
-      return { ...stage, user: rest };
+      return { ...stage, user: operands };
     case 'WORKDIR':
-      return { ...stage, directory: rest };
+      return { ...stage, directory: operands };
     case 'ENV':
-      return { ...stage, variables: [...stage.variables, rest] };
+      return { ...stage, variables: [...stage.variables, operands] };
     case 'ENTRYPOINT':
-      return { ...stage, entrypoint: JSON.parse(rest) as string[] };
+      return { ...stage, entrypoint: JSON.parse(operands) as string[] };
     case 'EXPOSE':
     case 'VOLUME':
     case 'HEALTHCHECK':
       return stage;
     default:
-      throw new Error(`unsupported instruction ${word}`);
+      throw new Error(`unsupported instruction ${keyword}`);
   }
 }
 
 /** Returns a command that executes the image's entry point without forking, so that signals reach it. */
 export function containerCommand(image: Image, args: readonly string[], variables: readonly string[]) {
-  const entry = [...image.entrypoint, ...args].map(quoted).join(' ');
-  const script = `${mounting({ ...image, variables: [...image.variables, ...variables] })} inside ${entry}`;
+  const entry = [...image.entrypoint, ...args].map(shellQuote).join(' ');
+  const script = `${mountScript({ ...image, variables: [...image.variables, ...variables] })} inside ${entry}`;
   return { command: 'unshare', args: ['--mount', 'bash', '-c', script] };
 }

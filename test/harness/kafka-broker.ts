@@ -8,7 +8,7 @@ import { freePort } from './temporary.ts';
 const BROKER_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1'];
 
 /** The JVM flags of Kafka's start scripts, for benchmarks. */
-export const FULL_FLAGS = [
+export const PRODUCTION_JVM_FLAGS = [
   '-Xms1g',
   '-Xmx1g',
   '-XX:+UseG1GC',
@@ -30,7 +30,7 @@ export interface KafkaBroker {
 }
 
 /** Options that are not broker settings. */
-export interface KafkaShape {
+export interface KafkaOptions {
   /** Whether the voter set comes from the configuration (kraft.version 0) or the log (kraft.version 1). */
   readonly voters?: 'configured' | 'in-log';
   /** Adds a SASL listener on this port. */
@@ -52,20 +52,20 @@ export async function prepareKafka(
   tools: KafkaTools,
   directory: string,
   settings: Readonly<Record<string, string>> = {},
-  shape: KafkaShape = {},
+  options: KafkaOptions = {},
 ): Promise<KafkaBroker> {
   const port = await freePort();
   const controllerPort = await freePort();
-  const inLog = shape.voters === 'in-log';
-  const release = shape.releaseVersion === undefined ? [] : ['--release-version', shape.releaseVersion];
-  const sasl = shape.saslPort === undefined ? '' : `,SASL_PLAINTEXT://127.0.0.1:${shape.saslPort}`;
+  const hasDynamicQuorum = options.voters === 'in-log';
+  const release = options.releaseVersion === undefined ? [] : ['--release-version', options.releaseVersion];
+  const sasl = options.saslPort === undefined ? '' : `,SASL_PLAINTEXT://127.0.0.1:${options.saslPort}`;
   const advertised = `PLAINTEXT://127.0.0.1:${port}${sasl}`;
   const dataDirectory = join(directory, 'data');
   const file = join(directory, 'server.properties');
   const properties: Record<string, string> = {
     'process.roles': 'broker,controller',
     'node.id': '1',
-    ...(inLog
+    ...(hasDynamicQuorum
       ? { 'controller.quorum.bootstrap.servers': `127.0.0.1:${controllerPort}` }
       : { 'controller.quorum.voters': `1@127.0.0.1:${controllerPort}` }),
     'controller.listener.names': 'CONTROLLER',
@@ -87,8 +87,8 @@ export async function prepareKafka(
       .map(([name, value]) => `${name}=${value}\n`)
       .join(''),
   );
-  const formatArguments = ['--ignore-formatted', ...(inLog ? ['--standalone'] : []), ...release];
-  if (shape.format !== undefined) await shape.format(file);
+  const formatArguments = ['--ignore-formatted', ...(hasDynamicQuorum ? ['--standalone'] : []), ...release];
+  if (options.format !== undefined) await options.format(file);
   else
     await tools.run(
       'kafka.tools.StorageTool',
@@ -98,7 +98,7 @@ export async function prepareKafka(
   const process = new BrokerProcess({
     name: 'Apache Kafka',
     command: tools.java,
-    args: tools.javaArguments('kafka.Kafka', [file], shape.flags ?? BROKER_FLAGS),
+    args: tools.javaArguments('kafka.Kafka', [file], options.flags ?? BROKER_FLAGS),
     port,
     startTimeoutMs: 60_000,
   });

@@ -4,7 +4,7 @@ import { createLogger } from '../../src/base/logger.ts';
 import { eventOf } from './logged-events.ts';
 
 test('eventOf reads the code in every output format and ignores field values that look like one', () => {
-  for (const style of [{ format: 'json' }, { format: 'human' }, { format: 'human', colour: true }] as const) {
+  for (const style of [{ format: 'json' }, { format: 'human' }, { format: 'human', color: true }] as const) {
     const lines: string[] = [];
     const logger = createLogger({ sink: (line) => lines.push(line), wallMs: () => 0, ...style });
     logger.info('Ready', { event: 'node.ready', clientId: 'a event=log.offline' });

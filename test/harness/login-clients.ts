@@ -11,13 +11,13 @@ import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
-import { franzGo } from './franz-go.ts';
+import { provideFranzGo } from './franz-go.ts';
 import type { KafkaTools } from './kafka-tools.ts';
 import { run, type RunOptions, type RunResult } from './run.ts';
 import { eventually } from './wait.ts';
 
 /** Authentication methods. A client certificate is presented during the TLS handshake. */
-export const LOGIN_KINDS = [
+export const AUTH_METHODS = [
   'PLAIN',
   'SCRAM-SHA-256',
   'SCRAM-SHA-512',
@@ -25,14 +25,14 @@ export const LOGIN_KINDS = [
   'delegation token',
   'client certificate',
 ] as const;
-export type LoginKind = (typeof LOGIN_KINDS)[number];
+export type AuthMethod = (typeof AUTH_METHODS)[number];
 
 /** Connection details and credentials for a client. */
-export interface Login {
-  readonly kind: LoginKind;
+export interface AuthOptions {
+  readonly kind: AuthMethod;
   readonly bootstrap: string;
   /** CA certificate file, or null without TLS. */
-  readonly authority: string | null;
+  readonly caFile: string | null;
   /** User name or delegation token ID. Empty for a client certificate. */
   readonly user: string;
   /** Password, delegation token HMAC or OAUTHBEARER scope. Empty for a client certificate. */
@@ -41,22 +41,22 @@ export interface Login {
   readonly identity: string | null;
 }
 
-export interface LoginClient {
+export interface AuthClient {
   readonly name: string;
-  readonly kinds: readonly LoginKind[];
+  readonly methods: readonly AuthMethod[];
   /** Produces the lines to a new topic and returns what it consumes from it. */
-  exchange(login: Login, topic: string, lines: readonly string[]): Promise<string[]>;
+  roundTrip(auth: AuthOptions, topic: string, lines: readonly string[]): Promise<string[]>;
   /** Attempts an authentication that must fail and returns the error text that the user sees. */
-  refusal(login: Login): Promise<string>;
+  rejectionMessage(auth: AuthOptions): Promise<string>;
 }
 
 const TIMEOUT_MS = 30_000;
-const LIMIT = { timeoutMs: TIMEOUT_MS };
-const WITHOUT_TOKENS = LOGIN_KINDS.filter((kind) => kind !== 'delegation token');
+const RUN_OPTIONS = { timeoutMs: TIMEOUT_MS };
+const WITHOUT_TOKENS = AUTH_METHODS.filter((kind) => kind !== 'delegation token');
 /** Delegation tokens authenticate with SCRAM. */
 const TOKEN_MECHANISM = 'SCRAM-SHA-512';
 
-function mechanismOf({ kind }: Login): string | null {
+function mechanismOf({ kind }: AuthOptions): string | null {
   if (kind === 'client certificate') return null;
   return kind === 'delegation token' ? TOKEN_MECHANISM : kind;
 }
@@ -69,7 +69,7 @@ function linesOf(output: string): string[] {
  * Runs `work`, closes the client, and returns the messages of the resulting error and all its causes.
  * @throws Error if `work` succeeds.
  */
-async function messageOf(client: { close: () => Promise<unknown> }, work: () => Promise<unknown>) {
+async function failureMessage(client: { close: () => Promise<unknown> }, work: () => Promise<unknown>) {
   try {
     await work();
   } catch (error) {
@@ -86,14 +86,14 @@ function messagesIn(error: unknown): string[] {
   return [error.message, ...[error.cause, ...inner].flatMap(messagesIn)];
 }
 
-function librdkafkaProperties(login: Login): Record<string, string> {
-  const { authority, bootstrap, identity, kind, user, password } = login;
-  const mechanism = mechanismOf(login);
-  const protocol = `${mechanism === null ? '' : 'sasl_'}${authority === null ? 'plaintext' : 'ssl'}`;
+function librdkafkaProperties(auth: AuthOptions): Record<string, string> {
+  const { caFile, bootstrap, identity, kind, user, password } = auth;
+  const mechanism = mechanismOf(auth);
+  const protocol = `${mechanism === null ? '' : 'sasl_'}${caFile === null ? 'plaintext' : 'ssl'}`;
   const properties: Record<string, string> = {
     'bootstrap.servers': bootstrap,
     'security.protocol': protocol,
-    ...(authority === null ? {} : { 'ssl.ca.location': authority }),
+    ...(caFile === null ? {} : { 'ssl.ca.location': caFile }),
     ...(identity === null ? {} : { 'ssl.certificate.location': identity, 'ssl.key.location': identity }),
   };
   if (mechanism === null) return properties;
@@ -108,25 +108,25 @@ function librdkafkaProperties(login: Login): Record<string, string> {
 }
 
 /** kcat with the system's librdkafka. Versions before 2.6.1 repeat the SCRAM nonce and are rejected. */
-export async function kcatClient(program: string): Promise<LoginClient> {
-  const { stdout } = await run(program, ['-V'], LIMIT);
+export async function kcatClient(program: string): Promise<AuthClient> {
+  const { stdout } = await run(program, ['-V'], RUN_OPTIONS);
   const [, ...version] = /librdkafka (\d+)\.(\d+)\.(\d+)/.exec(stdout) ?? [];
   const [major = 0, minor = 0, patch = 0] = version.map(Number);
   const hasScram = major * 10_000 + minor * 100 + patch >= 20_601;
-  const flags = (login: Login): string[] =>
-    Object.entries(librdkafkaProperties(login)).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
+  const flags = (auth: AuthOptions): string[] =>
+    Object.entries(librdkafkaProperties(auth)).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
   return {
     name: 'kcat',
-    kinds: WITHOUT_TOKENS.filter((kind) => hasScram || !kind.startsWith('SCRAM')),
-    async exchange(login, topic, lines) {
-      const options = { ...LIMIT, input: `${lines.join('\n')}\n` };
-      await run(program, [...flags(login), '-P', '-t', topic], options);
-      const read = await run(program, [...flags(login), '-C', '-t', topic, '-e', '-q'], LIMIT);
+    methods: WITHOUT_TOKENS.filter((kind) => hasScram || !kind.startsWith('SCRAM')),
+    async roundTrip(auth, topic, lines) {
+      const options = { ...RUN_OPTIONS, input: `${lines.join('\n')}\n` };
+      await run(program, [...flags(auth), '-P', '-t', topic], options);
+      const read = await run(program, [...flags(auth), '-C', '-t', topic, '-e', '-q'], RUN_OPTIONS);
       return linesOf(read.stdout);
     },
-    async refusal(login) {
-      const options = { ...LIMIT, expectCodes: [1] };
-      return (await run(program, [...flags(login), '-L', '-m', '1'], options)).stderr;
+    async rejectionMessage(auth) {
+      const options = { ...RUN_OPTIONS, expectCodes: [1] };
+      return (await run(program, [...flags(auth), '-L', '-m', '1'], options)).stderr;
     },
   };
 }
@@ -135,34 +135,34 @@ export async function kcatClient(program: string): Promise<LoginClient> {
  * confluent-kafka for Python, which bundles a newer librdkafka. Null until `npm run test:foreign` has
  * installed it.
  */
-export function confluentClient(): LoginClient | null {
+export function confluentClient(): AuthClient | null {
   const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
   const [found] = globSync(join(cache, 'confluent-kafka-*', '.complete'))
     .sort()
     .reverse();
   if (found === undefined) return null;
   const python = join(dirname(found), 'venv', 'bin', 'python');
-  const args = (topic: string, login: Login): string[] => [
+  const args = (topic: string, auth: AuthOptions): string[] => [
     join(import.meta.dirname, 'confluent-login.py'),
     topic,
-    JSON.stringify(librdkafkaProperties(login)),
+    JSON.stringify(librdkafkaProperties(auth)),
   ];
-  return programClient('confluent-kafka', WITHOUT_TOKENS, (login, topic) => [
+  return programClient('confluent-kafka', WITHOUT_TOKENS, (auth, topic) => [
     python,
-    ...args(topic ?? '', login),
+    ...args(topic ?? '', auth),
   ]);
 }
 
 /** Apache Kafka's console tools, each run in a separate JVM. */
-export function javaClient(tools: KafkaTools, directory: string): LoginClient {
-  const config = (login: Login): string => {
-    const { authority, identity } = login;
-    const mechanism = mechanismOf(login);
+export function javaClient(tools: KafkaTools, directory: string): AuthClient {
+  const config = (auth: AuthOptions): string => {
+    const { caFile, identity } = auth;
+    const mechanism = mechanismOf(auth);
     const properties = {
-      'security.protocol': `${mechanism === null ? '' : 'SASL_'}${authority === null ? 'PLAINTEXT' : 'SSL'}`,
-      ...(authority === null ? {} : { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': authority }),
+      'security.protocol': `${mechanism === null ? '' : 'SASL_'}${caFile === null ? 'PLAINTEXT' : 'SSL'}`,
+      ...(caFile === null ? {} : { 'ssl.truststore.type': 'PEM', 'ssl.truststore.location': caFile }),
       ...(identity === null ? {} : { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': identity }),
-      ...(mechanism === null ? {} : { 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaasOf(login) }),
+      ...(mechanism === null ? {} : { 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaasOf(auth) }),
     };
     const path = join(directory, 'java.properties');
     const lines = Object.entries(properties).map((pair) => `${pair.join('=')}\n`);
@@ -171,32 +171,32 @@ export function javaClient(tools: KafkaTools, directory: string): LoginClient {
   };
   return {
     name: 'Java',
-    kinds: LOGIN_KINDS,
-    async exchange(login, topic, lines) {
+    methods: AUTH_METHODS,
+    async roundTrip(auth, topic, lines) {
       const common = [
         '--bootstrap-server',
-        login.bootstrap,
+        auth.bootstrap,
         '--topic',
         topic,
         '--command-config',
-        config(login),
+        config(auth),
       ];
-      const options = { ...LIMIT, input: `${lines.join('\n')}\n` };
+      const options = { ...RUN_OPTIONS, input: `${lines.join('\n')}\n` };
       await tools.run('org.apache.kafka.tools.ConsoleProducer', common, options);
-      const place = ['--partition', '0', '--offset', 'earliest', '--max-messages', String(lines.length)];
+      const rangeArgs = ['--partition', '0', '--offset', 'earliest', '--max-messages', String(lines.length)];
       const consumer = 'org.apache.kafka.tools.consumer.ConsoleConsumer';
-      return linesOf((await tools.run(consumer, [...common, ...place], LIMIT)).stdout);
+      return linesOf((await tools.run(consumer, [...common, ...rangeArgs], RUN_OPTIONS)).stdout);
     },
-    async refusal(login) {
-      const args = ['--bootstrap-server', login.bootstrap, '--command-config', config(login), '--list'];
-      const options = { ...LIMIT, expectCodes: [1] };
+    async rejectionMessage(auth) {
+      const args = ['--bootstrap-server', auth.bootstrap, '--command-config', config(auth), '--list'];
+      const options = { ...RUN_OPTIONS, expectCodes: [1] };
       const { stdout, stderr } = await tools.run('org.apache.kafka.tools.TopicCommand', args, options);
       return stdout + stderr;
     },
   };
 }
 
-function jaasOf({ kind, user, password }: Login): string {
+function jaasOf({ kind, user, password }: AuthOptions): string {
   const security = 'org.apache.kafka.common.security';
   if (kind === 'OAUTHBEARER')
     return `${security}.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="${user}" unsecuredLoginStringClaim_scope="${password}";`;
@@ -206,7 +206,7 @@ function jaasOf({ kind, user, password }: Login): string {
 }
 
 /** Returns an unsigned JWT like those that librdkafka and the Java client generate. */
-function bearerToken({ user, password }: Login): string {
+function bearerToken({ user, password }: AuthOptions): string {
   const now = Math.floor(Date.now() / 1000);
   const claims = { sub: user, scope: password, iat: now, exp: now + 3600 };
   const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
@@ -214,18 +214,18 @@ function bearerToken({ user, password }: Login): string {
 }
 
 /** Returns Node's TLS options, which both Node clients accept. */
-function nodeTls({ authority, identity }: Login) {
-  if (authority === null) return null;
+function nodeTls({ caFile, identity }: AuthOptions) {
+  if (caFile === null) return null;
   const pem = identity === null ? undefined : readFileSync(identity);
-  return { ca: readFileSync(authority), ...(pem === undefined ? {} : { key: pem, cert: pem }) };
+  return { ca: readFileSync(caFile), ...(pem === undefined ? {} : { key: pem, cert: pem }) };
 }
 
 /** kafkajs, in this process. */
-export const KAFKAJS: LoginClient = {
+export const KAFKAJS: AuthClient = {
   name: 'kafkajs',
-  kinds: WITHOUT_TOKENS,
-  async exchange(login, topic, lines) {
-    const kafka = kafkajsOf(login);
+  methods: WITHOUT_TOKENS,
+  async roundTrip(auth, topic, lines) {
+    const kafka = kafkajsOf(auth);
     const producer = kafka.producer();
     await producer.connect();
     await producer.send({ topic, messages: lines.map((value) => ({ value })) });
@@ -236,15 +236,15 @@ export const KAFKAJS: LoginClient = {
       await consumer.connect();
       await consumer.subscribe({ topic, fromBeginning: true });
       await consumer.run({ eachMessage: async ({ message }) => void read.push(String(message.value)) });
-      await eventually('kafkajs', () => read.length >= lines.length, { ...LIMIT, intervalMs: 10 });
+      await eventually('kafkajs', () => read.length >= lines.length, { ...RUN_OPTIONS, intervalMs: 10 });
     } finally {
       await consumer.disconnect();
     }
     return read;
   },
-  async refusal(login) {
-    const admin = kafkajsOf(login).admin();
-    return await messageOf({ close: () => admin.disconnect() }, async () => {
+  async rejectionMessage(auth) {
+    const admin = kafkajsOf(auth).admin();
+    return await failureMessage({ close: () => admin.disconnect() }, async () => {
       await admin.connect();
       // kafkajs ignores an OAUTHBEARER error during connect, so only a request reveals the failure.
       await admin.listTopics();
@@ -252,16 +252,16 @@ export const KAFKAJS: LoginClient = {
   },
 };
 
-function kafkajsOf(login: Login): Kafka {
-  const { user: username, password } = login;
-  const mechanism = mechanismOf(login)?.toLowerCase();
-  const ssl = nodeTls(login);
+function kafkajsOf(auth: AuthOptions): Kafka {
+  const { user: username, password } = auth;
+  const mechanism = mechanismOf(auth)?.toLowerCase();
+  const ssl = nodeTls(auth);
   const credentials =
-    login.kind === 'OAUTHBEARER'
-      ? { oauthBearerProvider: async () => ({ value: bearerToken(login) }) }
+    auth.kind === 'OAUTHBEARER'
+      ? { oauthBearerProvider: async () => ({ value: bearerToken(auth) }) }
       : { username, password };
   return new Kafka({
-    brokers: [login.bootstrap],
+    brokers: [auth.bootstrap],
     logLevel: logLevel.NOTHING,
     retry: { retries: 0 },
     ...(ssl === null ? {} : { ssl }),
@@ -270,17 +270,17 @@ function kafkajsOf(login: Login): Kafka {
 }
 
 /** `@platformatic/kafka`, in this process. */
-export const PLATFORMATIC: LoginClient = {
+export const PLATFORMATIC: AuthClient = {
   name: '@platformatic/kafka',
-  kinds: WITHOUT_TOKENS,
-  async exchange(login, topic, lines) {
-    const producer = new Producer(platformaticOptions(login));
+  methods: WITHOUT_TOKENS,
+  async roundTrip(auth, topic, lines) {
+    const producer = new Producer(platformaticOptions(auth));
     const messages = lines.map((line) => ({ topic, value: Buffer.from(line) }));
     await producer.send({ messages });
     await producer.close();
     const groupId = topic;
     const deserializers = stringDeserializers;
-    const consumer = new Consumer({ ...platformaticOptions(login), groupId, deserializers });
+    const consumer = new Consumer({ ...platformaticOptions(auth), groupId, deserializers });
     const read: string[] = [];
     try {
       const stream = await consumer.consume({ topics: [topic], mode: MessagesStreamModes.EARLIEST });
@@ -290,21 +290,21 @@ export const PLATFORMATIC: LoginClient = {
     }
     return read;
   },
-  async refusal(login) {
-    const producer = new Producer(platformaticOptions(login));
+  async rejectionMessage(auth) {
+    const producer = new Producer(platformaticOptions(auth));
     const message = { topic: 'refused', value: Buffer.from('x') };
-    return await messageOf(producer, () => producer.send({ messages: [message] }));
+    return await failureMessage(producer, () => producer.send({ messages: [message] }));
   },
 };
 
-function platformaticOptions(login: Login) {
-  const { user: username, password } = login;
-  const mechanism = mechanismOf(login) as SASLMechanismValue | null;
-  const tls = nodeTls(login);
-  const credentials = mechanism === 'OAUTHBEARER' ? { token: bearerToken(login) } : { username, password };
+function platformaticOptions(auth: AuthOptions) {
+  const { user: username, password } = auth;
+  const mechanism = mechanismOf(auth) as SASLMechanismValue | null;
+  const tls = nodeTls(auth);
+  const credentials = mechanism === 'OAUTHBEARER' ? { token: bearerToken(auth) } : { username, password };
   return {
     clientId: 'platformatic',
-    bootstrapBrokers: [login.bootstrap],
+    bootstrapBrokers: [auth.bootstrap],
     autocreateTopics: true,
     retries: 0,
     ...(tls === null ? {} : { tls }),
@@ -316,26 +316,26 @@ function platformaticOptions(login: Login) {
  * Returns the franz-go client, or the reason why it is unavailable.
  * @param allowBuild whether to build the client if it is not cached, which takes about a minute.
  */
-export async function franzGoClient(builds: boolean): Promise<LoginClient | string> {
-  const found = await franzGo(builds);
+export async function franzGoClient(allowBuild: boolean): Promise<AuthClient | string> {
+  const found = await provideFranzGo(allowBuild);
   if ('reason' in found) return found.reason;
   const { program } = found;
-  const flags = (login: Login, topic: string): string[] => {
+  const flags = (auth: AuthOptions, topic: string): string[] => {
     const options = {
-      server: login.bootstrap,
+      server: auth.bootstrap,
       topic,
-      mechanism: mechanismOf(login) ?? '',
-      user: login.user,
-      password: login.kind === 'OAUTHBEARER' ? bearerToken(login) : login.password,
-      token: String(login.kind === 'delegation token'),
-      'ca-file': login.authority ?? '',
-      identity: login.identity ?? '',
+      mechanism: mechanismOf(auth) ?? '',
+      user: auth.user,
+      password: auth.kind === 'OAUTHBEARER' ? bearerToken(auth) : auth.password,
+      token: String(auth.kind === 'delegation token'),
+      'ca-file': auth.caFile ?? '',
+      identity: auth.identity ?? '',
     };
     return Object.entries(options).map(([name, value]) => `-${name}=${value}`);
   };
-  return programClient('franz-go', LOGIN_KINDS, (login, topic) => [
+  return programClient('franz-go', AUTH_METHODS, (auth, topic) => [
     program,
-    ...flags(login, topic ?? 'refused'),
+    ...flags(auth, topic ?? 'refused'),
   ]);
 }
 
@@ -345,22 +345,22 @@ export async function franzGoClient(builds: boolean): Promise<LoginClient | stri
  */
 function programClient(
   name: string,
-  kinds: readonly LoginKind[],
-  commandOf: (login: Login, topic: string | null) => [program: string, ...args: string[]],
-): LoginClient {
-  const runOn = async (login: Login, topic: string | null, options: RunOptions): Promise<RunResult> => {
-    const [program, ...args] = commandOf(login, topic);
+  methods: readonly AuthMethod[],
+  commandOf: (auth: AuthOptions, topic: string | null) => [program: string, ...args: string[]],
+): AuthClient {
+  const runOn = async (auth: AuthOptions, topic: string | null, options: RunOptions): Promise<RunResult> => {
+    const [program, ...args] = commandOf(auth, topic);
     return await run(program, args, options);
   };
   return {
     name,
-    kinds,
-    async exchange(login, topic, lines) {
-      const options = { ...LIMIT, input: `${lines.join('\n')}\n` };
-      return linesOf((await runOn(login, topic, options)).stdout);
+    methods,
+    async roundTrip(auth, topic, lines) {
+      const options = { ...RUN_OPTIONS, input: `${lines.join('\n')}\n` };
+      return linesOf((await runOn(auth, topic, options)).stdout);
     },
-    async refusal(login) {
-      return (await runOn(login, null, { ...LIMIT, expectCodes: [1] })).stderr;
+    async rejectionMessage(auth) {
+      return (await runOn(auth, null, { ...RUN_OPTIONS, expectCodes: [1] })).stderr;
     },
   };
 }

@@ -15,18 +15,18 @@ export class MemberProcess {
   constructor(t: TestContext, command: string, args: readonly string[]) {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'ignore'] });
     this.#child = child;
-    child.stdout.on('data', (piece: Buffer) => {
-      this.#stdout += piece.toString();
+    child.stdout.on('data', (chunk: Buffer) => {
+      this.#stdout += chunk.toString();
     });
     this.#closed = new Promise((resolve) => {
       child.once('close', () => resolve());
     });
-    t.after(async () => await this.end('SIGKILL'));
+    t.after(async () => await this.terminate('SIGKILL'));
   }
 
   /** Runs the `odradek` CLI with the given arguments. */
-  static odradek(t: TestContext, bootstrap: string, words: readonly string[]): MemberProcess {
-    return new MemberProcess(t, process.execPath, new Cli(bootstrap).arguments(words));
+  static odradek(t: TestContext, bootstrap: string, args: readonly string[]): MemberProcess {
+    return new MemberProcess(t, process.execPath, new Cli(bootstrap).arguments(args));
   }
 
   /** Standard output so far. */
@@ -49,7 +49,7 @@ export class MemberProcess {
   }
 
   /** Sends a terminating signal and waits for the exit. */
-  async end(signal: NodeJS.Signals): Promise<void> {
+  async terminate(signal: NodeJS.Signals): Promise<void> {
     if (this.running) this.#child.kill(signal);
     await this.#closed;
   }

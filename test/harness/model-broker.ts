@@ -12,7 +12,7 @@ import { addToSequence, assignOffsetAndEpoch, BatchView, isCrcValid } from '../.
 import type { Reaction, ScriptedRequest } from './scripted-network.ts';
 
 /** A request that the mock broker has received. */
-export interface SeenRequest {
+export interface ReceivedRequest {
   readonly apiKey: number;
   readonly apiVersion: number;
   /** The decoded request, or null if its version is unsupported. */
@@ -28,42 +28,45 @@ export interface SeenRequest {
  * - `silence`: handle the request but never respond
  * - an error code: return it for each Produce or Fetch partition; `isAppended` appends the batch anyway
  */
-export type Meddling =
+export type InjectedFault =
   | null
   | 'lose-request'
   | 'lose-answer'
   | 'silence'
   | { readonly errorCode: number; readonly isAppended?: boolean };
 
-function isError(meddling: Meddling): meddling is Exclude<Meddling, string | null> {
-  return meddling !== null && typeof meddling === 'object';
+function isError(fault: InjectedFault): fault is Exclude<InjectedFault, string | null> {
+  return fault !== null && typeof fault === 'object';
 }
 
-const FIRST_EPOCH = 3;
+const INITIAL_LEADER_EPOCH = 3;
 
-interface ModelPartition {
+interface MockPartition {
   readonly batches: Buffer[];
   endOffset: number;
   leaderEpoch: number;
   /** End offsets of earlier epochs, by epoch. */
   readonly epochEnds: Map<number, number>;
   /** By producer ID: the producer epoch, and the sequences and offsets of the last five batches. */
-  readonly producers: Map<number, { epoch: number; last: { first: number; next: number; offset: number }[] }>;
+  readonly producers: Map<
+    number,
+    { epoch: number; recentBatches: { first: number; next: number; offset: number }[] }
+  >;
 }
 
-interface ModelTopic {
+interface MockTopic {
   readonly id: string;
-  readonly partitions: ModelPartition[];
+  readonly partitions: MockPartition[];
 }
 
-export interface ModelOptions {
+export interface MockBrokerOptions {
   readonly port: number;
   readonly compute: Compute;
   /** Highest supported version by API key. Defaults to the highest version in the schema. */
   readonly maxVersions?: Readonly<Record<number, number>>;
 }
 
-const SERVED: readonly number[] = [
+const SUPPORTED_APIS: readonly number[] = [
   ApiKey.PRODUCE,
   ApiKey.FETCH,
   ApiKey.LIST_OFFSETS,
@@ -76,19 +79,19 @@ const SERVED: readonly number[] = [
  * A minimal single-node broker for testing the client. It keeps topics in memory, deduplicates the last five
  * batches per producer and enforces fetch sessions strictly. It fails only as directed by `injectFault`.
  */
-export class ModelBroker {
-  readonly topics = new Map<string, ModelTopic>();
-  meddle: (request: SeenRequest) => Meddling = () => null;
+export class MockBroker {
+  readonly topics = new Map<string, MockTopic>();
+  injectFault: (request: ReceivedRequest) => InjectedFault = () => null;
   /** Set to false to report all partitions as leaderless. */
   hasLeaders = true;
   /** Every request in order of arrival. */
-  readonly seen: SeenRequest[] = [];
-  readonly #options: ModelOptions;
+  readonly requests: ReceivedRequest[] = [];
+  readonly #options: MockBrokerOptions;
   #nextProducerId = 100;
   #nextTopic = 1;
   #session = { id: 0, epoch: 0, partitions: new Map<string, FetchPartition>() };
 
-  constructor(options: ModelOptions) {
+  constructor(options: MockBrokerOptions) {
     this.#options = options;
   }
 
@@ -97,7 +100,7 @@ export class ModelBroker {
     const partitions = Array.from({ length: partitionCount }, () => ({
       batches: [],
       endOffset: 0,
-      leaderEpoch: FIRST_EPOCH,
+      leaderEpoch: INITIAL_LEADER_EPOCH,
       epochEnds: new Map(),
       producers: new Map(),
     }));
@@ -111,16 +114,16 @@ export class ModelBroker {
 
   /** Drops the last `count` batches and starts a new leader epoch, as an unclean election would. */
   truncate(topic: string, partition: number, count: number): void {
-    const cut = this.#partition(topic, partition);
-    const [first] = cut.batches.splice(-count);
+    const log = this.#partition(topic, partition);
+    const [first] = log.batches.splice(-count);
     assert.ok(first !== undefined, 'the partition has no batch to truncate');
-    cut.endOffset = new BatchView().at(first, 0).baseOffset;
-    cut.epochEnds.set(cut.leaderEpoch++, cut.endOffset);
-    cut.producers.clear();
+    log.endOffset = new BatchView().at(first, 0).baseOffset;
+    log.epochEnds.set(log.leaderEpoch++, log.endOffset);
+    log.producers.clear();
   }
 
   /** Drops the fetch session, as a restart would. */
-  forgetSessions(): void {
+  clearSessions(): void {
     this.#session = { id: 0, epoch: 0, partitions: new Map() };
   }
 
@@ -129,10 +132,10 @@ export class ModelBroker {
     const header = decodeRequestHeader(frame, 0, frame.length);
     const { apiKey, apiVersion, correlationId } = header;
     const api = apiByKey(apiKey);
-    assert.ok(api !== null && SERVED.includes(apiKey), `API ${apiKey} is not supported`);
+    assert.ok(api !== null && SUPPORTED_APIS.includes(apiKey), `API ${apiKey} is not supported`);
     if (apiVersion > this.#maxVersion(apiKey)) {
       assert.equal(apiKey, ApiKey.API_VERSIONS, 'only ApiVersions may be sent with an unsupported version');
-      this.seen.push({ apiKey, apiVersion, body: null });
+      this.requests.push({ apiKey, apiVersion, body: null });
       const body = {
         errorCode: ErrorCode.UNSUPPORTED_VERSION,
         apiKeys: [this.#rangeOf(ApiKey.API_VERSIONS)],
@@ -143,15 +146,15 @@ export class ModelBroker {
     const body: unknown = codec.decode(frame, header.bodyStart, frame.length);
     assert.equal(codec.lastEnd, frame.length, 'the request has trailing bytes');
     const request = { apiKey, apiVersion, body };
-    this.seen.push(request);
-    const meddling = this.meddle(request);
-    if (meddling === 'lose-request') return 'hang-up';
-    const { errorCode, isAppended } = isError(meddling) ? meddling : { errorCode: 0 };
-    if (isAppended === true) this.#answer(apiKey, body, 0);
-    const answer = this.#answer(apiKey, body, errorCode);
-    if (meddling === 'lose-answer') return 'hang-up';
-    if (meddling === 'silence' || answer === null) return 'silence';
-    return frameOf(encodeResponse(api, apiVersion, correlationId, answer as object));
+    this.requests.push(request);
+    const fault = this.injectFault(request);
+    if (fault === 'lose-request') return 'hang-up';
+    const { errorCode, isAppended } = isError(fault) ? fault : { errorCode: 0 };
+    if (isAppended === true) this.#handle(apiKey, body, 0);
+    const response = this.#handle(apiKey, body, errorCode);
+    if (fault === 'lose-answer') return 'hang-up';
+    if (fault === 'silence' || response === null) return 'silence';
+    return frameOf(encodeResponse(api, apiVersion, correlationId, response as object));
   };
 
   #maxVersion(apiKey: number): number {
@@ -163,9 +166,9 @@ export class ModelBroker {
     return { apiKey, minVersion: apiByKey(apiKey)?.minVersion ?? 0, maxVersion: this.#maxVersion(apiKey) };
   }
 
-  #answer(apiKey: number, body: unknown, errorCode: number): unknown {
+  #handle(apiKey: number, body: unknown, errorCode: number): unknown {
     if (apiKey === ApiKey.API_VERSIONS)
-      return { errorCode: 0, apiKeys: SERVED.map((key) => this.#rangeOf(key)) };
+      return { errorCode: 0, apiKeys: SUPPORTED_APIS.map((key) => this.#rangeOf(key)) };
     if (apiKey === ApiKey.INIT_PRODUCER_ID)
       return { throttleTimeMs: 0, errorCode, producerId: this.#nextProducerId++, producerEpoch: 0 };
     if (apiKey === ApiKey.METADATA) return this.#metadata(body as MetadataRequest);
@@ -229,7 +232,7 @@ export class ModelBroker {
     return request.acks === 0 ? null : { responses };
   }
 
-  #append(partition: ModelPartition, batch: Buffer): { errorCode: number; baseOffset?: number } {
+  #append(partition: MockPartition, batch: Buffer): { errorCode: number; baseOffset?: number } {
     const view = new BatchView().at(batch, 0);
     assert.equal(view.sizeBytes, batch.length, 'expected exactly one complete batch per partition');
     assert.ok(isCrcValid(this.#options.compute, batch, 0, batch.length), 'invalid batch CRC');
@@ -246,22 +249,22 @@ export class ModelBroker {
 
   /** Returns null if the batch has the expected sequence, otherwise the partition's response. */
   #checkSequence(
-    partition: ModelPartition,
+    partition: MockPartition,
     view: BatchView,
   ): { errorCode: number; baseOffset?: number } | null {
     let producer = partition.producers.get(view.producerId);
     if (producer === undefined) {
-      producer = { epoch: view.producerEpoch, last: [] };
+      producer = { epoch: view.producerEpoch, recentBatches: [] };
       partition.producers.set(view.producerId, producer);
     }
-    const duplicate = producer.last.find(({ first }) => first === view.baseSequence);
+    const duplicate = producer.recentBatches.find(({ first }) => first === view.baseSequence);
     if (duplicate !== undefined) return { errorCode: 0, baseOffset: duplicate.offset };
-    if (view.baseSequence !== (producer.last.at(-1)?.next ?? 0)) {
+    if (view.baseSequence !== (producer.recentBatches.at(-1)?.next ?? 0)) {
       return { errorCode: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER };
     }
     const next = addToSequence(view.baseSequence, view.lastOffsetDelta + 1);
-    producer.last.push({ first: view.baseSequence, next, offset: partition.endOffset });
-    if (producer.last.length > 5) producer.last.shift();
+    producer.recentBatches.push({ first: view.baseSequence, next, offset: partition.endOffset });
+    if (producer.recentBatches.length > 5) producer.recentBatches.shift();
     return null;
   }
 
@@ -291,14 +294,18 @@ export class ModelBroker {
         partitions.set(`${name}-${partition}`, { name, partition, fetchOffset, lastFetchedEpoch });
       }
     }
-    const responses = [...partitions.values()].map((wanted) =>
-      this.#read(wanted, sessionEpoch > 0, errorCode),
+    const responses = [...partitions.values()].map((fetchPartition) =>
+      this.#read(fetchPartition, sessionEpoch > 0, errorCode),
     );
-    return { errorCode: 0, sessionId: this.#session.id, responses: responses.filter((one) => one !== null) };
+    return {
+      errorCode: 0,
+      sessionId: this.#session.id,
+      responses: responses.filter((response) => response !== null),
+    };
   }
 
-  #read(wanted: FetchPartition, incremental: boolean, errorCode: number): unknown {
-    const { name, partition, fetchOffset, lastFetchedEpoch } = wanted;
+  #read(fetchPartition: FetchPartition, incremental: boolean, errorCode: number): unknown {
+    const { name, partition, fetchOffset, lastFetchedEpoch } = fetchPartition;
     const { batches, endOffset, epochEnds, leaderEpoch } = this.#partition(name, partition);
     const topic = { topic: name, topicId: this.topics.get(name)?.id };
     // For an epoch newer than the leader's, report the leader's epoch.
@@ -306,15 +313,15 @@ export class ModelBroker {
     const epochEnd = epochEnds.get(epoch) ?? endOffset;
     if (epoch < lastFetchedEpoch || (epochEnds.has(epoch) && epochEnd < fetchOffset)) {
       const divergingEpoch = { epoch, endOffset: epochEnd };
-      const parted = { partitionIndex: partition, errorCode: 0, highWatermark: endOffset, divergingEpoch };
-      return { ...topic, partitions: [{ ...parted, records: Buffer.alloc(0) }] };
+      const diverging = { partitionIndex: partition, errorCode: 0, highWatermark: endOffset, divergingEpoch };
+      return { ...topic, partitions: [{ ...diverging, records: Buffer.alloc(0) }] };
     }
     const view = new BatchView();
     const found = batches.filter((batch) => view.at(batch, 0).endOffset > fetchOffset).slice(0, 3);
     const code = fetchOffset > endOffset ? ErrorCode.OFFSET_OUT_OF_RANGE : errorCode;
     if (incremental && code === 0 && found.length === 0) return null;
     // Truncate the last batch, as a size-limited response may.
-    const cut = found.length > 1 ? 10 : 0;
+    const truncatedBytes = found.length > 1 ? 10 : 0;
     const records = Buffer.concat(found);
     return {
       ...topic,
@@ -323,7 +330,7 @@ export class ModelBroker {
           partitionIndex: partition,
           errorCode: code,
           highWatermark: endOffset,
-          records: code === 0 ? records.subarray(0, records.length - cut) : null,
+          records: code === 0 ? records.subarray(0, records.length - truncatedBytes) : null,
         },
       ],
     };
@@ -337,7 +344,7 @@ export class ModelBroker {
     return found[0];
   }
 
-  #partition(name: string, index: number): ModelPartition {
+  #partition(name: string, index: number): MockPartition {
     const partition = this.topics.get(name)?.partitions[index];
     assert.ok(partition !== undefined, `${name}-${index} does not exist`);
     return partition;

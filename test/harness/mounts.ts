@@ -27,8 +27,8 @@ export function mountSmallDisk(t: TestContext, path: string, megabytes: number):
 }
 
 /** A file system that can be remounted read-only while in use, as happens after a device error. */
-export interface FragileDisk {
-  turnReadOnly(): void;
+export interface FaultyDisk {
+  makeReadOnly(): void;
   /** Runs fsck and remounts the file system writable. It must not be in use. */
   repair(): void;
   unmount(): void;
@@ -38,33 +38,33 @@ export interface FragileDisk {
  * Mounts an ext4 file system backed by `<path>.img`. If mounting is not permitted, skips the test (fails in
  * CI) and returns null.
  */
-export function mountFragileDisk(t: TestContext, path: string, megabytes: number): FragileDisk | null {
+export function mountFaultyDisk(t: TestContext, path: string, megabytes: number): FaultyDisk | null {
   const image = `${path}.img`;
   mkdirSync(path, { recursive: true });
   writeFileSync(image, '');
   truncateSync(image, megabytes << 20);
-  const call = (command: string, ...args: string[]) => spawnSync(command, args, { encoding: 'utf8' });
-  const mount = () => call('mount', '-o', 'loop,errors=remount-ro', image, path);
-  const made = [call('mkfs.ext4', '-q', image), mount()].find(({ status }) => status !== 0);
-  if (made !== undefined) {
-    skipOrFail(t, `cannot mount a file system: ${made.stderr}`);
+  const exec = (command: string, ...args: string[]) => spawnSync(command, args, { encoding: 'utf8' });
+  const mount = () => exec('mount', '-o', 'loop,errors=remount-ro', image, path);
+  const failed = [exec('mkfs.ext4', '-q', image), mount()].find(({ status }) => status !== 0);
+  if (failed !== undefined) {
+    skipOrFail(t, `cannot mount a file system: ${failed.stderr}`);
     return null;
   }
   const unmount = (): void => {
     process.off('exit', unmount);
-    call('umount', '-l', path);
+    exec('umount', '-l', path);
   };
   process.once('exit', unmount);
   return {
     unmount,
-    turnReadOnly: () => {
-      const device = basename(call('findmnt', '-n', '-o', 'SOURCE', path).stdout.trim());
+    makeReadOnly: () => {
+      const device = basename(exec('findmnt', '-n', '-o', 'SOURCE', path).stdout.trim());
       writeFileSync(`/sys/fs/ext4/${device}/trigger_fs_error`, 'a test');
     },
     repair: () => {
-      call('umount', path);
+      exec('umount', path);
       // Exit code 1 means that errors were corrected.
-      const { status, stdout } = call('e2fsck', '-fy', image);
+      const { status, stdout } = exec('e2fsck', '-fy', image);
       if ((status ?? 8) > 1 || mount().status !== 0)
         throw new Error(`cannot repair the file system: ${stdout}`);
     },

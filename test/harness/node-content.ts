@@ -59,37 +59,37 @@ export const SASL_USER = { name: 'admin', password: 'spool-of-thread' };
 const [TOPIC, BROKER, GROUP, CLIENT_METRICS] = [2, 4, 32, 16] as const;
 
 /** Selects the broker's default replication factor. */
-const DEFAULT = -1;
+const DEFAULT_REPLICATION_FACTOR = -1;
 
 /** Runs `action` with a client connected to a loopback port, optionally authenticated as `SASL_USER`. */
 export async function withClient<T>(
   port: number,
-  act: (client: TestClient) => Promise<T>,
-  login = false,
+  action: (client: TestClient) => Promise<T>,
+  useSasl = false,
 ): Promise<T> {
   const { ports, close } = realPorts();
   const client = new TestClient(ports.network, { host: '127.0.0.1', port });
   try {
     await client.open();
-    if (login) await logIn(client);
-    return await act(client);
+    if (useSasl) await authenticate(client);
+    return await action(client);
   } finally {
     client.close();
     await close();
   }
 }
 
-async function logIn(client: TestClient): Promise<void> {
+async function authenticate(client: TestClient): Promise<void> {
   const { name, password } = SASL_USER;
-  await latest(client, SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: 'PLAIN' });
-  const answer = await latest(client, SaslAuthenticateRequest, SaslAuthenticateResponse, {
+  await callLatest(client, SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: 'PLAIN' });
+  const response = await callLatest(client, SaslAuthenticateRequest, SaslAuthenticateResponse, {
     authBytes: Buffer.from(`\0${name}\0${password}`),
   });
-  assert.equal(answer.errorCode, 0);
+  assert.equal(response.errorCode, 0);
 }
 
 /** Sends a request in the latest version of its API. */
-export async function latest<Q extends MessageSpec, R extends MessageSpec>(
+export async function callLatest<Q extends MessageSpec, R extends MessageSpec>(
   client: TestClient,
   request: Q,
   response: R,
@@ -105,11 +105,11 @@ export async function createTopics(
   configs: Readonly<Record<string, string>> = {},
   partitions = 3,
 ): Promise<void> {
-  const answer = await latest(client, CreateTopicsRequest, CreateTopicsResponse, {
+  const response = await callLatest(client, CreateTopicsRequest, CreateTopicsResponse, {
     topics: names.map((name) => ({
       name,
       numPartitions: partitions,
-      replicationFactor: DEFAULT,
+      replicationFactor: DEFAULT_REPLICATION_FACTOR,
       assignments: [],
       configs: Object.entries(configs).map(([config, value]) => ({ name: config, value })),
     })),
@@ -117,17 +117,17 @@ export async function createTopics(
     validateOnly: false,
   });
   assert.deepEqual(
-    answer.topics.map(({ errorCode }) => errorCode),
+    response.topics.map(({ errorCode }) => errorCode),
     names.map(() => 0),
   );
 }
 
 export async function deleteTopic(client: TestClient, name: string): Promise<void> {
-  const answer = await latest(client, DeleteTopicsRequest, DeleteTopicsResponse, {
+  const response = await callLatest(client, DeleteTopicsRequest, DeleteTopicsResponse, {
     topics: [{ name }],
     timeoutMs: 30_000,
   });
-  assert.equal(answer.responses[0]?.errorCode, 0);
+  assert.equal(response.responses[0]?.errorCode, 0);
 }
 
 /** Sets a config of a resource, or deletes it if `value` is null. */
@@ -137,7 +137,7 @@ export async function setConfig(
   name: string,
   value: string | null,
 ): Promise<void> {
-  const answer = await latest(client, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
+  const response = await callLatest(client, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
     resources: [
       {
         resourceType: resource[0],
@@ -147,14 +147,14 @@ export async function setConfig(
     ],
     validateOnly: false,
   });
-  assert.equal(answer.responses[0]?.errorCode, 0, answer.responses[0]?.errorMessage ?? '');
+  assert.equal(response.responses[0]?.errorCode, 0, response.responses[0]?.errorMessage ?? '');
 }
 
 /**
  * Creates configs for every resource type, quotas, SCRAM credentials and ACLs, and deletes some of them
  * again.
  */
-export async function fillWithEverything(client: TestClient): Promise<void> {
+export async function populateMetadata(client: TestClient): Promise<void> {
   await createTopics(client, ['spool', 'doomed'], { 'retention.ms': '123456789' });
   await setConfig(client, [TOPIC, 'spool'], 'max.message.bytes', '234567');
   await setConfig(client, [TOPIC, 'spool'], 'retention.ms', null);
@@ -175,7 +175,7 @@ async function alterQuotas(client: TestClient): Promise<void> {
     { entityType: 'client-id', entityName: null },
   ];
   const alter = (ops: { key: string; value: number; remove: boolean }[]) =>
-    latest(client, AlterClientQuotasRequest, AlterClientQuotasResponse, {
+    callLatest(client, AlterClientQuotasRequest, AlterClientQuotasResponse, {
       entries: [{ entity, ops }],
       validateOnly: false,
     });
@@ -196,7 +196,7 @@ async function alterCredentials(client: TestClient): Promise<void> {
     saltedPassword: Buffer.alloc(32, 7),
   });
   const alter = (body: InputOf<typeof AlterUserScramCredentialsRequest>) =>
-    latest(client, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, body);
+    callLatest(client, AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse, body);
   const set = await alter({ deletions: [], upsertions: [credential('kept'), credential('gone')] });
   const removed = await alter({ deletions: [{ name: 'gone', mechanism: 1 }], upsertions: [] });
   assert.ok([...set.results, ...removed.results].every(({ errorCode }) => errorCode === 0));
@@ -212,11 +212,11 @@ async function alterAcls(client: TestClient): Promise<void> {
     operation: 3,
     permissionType: 3,
   });
-  const made = await latest(client, CreateAclsRequest, CreateAclsResponse, {
+  const created = await callLatest(client, CreateAclsRequest, CreateAclsResponse, {
     creations: [entry('User:kept'), entry('User:gone')],
   });
-  assert.ok(made.results.every(({ errorCode }) => errorCode === 0));
-  const removed = await latest(client, DeleteAclsRequest, DeleteAclsResponse, {
+  assert.ok(created.results.every(({ errorCode }) => errorCode === 0));
+  const removed = await callLatest(client, DeleteAclsRequest, DeleteAclsResponse, {
     filters: [
       {
         resourceTypeFilter: TOPIC,
@@ -235,7 +235,7 @@ async function alterAcls(client: TestClient): Promise<void> {
 /** Creates two delegation tokens and expires one. The client must be authenticated. */
 export async function createTokens(client: TestClient): Promise<void> {
   const create = () =>
-    latest(client, CreateDelegationTokenRequest, CreateDelegationTokenResponse, {
+    callLatest(client, CreateDelegationTokenRequest, CreateDelegationTokenResponse, {
       ownerPrincipalType: null,
       ownerPrincipalName: null,
       renewers: [{ principalType: 'User', principalName: 'kept' }],
@@ -244,7 +244,7 @@ export async function createTokens(client: TestClient): Promise<void> {
   assert.equal((await create()).errorCode, 0);
   const { hmac } = await create();
   const expire = () =>
-    latest(client, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, {
+    callLatest(client, ExpireDelegationTokenRequest, ExpireDelegationTokenResponse, {
       hmac,
       expiryTimePeriodMs: -1,
     });
@@ -254,7 +254,7 @@ export async function createTokens(client: TestClient): Promise<void> {
 
 /** Describes the topics, with their IDs and partitions, and all dynamic configs. */
 export async function describeTopics(client: TestClient): Promise<unknown> {
-  const { topics } = await latest(client, MetadataRequest, MetadataResponse, {
+  const { topics } = await callLatest(client, MetadataRequest, MetadataResponse, {
     topics: null,
     allowAutoTopicCreation: false,
     includeTopicAuthorizedOperations: false,
@@ -277,7 +277,7 @@ export async function describeTopics(client: TestClient): Promise<unknown> {
     [GROUP, 'weavers'] as [number, string],
     [CLIENT_METRICS, 'spools'] as [number, string],
   ];
-  const configs = await latest(client, DescribeConfigsRequest, DescribeConfigsResponse, {
+  const configs = await callLatest(client, DescribeConfigsRequest, DescribeConfigsResponse, {
     resources: resources.map(([resourceType, resourceName]) => ({
       resourceType,
       resourceName,
@@ -303,11 +303,11 @@ const DYNAMIC_SOURCES: readonly number[] = [1, 2, 3, 7, 8];
 
 /** Describes quotas, SCRAM credentials, ACLs and delegation tokens. Requires a node with security enabled. */
 export async function describeSecurity(client: TestClient): Promise<unknown> {
-  const quotas = await latest(client, DescribeClientQuotasRequest, DescribeClientQuotasResponse, {
+  const quotas = await callLatest(client, DescribeClientQuotasRequest, DescribeClientQuotasResponse, {
     components: [],
     strict: false,
   });
-  const scram = await latest(
+  const scram = await callLatest(
     client,
     DescribeUserScramCredentialsRequest,
     DescribeUserScramCredentialsResponse,
@@ -315,7 +315,7 @@ export async function describeSecurity(client: TestClient): Promise<unknown> {
       users: null,
     },
   );
-  const acls = await latest(client, DescribeAclsRequest, DescribeAclsResponse, {
+  const acls = await callLatest(client, DescribeAclsRequest, DescribeAclsResponse, {
     resourceTypeFilter: 1,
     resourceNameFilter: null,
     patternTypeFilter: 1,
@@ -324,7 +324,7 @@ export async function describeSecurity(client: TestClient): Promise<unknown> {
     operation: 1,
     permissionType: 1,
   });
-  const tokens = await latest(client, DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, {
+  const tokens = await callLatest(client, DescribeDelegationTokenRequest, DescribeDelegationTokenResponse, {
     owners: null,
   });
   return {

@@ -11,11 +11,11 @@ import { Producer, type ProducerOptions } from '../../src/client/producer.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import { STEP_TIMEOUT_MS } from './environment.ts';
 import type { KafkaTools } from './kafka-tools.ts';
-import { differenceOfFiles, isNumberedValue, numberedValue } from './numbered-records.ts';
+import { compareFiles, isNumberedValue, numberedValue } from './numbered-records.ts';
 import { realPorts } from './own-client.ts';
 import { run } from './run.ts';
 import { TARGET_NODES } from './target.ts';
-import { PATIENCE } from './wait.ts';
+import { TIMEOUT_FACTOR } from './wait.ts';
 
 export interface NumberedTopic {
   /** `host:port`. */
@@ -29,34 +29,34 @@ export interface NumberedTopic {
 }
 
 /** Records per call for clients that take arrays. */
-const RECORDS_A_CALL = 500;
+const RECORDS_PER_CALL = 500;
 
 /** The built-in producer is given more records only while its buffer has more free space than this. */
-const MIN_ROOM_BYTES = 8_192;
+const MIN_FREE_BUFFER_BYTES = 8_192;
 
 export async function produceWithKcat(
   kcat: string,
   topic: NumberedTopic,
-  extra: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<void> {
   // The leader of a new topic may reject an early batch and accept the next, which would reorder the records.
-  const order =
+  const orderingArgs =
     TARGET_NODES > 1
       ? ['-X', 'enable.idempotence=true', '-X', 'max.in.flight.requests.per.connection=1']
       : [];
-  const place = ['-b', topic.bootstrap, '-P', '-t', topic.topic, '-p', '0'];
-  const args = [...place, ...order, ...extra, '-l', topic.file];
+  const targetArgs = ['-b', topic.bootstrap, '-P', '-t', topic.topic, '-p', '0'];
+  const args = [...targetArgs, ...orderingArgs, ...extraArgs, '-l', topic.file];
   await run(kcat, args, { timeoutMs: STEP_TIMEOUT_MS });
 }
 
 export async function produceWithConsoleProducer(
   tools: KafkaTools,
   topic: NumberedTopic,
-  extra: readonly string[] = [],
+  extraArgs: readonly string[] = [],
 ): Promise<void> {
   await tools.run(
     'org.apache.kafka.tools.ConsoleProducer',
-    ['--bootstrap-server', topic.bootstrap, '--topic', topic.topic, ...extra],
+    ['--bootstrap-server', topic.bootstrap, '--topic', topic.topic, ...extraArgs],
     { timeoutMs: STEP_TIMEOUT_MS, stdinFile: topic.file },
   );
 }
@@ -96,7 +96,7 @@ export async function produceWithPlatformatic(topic: NumberedTopic): Promise<voi
 }
 
 /** Keeps the built-in producer's buffer full and checks the offset of every acknowledgement. */
-export async function produceWithOwnClient(
+export async function produceWithBuiltInClient(
   topic: NumberedTopic,
   options: Partial<ProducerOptions> = {},
 ): Promise<void> {
@@ -104,22 +104,22 @@ export async function produceWithOwnClient(
   const producer = new Producer(ports, { bootstrap: [topic.bootstrap], ...options });
   try {
     await new Promise<void>((resolve, reject) => {
-      let given = 0;
+      let sentCount = 0;
       let acknowledged = 0;
-      const give = (): void => {
-        while (given < topic.count && producer.roomBytes > MIN_ROOM_BYTES) {
-          const number = given++;
+      const fillBuffer = (): void => {
+        while (sentCount < topic.count && producer.availableBytes > MIN_FREE_BUFFER_BYTES) {
+          const number = sentCount++;
           const value = numberedValue(number);
           producer.produce({ topic: topic.topic, partition: 0, value }, (error, offset) => {
             if (error !== null) reject(error);
             else if (options.acks !== 0 && offset !== number)
               reject(new Error(`record ${number} was assigned offset ${offset}`));
             else if (++acknowledged === topic.count) resolve();
-            else give();
+            else fillBuffer();
           });
         }
       };
-      give();
+      fillBuffer();
     });
   } finally {
     producer.close();
@@ -140,16 +140,16 @@ export async function produceThroughCrashes(
   const bootstrap = [topic.bootstrap];
   const producer = new Producer(ports, { bootstrap, batchBytes, requestTimeoutMs: 5_000 });
   const sent: Promise<void>[] = [];
-  const every = Math.floor(topic.count / (crashes + 1));
+  const crashInterval = Math.floor(topic.count / (crashes + 1));
   try {
     for (let i = 0; i < topic.count; i++) {
-      const address = producer.send({ topic: topic.topic, partition: 0, value: numberedValue(i) });
+      const result = producer.send({ topic: topic.topic, partition: 0, value: numberedValue(i) });
       sent.push(
-        address.then(({ offset }) => {
+        result.then(({ offset }) => {
           if (offset !== i) throw new Error(`record ${i} was assigned offset ${offset}`);
         }),
       );
-      if (i > 0 && i % every === 0 && i / every <= crashes) {
+      if (i > 0 && i % crashInterval === 0 && i / crashInterval <= crashes) {
         await sent[Math.max(0, i - 500)];
         await broker.kill();
         await broker.start();
@@ -165,8 +165,8 @@ export async function produceThroughCrashes(
 }
 
 function* chunksOf(count: number): Generator<Buffer[]> {
-  for (let first = 0; first < count; first += RECORDS_A_CALL) {
-    const length = Math.min(RECORDS_A_CALL, count - first);
+  for (let first = 0; first < count; first += RECORDS_PER_CALL) {
+    const length = Math.min(RECORDS_PER_CALL, count - first);
     yield Array.from({ length }, (_, i) => numberedValue(first + i));
   }
 }
@@ -176,12 +176,12 @@ export async function readWithKcat(kcat: string, topic: NumberedTopic): Promise<
   const out = join(topic.workDirectory, `${topic.topic}.kcat`);
   const args = ['-b', topic.bootstrap, '-C', '-t', topic.topic, '-p', '0', '-o', 'beginning', '-e', '-q'];
   await run(kcat, args, { timeoutMs: STEP_TIMEOUT_MS, stdoutFile: out });
-  return comparedAndRemoved(topic.file, out);
+  return compareAndCleanUp(topic.file, out);
 }
 
 /** Deletes the output if it matches, because a million records take a gigabyte. */
-function comparedAndRemoved(expectedFile: string, actualFile: string): string | null {
-  const difference = differenceOfFiles(expectedFile, actualFile);
+function compareAndCleanUp(expectedFile: string, actualFile: string): string | null {
+  const difference = compareFiles(expectedFile, actualFile);
   if (difference === null) rmSync(actualFile);
   return difference;
 }
@@ -210,15 +210,15 @@ export async function readWithConsoleConsumer(
     ],
     { timeoutMs: STEP_TIMEOUT_MS, stdoutFile: out },
   );
-  return comparedAndRemoved(topic.file, out);
+  return compareAndCleanUp(topic.file, out);
 }
 
 /** Returns null if the partition contains exactly the numbered records, otherwise the first difference. */
-export async function readWithOwnClient(topic: NumberedTopic): Promise<string | null> {
+export async function readWithBuiltInClient(topic: NumberedTopic): Promise<string | null> {
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [topic.bootstrap] });
   consumer.assign([{ topic: topic.topic, partition: 0, offset: 'earliest' }]);
-  const deadlineMs = performance.now() + STEP_TIMEOUT_MS * PATIENCE;
+  const deadlineMs = performance.now() + STEP_TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
     for (let next = 0; next < topic.count; ) {
       if (performance.now() > deadlineMs) return `received only ${next} records in ${STEP_TIMEOUT_MS} ms`;

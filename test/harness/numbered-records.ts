@@ -49,7 +49,7 @@ export function writeNumberedFile(path: string, count: number): void {
  * Returns null if two files of numbered records are identical, otherwise a message that names the first
  * differing record.
  */
-export function differenceOfFiles(expectedPath: string, actualPath: string): string | null {
+export function compareFiles(expectedPath: string, actualPath: string): string | null {
   const expected = openSync(expectedPath, 'r');
   const actual = openSync(actualPath, 'r');
   const chunkBytes = 1 << 20;

@@ -11,33 +11,33 @@ const END_PORT = 20_000;
 const MAX_ATTEMPTS = 1_000;
 
 /** Holds one lock file per reserved port, named after the port and containing the owner's PID. */
-const TAKEN = join(tmpdir(), `odradek-ports-${process.getuid?.() ?? 0}`);
+const LOCK_DIRECTORY = join(tmpdir(), `odradek-ports-${process.getuid?.() ?? 0}`);
 
-const own = new Set<number>();
-process.once('exit', () => own.forEach(giveBack));
+const reservedPorts = new Set<number>();
+process.once('exit', () => reservedPorts.forEach(release));
 
 /**
  * Reserves `count` consecutive free loopback ports until this process exits, so that a node can bind them
  * later and keep them across restarts.
  */
-export async function takePorts(count: number): Promise<readonly number[]> {
+export async function reservePorts(count: number): Promise<readonly number[]> {
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const first = randomInt(FIRST_PORT, END_PORT - count);
     const ports = Array.from({ length: count }, (_, i) => first + i);
-    const taken = ports.filter(take);
-    const free = await Promise.all(taken.map(isFree));
-    if (taken.length === count && free.every(Boolean)) return ports;
-    taken.forEach(giveBack);
+    const reserved = ports.filter(tryReserve);
+    const free = await Promise.all(reserved.map(isFree));
+    if (reserved.length === count && free.every(Boolean)) return ports;
+    reserved.forEach(release);
   }
   throw new Error(`cannot find ${count} consecutive free ports on 127.0.0.1`);
 }
 
 /** Returns false if a running process, including this one, has already reserved the port. */
-function take(port: number): boolean {
-  if (own.has(port)) return false;
-  const path = join(TAKEN, String(port));
+function tryReserve(port: number): boolean {
+  if (reservedPorts.has(port)) return false;
+  const path = join(LOCK_DIRECTORY, String(port));
   try {
-    mkdirSync(TAKEN, { recursive: true });
+    mkdirSync(LOCK_DIRECTORY, { recursive: true });
     if (existsSync(path)) {
       if (isAlive(Number(readFileSync(path, 'latin1')))) return false;
       rmSync(path);
@@ -47,13 +47,13 @@ function take(port: number): boolean {
     // Another process won the race.
     return false;
   }
-  own.add(port);
+  reservedPorts.add(port);
   return true;
 }
 
-function giveBack(port: number): void {
-  own.delete(port);
-  rmSync(join(TAKEN, String(port)), { force: true });
+function release(port: number): void {
+  reservedPorts.delete(port);
+  rmSync(join(LOCK_DIRECTORY, String(port)), { force: true });
 }
 
 /** Also true for PID 0, which is read from a lock file that its owner has created but not yet written. */

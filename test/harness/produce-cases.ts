@@ -14,18 +14,18 @@ export interface ProduceCase {
  * order, because a response may depend on earlier batches.
  */
 export function produceCases(compute: Compute, nowMs: number): ProduceCase[] {
-  const maker = new CaseMaker(compute, nowMs);
+  const factory = new BatchFactory(compute, nowMs);
   return [
-    ...framing(maker),
-    ...headers(maker),
-    ...records(maker),
-    ...timestamps(maker),
+    ...framingCases(factory),
+    ...headerCases(factory),
+    ...records(factory),
+    ...timestampCases(factory),
     ...compressedCases(compute, nowMs),
-    ...producers(maker),
+    ...producerCases(factory),
   ];
 }
 
-class CaseMaker {
+class BatchFactory {
   readonly #compute: Compute;
   readonly nowMs: number;
 
@@ -35,87 +35,87 @@ class CaseMaker {
   }
 
   /** Returns a valid batch, by default of three two-byte records with the same timestamp. */
-  good(input: Partial<BatchInput> = {}, timestampMs = this.nowMs): Buffer {
-    const three = [0, 1, 2].map((i) => ({ key: null, value: Buffer.from(`v${i}`), timestampMs }));
-    return buildBatch({ records: three, ...input }, this.#compute);
+  valid(input: Partial<BatchInput> = {}, timestampMs = this.nowMs): Buffer {
+    const defaultRecords = [0, 1, 2].map((i) => ({ key: null, value: Buffer.from(`v${i}`), timestampMs }));
+    return buildBatch({ records: defaultRecords, ...input }, this.#compute);
   }
 
   /** Returns a batch with one record whose value has `valueBytes` bytes. */
-  sized(valueBytes: number): Buffer {
-    return this.good({ records: [{ key: null, value: Buffer.alloc(valueBytes), timestampMs: this.nowMs }] });
+  withValueSize(valueBytes: number): Buffer {
+    return this.valid({ records: [{ key: null, value: Buffer.alloc(valueBytes), timestampMs: this.nowMs }] });
   }
 
   /** Returns a modified batch without updating its CRC. */
-  raw(change: (batch: Buffer) => void): Buffer {
-    const batch = this.good();
+  modified(change: (batch: Buffer) => void): Buffer {
+    const batch = this.valid();
     change(batch);
     return batch;
   }
 
   /** Returns a modified batch with a recomputed CRC. */
-  sealed(change: (batch: Buffer) => void): Buffer {
-    const batch = this.raw(change);
+  modifiedWithCrc(change: (batch: Buffer) => void): Buffer {
+    const batch = this.modified(change);
     batch.writeUInt32BE(computeBatchCrc(this.#compute, batch, 0, batch.length), BatchField.crc);
     return batch;
   }
 }
 
-function framing(maker: CaseMaker): ProduceCase[] {
-  const size = maker.good().length;
-  const cut = (bytes: number) => ({
+function framingCases(factory: BatchFactory): ProduceCase[] {
+  const size = factory.valid().length;
+  const truncated = (bytes: number) => ({
     name: `${bytes} bytes of a batch of ${size}`,
-    bytes: maker.good().subarray(0, bytes),
+    bytes: factory.valid().subarray(0, bytes),
   });
   const length = (value: number) => ({
     name: `batch length ${value}`,
-    bytes: maker.raw((batch) => batch.writeInt32BE(value, BatchField.batchLength)),
+    bytes: factory.modified((batch) => batch.writeInt32BE(value, BatchField.batchLength)),
   });
   const magic = (value: number) => ({
     name: `magic ${value}`,
-    bytes: maker.raw((batch) => batch.writeInt8(value, BatchField.magic)),
+    bytes: factory.modified((batch) => batch.writeInt8(value, BatchField.magic)),
   });
-  const followed = (name: string, tail: Buffer) => ({
+  const withTrailer = (name: string, tail: Buffer) => ({
     name: `a batch and ${name}`,
-    bytes: Buffer.concat([maker.good(), tail]),
+    bytes: Buffer.concat([factory.valid(), tail]),
   });
   return [
-    { name: 'one batch', bytes: maker.good() },
+    { name: 'one batch', bytes: factory.valid() },
     { name: 'nothing', bytes: Buffer.alloc(0) },
-    ...[5, 11, 12, 13, 16, 17, 30, 50, 60, 61, size - 1].map(cut),
+    ...[5, 11, 12, 13, 16, 17, 30, 50, 60, 61, size - 1].map(truncated),
     ...[-0x80000000, -1, 0, 13, 14, 48, size - 13, size - 11].map(length),
     ...[-1, 0, 1, 3].map(magic),
     { name: 'half a batch of magic 3', bytes: magic(3).bytes.subarray(0, 50) },
     { name: 'half a batch of magic 1', bytes: magic(1).bytes.subarray(0, 50) },
-    followed('1 byte', Buffer.alloc(1)),
-    followed('11 bytes', Buffer.alloc(11)),
-    followed('12 zero bytes', Buffer.alloc(12)),
-    followed('30 zero bytes', Buffer.alloc(30)),
-    followed('half a batch', maker.good().subarray(0, 40)),
-    followed('half a batch of magic 9', magic(9).bytes.subarray(0, 40)),
-    followed('another batch', maker.good()),
-    followed('another batch with a wrong checksum', flipped(maker)),
-    { name: 'a wrong checksum', bytes: flipped(maker) },
+    withTrailer('1 byte', Buffer.alloc(1)),
+    withTrailer('11 bytes', Buffer.alloc(11)),
+    withTrailer('12 zero bytes', Buffer.alloc(12)),
+    withTrailer('30 zero bytes', Buffer.alloc(30)),
+    withTrailer('half a batch', factory.valid().subarray(0, 40)),
+    withTrailer('half a batch of magic 9', magic(9).bytes.subarray(0, 40)),
+    withTrailer('another batch', factory.valid()),
+    withTrailer('another batch with a wrong checksum', withInvalidCrc(factory)),
+    { name: 'a wrong checksum', bytes: withInvalidCrc(factory) },
   ];
 }
 
-function flipped(maker: CaseMaker): Buffer {
-  return maker.raw((batch) => batch.writeUInt8((batch.at(-2) ?? 0) ^ 0xff, batch.length - 2));
+function withInvalidCrc(factory: BatchFactory): Buffer {
+  return factory.modified((batch) => batch.writeUInt8((batch.at(-2) ?? 0) ^ 0xff, batch.length - 2));
 }
 
-function headers(maker: CaseMaker): ProduceCase[] {
+function headerCases(factory: BatchFactory): ProduceCase[] {
   const counts = (recordCount: number, lastOffsetDelta: number) => ({
     name: `record count ${recordCount}, last offset delta ${lastOffsetDelta}`,
-    bytes: maker.sealed((batch) => {
+    bytes: factory.modifiedWithCrc((batch) => {
       batch.writeInt32BE(recordCount, BatchField.recordCount);
       batch.writeInt32BE(lastOffsetDelta, BatchField.lastOffsetDelta);
     }),
   });
   const attributes = (value: number, name: string) => ({
     name: `attributes: ${name}`,
-    bytes: maker.sealed((batch) => batch.writeInt16BE(value, BatchField.attributes)),
+    bytes: factory.modifiedWithCrc((batch) => batch.writeInt16BE(value, BatchField.attributes)),
   });
   return [
-    { name: 'base offset 5', bytes: maker.sealed((batch) => batch.writeInt32BE(5, 4)) },
+    { name: 'base offset 5', bytes: factory.modifiedWithCrc((batch) => batch.writeInt32BE(5, 4)) },
     counts(0, 2),
     counts(-1, 2),
     counts(3, 7),
@@ -133,8 +133,8 @@ function headers(maker: CaseMaker): ProduceCase[] {
     attributes(2, 'snappy, with uncompressed records'),
     attributes(3, 'lz4, with uncompressed records'),
     attributes(4, 'zstd, with uncompressed records'),
-    { name: 'the largest batch that is allowed', bytes: maker.sized(9_929) },
-    { name: 'a batch one byte too large', bytes: maker.sized(9_930) },
+    { name: 'the largest batch that is allowed', bytes: factory.withValueSize(9_929) },
+    { name: 'a batch one byte too large', bytes: factory.withValueSize(9_930) },
   ];
 }
 
@@ -142,10 +142,10 @@ function headers(maker: CaseMaker): ProduceCase[] {
  * The first record starts at byte 61. Its fields are length, attributes, timestamp delta, offset delta, key
  * length, value length, value and header count.
  */
-function records(maker: CaseMaker): ProduceCase[] {
-  const record = (name: string, at: number, value: number) => ({
+function records(factory: BatchFactory): ProduceCase[] {
+  const record = (name: string, position: number, value: number) => ({
     name: `first record: ${name}`,
-    bytes: maker.sealed((batch) => batch.writeUInt8(value, 61 + at)),
+    bytes: factory.modifiedWithCrc((batch) => batch.writeUInt8(value, 61 + position)),
   });
   return [
     record('length past the end', 0, 126),
@@ -159,33 +159,33 @@ function records(maker: CaseMaker): ProduceCase[] {
   ];
 }
 
-function timestamps(maker: CaseMaker): ProduceCase[] {
+function timestampCases(factory: BatchFactory): ProduceCase[] {
   const at = (name: string, timestampMs: number) => ({
     name: `timestamps: ${name}`,
-    bytes: maker.good({}, timestampMs),
+    bytes: factory.valid({}, timestampMs),
   });
   const header = (name: string, field: number, value: bigint) => ({
     name: `timestamps: ${name}`,
-    bytes: maker.sealed((batch) => batch.writeBigInt64BE(value, field)),
+    bytes: factory.modifiedWithCrc((batch) => batch.writeBigInt64BE(value, field)),
   });
   const minuteMs = 60_000;
   return [
     at('none', -1),
     at('-2', -2),
     at('0', 0),
-    at('a day ago', maker.nowMs - 1_440 * minuteMs),
-    at('in 50 minutes', maker.nowMs + 50 * minuteMs),
-    at('in 70 minutes', maker.nowMs + 70 * minuteMs),
+    at('a day ago', factory.nowMs - 1_440 * minuteMs),
+    at('in 50 minutes', factory.nowMs + 50 * minuteMs),
+    at('in 70 minutes', factory.nowMs + 70 * minuteMs),
     header('max timestamp matches no record', BatchField.maxTimestamp, 5n),
     header('max timestamp of -1', BatchField.maxTimestamp, -1n),
     header('past 2^53', BatchField.baseTimestamp, 2n ** 60n),
   ];
 }
 
-function producers(maker: CaseMaker): ProduceCase[] {
+function producerCases(factory: BatchFactory): ProduceCase[] {
   const producer = (producerId: number, producerEpoch: number, baseSequence: number, note = '') => ({
     name: `producer ${producerId}, epoch ${producerEpoch}, sequence ${baseSequence}${note}`,
-    bytes: maker.good({ producerId, producerEpoch, baseSequence }),
+    bytes: factory.valid({ producerId, producerEpoch, baseSequence }),
   });
   return [
     producer(-1, 3, 4),

@@ -8,7 +8,7 @@ import { ApiKey } from '../../src/protocol/api-keys.ts';
 export class RawConnection {
   readonly #socket: Socket;
   #received = Buffer.alloc(0);
-  #ended = false;
+  #isClosed = false;
   #waiters: (() => void)[] = [];
 
   private constructor(socket: Socket) {
@@ -23,7 +23,7 @@ export class RawConnection {
     // A reset is a normal way for the peer to close the connection; `closed` reports it.
     socket.on('error', () => undefined);
     socket.on('close', () => {
-      this.#ended = true;
+      this.#isClosed = true;
       wake();
     });
   }
@@ -42,7 +42,7 @@ export class RawConnection {
 
   /** Whether either side has closed the connection. */
   get closed(): boolean {
-    return this.#ended;
+    return this.#isClosed;
   }
 
   /** Sends the bytes without framing. */
@@ -68,16 +68,16 @@ export class RawConnection {
         this.#received = this.#received.subarray(4 + size);
         return content;
       }
-      if (this.#ended)
+      if (this.#isClosed)
         throw new Error(`the connection ended after ${this.#received.length} bytes of a frame`);
-      if (!(await this.#change(deadlineMs))) throw new Error(`no frame within ${timeoutMs} ms`);
+      if (!(await this.#nextEvent(deadlineMs))) throw new Error(`no frame within ${timeoutMs} ms`);
     }
   }
 
   /** Returns whether the connection closes within `timeoutMs`. */
   async waitClosed(timeoutMs: number): Promise<boolean> {
     const deadlineMs = performance.now() + timeoutMs;
-    while (!this.#ended) if (!(await this.#change(deadlineMs))) return false;
+    while (!this.#isClosed) if (!(await this.#nextEvent(deadlineMs))) return false;
     return true;
   }
 
@@ -86,7 +86,7 @@ export class RawConnection {
   }
 
   /** Resolves with true on the next socket event, or with false at the deadline. */
-  #change(deadlineMs: number): Promise<boolean> {
+  #nextEvent(deadlineMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => resolve(false), Math.max(0, deadlineMs - performance.now()));
       this.#waiters.push(() => {
@@ -123,12 +123,12 @@ export function apiVersionsRequest(correlationId: number): Buffer {
 }
 
 /** Generous enough for a busy broker. */
-const ANSWER_TIMEOUT_MS = 20_000;
+const RESPONSE_TIMEOUT_MS = 20_000;
 
 /** Whether the broker responds successfully to an ApiVersions request. */
-export async function answers(
+export async function isResponsive(
   port: number,
-  timeoutMs = ANSWER_TIMEOUT_MS,
+  timeoutMs = RESPONSE_TIMEOUT_MS,
   host = '127.0.0.1',
 ): Promise<boolean> {
   let connection: RawConnection | null = null;

@@ -12,7 +12,7 @@ const value = (type: forge.asn1.Type, bytes: string) => create(Class.UNIVERSAL, 
 const time = (atMs: number) => value(Type.UTCTIME, forge.asn1.dateToUtcTime(new Date(atMs)));
 
 /** Returns a PEM-encoded CRL, signed by `ca`, that lists the revoked certificates (RFC 5280 §5). */
-export function revocationList(authority: KeyPair, revoked: readonly KeyPair[], days = 1): string {
+export function revocationList(ca: KeyPair, revoked: readonly KeyPair[], days = 1): string {
   const nowMs = Date.now();
   const algorithm = sequence([
     value(Type.OID, forge.asn1.oidToDer(SHA256_WITH_RSA).getBytes()),
@@ -25,16 +25,12 @@ export function revocationList(authority: KeyPair, revoked: readonly KeyPair[], 
   const content = sequence([
     value(Type.INTEGER, '\x01'),
     algorithm,
-    forge.pki.distinguishedNameToAsn1(forge.pki.certificateFromPem(authority.certificate).subject),
+    forge.pki.distinguishedNameToAsn1(forge.pki.certificateFromPem(ca.certificate).subject),
     time(nowMs - 2 * DAY_MS),
     time(nowMs + days * DAY_MS),
     ...(entries.length === 0 ? [] : [sequence(entries)]),
   ]);
-  const signature = sign(
-    'sha256',
-    Buffer.from(forge.asn1.toDer(content).getBytes(), 'binary'),
-    authority.key,
-  );
+  const signature = sign('sha256', Buffer.from(forge.asn1.toDer(content).getBytes(), 'binary'), ca.key);
   const list = sequence([content, algorithm, value(Type.BITSTRING, `\0${signature.toString('binary')}`)]);
   const body = Buffer.from(forge.asn1.toDer(list).getBytes(), 'binary').toString('base64');
   return `-----BEGIN X509 CRL-----\n${body.replace(/.{64}/g, '$&\n').trimEnd()}\n-----END X509 CRL-----\n`;

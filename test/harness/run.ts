@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import process from 'node:process';
-import { DeadlineError, PATIENCE } from './wait.ts';
+import { DeadlineError, TIMEOUT_FACTOR } from './wait.ts';
 
 /** A process that writes more than this to one captured stream is killed. */
 const MAX_CAPTURED_BYTES = 64 * 1024 * 1024;
@@ -40,7 +40,7 @@ export interface RunResult {
  */
 export async function run(command: string, args: readonly string[], options: RunOptions): Promise<RunResult> {
   const started = performance.now();
-  const timeoutMs = options.timeoutMs * PATIENCE;
+  const timeoutMs = options.timeoutMs * TIMEOUT_FACTOR;
   const files: number[] = [];
   const open = (path: string | undefined, flags: string): number | 'pipe' => {
     if (path === undefined) return 'pipe';
@@ -62,16 +62,16 @@ export async function run(command: string, args: readonly string[], options: Run
     child.stdin.end(options.input ?? '');
   }
 
-  let late = false;
+  let timedOut = false;
   const timer = setTimeout(() => {
-    late = true;
+    timedOut = true;
     child.kill('SIGKILL');
     // Surviving grandchildren would keep the pipes open.
     child.stdout?.destroy();
     child.stderr?.destroy();
   }, timeoutMs);
   try {
-    const { code, signal } = await ended(child);
+    const { code, signal } = await waitForClose(child);
     const result = {
       code,
       signal,
@@ -80,9 +80,10 @@ export async function run(command: string, args: readonly string[], options: Run
       elapsedMs: performance.now() - started,
     };
     const expected = options.expectCodes ?? [0];
-    if (late) throw new DeadlineError(describe(command, args, `was killed after ${timeoutMs} ms`, result));
+    if (timedOut)
+      throw new DeadlineError(formatFailure(command, args, `was killed after ${timeoutMs} ms`, result));
     if (expected !== 'any' && (code === null || !expected.includes(code))) {
-      throw new Error(describe(command, args, `exited with ${signal ?? `code ${code}`}`, result));
+      throw new Error(formatFailure(command, args, `exited with ${signal ?? `code ${code}`}`, result));
     }
     return result;
   } finally {
@@ -91,7 +92,7 @@ export async function run(command: string, args: readonly string[], options: Run
 }
 
 /** Resolves when the child has exited and its streams are closed. Rejects if it could not be started. */
-function ended(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
+function waitForClose(child: ChildProcess): Promise<{ code: number | null; signal: NodeJS.Signals | null }> {
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => resolve({ code, signal }));
@@ -109,7 +110,7 @@ function capture(child: ChildProcess, name: 'stdout' | 'stderr'): () => string {
   return () => Buffer.concat(chunks).toString();
 }
 
-function describe(command: string, args: readonly string[], what: string, result: RunResult): string {
-  const end = (text: string) => text.slice(-2_000);
-  return `${command} ${args.join(' ')} ${what}\n--- stdout\n${end(result.stdout)}\n--- stderr\n${end(result.stderr)}`;
+function formatFailure(command: string, args: readonly string[], problem: string, result: RunResult): string {
+  const tail = (text: string) => text.slice(-2_000);
+  return `${command} ${args.join(' ')} ${problem}\n--- stdout\n${tail(result.stdout)}\n--- stderr\n${tail(result.stderr)}`;
 }

@@ -63,10 +63,10 @@ export function valueOfJson(fields: Readonly<Record<string, FieldSpec>>, json: A
 
 function fieldOfJson(field: FieldSpec, json: unknown): unknown {
   if (json === null) return null;
-  const of = field.element ?? (field.type as PrimitiveName);
+  const elementType = field.element ?? (field.type as PrimitiveName);
   return field.type === 'array'
-    ? (json as unknown[]).map((element) => elementOfJson(of, element))
-    : elementOfJson(of, json);
+    ? (json as unknown[]).map((element) => elementOfJson(elementType, element))
+    : elementOfJson(elementType, json);
 }
 
 function elementOfJson(type: PrimitiveName | StructSpec, json: unknown): unknown {
@@ -125,8 +125,11 @@ function structArbitrary(struct: StructSpec, version: number, flexible: boolean)
 }
 
 function fieldArbitrary(field: FieldSpec, version: number, flexible: boolean): fc.Arbitrary<unknown> {
-  const of = field.element ?? (field.type as PrimitiveName);
-  const element = typeof of === 'string' ? PRIMITIVES[of] : structArbitrary(of, version, flexible);
+  const elementType = field.element ?? (field.type as PrimitiveName);
+  const element =
+    typeof elementType === 'string'
+      ? PRIMITIVES[elementType]
+      : structArbitrary(elementType, version, flexible);
   const value = field.type === 'array' ? fc.array(element, { maxLength: 3 }) : element;
   const { nullable } = field.options;
   return nullable !== undefined && hasVersion(nullable, version) ? fc.option(value) : value;

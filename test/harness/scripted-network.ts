@@ -20,12 +20,12 @@ export type ScriptedHost = (request: ScriptedRequest) => Reaction;
 /** One-way latency. */
 const LATENCY_MS = 1;
 
-interface End {
+interface Endpoint {
   readonly host: string;
   readonly port: number;
   readonly handler: NetworkHandler;
   credits: number;
-  answers: Buffer[];
+  responses: Buffer[];
   delivering: boolean;
   opened: boolean;
 }
@@ -37,7 +37,7 @@ interface End {
 export class ScriptedNetwork implements Network {
   readonly #clock: Clock;
   readonly #hosts = new Map<number, ScriptedHost>();
-  readonly #ends = new Map<ConnectionId, End>();
+  readonly #endpoints = new Map<ConnectionId, Endpoint>();
   #nextId = 1;
   /** Total number of connections opened. */
   connectionCount = 0;
@@ -53,7 +53,8 @@ export class ScriptedNetwork implements Network {
       return;
     }
     this.#hosts.delete(port);
-    for (const [id, end] of this.#ends) if (end.port === port) this.#finish(id, 'peer', 'gone');
+    for (const [id, endpoint] of this.#endpoints)
+      if (endpoint.port === port) this.#disconnect(id, 'peer', 'gone');
   }
 
   listen(): never {
@@ -63,43 +64,43 @@ export class ScriptedNetwork implements Network {
   connect(options: Parameters<Network['connect']>[0]): ConnectionId {
     const id = this.#nextId++;
     const { host, port, handler } = options;
-    const end: End = {
+    const endpoint: Endpoint = {
       host,
       port,
       handler,
       credits: 0,
-      answers: [],
+      responses: [],
       delivering: false,
       opened: false,
     };
-    this.#ends.set(id, end);
-    this.#after(() => {
-      if (!this.#ends.has(id)) return;
+    this.#endpoints.set(id, endpoint);
+    this.#afterLatency(() => {
+      if (!this.#endpoints.has(id)) return;
       if (!this.#hosts.has(port)) {
-        this.#finish(id, 'connect', 'ECONNREFUSED');
+        this.#disconnect(id, 'connect', 'ECONNREFUSED');
         return;
       }
       this.connectionCount++;
-      end.opened = true;
+      endpoint.opened = true;
       handler.onOpen(id, { host, port });
     });
     return id;
   }
 
   send(connection: ConnectionId, parts: readonly SendPart[]): number {
-    const end = this.#ends.get(connection);
-    if (end === undefined) return 0;
-    assert.ok(end.opened, 'send was called before the connection opened');
+    const endpoint = this.#endpoints.get(connection);
+    if (endpoint === undefined) return 0;
+    assert.ok(endpoint.opened, 'send was called before the connection opened');
     const bytes = Buffer.concat(parts.map((part) => Buffer.from(part as Buffer)));
     assert.equal(bytes.readInt32BE(0), bytes.length - 4, 'invalid size prefix');
-    this.#after(() => this.#arrive(connection, bytes.subarray(4)));
+    this.#afterLatency(() => this.#handleRequest(connection, bytes.subarray(4)));
     return 0;
   }
 
   setCredits(connection: ConnectionId, credits: number): void {
-    const end = this.#ends.get(connection);
-    if (end === undefined) return;
-    end.credits = credits;
+    const endpoint = this.#endpoints.get(connection);
+    if (endpoint === undefined) return;
+    endpoint.credits = credits;
     this.#clock.defer(() => this.#deliver(connection));
   }
 
@@ -109,7 +110,7 @@ export class ScriptedNetwork implements Network {
     return 0;
   }
 
-  addressOf(): never {
+  resolveHost(): never {
     throw new Error('ScriptedNetwork does not support addressOf');
   }
 
@@ -118,33 +119,33 @@ export class ScriptedNetwork implements Network {
   }
 
   close(connection: ConnectionId): void {
-    this.#finish(connection, 'local', '');
+    this.#disconnect(connection, 'local', '');
   }
 
   shutdown(done: () => void): void {
     done();
   }
 
-  #arrive(connection: ConnectionId, frame: Buffer): void {
-    const end = this.#ends.get(connection);
-    const host = end && this.#hosts.get(end.port);
-    if (end === undefined || host === undefined) return;
+  #handleRequest(connection: ConnectionId, frame: Buffer): void {
+    const endpoint = this.#endpoints.get(connection);
+    const host = endpoint && this.#hosts.get(endpoint.port);
+    if (endpoint === undefined || host === undefined) return;
     const reaction = host({ connection, frame });
-    if (reaction === 'hang-up') this.#finish(connection, 'peer', 'hung up');
+    if (reaction === 'hang-up') this.#disconnect(connection, 'peer', 'hung up');
     if (!Buffer.isBuffer(reaction)) return;
-    this.#after(() => {
-      end.answers.push(reaction);
+    this.#afterLatency(() => {
+      endpoint.responses.push(reaction);
       this.#deliver(connection);
     });
   }
 
   #deliver(connection: ConnectionId): void {
-    const end = this.#ends.get(connection);
+    const end = this.#endpoints.get(connection);
     if (end === undefined || end.delivering) return;
-    const count = Math.min(end.credits, end.answers.length);
+    const count = Math.min(end.credits, end.responses.length);
     if (count === 0) return;
     end.credits -= count;
-    const frames = end.answers.splice(0, count);
+    const frames = end.responses.splice(0, count);
     const copies = frames.map((frame) => Buffer.concat([Buffer.alloc(3, 0xee), frame]));
     const starts = copies.map(() => 3);
     end.delivering = true;
@@ -166,14 +167,14 @@ export class ScriptedNetwork implements Network {
     this.#deliver(connection);
   }
 
-  #finish(connection: ConnectionId, reason: CloseReason, detail: string): void {
-    const end = this.#ends.get(connection);
-    if (end === undefined) return;
-    this.#ends.delete(connection);
-    this.#clock.defer(() => end.handler.onClose(connection, reason, detail));
+  #disconnect(connection: ConnectionId, reason: CloseReason, detail: string): void {
+    const endpoint = this.#endpoints.get(connection);
+    if (endpoint === undefined) return;
+    this.#endpoints.delete(connection);
+    this.#clock.defer(() => endpoint.handler.onClose(connection, reason, detail));
   }
 
-  #after(callback: () => void): void {
+  #afterLatency(callback: () => void): void {
     this.#clock.schedule(this.#clock.monotonicMs() + LATENCY_MS, callback);
   }
 }

@@ -26,7 +26,7 @@ export const MIXED: SizeMix = {
 };
 
 const DIGITS = 12;
-const HEAD_BYTES = DIGITS + 1;
+const PREFIX_BYTES = DIGITS + 1;
 /** A prime length, so that data displaced by a block size does not match the pattern. */
 const PATTERN_BYTES = 8_191;
 const PATTERN = makePattern();
@@ -39,31 +39,32 @@ export function sizedValue(number: number, mix: SizeMix): Buffer {
   const out = Buffer.allocUnsafe(sizeOf(number, mix));
   out.write(`${String(number).padStart(DIGITS, '0')} `, 0, 'latin1');
   const from = (number * 37) % PATTERN_BYTES;
-  let at = HEAD_BYTES + PATTERN.copy(out, HEAD_BYTES, from);
-  while (at < out.length) at += PATTERN.copy(out, at);
+  let position = PREFIX_BYTES + PATTERN.copy(out, PREFIX_BYTES, from);
+  while (position < out.length) position += PATTERN.copy(out, position);
   return out;
 }
 
 /** Returns the record's number, or null if `value` differs from the output of `sizedValue`. */
-export function numberOfSized(value: Buffer | null, mix: SizeMix): number | null {
-  if (value === null || value.length < HEAD_BYTES) return null;
+export function parseSizedValue(value: Buffer | null, mix: SizeMix): number | null {
+  if (value === null || value.length < PREFIX_BYTES) return null;
   const number = Number(value.toString('latin1', 0, DIGITS));
   return Number.isSafeInteger(number) && sizedValue(number, mix).equals(value) ? number : null;
 }
 
 function sizeOf(number: number, { classes }: SizeMix): number {
-  let share = spread(number) / 2 ** 32;
-  let least = HEAD_BYTES;
-  for (const one of classes) {
-    if (share < one.share) return least + Math.floor((share / one.share) * (one.maxBytes - least));
-    share -= one.share;
-    least = one.maxBytes;
+  let share = mix32(number) / 2 ** 32;
+  let minBytes = PREFIX_BYTES;
+  for (const sizeClass of classes) {
+    if (share < sizeClass.share)
+      return minBytes + Math.floor((share / sizeClass.share) * (sizeClass.maxBytes - minBytes));
+    share -= sizeClass.share;
+    minBytes = sizeClass.maxBytes;
   }
-  return least;
+  return minBytes;
 }
 
 /** Hashes consecutive numbers uniformly over 32 bits (the MurmurHash3 finalizer). */
-function spread(number: number): number {
+function mix32(number: number): number {
   let hash = (number + 1) | 0;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
@@ -73,6 +74,6 @@ function spread(number: number): number {
 function makePattern(): Buffer {
   const alphabet = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+/';
   const out = Buffer.alloc(PATTERN_BYTES);
-  for (let i = 0; i < PATTERN_BYTES; i++) out[i] = alphabet.charCodeAt(spread(i) & 63);
+  for (let i = 0; i < PATTERN_BYTES; i++) out[i] = alphabet.charCodeAt(mix32(i) & 63);
   return out;
 }

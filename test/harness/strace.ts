@@ -74,11 +74,11 @@ export class SystemCallTrace {
   /** Detaches and returns the totals by system call name. */
   async finish(): Promise<Map<string, CallTotals>> {
     if (this.#child.exitCode === null) {
-      const ended = new Promise((resolve) => this.#child.once('exit', resolve));
+      const exited = new Promise((resolve) => this.#child.once('exit', resolve));
       this.#child.kill('SIGINT');
-      await ended;
+      await exited;
     }
-    return totalsOf(readFileSync(this.#file, 'latin1'));
+    return parseTrace(readFileSync(this.#file, 'latin1'));
   }
 }
 
@@ -87,7 +87,7 @@ export class SystemCallTrace {
  * interrupted by another thread is split into `name(… <unfinished ...>` and `<... name resumed> …) = result`;
  * only the second line is counted.
  */
-export function totalsOf(trace: string): Map<string, CallTotals> {
+export function parseTrace(trace: string): Map<string, CallTotals> {
   const totals = new Map<string, CallTotals>();
   for (const line of trace.split('\n')) {
     const match = /^(?:\d+\s+)?(?:<\.\.\. )?([a-z_0-9]+)(?:\(| resumed>).*\)\s+= (-?\d+)/.exec(line);

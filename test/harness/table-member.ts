@@ -10,18 +10,18 @@ const SETTLE_MS = 200;
 /** A request without a response after this long is considered parked, unless the coordinator is busy. */
 const PARKED_AFTER_MS = 2_500;
 /** Grace period for a response that is still in flight when the barrier completes. */
-const LATE_MS = 300;
-const ANSWER_TIMEOUT_MS = 60_000;
+const GRACE_MS = 300;
+const RESPONSE_TIMEOUT_MS = 60_000;
 /** Matches a broker-generated member ID: a client or instance ID followed by a UUID. */
-const MADE_ID = /"([\w ]*)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"/g;
+const GENERATED_MEMBER_ID = /"([\w ]*)-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"/g;
 
 /** The body of any request or response. */
 export type Fields = Readonly<Record<string, unknown>>;
 export type AnyCall = Call<object, object>;
 
-type Asked = readonly [call: AnyCall, version: number, body: Fields];
+type ApiRequest = readonly [call: AnyCall, version: number, body: Fields];
 /** The request under test and the name of its sender. */
-export type ProbeRequest = readonly [sender: string, ...Asked];
+export type ProbeRequest = readonly [sender: string, ...ApiRequest];
 
 /** A current or prospective group member with a dedicated connection. */
 export class TableMember {
@@ -41,24 +41,27 @@ export class TableMember {
    * Sends a request and returns the response.
    * @throws Error on timeout.
    */
-  async ask(call: AnyCall, version: number, body: Fields): Promise<Fields> {
+  async request(call: AnyCall, version: number, body: Fields): Promise<Fields> {
     this.#send(call, version, body);
-    return await this.#answer(call, version, ANSWER_TIMEOUT_MS);
+    return await this.#readResponse(call, version, RESPONSE_TIMEOUT_MS);
   }
 
   /**
    * Sends a request and returns the response, or null if the coordinator parks the request.
    * @param barrier resolves when the coordinator has processed all earlier requests.
    */
-  async askOrPark([call, version, body]: Asked, pass: () => Promise<void>): Promise<Fields | null> {
+  async requestOrPark(
+    [call, version, body]: ApiRequest,
+    barrier: () => Promise<void>,
+  ): Promise<Fields | null> {
     this.#send(call, version, body);
-    for (const timeoutMs of [PARKED_AFTER_MS, LATE_MS, LATE_MS]) {
+    for (const timeoutMs of [PARKED_AFTER_MS, GRACE_MS, GRACE_MS]) {
       try {
-        return await this.#answer(call, version, timeoutMs);
+        return await this.#readResponse(call, version, timeoutMs);
       } catch (error) {
         if (this.#connection.closed) throw error;
       }
-      await pass();
+      await barrier();
     }
     return null;
   }
@@ -67,7 +70,7 @@ export class TableMember {
     this.#connection.write(Buffer.concat(call.encode(version, 1, this.name, body) as Buffer[]));
   }
 
-  async #answer(call: AnyCall, version: number, timeoutMs: number): Promise<Fields> {
+  async #readResponse(call: AnyCall, version: number, timeoutMs: number): Promise<Fields> {
     const frame = await this.#connection.readFrame(timeoutMs);
     return call.decode(version, frame, 0, frame.length) as Fields;
   }
@@ -82,7 +85,7 @@ export abstract class TableGroup<M extends TableMember> {
   readonly groupId: string;
   readonly members = new Map<string, M>();
   readonly #port: number;
-  #passer: TableMember | null = null;
+  #barrierMember: TableMember | null = null;
 
   constructor(port: number, groupId: string) {
     this.#port = port;
@@ -91,8 +94,8 @@ export abstract class TableGroup<M extends TableMember> {
 
   /** Returns the named member, connecting it on first use. */
   async member(name: string, instanceId: string | null = null): Promise<M> {
-    const known = this.members.get(name);
-    if (known !== undefined) return known;
+    const existing = this.members.get(name);
+    if (existing !== undefined) return existing;
     const member = this.newMember(name, instanceId, await RawConnection.open(this.#port));
     this.members.set(name, member);
     return member;
@@ -104,44 +107,48 @@ export abstract class TableGroup<M extends TableMember> {
    * Sends the request under test and waits for its effects. Returns the response, or null if the request is
    * parked.
    */
-  async probe([sender, ...asked]: ProbeRequest): Promise<Fields | null> {
-    const answer = await (await this.member(sender)).askOrPark(asked, () => this.#pass());
+  async probe([sender, ...request]: ProbeRequest): Promise<Fields | null> {
+    const response = await (await this.member(sender)).requestOrPark(request, () => this.#barrier());
     await sleep(SETTLE_MS);
-    await this.#pass();
-    return answer;
+    await this.#barrier();
+    return response;
   }
 
   /**
    * Commits an offset for a separate group. All groups share one coordinator partition, which processes
    * requests in order, so all earlier writes are in the log when this commit completes.
    */
-  async #pass(): Promise<void> {
-    this.#passer ??= new TableMember('passer', null, await RawConnection.open(this.#port));
+  async #barrier(): Promise<void> {
+    this.#barrierMember ??= new TableMember('passer', null, await RawConnection.open(this.#port));
     const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }];
     const topics = [{ name: 'other', partitions }];
     const body = { groupId: 'passed', generationIdOrMemberEpoch: -1, memberId: '', topics };
-    await this.#passer.ask(OFFSET_COMMIT, 9, body);
+    await this.#barrierMember.request(OFFSET_COMMIT, 9, body);
   }
 
   /** Closes all connections. */
   close(): void {
     for (const member of this.members.values()) member.close();
-    this.#passer?.close();
+    this.#barrierMember?.close();
   }
 }
 
 /** Formats a response for comparison between brokers, replacing member IDs with member names. */
-export function tellAnswer(answer: Fields | null, groupId: string, members: readonly TableMember[]): string {
-  if (answer === null) return '"parked"';
-  let text = JSON.stringify(answer, (key, value: unknown) => plain(key, value));
+export function formatResponse(
+  response: Fields | null,
+  groupId: string,
+  members: readonly TableMember[],
+): string {
+  if (response === null) return '"parked"';
+  let text = JSON.stringify(response, (key, value: unknown) => replacer(key, value));
   for (const { name, memberId } of members) {
     if (memberId !== '') text = text.replaceAll(JSON.stringify(memberId), JSON.stringify(name));
   }
-  return text.replaceAll(groupId, 'g').replaceAll(MADE_ID, '"new id for $1"');
+  return text.replaceAll(groupId, 'g').replaceAll(GENERATED_MEMBER_ID, '"new id for $1"');
 }
 
 /** A JSON replacer that prints bytes as text and errors by name, and sorts the members. */
-function plain(key: string, value: unknown): unknown {
+function replacer(key: string, value: unknown): unknown {
   if (key === 'errorCode') return errorName(value as number);
   if (key === 'errorMessage') return undefined;
   if (key === 'members' && Array.isArray(value)) {
@@ -159,15 +166,15 @@ function plain(key: string, value: unknown): unknown {
 }
 
 /** Resolves when the broker's group coordinator is ready. */
-export async function groupsAreCoordinated(port: number): Promise<void> {
+export async function untilGroupCoordinatorReady(port: number): Promise<void> {
   const member = new TableMember('first', null, await RawConnection.open(port));
-  const isCoordinated = async (): Promise<boolean> => {
+  const isReady = async (): Promise<boolean> => {
     const key = { keyType: 0, coordinatorKeys: ['first'] };
-    await member.ask(FIND_COORDINATOR, 4, key);
-    const answer = await member.ask(OFFSET_FETCH, 9, { groups: [{ groupId: 'first', topics: null }] });
-    const [group] = (answer?.['groups'] ?? []) as OffsetFetchResponse['groups'];
+    await member.request(FIND_COORDINATOR, 4, key);
+    const response = await member.request(OFFSET_FETCH, 9, { groups: [{ groupId: 'first', topics: null }] });
+    const [group] = (response?.['groups'] ?? []) as OffsetFetchResponse['groups'];
     return group?.errorCode === ErrorCode.NONE;
   };
-  await eventually('the group coordinator is ready', isCoordinated, { timeoutMs: 60_000 });
+  await eventually('the group coordinator is ready', isReady, { timeoutMs: 60_000 });
   member.close();
 }

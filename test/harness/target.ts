@@ -41,7 +41,7 @@ export async function startTarget(
   const workDirectory = join(directory.path, 'work');
   mkdirSync(workDirectory);
   const broker = TARGET_IS_KAFKA
-    ? await prepareKafka(await toolsOfTarget(t), directory.path, settings)
+    ? await prepareKafka(await requireKafkaTools(t), directory.path, settings)
     : await prepareOdradek(join(directory.path, 'data'), settings);
   t.after(async () => {
     await broker.process.dispose();
@@ -55,12 +55,12 @@ async function startCluster(t: TestContext, settings: Readonly<Record<string, st
   const directory = temporaryDirectory('interop');
   const workDirectory = join(directory.path, 'work');
   mkdirSync(workDirectory);
-  const program = TARGET_IS_KAFKA ? kafkaProgram(await toolsOfTarget(t)) : ODRADEK_NODE;
+  const program = TARGET_IS_KAFKA ? kafkaProgram(await requireKafkaTools(t)) : ODRADEK_NODE;
   const ids = Array.from({ length: TARGET_NODES }, (_, i) => i + 1);
   const cluster = await NodeCluster.prepare(t, {
     voters: 'configured',
     nodes: ids.map((id) => ({ id, roles: 'broker,controller', program })),
-    settings: { ...replicated(TARGET_NODES), ...settings },
+    settings: { ...replicationSettings(TARGET_NODES), ...settings },
     directory: directory.path,
   });
   t.after(directory.remove);
@@ -71,14 +71,14 @@ async function startCluster(t: TestContext, settings: Readonly<Record<string, st
 }
 
 /** Replicates every topic to all nodes and tolerates the loss of one node. */
-function replicated(nodes: number): Record<string, string> {
-  const [factor, least] = [String(nodes), String(nodes - 1)];
+function replicationSettings(nodes: number): Record<string, string> {
+  const [factor, minIsr] = [String(nodes), String(nodes - 1)];
   return {
     'default.replication.factor': factor,
-    'min.insync.replicas': least,
+    'min.insync.replicas': minIsr,
     'offsets.topic.replication.factor': factor,
     'transaction.state.log.replication.factor': factor,
-    'transaction.state.log.min.isr': least,
+    'transaction.state.log.min.isr': minIsr,
     'broker.heartbeat.interval.ms': '500',
     'broker.session.timeout.ms': '3000',
   };
@@ -92,7 +92,7 @@ function clusterSize(): number {
   return size;
 }
 
-async function toolsOfTarget(t: TestContext): Promise<KafkaTools> {
+async function requireKafkaTools(t: TestContext): Promise<KafkaTools> {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) throw new Error('ODRADEK_TARGET=kafka requires Java and the Apache Kafka jars');
   return tools;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { killBrokersIn } from './broker-process.ts';
-import { takePorts } from './ports.ts';
+import { reservePorts } from './ports.ts';
 
 /** Creates a unique temporary directory. With `ODRADEK_KEEP=1`, `remove` keeps it for inspection. */
 export function temporaryDirectory(name: string): { readonly path: string; readonly remove: () => void } {
@@ -21,6 +21,6 @@ export function temporaryDirectory(name: string): { readonly path: string; reado
 
 /** Reserves a free loopback port for this process (see `reservePorts`). */
 export async function freePort(): Promise<number> {
-  const [port = 0] = await takePorts(1);
+  const [port = 0] = await reservePorts(1);
   return port;
 }

@@ -1,6 +1,6 @@
 /** TLS for tests: a CA that is generated once per process, and settings that use its certificates. */
 import type { Network } from '../../src/io/network.ts';
-import { type KeyPair, makeAuthority, makeCertificate } from '../../src/io/node/tls/authority.ts';
+import { type KeyPair, createCa, issueCertificate } from '../../src/io/node/tls/authority.ts';
 import type {
   TlsClient,
   TlsClientSettings,
@@ -12,11 +12,11 @@ import type {
 
 const HOSTS = ['localhost', '127.0.0.1'];
 
-export const authority: KeyPair = makeAuthority('authority of tests', 2);
+export const testCa: KeyPair = createCa('authority of tests', 2);
 
 /** Returns a key pair with a certificate signed by the test CA. */
 export function certificateFor(name: string, hosts: readonly string[] = HOSTS, days = 1): KeyPair {
-  return makeCertificate({ name, hosts, days }, authority);
+  return issueCertificate({ name, hosts, days }, testCa);
 }
 
 /** Returns a PEM keystore that contains the key pair. */
@@ -29,37 +29,37 @@ export const trustStore: TlsStore = {
   type: 'PEM',
   path: null,
   password: null,
-  certificates: authority.certificate,
+  certificates: testCa.certificate,
 };
 
 const COMMON = { trustStore, protocols: ['TLSv1.2', 'TLSv1.3'], cipherSuites: [] };
 
 /** A message reported by the TLS layer. */
-export interface Reported {
+export interface TlsReport {
   readonly message: string;
   readonly details: Record<string, unknown>;
 }
 
 /** Returns the server side of a TLS connection. Its reports are appended to `reports`. */
 export function tlsServer(
-  changes: Partial<TlsServerSettings> = {},
-  reported: Reported[] = [],
+  overrides: Partial<TlsServerSettings> = {},
+  reports: TlsReport[] = [],
 ): TlsServer & { settings: () => TlsServerSettings } {
   const settings: TlsServerSettings = {
     ...COMMON,
     keyStore: keyStoreOf(certificateFor('node')),
     clientAuth: 'none',
-    mayChange: { subject: false, names: false },
-    ...changes,
+    allowedChanges: { subject: false, names: false },
+    ...overrides,
   };
   const report = (_level: string, message: string, details: Record<string, unknown>) =>
-    void reported.push({ message, details });
+    void reports.push({ message, details });
   return { side: 'server', settings: () => settings, report };
 }
 
 /** Returns the client side of a TLS connection. */
-export function tlsClient(changes: Partial<TlsClientSettings> = {}): TlsClient {
-  const settings = { ...COMMON, keyStore: null, checksHostName: true, ...changes };
+export function tlsClient(overrides: Partial<TlsClientSettings> = {}): TlsClient {
+  const settings = { ...COMMON, keyStore: null, checksHostName: true, ...overrides };
   return { side: 'client', settings: () => settings, report: () => undefined };
 }
 

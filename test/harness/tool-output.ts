@@ -7,58 +7,58 @@ const TOOL_TIMEOUT_MS = 60_000;
 
 interface Rule {
   readonly pattern: RegExp;
-  readonly by: string | ((match: string) => string);
-  readonly because: string;
+  readonly replacement: string | ((match: string) => string);
+  readonly reason: string;
 }
 
 /** Replacements applied to both outputs before the comparison. */
-const FILTER: readonly Rule[] = [
+const NORMALIZATION_RULES: readonly Rule[] = [
   {
     pattern: /[\da-f]{8}-[\da-f]{4}-[\da-f]{4}-[\da-f]{4}-[\da-f]{12}/g,
-    by: 'UUID',
-    because: 'member IDs are random',
+    replacement: 'UUID',
+    reason: 'member IDs are random',
   },
   {
     pattern: /(?<= )[\w-]{22}(?= )/g,
-    by: 'ID',
-    because: 'consumer protocol member IDs are random base64 UUIDs',
+    replacement: 'ID',
+    reason: 'consumer protocol member IDs are random base64 UUIDs',
   },
   {
     pattern: /127\.0\.0\.1:\d{5}/g,
-    by: 'HOST:PORT',
-    because: 'each broker listens on a different port',
+    replacement: 'HOST:PORT',
+    reason: 'each broker listens on a different port',
   },
   {
     pattern: /\/[\w/-]*\/odradek-cluster-\w+/g,
-    by: 'HOME',
-    because: 'each cluster has a different directory',
+    replacement: 'HOME',
+    reason: 'each cluster has a different directory',
   },
-  { pattern: /(?<=\tTopicId: )[\w-]{22}/g, by: 'ID', because: 'topic IDs are random' },
+  { pattern: /(?<=\tTopicId: )[\w-]{22}/g, replacement: 'ID', reason: 'topic IDs are random' },
   {
     pattern: /(?<=HOST:PORT +)\(\d+\)/g,
-    by: '(ID)',
-    because: 'coordinators are placed at random',
+    replacement: '(ID)',
+    reason: 'coordinators are placed at random',
   },
   {
     pattern: /(?<=\t(Isr|Elr): )[\d,]+/g,
-    by: (ids) => ids.split(',').sort().join(','),
-    because: 'these lists are unordered sets',
+    replacement: (ids) => ids.split(',').sort().join(','),
+    reason: 'these lists are unordered sets',
   },
-  { pattern: /^\d\d:\d\d:\d\d\.\d{3} /gm, by: '', because: 'warnings include a timestamp' },
+  { pattern: /^\d\d:\d\d:\d\d\.\d{3} /gm, replacement: '', reason: 'warnings include a timestamp' },
   {
     pattern: /^\tat .*\n|^\t\.\.\. \d+ more\n/gm,
-    by: '',
-    because: 'stack traces depend on the thread of the tool, not on the broker',
+    replacement: '',
+    reason: 'stack traces depend on the thread of the tool, not on the broker',
   },
   {
     pattern: /^Option +Description +\n-[^]*?(?=\n\n|$(?![^]))/gm,
-    by: 'USAGE',
-    because: 'the usage text does not depend on the broker',
+    replacement: 'USAGE',
+    reason: 'the usage text does not depend on the broker',
   },
   {
     pattern: /(Valid states are: ).*/g,
-    by: '$1STATES',
-    because: 'the tool prints the states in arbitrary order',
+    replacement: '$1STATES',
+    reason: 'the tool prints the states in arbitrary order',
   },
 ];
 
@@ -70,7 +70,7 @@ export interface ToolCommand {
 }
 
 /** Runs the tool with the arguments in `step` and returns its normalized output and exit code. */
-export async function printed(
+export async function toolOutput(
   { tools, mainClass, archive }: ToolCommand,
   bootstrap: string,
   step: string,
@@ -78,41 +78,45 @@ export async function printed(
   const args = ['--bootstrap-server', bootstrap, ...step.split(' ')];
   const options = { timeoutMs: TOOL_TIMEOUT_MS, expectCodes: 'any' } as const;
   const { code, stdout, stderr } = await tools.run(mainClass, args, options, archive);
-  const text = FILTER.reduce(
-    (left, { pattern, by }) =>
-      typeof by === 'string' ? left.replace(pattern, by) : left.replace(pattern, by),
+  const text = NORMALIZATION_RULES.reduce(
+    (output, { pattern, replacement }) =>
+      typeof replacement === 'string'
+        ? output.replace(pattern, replacement)
+        : output.replace(pattern, replacement),
     `${stdout}\n${stderr}`,
   );
   return `${text}\nexit code ${code}`;
 }
 
 /** Matches a step that changes nothing. */
-export const ONLY_LOOKS = /--(list|describe|verify|dry-run)\b/;
+export const READ_ONLY_STEP = /--(list|describe|verify|dry-run)\b/;
 
 /**
  * Runs a step against two clusters and returns both outputs. A read-only step is retried while the outputs
  * differ, because changes propagate to the nodes asynchronously.
  */
-export async function printedByBoth(
+export async function toolOutputOfBoth(
   command: ToolCommand,
   bootstraps: readonly string[],
   step: string,
 ): Promise<readonly string[]> {
-  const take = () => Promise.all(bootstraps.map((bootstrap) => printed(command, bootstrap, step)));
-  let outputs = await take();
-  if (outputs[0] === outputs[1] || !ONLY_LOOKS.test(step)) return outputs;
-  const areEqual = async (): Promise<void> => {
-    outputs = await take();
+  const runOnBoth = () => Promise.all(bootstraps.map((bootstrap) => toolOutput(command, bootstrap, step)));
+  let outputs = await runOnBoth();
+  if (outputs[0] === outputs[1] || !READ_ONLY_STEP.test(step)) return outputs;
+  const assertEqual = async (): Promise<void> => {
+    outputs = await runOnBoth();
     assert.equal(outputs[0], outputs[1]);
   };
-  await untilHolds(areEqual).catch(() => undefined);
+  await untilHolds(assertEqual).catch(() => undefined);
   return outputs;
 }
 
 /** Formats the lines that appear in only one of the outputs. */
-export function differenceOf(step: string, ofKafka: string, ofOdradek: string): string {
-  const [kafka, odradek] = [ofKafka.split('\n'), ofOdradek.split('\n')];
-  const only = (lines: readonly string[], others: readonly string[], mark: string) =>
-    lines.filter((line) => !others.includes(line)).map((line) => `  ${mark} ${line}`);
-  return [step, ...only(kafka, odradek, 'Kafka:  '), ...only(odradek, kafka, 'Odradek:')].join('\n');
+export function formatDiff(step: string, kafkaOutput: string, odradekOutput: string): string {
+  const [kafka, odradek] = [kafkaOutput.split('\n'), odradekOutput.split('\n')];
+  const uniqueLines = (lines: readonly string[], others: readonly string[], label: string) =>
+    lines.filter((line) => !others.includes(line)).map((line) => `  ${label} ${line}`);
+  return [step, ...uniqueLines(kafka, odradek, 'Kafka:  '), ...uniqueLines(odradek, kafka, 'Odradek:')].join(
+    '\n',
+  );
 }

@@ -1,6 +1,6 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import type { Call } from '../../src/client/call.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
@@ -32,14 +32,14 @@ import { RawConnection } from './raw-connection.ts';
 import { type AnyCall, type Fields, TableMember } from './table-member.ts';
 import { eventually } from './wait.ts';
 
-const FIND_COORDINATOR = callOf(FindCoordinatorRequest, FindCoordinatorResponse);
-const INIT_PRODUCER_ID = callOf(InitProducerIdRequest, InitProducerIdResponse);
-const ADD_PARTITIONS = callOf(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse);
-const ADD_OFFSETS = callOf(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse);
-const END_TXN = callOf(EndTxnRequest, EndTxnResponse);
-const PRODUCE = callOf(ProduceRequest, ProduceResponse);
-const OFFSET_COMMIT = callOf(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
-const DESCRIBE = callOf(DescribeTransactionsRequest, DescribeTransactionsResponse);
+const FIND_COORDINATOR = defineCall(FindCoordinatorRequest, FindCoordinatorResponse);
+const INIT_PRODUCER_ID = defineCall(InitProducerIdRequest, InitProducerIdResponse);
+const ADD_PARTITIONS = defineCall(AddPartitionsToTxnRequest, AddPartitionsToTxnResponse);
+const ADD_OFFSETS = defineCall(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse);
+const END_TXN = defineCall(EndTxnRequest, EndTxnResponse);
+const PRODUCE = defineCall(ProduceRequest, ProduceResponse);
+const OFFSET_COMMIT = defineCall(TxnOffsetCommitRequest, TxnOffsetCommitResponse);
+const DESCRIBE = defineCall(DescribeTransactionsRequest, DescribeTransactionsResponse);
 
 /** Partition counts of the required topics. Transactions start in the first. */
 export const TRANSACTION_TABLE_TOPICS = { begun: 1, other: 1 } as const;
@@ -54,12 +54,12 @@ export const TRANSACTION_TABLE_SETTINGS = {
 
 const TIMEOUT_MS = 400_000;
 /** A producer ID that the brokers never assign during a test. */
-const FOREIGN_ID = 4_000_000;
+const UNKNOWN_PRODUCER_ID = 4_000_000;
 /**
  * The last API versions of transaction protocol V1, in which clients add partitions explicitly and the epoch
  * is not bumped per transaction.
  */
-const FIRST_PROTOCOL = { produce: 11, addOffsets: 3, endTxn: 4, offsetCommit: 4 } as const;
+const PROTOCOL_V1 = { produce: 11, addOffsets: 3, endTxn: 4, offsetCommit: 4 } as const;
 
 /**
  * The steps that precede the request under test. After `add leaderless`, the outcome can be decided but its
@@ -88,11 +88,11 @@ export const TRANSACTION_TABLE_STATES = [
 class TableProducer {
   readonly transactionalId: string;
   readonly #member: TableMember;
-  producerId = FOREIGN_ID;
+  producerId = UNKNOWN_PRODUCER_ID;
   producerEpoch = 0;
   readonly #written = new Set<string>();
   /** Whether the transaction includes the leaderless topic and therefore never completes. */
-  #isEnding = false;
+  #neverCompletes = false;
 
   constructor(transactionalId: string, connection: RawConnection) {
     this.transactionalId = transactionalId;
@@ -105,8 +105,8 @@ class TableProducer {
     return { transactionalId, producerId, producerEpoch, ...fields };
   }
 
-  async ask(call: AnyCall, version: number, body: Fields): Promise<Fields> {
-    return (await this.#member.ask(call, version, body)) as Fields;
+  async request(call: AnyCall, version: number, body: Fields): Promise<Fields> {
+    return (await this.#member.request(call, version, body)) as Fields;
   }
 
   addBody(topic: string, { producerId, producerEpoch, transactionalId }: Fields = this.identity()): Fields {
@@ -127,37 +127,39 @@ class TableProducer {
     return { transactionalId, acks: -1, timeoutMs: 5000, topicData: [{ name: topic, partitionData }] };
   }
 
-  async bring(state: string): Promise<void> {
-    for (const step of state.split(', ')) if (step !== 'nothing') await this.#do(step);
+  async driveTo(state: string): Promise<void> {
+    for (const step of state.split(', ')) if (step !== 'nothing') await this.#runStep(step);
   }
 
-  async #do(step: string): Promise<void> {
+  async #runStep(step: string): Promise<void> {
     if (step === 'init') {
       const request = { transactionalId: this.transactionalId, transactionTimeoutMs: TIMEOUT_MS };
-      await this.#until(INIT_PRODUCER_ID, 5, () => request);
+      await this.#retryUntilSuccess(INIT_PRODUCER_ID, 5, () => request);
     } else if (step.startsWith('add')) {
-      this.#isEnding = step === 'add leaderless';
-      await this.#until(ADD_PARTITIONS, 3, () => this.addBody(this.#isEnding ? 'leaderless' : 'begun'));
+      this.#neverCompletes = step === 'add leaderless';
+      await this.#retryUntilSuccess(ADD_PARTITIONS, 3, () =>
+        this.addBody(this.#neverCompletes ? 'leaderless' : 'begun'),
+      );
     } else if (step === 'write') {
-      await this.#until(PRODUCE, 12, () => this.writeBody('begun'));
+      await this.#retryUntilSuccess(PRODUCE, 12, () => this.writeBody('begun'));
       this.#written.add('begun');
     } else {
       const isCommitted = step.startsWith('commit');
-      const version = step.endsWith('v5') ? 5 : FIRST_PROTOCOL.endTxn;
-      await this.#until(END_TXN, version, () => this.identity({ committed: isCommitted }));
+      const version = step.endsWith('v5') ? 5 : PROTOCOL_V1.endTxn;
+      await this.#retryUntilSuccess(END_TXN, version, () => this.identity({ committed: isCommitted }));
       if (version === 5) this.#written.clear();
       await this.describe();
     }
   }
 
   /** Retries a request until it succeeds, then adopts the producer ID and epoch from the response. */
-  async #until(call: AnyCall, version: number, body: () => Fields): Promise<void> {
+  async #retryUntilSuccess(call: AnyCall, version: number, body: () => Fields): Promise<void> {
     const isDone = async (): Promise<boolean> => {
-      const answer = await this.ask(call, version, body());
-      if (errorCodesOf(answer).some((code) => code !== 0)) return false;
-      if (typeof answer['producerId'] === 'number' && answer['producerId'] >= 0) {
-        this.producerId = answer['producerId'];
-        this.producerEpoch = answer['producerEpoch'] as number;
+      const response = await this.request(call, version, body());
+      if (errorCodesOf(response).some((code) => code !== 0)) return false;
+      if (typeof response['producerId'] === 'number' && response['producerId'] >= 0) {
+        this.producerId = response['producerId'];
+        this.producerEpoch = response['producerEpoch'] as number;
       }
       return true;
     };
@@ -165,8 +167,8 @@ class TableProducer {
   }
 
   /** Whether the response is final, as opposed to a transient error that should be retried. */
-  isFinal(answer: Fields): boolean {
-    return this.#isEnding || !errorCodesOf(answer).some((code) => FOR_THE_MOMENT.has(code));
+  isFinal(response: Fields): boolean {
+    return this.#neverCompletes || !errorCodesOf(response).some((code) => TRANSIENT_ERRORS.has(code));
   }
 
   /** Describes the transaction after all deliverable markers have been written. */
@@ -174,15 +176,15 @@ class TableProducer {
     let text = '';
     const isSettled = async (): Promise<boolean> => {
       const { transactionalId } = this;
-      const answer = await this.ask(DESCRIBE, 0, { transactionalIds: [transactionalId] });
-      const [found] = answer['transactionStates'] as DescribeTransactionsResponse['transactionStates'];
-      if (found === undefined || (found.transactionState.startsWith('Prepare') && !this.#isEnding))
+      const response = await this.request(DESCRIBE, 0, { transactionalIds: [transactionalId] });
+      const [found] = response['transactionStates'] as DescribeTransactionsResponse['transactionStates'];
+      if (found === undefined || (found.transactionState.startsWith('Prepare') && !this.#neverCompletes))
         return false;
       const { errorCode, transactionState, transactionTimeoutMs, producerEpoch, topics } = found;
-      const places = topics.map(({ topic, partitions }) => `${topic}:${partitions.join(',')}`).sort();
+      const partitionNames = topics.map(({ topic, partitions }) => `${topic}:${partitions.join(',')}`).sort();
       text =
         errorCode === 0
-          ? `${transactionState} epoch ${producerEpoch}, ${transactionTimeoutMs} ms [${places.join(' ')}]`
+          ? `${transactionState} epoch ${producerEpoch}, ${transactionTimeoutMs} ms [${partitionNames.join(' ')}]`
           : errorName(errorCode);
       return true;
     };
@@ -241,59 +243,65 @@ function commitOffsets(version: number, fields: (producer: TableProducer) => Fie
   };
 }
 
-const older = ({ producerEpoch }: TableProducer): Fields => ({ producerEpoch: producerEpoch - 1 });
-const newer = ({ producerEpoch }: TableProducer): Fields => ({ producerEpoch: producerEpoch + 1 });
-const foreign = (): Fields => ({ producerId: FOREIGN_ID + 1 });
-const itself = ({ producerId, producerEpoch }: TableProducer): Fields => ({ producerId, producerEpoch });
+const olderEpoch = ({ producerEpoch }: TableProducer): Fields => ({ producerEpoch: producerEpoch - 1 });
+const futureEpoch = ({ producerEpoch }: TableProducer): Fields => ({ producerEpoch: producerEpoch + 1 });
+const unknownProducer = (): Fields => ({ producerId: UNKNOWN_PRODUCER_ID + 1 });
+const currentProducer = ({ producerId, producerEpoch }: TableProducer): Fields => ({
+  producerId,
+  producerEpoch,
+});
 
 /** The requests that are sent in each transaction state. */
 export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'init: a new producer': init(),
-  'init: the current epoch': init(itself),
-  'init: an older epoch': init((producer) => ({ ...itself(producer), ...older(producer) })),
-  'init: a future epoch': init((producer) => ({ ...itself(producer), ...newer(producer) })),
-  'init: an unknown producer ID': init((producer) => ({ ...itself(producer), ...foreign() })),
+  'init: the current epoch': init(currentProducer),
+  'init: an older epoch': init((producer) => ({ ...currentProducer(producer), ...olderEpoch(producer) })),
+  'init: a future epoch': init((producer) => ({ ...currentProducer(producer), ...futureEpoch(producer) })),
+  'init: an unknown producer ID': init((producer) => ({
+    ...currentProducer(producer),
+    ...unknownProducer(),
+  })),
   'init: a zero timeout': init(() => ({ transactionTimeoutMs: 0 })),
   'init: a timeout above the maximum': init(() => ({ transactionTimeoutMs: 900_001 })),
   'init: an empty transactional ID': init(() => ({ transactionalId: '' })),
   'add: a partition': add('other'),
   'add: an already added partition': add('begun'),
   'add: an unknown topic': add('nowhere'),
-  'add: an older epoch': add('other', older),
-  'add: a future epoch': add('other', newer),
-  'add: an unknown producer ID': add('other', foreign),
+  'add: an older epoch': add('other', olderEpoch),
+  'add: a future epoch': add('other', futureEpoch),
+  'add: an unknown producer ID': add('other', unknownProducer),
   'add: by a broker': addAsBroker(false),
   'verify: by a broker': addAsBroker(true),
-  'write: version 11': write(FIRST_PROTOCOL.produce),
+  'write: version 11': write(PROTOCOL_V1.produce),
   'write: version 12': write(12),
-  'write: version 12, an older epoch': write(12, older),
-  'write: version 12, a future epoch': write(12, newer),
+  'write: version 12, an older epoch': write(12, olderEpoch),
+  'write: version 12, a future epoch': write(12, futureEpoch),
   'write: version 12, an unknown transactional ID': write(12, () => ({ transactionalId: 'nobody' })),
-  'commit: version 4': end(true, FIRST_PROTOCOL.endTxn),
-  'commit: version 4, an older epoch': end(true, FIRST_PROTOCOL.endTxn, older),
-  'commit: version 4, an unknown producer ID': end(true, FIRST_PROTOCOL.endTxn, foreign),
-  'abort: version 4': end(false, FIRST_PROTOCOL.endTxn),
-  'abort: version 4, a future epoch': end(false, FIRST_PROTOCOL.endTxn, newer),
+  'commit: version 4': end(true, PROTOCOL_V1.endTxn),
+  'commit: version 4, an older epoch': end(true, PROTOCOL_V1.endTxn, olderEpoch),
+  'commit: version 4, an unknown producer ID': end(true, PROTOCOL_V1.endTxn, unknownProducer),
+  'abort: version 4': end(false, PROTOCOL_V1.endTxn),
+  'abort: version 4, a future epoch': end(false, PROTOCOL_V1.endTxn, futureEpoch),
   'commit: version 5': end(true, 5),
-  'commit: version 5, an older epoch': end(true, 5, older),
-  'commit: version 5, a future epoch': end(true, 5, newer),
-  'commit: version 5, an unknown producer ID': end(true, 5, foreign),
+  'commit: version 5, an older epoch': end(true, 5, olderEpoch),
+  'commit: version 5, a future epoch': end(true, 5, futureEpoch),
+  'commit: version 5, an unknown producer ID': end(true, 5, unknownProducer),
   'abort: version 5': end(false, 5),
-  'abort: version 5, an older epoch': end(false, 5, older),
-  'abort: version 5, a future epoch': end(false, 5, newer),
+  'abort: version 5, an older epoch': end(false, 5, olderEpoch),
+  'abort: version 5, a future epoch': end(false, 5, futureEpoch),
   'add a group': (producer) => [
     ADD_OFFSETS,
-    FIRST_PROTOCOL.addOffsets,
+    PROTOCOL_V1.addOffsets,
     producer.identity({ groupId: producer.transactionalId }),
   ],
   'add a group: an older epoch': (producer) => [
     ADD_OFFSETS,
-    FIRST_PROTOCOL.addOffsets,
-    producer.identity({ groupId: producer.transactionalId, ...older(producer) }),
+    PROTOCOL_V1.addOffsets,
+    producer.identity({ groupId: producer.transactionalId, ...olderEpoch(producer) }),
   ],
-  'commit offsets: version 4': commitOffsets(FIRST_PROTOCOL.offsetCommit),
+  'commit offsets: version 4': commitOffsets(PROTOCOL_V1.offsetCommit),
   'commit offsets: version 5': commitOffsets(5),
-  'commit offsets: version 5, an older epoch': commitOffsets(5, older),
+  'commit offsets: version 5, an older epoch': commitOffsets(5, olderEpoch),
   'commit offsets: version 5, an unknown member': commitOffsets(5, () => ({
     memberId: 'nobody',
     generationId: 1,
@@ -305,14 +313,14 @@ export const TRANSACTION_TABLE_PROBES: Readonly<Record<string, Probe>> = {
  * NOT_ENOUGH_REPLICAS means that the leader could not verify the transaction, which happens to Kafka under
  * load.
  */
-const FOR_THE_MOMENT: ReadonlySet<number> = new Set([
+const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.COORDINATOR_NOT_AVAILABLE,
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
 ]);
 
-function errorCodesOf(answer: Fields): readonly number[] {
-  return [...JSON.stringify(answer).matchAll(/rrorCode":(-?\d+)/g)].map(([, code]) => Number(code));
+function errorCodesOf(response: Fields): readonly number[] {
+  return [...JSON.stringify(response).matchAll(/rrorCode":(-?\d+)/g)].map(([, code]) => Number(code));
 }
 
 /**
@@ -322,19 +330,19 @@ function errorCodesOf(answer: Fields): readonly number[] {
 export async function transactionTableEntry(port: number, state: string, name: string): Promise<string> {
   const producer = new TableProducer(`${state} | ${name}`, await RawConnection.open(port));
   try {
-    await producer.bring(state);
+    await producer.driveTo(state);
     const [call, version, body] = (TRANSACTION_TABLE_PROBES[name] as Probe)(producer);
-    let answer: Fields = {};
+    let response: Fields = {};
     const isFinal = async (): Promise<boolean> => {
-      answer = await producer.ask(call, version, body);
-      return producer.isFinal(answer);
+      response = await producer.request(call, version, body);
+      return producer.isFinal(response);
     };
     await eventually(`${producer.transactionalId} receives a final response`, isFinal, {
       timeoutMs: 20_000,
       intervalMs: 20,
     });
     const { producerId, transactionalId } = producer;
-    const text = JSON.stringify(answer, (key, value: unknown) => plain(key, value, producerId));
+    const text = JSON.stringify(response, (key, value: unknown) => replacer(key, value, producerId));
     return `${text.replaceAll(transactionalId, 't')} → ${await producer.describe()}`;
   } finally {
     producer.close();
@@ -342,10 +350,16 @@ export async function transactionTableEntry(port: number, state: string, name: s
 }
 
 /** Fields that depend on other cases or on the API version. */
-const UNTOLD = new Set(['errorMessage', 'baseOffset', 'logStartOffset', 'logAppendTimeMs', 'throttleTimeMs']);
+const IGNORED_FIELDS = new Set([
+  'errorMessage',
+  'baseOffset',
+  'logStartOffset',
+  'logAppendTimeMs',
+  'throttleTimeMs',
+]);
 
-function plain(key: string, value: unknown, producerId: number): unknown {
-  if (UNTOLD.has(key)) return undefined;
+function replacer(key: string, value: unknown, producerId: number): unknown {
+  if (IGNORED_FIELDS.has(key)) return undefined;
   if (key === 'errorCode' || key === 'partitionErrorCode') return errorName(value as number);
   // Kafka's order depends on the hashes of the names.
   if (key === 'topicResults')
@@ -355,20 +369,23 @@ function plain(key: string, value: unknown, producerId: number): unknown {
 }
 
 /** Resolves when the transaction and group coordinators are ready. */
-export async function transactionsAreCoordinated(port: number): Promise<void> {
+export async function untilCoordinatorsReady(port: number): Promise<void> {
   const producer = new TableProducer('first', await RawConnection.open(port));
   const isFound = async (): Promise<boolean> => {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [0, 1].map(async (keyType) => {
         const connection = new TableMember('finder', null, await RawConnection.open(port));
-        const answer = await connection.ask(FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['first'] });
+        const response = await connection.request(FIND_COORDINATOR, 4, {
+          keyType,
+          coordinatorKeys: ['first'],
+        });
         connection.close();
-        return answer as FindCoordinatorResponse;
+        return response as FindCoordinatorResponse;
       }),
     );
-    return answers.every(({ coordinators }) => coordinators[0]?.errorCode === 0);
+    return responses.every(({ coordinators }) => coordinators[0]?.errorCode === 0);
   };
   await eventually('both coordinators are available', isFound, { timeoutMs: 60_000 });
-  await producer.bring('init');
+  await producer.driveTo('init');
   producer.close();
 }

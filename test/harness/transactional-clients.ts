@@ -7,7 +7,7 @@ import { Kafka, logLevel, type Transaction } from 'kafkajs';
 import { sleep, untilHolds } from './wait.ts';
 
 /** The record values of one transaction, with their partitions. */
-export type PlacedValues = readonly { readonly partition: number; readonly value: string }[];
+export type PartitionedValues = readonly { readonly partition: number; readonly value: string }[];
 
 export interface OpenTransaction {
   /** @throws Error if the commit fails. */
@@ -17,14 +17,14 @@ export interface OpenTransaction {
 
 /** Runs one transaction at a time. */
 export interface TransactionalProducer {
-  begin(topic: string, values: PlacedValues): Promise<OpenTransaction>;
+  begin(topic: string, values: PartitionedValues): Promise<OpenTransaction>;
   close(): Promise<void>;
 }
 
 const INPUT_BUFFER_BYTES = 1_100_000;
 
 /** Retry options for kafkajs, whose defaults give up within seconds. */
-export const PATIENT_RETRY = { initialRetryTime: 100, maxRetryTime: 1_000, retries: 100 } as const;
+export const KAFKAJS_RETRY = { initialRetryTime: 100, maxRetryTime: 1_000, retries: 100 } as const;
 
 /** Creates a transactional producer. */
 export type TransactionalClient = (
@@ -48,9 +48,9 @@ export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) =
   const kafka = new Kafka({
     brokers: bootstrap.split(','),
     logLevel: logLevel.NOTHING,
-    retry: PATIENT_RETRY,
+    retry: KAFKAJS_RETRY,
   });
-  const options = { transactionalId, maxInFlightRequests: 1, idempotent: true, retry: PATIENT_RETRY };
+  const options = { transactionalId, maxInFlightRequests: 1, idempotent: true, retry: KAFKAJS_RETRY };
   const producer = kafka.producer(options);
   await producer.connect();
   return {
@@ -58,8 +58,8 @@ export const kafkajs: TransactionalClient = async (bootstrap, transactionalId) =
       const transaction = await producer.transaction();
       // Send to one partition at a time. In a multi-partition send, kafkajs drops records that a former
       // leader rejected.
-      for (const place of new Set(values.map(({ partition }) => partition)))
-        await transaction.send({ topic, messages: values.filter(({ partition }) => partition === place) });
+      for (const target of new Set(values.map(({ partition }) => partition)))
+        await transaction.send({ topic, messages: values.filter(({ partition }) => partition === target) });
       return transaction;
     },
     close: () => producer.disconnect(),
@@ -101,8 +101,8 @@ export function kcat(program: string): TransactionalClient {
       async begin(topic, values) {
         const args = ['-P', '-b', bootstrap, '-t', topic, '-X', `transactional.id=${transactionalId}`];
         const child = spawn(program, args, { stdio: ['pipe', 'ignore', 'pipe'] });
-        let errors = '';
-        child.stderr.on('data', (piece: Buffer) => (errors += piece.toString()));
+        let stderr = '';
+        child.stderr.on('data', (chunk: Buffer) => (stderr += chunk.toString()));
         child.stdin.on('error', () => undefined);
         process.once('exit', () => child.kill('SIGKILL'));
         const closed = once(child, 'close') as Promise<[number | null]>;
@@ -111,7 +111,7 @@ export function kcat(program: string): TransactionalClient {
           async commit() {
             child.stdin.end();
             const [code] = await closed;
-            if (code !== 0) throw new Error(`kcat exited with code ${code}: ${errors}`);
+            if (code !== 0) throw new Error(`kcat exited with code ${code}: ${stderr}`);
           },
           async abort() {
             // kcat sends nothing until its input buffer is full.

@@ -34,12 +34,12 @@ function memberArguments(bootstrap: string, protocol: GroupProtocol): string[] {
   ];
 }
 
-function eventOf(line: string): VerifiableEvent | null {
+function parseEvent(line: string): VerifiableEvent | null {
   return line.startsWith('{') ? (JSON.parse(line) as VerifiableEvent) : null;
 }
 
 /** Runs a VerifiableConsumer until it has consumed `maxMessages` records, and returns its events. */
-export async function consumeVerifiably(
+export async function runVerifiableConsumer(
   tools: KafkaTools,
   bootstrap: string,
   protocol: GroupProtocol,
@@ -52,7 +52,7 @@ export async function consumeVerifiably(
   });
   return stdout
     .split('\n')
-    .map(eventOf)
+    .map(parseEvent)
     .filter((event) => event !== null);
 }
 
@@ -77,23 +77,23 @@ export class VerifiableMember {
     t.after(() => this.#child.kill('SIGKILL'));
     const { stdout } = this.#child;
     assert.ok(stdout !== null);
-    createInterface({ input: stdout }).on('line', (line) => this.#read(line));
+    createInterface({ input: stdout }).on('line', (line) => this.#onLine(line));
   }
 
-  #read(line: string): void {
-    const event = eventOf(line);
+  #onLine(line: string): void {
+    const event = parseEvent(line);
     if (event === null) return;
     const { name, partitions = [], offsets = [], success } = event;
     if (name === 'offsets_committed' && success === true) {
-      this.#noteCommit(offsets);
+      this.#recordCommit(offsets);
       return;
     }
     const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`);
-    if (name === 'partitions_assigned') for (const each of names) this.owned.add(each);
-    if (name === 'partitions_revoked') for (const each of names) this.owned.delete(each);
+    if (name === 'partitions_assigned') for (const partitionName of names) this.owned.add(partitionName);
+    if (name === 'partitions_revoked') for (const partitionName of names) this.owned.delete(partitionName);
   }
 
-  #noteCommit(offsets: NonNullable<VerifiableEvent['offsets']>): void {
+  #recordCommit(offsets: NonNullable<VerifiableEvent['offsets']>): void {
     let sum = 0;
     for (const { offset } of offsets) sum += Math.max(0, offset);
     this.committed = Math.max(this.committed, sum);
@@ -101,9 +101,9 @@ export class VerifiableMember {
 
   /** Leaves the group and waits for the process to exit. */
   async stop(): Promise<void> {
-    const ended = new Promise((resolve) => this.#child.once('exit', resolve));
+    const exited = new Promise((resolve) => this.#child.once('exit', resolve));
     this.#child.kill('SIGTERM');
-    await ended;
+    await exited;
     this.owned.clear();
   }
 }

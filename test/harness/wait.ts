@@ -4,7 +4,7 @@ import { AssertionError } from 'node:assert';
  * Timeouts in tests assume an idle machine and are multiplied by this factor, so that a slow or busy machine
  * does not cause failures. Tests with latency requirements measure the time themselves.
  */
-export const PATIENCE = 4;
+export const TIMEOUT_FACTOR = 4;
 
 /** Thrown when a wait times out. */
 export class DeadlineError extends Error {
@@ -29,23 +29,25 @@ export interface WaitOptions {
  * @throws DeadlineError on timeout, with the last error from `probe` as its cause.
  */
 export async function eventually<T>(
-  what: string,
+  description: string,
   probe: () => T | Promise<T>,
   options: WaitOptions,
 ): Promise<NonNullable<T>> {
-  const timeoutMs = options.timeoutMs * PATIENCE;
+  const timeoutMs = options.timeoutMs * TIMEOUT_FACTOR;
   const deadlineMs = performance.now() + timeoutMs;
-  let last: unknown;
+  let lastError: unknown;
   for (;;) {
     try {
       const value = await probe();
       if (value !== null && value !== undefined && value !== false) return value;
     } catch (error) {
       if (error instanceof AssertionError) throw error;
-      last = error;
+      lastError = error;
     }
     if (performance.now() > deadlineMs) {
-      throw new DeadlineError(`timed out after ${timeoutMs} ms waiting until: ${what}`, { cause: last });
+      throw new DeadlineError(`timed out after ${timeoutMs} ms waiting until: ${description}`, {
+        cause: lastError,
+      });
     }
     await sleep(options.intervalMs ?? 50);
   }
@@ -59,7 +61,7 @@ export async function untilHolds<T>(
   check: () => T | Promise<T>,
   options: WaitOptions = { timeoutMs: 15_000, intervalMs: 100 },
 ): Promise<T> {
-  const deadlineMs = performance.now() + options.timeoutMs * PATIENCE;
+  const deadlineMs = performance.now() + options.timeoutMs * TIMEOUT_FACTOR;
   for (;;) {
     try {
       return await check();

@@ -8,13 +8,13 @@ import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import kafkajs, { type CompressionTypes, Kafka, logLevel, Partitioners, type Producer } from 'kafkajs';
 import { Consumer } from '../../src/client/consumer.ts';
-import { compressNow } from '../../src/io/node/compression.ts';
+import { compressSync } from '../../src/io/node/compression.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import type { KafkaTools } from './kafka-tools.ts';
 import { realPorts } from './own-client.ts';
 import { run } from './run.ts';
-import { PATIENT_RETRY } from './transactional-clients.ts';
-import { PATIENCE } from './wait.ts';
+import { KAFKAJS_RETRY } from './transactional-clients.ts';
+import { TIMEOUT_FACTOR } from './wait.ts';
 
 /** A produced record and whether its transaction was committed. */
 export interface WrittenRecord {
@@ -30,7 +30,7 @@ export type Isolation = 'read_committed' | 'read_uncommitted';
 
 const TIMEOUT_MS = 60_000;
 const FIRST_TIMESTAMP_MS = 1_750_000_000_000;
-const RECORDS_A_BATCH = 25;
+const RECORDS_PER_BATCH = 25;
 
 /** Compression codecs by their config names. */
 export const CODECS: readonly (readonly [name: string, id: CompressionCodec])[] = [
@@ -81,16 +81,16 @@ export async function writePlain(target: WriteTarget, batches: number): Promise<
  * Leaves a transaction open between two non-transactional batches and calls `whileOpen`. The second batch is
  * marked as uncommitted because it is beyond the last stable offset.
  */
-export async function writeOpen(
+export async function writeOpenTransaction(
   target: WriteTarget,
-  meanwhile: () => Promise<void>,
+  whileOpen: () => Promise<void>,
 ): Promise<WrittenRecord[]> {
   return withProducers(target, [`${target.topic}-open`, null], async (senders, write) => {
     const [first, plain] = senders as [Producer, Producer];
     await write(plain, true);
     await write(await first.transaction(), false);
     await write(plain, false);
-    await meanwhile();
+    await whileOpen();
   });
 }
 
@@ -103,11 +103,11 @@ type Write = (sender: Pick<Producer, 'send'>, committed: boolean) => Promise<voi
 async function withProducers(
   { bootstrap, topic, codec }: WriteTarget,
   transactionalIds: readonly (string | null)[],
-  act: (producers: readonly Producer[], write: Write) => Promise<void>,
+  action: (producers: readonly Producer[], write: Write) => Promise<void>,
 ): Promise<WrittenRecord[]> {
   if (codec > 1) {
     kafkajs.CompressionCodecs[codec as Exclude<CompressionTypes, CompressionTypes.None>] = () => ({
-      compress: (encoder: { buffer: Buffer }) => Promise.resolve(compressNow(codec, encoder.buffer, null)),
+      compress: (encoder: { buffer: Buffer }) => Promise.resolve(compressSync(codec, encoder.buffer, null)),
       decompress: () => Promise.reject(new Error('decompression is not supported')),
     });
   }
@@ -115,7 +115,7 @@ async function withProducers(
     brokers: [bootstrap],
     clientId: 'writer',
     logLevel: logLevel.NOTHING,
-    retry: PATIENT_RETRY,
+    retry: KAFKAJS_RETRY,
   });
   const producers = transactionalIds.map((transactionalId) =>
     kafka.producer({
@@ -140,7 +140,7 @@ async function withProducers(
   };
   await Promise.all(producers.map((producer) => producer.connect()));
   try {
-    await act(producers, write);
+    await action(producers, write);
   } finally {
     await Promise.all(producers.map((producer) => producer.disconnect()));
   }
@@ -148,7 +148,7 @@ async function withProducers(
 }
 
 function makeRecords(topic: string, from: number, committed: boolean): WrittenRecord[] {
-  return Array.from({ length: RECORDS_A_BATCH }, (_, i) => {
+  return Array.from({ length: RECORDS_PER_BATCH }, (_, i) => {
     const number = from + i;
     const noise = createHash('sha512').update(`${topic} ${number}`).digest('hex');
     return {
@@ -162,22 +162,22 @@ function makeRecords(topic: string, from: number, committed: boolean): WrittenRe
 }
 
 /** Returns the records that are visible at the given isolation level. */
-export function visible(written: readonly WrittenRecord[], isolation: Isolation): WrittenRecord[] {
+export function visibleRecords(written: readonly WrittenRecord[], isolation: Isolation): WrittenRecord[] {
   return isolation === 'read_committed' ? written.filter(({ committed }) => committed) : [...written];
 }
 
 /** Reads partition 0 with the built-in client and compares keys, values, headers and timestamps. */
-export async function expectByOwnClient(
+export async function verifyWithBuiltInClient(
   bootstrap: string,
   topic: string,
   written: readonly WrittenRecord[],
   isolation: Isolation,
 ): Promise<void> {
-  const expected = visible(written, isolation);
+  const expected = visibleRecords(written, isolation);
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [bootstrap], isolationLevel: isolation });
   consumer.assign([{ topic, partition: 0, offset: 'earliest' }]);
-  const deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
+  const deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
   let next = 0;
   try {
     while (next < expected.length) {
@@ -187,11 +187,15 @@ export async function expectByOwnClient(
       );
       for (const { records } of await consumer.fetch(2_000)) {
         for (const { key, value, headers, timestampMs } of records) {
-          const wanted = expected[next];
-          assert.ok(wanted !== undefined, `${topic}: received more records than were written`);
-          const got = [key, value, headers[0]?.value].map((bytes) => bytes?.toString() ?? null);
-          assert.deepEqual(got, [wanted.key, wanted.value, wanted.header], `${topic}: record ${next}`);
-          assert.equal(timestampMs, wanted.timestampMs, `${topic}: record ${next}`);
+          const expectedRecord = expected[next];
+          assert.ok(expectedRecord !== undefined, `${topic}: received more records than were written`);
+          const actual = [key, value, headers[0]?.value].map((bytes) => bytes?.toString() ?? null);
+          assert.deepEqual(
+            actual,
+            [expectedRecord.key, expectedRecord.value, expectedRecord.header],
+            `${topic}: record ${next}`,
+          );
+          assert.equal(timestampMs, expectedRecord.timestampMs, `${topic}: record ${next}`);
           next++;
         }
       }
@@ -203,7 +207,7 @@ export async function expectByOwnClient(
 }
 
 /** Reads partition 0 with kcat and compares keys, values and timestamps. */
-export async function expectByKcat(
+export async function verifyWithKcat(
   kcat: string,
   bootstrap: string,
   topic: string,
@@ -214,14 +218,14 @@ export async function expectByKcat(
   const { stdout } = await run(kcat, [...args, '-X', `isolation.level=${isolation}`, '-f', '%k|%s|%T\\n'], {
     timeoutMs: TIMEOUT_MS,
   });
-  const lines = visible(written, isolation).map(
+  const lines = visibleRecords(written, isolation).map(
     ({ key, value, timestampMs }) => `${key ?? 'NULL'}|${value ?? 'NULL'}|${timestampMs}\n`,
   );
   assert.ok(stdout === lines.join(''), `${topic}, ${isolation}: kcat returned different records`);
 }
 
 /** Reads with Kafka's console consumer and compares values. */
-export async function expectByConsoleConsumer(
+export async function verifyWithConsoleConsumer(
   tools: KafkaTools,
   source: { readonly bootstrap: string; readonly topic: string; readonly workDirectory: string },
   written: readonly WrittenRecord[],
@@ -229,12 +233,12 @@ export async function expectByConsoleConsumer(
 ): Promise<void> {
   const { bootstrap, topic, workDirectory } = source;
   const out = join(workDirectory, `${topic}.${isolation}`);
-  const values = visible(written, isolation).map(({ value }) => value ?? 'null');
-  const place = ['--topic', topic, '--partition', '0', '--offset', 'earliest'];
-  const bounds = ['--max-messages', String(values.length), '--timeout-ms', '100000'];
+  const values = visibleRecords(written, isolation).map(({ value }) => value ?? 'null');
+  const startArgs = ['--topic', topic, '--partition', '0', '--offset', 'earliest'];
+  const limitArgs = ['--max-messages', String(values.length), '--timeout-ms', '100000'];
   await tools.run(
     'org.apache.kafka.tools.consumer.ConsoleConsumer',
-    ['--bootstrap-server', bootstrap, ...place, ...bounds, '--isolation-level', isolation],
+    ['--bootstrap-server', bootstrap, ...startArgs, ...limitArgs, '--isolation-level', isolation],
     { timeoutMs: TIMEOUT_MS, stdoutFile: out },
   );
   assert.ok(

@@ -11,7 +11,7 @@ import { ApiKey } from '../../src/protocol/api-keys.ts';
 type Fields = Readonly<Record<string, unknown>>;
 
 /** The resources that a request refers to. */
-export interface CaseNames {
+export interface ResourceNames {
   readonly topic: string;
   readonly topicId: string;
   readonly group: string;
@@ -32,20 +32,20 @@ function batch(transactional: boolean): Buffer {
   return buildBatch({ records, ...producer }, COMPUTE);
 }
 
-function produce(n: CaseNames, transactional: boolean): AclRequest {
+function produce(names: ResourceNames, transactional: boolean): AclRequest {
   const partitionData = [{ index: 0, records: batch(transactional) }];
-  const transactionalId = transactional ? n.transaction : null;
+  const transactionalId = transactional ? names.transaction : null;
   return [
     ApiKey.PRODUCE,
     11,
-    { transactionalId, acks: 1, timeoutMs: 5_000, topicData: [{ name: n.topic, partitionData }] },
+    { transactionalId, acks: 1, timeoutMs: 5_000, topicData: [{ name: names.topic, partitionData }] },
   ];
 }
 
-function fetch(version: number, n: CaseNames, replicaId: number): AclRequest {
+function fetch(version: number, names: ResourceNames, replicaId: number): AclRequest {
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100 }];
   const limits = { maxWaitMs: 0, minBytes: 0, maxBytes: 1_000 };
-  const topics = [{ topic: n.topic, topicId: n.topicId, partitions }];
+  const topics = [{ topic: names.topic, topicId: names.topicId, partitions }];
   const replica = version >= 15 ? { replicaState: { replicaId, replicaEpoch: -1 } } : { replicaId };
   return [ApiKey.FETCH, version, { ...limits, ...replica, topics, forgottenTopicsData: [] }];
 }
@@ -74,11 +74,11 @@ function offsets(topic: Fields): Fields[] {
 
 /** Requests that access records and log offsets. */
 const RECORDS = {
-  Produce: (n) => produce(n, false),
-  'Produce in a transaction': (n) => produce(n, true),
-  Fetch: (n) => fetch(12, n, -1),
-  'Fetch by id': (n) => fetch(17, n, -1),
-  'Fetch by a follower': (n) => fetch(12, n, 1),
+  Produce: (names) => produce(names, false),
+  'Produce in a transaction': (names) => produce(names, true),
+  Fetch: (names) => fetch(12, names, -1),
+  'Fetch by id': (names) => fetch(17, names, -1),
+  'Fetch by a follower': (names) => fetch(12, names, 1),
   ListOffsets: ({ topic: name }) => {
     const topics = [{ name, partitions: [{ partitionIndex: 0, timestamp: -1n }] }];
     return [ApiKey.LIST_OFFSETS, 7, { replicaId: -1, isolationLevel: 0, topics }];
@@ -133,8 +133,12 @@ const GROUPS = {
   ],
   JoinGroup: ({ group: groupId }) => {
     const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
-    const times = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 };
-    return [ApiKey.JOIN_GROUP, 9, { groupId, ...times, memberId: '', protocolType: 'consumer', protocols }];
+    const timeouts = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 };
+    return [
+      ApiKey.JOIN_GROUP,
+      9,
+      { groupId, ...timeouts, memberId: '', protocolType: 'consumer', protocols },
+    ];
   },
   SyncGroup: ({ group: groupId }) => {
     const protocol = { protocolType: 'consumer', protocolName: 'range' };
@@ -247,11 +251,11 @@ const TOPICS = {
     { topics: [{ name }], responsePartitionLimit: 10 },
   ],
   CreateTopics: ({ topic }) => {
-    const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+    const topicSpec = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
     return [
       ApiKey.CREATE_TOPICS,
       7,
-      { topics: [{ name: `${topic}-new`, ...shape }], timeoutMs: TIMEOUT_MS, validateOnly: true },
+      { topics: [{ name: `${topic}-new`, ...topicSpec }], timeoutMs: TIMEOUT_MS, validateOnly: true },
     ];
   },
   CreatePartitions: ({ topic: name }) => {
@@ -357,7 +361,7 @@ const CLUSTER = {
   DeleteAcls: () => [ApiKey.DELETE_ACLS, 3, { filters: [{ ...ANY_ACL, resourceNameFilter: 'none' }] }],
 } satisfies Cases;
 
-type Cases = Readonly<Record<string, (names: CaseNames) => AclRequest>>;
+type Cases = Readonly<Record<string, (names: ResourceNames) => AclRequest>>;
 
 const ANY_ACL = {
   resourceTypeFilter: ANY,
@@ -373,14 +377,14 @@ const ANY_ACL = {
 export const ACL_CASES: Cases = { ...RECORDS, ...GROUPS, ...TRANSACTIONS, ...TOPICS, ...CLUSTER };
 
 /** APIs that require no authorization because they are part of connection setup. */
-export const OPEN_APIS: readonly number[] = [
+export const PRE_AUTH_APIS: readonly number[] = [
   ApiKey.SASL_HANDSHAKE,
   ApiKey.API_VERSIONS,
   ApiKey.SASL_AUTHENTICATE,
 ];
 
 /** Builds a CreateAcls request that grants ALL to `allowedHost` and DESCRIBE to `describingHost`. */
-export function accessRights(allowedHost: string, describingHost: string): AclRequest {
+export function createAclsRequest(allowedHost: string, describingHost: string): AclRequest {
   const { TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER: TYPE_CLUSTER } = ResourceType;
   const creations = [TOPIC, GROUP, TRANSACTIONAL_ID, TYPE_CLUSTER].flatMap((resourceType) =>
     [[allowedHost, AclOperation.ALL] as const, [describingHost, AclOperation.DESCRIBE] as const].map(
@@ -399,7 +403,7 @@ export function accessRights(allowedHost: string, describingHost: string): AclRe
 }
 
 /** Fields whose values differ between any two brokers. */
-const OWN_FIELDS = new Set(
+const BROKER_SPECIFIC_FIELDS = new Set(
   `errorMessage throttleTimeMs clusterId brokers nodeEndpoints controllerId host port producerId totalBytes
   usableBytes partitionSize memberId nodeId logDir leaderEpoch timestamp lastTimestamp leader currentLeader nodes
   logAppendTimeMs records`.split(/\s+/),
@@ -409,8 +413,11 @@ const OWN_FIELDS = new Set(
  * Normalizes a response for comparison across brokers: replaces error codes with their names, sorts arrays,
  * and reduces config lists to empty or non-empty.
  */
-export function comparableAnswer(answer: object, { topic, topicId, group, transaction }: CaseNames): string {
-  return JSON.stringify(comparable('', answer))
+export function normalizeResponse(
+  response: object,
+  { topic, topicId, group, transaction }: ResourceNames,
+): string {
+  return JSON.stringify(normalizeValue('', response))
     .replaceAll(topic, 'TOPIC')
     .replaceAll(topicId, 'TOPIC-ID')
     .replaceAll(/"topicId":"(?!A{22})[\w-]{22}"/g, '"topicId":"OTHER-ID"')
@@ -418,15 +425,15 @@ export function comparableAnswer(answer: object, { topic, topicId, group, transa
     .replaceAll(transaction, 'TRANSACTION');
 }
 
-function comparable(key: string, value: unknown): unknown {
+function normalizeValue(key: string, value: unknown): unknown {
   if (/errorCode$/i.test(key)) return errorName(value as number);
   if (key === 'configs') return Array.isArray(value) && value.length > 0 ? 'some' : 'none';
   if (Array.isArray(value)) {
-    const items = value.map((item) => comparable('', item));
+    const items = value.map((item) => normalizeValue('', item));
     return items.sort((x, y) => (JSON.stringify(x) < JSON.stringify(y) ? -1 : 1));
   }
   if (typeof value === 'bigint') return String(value);
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value;
-  const fields = Object.entries(value).filter(([name]) => !OWN_FIELDS.has(name));
-  return Object.fromEntries(fields.map(([name, field]) => [name, comparable(name, field)]));
+  const fields = Object.entries(value).filter(([name]) => !BROKER_SPECIFIC_FIELDS.has(name));
+  return Object.fromEntries(fields.map(([name, field]) => [name, normalizeValue(name, field)]));
 }

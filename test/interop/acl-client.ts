@@ -9,7 +9,7 @@ import type { AclRequest } from './acl-cases.ts';
  * Sends a request from `localAddress` on a new connection. Returns null if the broker closes the connection
  * without responding.
  */
-export async function answerTo(
+export async function sendRequestFrom(
   port: number,
   localAddress: string,
   request: AclRequest,
@@ -23,10 +23,10 @@ export async function answerTo(
     let received = Buffer.alloc(0);
     const fail = (): void => reject(new Error(`no ${api.name} response within 60 s`));
     const timer = setTimeout(fail, 60_000);
-    const finish = (answer: Buffer | null): void => {
+    const finish = (response: Buffer | null): void => {
       clearTimeout(timer);
       socket.destroy();
-      resolve(answer);
+      resolve(response);
     };
     socket.on('connect', () => socket.write(Buffer.concat(parts)));
     socket.on('data', (chunk) => {

@@ -12,8 +12,14 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
-import { ACL_CASES, type AclRequest, accessRights, type CaseNames, comparableAnswer } from './acl-cases.ts';
-import { answerTo } from './acl-client.ts';
+import {
+  ACL_CASES,
+  type AclRequest,
+  createAclsRequest,
+  type ResourceNames,
+  normalizeResponse,
+} from './acl-cases.ts';
+import { sendRequestFrom } from './acl-client.ts';
 
 /** Client source addresses by permission level. The nodes themselves connect from `allowed`. */
 const CLIENTS = { allowed: '127.0.0.1', describing: '127.0.0.3', denied: '127.0.0.2' } as const;
@@ -42,67 +48,70 @@ test('Odradek authorizes requests and hides resources the same way as Apache Kaf
   const directory = temporaryDirectory('acl-table');
   t.after(directory.remove);
   const odradek = await prepareOdradek(join(directory.path, 'odradek'), SETTINGS);
-  const actual = await answersOf(odradek.process, null);
+  const actual = await collectResponses(odradek.process, null);
   const names = new Set([...actual.keys()].map((name) => name.split(' | ', 1)[0] ?? ''));
   const kafka = await prepareKafka(tools, directory.path, SETTINGS);
-  const expected = await answersOf(kafka.process, [...names]);
+  const expected = await collectResponses(kafka.process, [...names]);
   assert.equal(expected.size, actual.size);
 
-  const different = [...expected].filter(([name, answer]) => actual.get(name) !== answer);
-  t.diagnostic(`${expected.size - different.length} of ${expected.size} responses match`);
-  const reasonOf = (name: string) => DEVIATIONS[name] ?? DEVIATIONS[name.split(' | ', 1)[0] ?? ''];
-  const unexpected = different
-    .filter(([name]) => reasonOf(name) === undefined)
-    .map(([name, answer]) => `${name}\n    Kafka   ${answer}\n    Odradek ${actual.get(name)}`);
+  const mismatches = [...expected].filter(([name, response]) => actual.get(name) !== response);
+  t.diagnostic(`${expected.size - mismatches.length} of ${expected.size} responses match`);
+  const deviationReason = (name: string) => DEVIATIONS[name] ?? DEVIATIONS[name.split(' | ', 1)[0] ?? ''];
+  const unexpected = mismatches
+    .filter(([name]) => deviationReason(name) === undefined)
+    .map(([name, response]) => `${name}\n    Kafka   ${response}\n    Odradek ${actual.get(name)}`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
-  const used = new Set(different.flatMap(([name]) => [name, name.split(' | ', 1)[0]]));
-  const settled = Object.keys(DEVIATIONS).filter((name) => !used.has(name));
-  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from DEVIATIONS');
+  const used = new Set(mismatches.flatMap(([name]) => [name, name.split(' | ', 1)[0]]));
+  const obsolete = Object.keys(DEVIATIONS).filter((name) => !used.has(name));
+  assert.deepEqual(obsolete, [], 'these cases now match Kafka; remove them from DEVIATIONS');
 });
 
 /**
  * Starts the broker, collects its responses and stops it.
  * @param caseNames the cases to run, or null for all cases whose API the broker supports
  */
-async function answersOf(broker: BrokerProcess, wanted: string[] | null): Promise<Map<string, string>> {
+async function collectResponses(
+  broker: BrokerProcess,
+  caseNames: string[] | null,
+): Promise<Map<string, string>> {
   await broker.start();
   try {
-    const ask = async (client: keyof typeof CLIENTS, request: AclRequest) =>
-      await answerTo(broker.port, CLIENTS[client], request);
-    const names = wanted ?? (await servedCases(async (request) => await ask('allowed', request)));
-    const worlds = await worldsOf(names.length, async (request) => await ask('allowed', request));
-    const rights = accessRights(CLIENTS.allowed, CLIENTS.describing);
-    await ask('allowed', rights);
-    const [, , { creations }] = rights as [number, number, { creations: unknown[] }];
+    const send = async (client: keyof typeof CLIENTS, request: AclRequest) =>
+      await sendRequestFrom(broker.port, CLIENTS[client], request);
+    const names = caseNames ?? (await supportedCases(async (request) => await send('allowed', request)));
+    const resources = await createResources(names.length, async (request) => await send('allowed', request));
+    const createAcls = createAclsRequest(CLIENTS.allowed, CLIENTS.describing);
+    await send('allowed', createAcls);
+    const [, , { creations }] = createAcls as [number, number, { creations: unknown[] }];
     await eventually(
       'the broker has applied all ACLs',
       async () => {
-        const text = JSON.stringify(await ask('allowed', [ApiKey.DESCRIBE_ACLS, 3, { ...EVERY_ACL }]));
+        const text = JSON.stringify(await send('allowed', [ApiKey.DESCRIBE_ACLS, 3, { ...ANY_ACL_FILTER }]));
         return text.match(/"principal"/g)?.length === creations.length;
       },
       WAIT,
     );
 
-    const answers = new Map<string, string>();
+    const responses = new Map<string, string>();
     for (const [i, name] of names.entries()) {
       const makeRequest = ACL_CASES[name] as (typeof ACL_CASES)[string];
       for (const client of ['denied', 'describing', 'allowed'] as const)
-        for (const thing of ['missing', 'existing'] as const) {
-          const world = (worlds[i] as (typeof worlds)[number])[thing];
-          const answer = await ask(client, makeRequest(world));
-          answers.set(
-            `${name} | ${client} | ${thing}`,
-            answer === null ? 'closed' : comparableAnswer(answer, world),
+        for (const existence of ['missing', 'existing'] as const) {
+          const resourceNames = (resources[i] as (typeof resources)[number])[existence];
+          const response = await send(client, makeRequest(resourceNames));
+          responses.set(
+            `${name} | ${client} | ${existence}`,
+            response === null ? 'closed' : normalizeResponse(response, resourceNames),
           );
         }
     }
-    return answers;
+    return responses;
   } finally {
     await broker.dispose();
   }
 }
 
-const EVERY_ACL = {
+const ANY_ACL_FILTER = {
   resourceTypeFilter: 1,
   resourceNameFilter: null,
   patternTypeFilter: 1,
@@ -113,27 +122,30 @@ const EVERY_ACL = {
 };
 
 /** Returns the names of the cases whose API the broker supports. */
-async function servedCases(ask: Ask): Promise<string[]> {
-  const answer = await ask([
+async function supportedCases(send: SendRequest): Promise<string[]> {
+  const response = await send([
     ApiKey.API_VERSIONS,
     3,
     { clientSoftwareName: 'table', clientSoftwareVersion: '1' },
   ]);
-  const { apiKeys } = answer as { apiKeys: { apiKey: number }[] };
+  const { apiKeys } = response as { apiKeys: { apiKey: number }[] };
   const names = { topic: '', topicId: NO_ID, group: '', transaction: '' };
   return Object.entries(ACL_CASES)
     .filter(([, request]) => apiKeys.some(({ apiKey }) => apiKey === request(names)[0]))
     .map(([name]) => name);
 }
 
-type Ask = (request: AclRequest) => Promise<object | null>;
+type SendRequest = (request: AclRequest) => Promise<object | null>;
 
 /** Creates a topic and a group for each case. Returns their names along with names that do not exist. */
-async function worldsOf(count: number, ask: Ask): Promise<{ existing: CaseNames; missing: CaseNames }[]> {
+async function createResources(
+  count: number,
+  send: SendRequest,
+): Promise<{ existing: ResourceNames; missing: ResourceNames }[]> {
   const numbers = Array.from({ length: count }, (_, i) => String(i).padStart(3, '0'));
-  const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-  const topics = numbers.map((number) => ({ name: `topic-${number}`, ...shape }));
-  const created = (await ask([ApiKey.CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 }])) as {
+  const topicSpec = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const topics = numbers.map((number) => ({ name: `topic-${number}`, ...topicSpec }));
+  const created = (await send([ApiKey.CREATE_TOPICS, 7, { topics, timeoutMs: 30_000 }])) as {
     topics: { name: string; topicId: string }[];
   };
   const ids = new Map(created.topics.map(({ name, topicId }) => [name, topicId]));
@@ -141,20 +153,20 @@ async function worldsOf(count: number, ask: Ask): Promise<{ existing: CaseNames;
     await eventually(
       'the coordinator is available',
       async () => {
-        const answer = await ask([ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
-        return JSON.stringify(answer).includes('"errorCode":0');
+        const response = await send([ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
+        return JSON.stringify(response).includes('"errorCode":0');
       },
       WAIT,
     );
   await eventually(
     'the broker can allocate producer IDs',
     async () => {
-      const answer = await ask([
+      const response = await send([
         ApiKey.INIT_PRODUCER_ID,
         4,
         { transactionalId: null, transactionTimeoutMs: 1_000 },
       ]);
-      return JSON.stringify(answer).includes('"errorCode":0');
+      return JSON.stringify(response).includes('"errorCode":0');
     },
     WAIT,
   );
@@ -168,7 +180,7 @@ async function worldsOf(count: number, ask: Ask): Promise<{ existing: CaseNames;
           memberId: '',
           topics: [{ name: `topic-${number}`, partitions }],
         };
-        return JSON.stringify(await ask([ApiKey.OFFSET_COMMIT, 9, body])).includes('"errorCode":0');
+        return JSON.stringify(await send([ApiKey.OFFSET_COMMIT, 9, body])).includes('"errorCode":0');
       },
       WAIT,
     );

@@ -14,8 +14,8 @@ import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
-import { type AclRequest, accessRights } from './acl-cases.ts';
-import { answerTo } from './acl-client.ts';
+import { type AclRequest, createAclsRequest } from './acl-cases.ts';
+import { sendRequestFrom } from './acl-client.ts';
 
 const ACL_COMMAND = 'org.apache.kafka.tools.AclCommand';
 const TIMEOUT_MS = 60_000;
@@ -63,9 +63,9 @@ test("ACLs added and removed with Apache Kafka's AclCommand are listed and enfor
   assert.equal(listed.match(/principal=User:anna, host=\*, operation=/g)?.length, 3);
 
   assert.equal((await produce('open-orders')).code, 0);
-  const refused = await produce('closed');
-  assert.match(refused.stderr, /authoriz/i);
-  assert.notEqual(refused.code, 0);
+  const denied = await produce('closed');
+  assert.match(denied.stderr, /authoriz/i);
+  assert.notEqual(denied.code, 0);
 
   await acls(
     '--remove',
@@ -77,9 +77,9 @@ test("ACLs added and removed with Apache Kafka's AclCommand are listed and enfor
     '--topic',
     'closed',
   );
-  const left = await acls('--list', '--topic', 'closed');
-  assert.doesNotMatch(left, /WRITE/);
-  assert.equal(left.match(/principal=User:anna, host=\*, operation=/g)?.length, 2);
+  const remaining = await acls('--list', '--topic', 'closed');
+  assert.doesNotMatch(remaining, /WRITE/);
+  assert.equal(remaining.match(/principal=User:anna, host=\*, operation=/g)?.length, 2);
   await acls('--remove', '--force', '--topic', 'closed');
   assert.equal((await produce('closed')).code, 0);
 });
@@ -95,41 +95,41 @@ test('the controller authorizes a forwarded request as the original client', asy
   });
   const port = Number(cluster.bootstrap.split(':')[1]);
   const controllerPort = Number(cluster.bootstrapControllers.split(':')[1]);
-  const [nodes, stranger] = ['127.0.0.1', '127.0.0.2'];
-  const ask = async (from: string, request: AclRequest, to = port): Promise<string> =>
-    JSON.stringify(await answerTo(to, from, request));
-  const [, , rights] = accessRights(nodes, nodes);
-  const own = { resourceType: 2, resourceName: 'own-', resourcePatternType: 4, operation: 5 };
-  const group = { resourceType: 3, resourceName: 'g', resourcePatternType: 3, operation: 3 };
-  const all = [own, group].map((right) => ({
-    ...right,
+  const [nodeHost, clientHost] = ['127.0.0.1', '127.0.0.2'];
+  const send = async (sourceHost: string, request: AclRequest, targetPort = port): Promise<string> =>
+    JSON.stringify(await sendRequestFrom(targetPort, sourceHost, request));
+  const [, , nodeAcls] = createAclsRequest(nodeHost, nodeHost);
+  const topicAcl = { resourceType: 2, resourceName: 'own-', resourcePatternType: 4, operation: 5 };
+  const groupAcl = { resourceType: 3, resourceName: 'g', resourcePatternType: 3, operation: 3 };
+  const all = [topicAcl, groupAcl].map((acl) => ({
+    ...acl,
     principal: 'User:ANONYMOUS',
-    host: stranger,
+    host: clientHost,
     permissionType: 3,
   }));
-  const creations = [...(rights['creations'] as unknown[]), ...all];
-  await ask(nodes, [ApiKey.CREATE_ACLS, 3, { creations }]);
+  const creations = [...(nodeAcls['creations'] as unknown[]), ...all];
+  await send(nodeHost, [ApiKey.CREATE_ACLS, 3, { creations }]);
 
-  const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const topicSpec = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const create = (name: string): AclRequest => [
     ApiKey.CREATE_TOPICS,
     7,
-    { topics: [{ name, ...shape }], timeoutMs: 10_000 },
+    { topics: [{ name, ...topicSpec }], timeoutMs: 10_000 },
   ];
-  assert.match(await ask(stranger, create('own-a')), /"errorCode":0,/);
-  assert.match(await ask(stranger, create('other')), /"errorCode":29,/);
-  assert.match(await ask(stranger, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
+  assert.match(await send(clientHost, create('own-a')), /"errorCode":0,/);
+  assert.match(await send(clientHost, create('other')), /"errorCode":29,/);
+  assert.match(await send(clientHost, [ApiKey.CREATE_ACLS, 3, { creations }]), /"errorCode":31,/);
   // The broker creates the offsets topic as its own principal; the client is not allowed to create it.
   await eventually(
     'the coordinator is available',
     async () =>
       /"errorCode":0,/.test(
-        await ask(stranger, [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['g'] }]),
+        await send(clientHost, [ApiKey.FIND_COORDINATOR, 4, { keyType: 0, coordinatorKeys: ['g'] }]),
       ),
     { timeoutMs: 30_000 },
   );
   for (const request of CONTROLLER_REQUESTS)
-    assert.match(await ask(stranger, request, controllerPort), /"errorCode":31\b/, `API ${request[0]}`);
+    assert.match(await send(clientHost, request, controllerPort), /"errorCode":31\b/, `API ${request[0]}`);
 });
 
 /** Controller requests that only cluster nodes are authorized to send. */
@@ -156,8 +156,8 @@ const CONTROLLER_REQUESTS: readonly AclRequest[] = [
 test('odradek acls adds, lists and removes ACLs', async (t) => {
   const broker = await startBroker(t);
   const cli = new Cli(broker.bootstrap);
-  const bare = await cli.call(['acls', 'list']);
-  assert.match(bare.stderr, /No matching ACLs found/);
+  const empty = await cli.call(['acls', 'list']);
+  assert.match(empty.stderr, /No matching ACLs found/);
   // All clients are ANONYMOUS, so the first cluster ACL must keep this client authorized.
   await cli.text(['acls', 'add', 'cluster', '-u', 'ANONYMOUS', '-o', 'alter,describe']);
   const added = await cli.text(['acls', 'add', 'topic', 'a', 'b', '--user', 'anna', '-o', 'read,write']);
@@ -177,11 +177,11 @@ User:bert       deny        read       group    app-…          *
   );
   const removed = await cli.text(['acls', 'remove', 'topic', 'a', '-u', 'anna', '-o', 'write', '--yes']);
   assert.equal(removed, 'Removed 1 ACL.\n');
-  const left = (await cli.json(['acls', 'list', 'topics', '-u', 'anna'])) as {
+  const remaining = (await cli.json(['acls', 'list', 'topics', '-u', 'anna'])) as {
     name: string;
     operation: string;
   }[];
-  assert.deepEqual(left.map(({ name, operation }) => `${name} ${operation}`).sort(), [
+  assert.deepEqual(remaining.map(({ name, operation }) => `${name} ${operation}`).sort(), [
     'a read',
     'b read',
     'b write',

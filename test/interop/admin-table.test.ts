@@ -7,7 +7,7 @@ import { Admin } from '../../src/client/admin.ts';
 import { CLUSTER_CASES } from '../harness/admin-broker-cases.ts';
 import { CONFIG_CASES } from '../harness/admin-config-cases.ts';
 import type { AdminCase } from '../harness/admin-requests.ts';
-import { adminAnswers, topicsLeft } from '../harness/admin-table.ts';
+import { runAdminCase, remainingTopics } from '../harness/admin-table.ts';
 import { TOPIC_CASES } from '../harness/admin-topic-cases.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
@@ -15,7 +15,7 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { RawConnection } from '../harness/raw-connection.ts';
-import { groupsAreCoordinated } from '../harness/table-member.ts';
+import { untilGroupCoordinatorReady } from '../harness/table-member.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 /** Maximum number of independent cases that run concurrently. */
@@ -49,71 +49,85 @@ test('Odradek responds to admin requests the same way as Apache Kafka', async (t
   const directory = temporaryDirectory('admin-table');
   t.after(directory.remove);
   const odradek = await prepareOdradek(join(directory.path, 'odradek'), SETTINGS);
-  const actual = await answersOf(odradek.process, odradek.dataDirectory);
+  const actual = await collectResponses(odradek.process, odradek.dataDirectory);
   const kafka = await prepareKafka(tools, directory.path, SETTINGS);
-  const expected = await answersOf(kafka.process, kafka.dataDirectory);
+  const expected = await collectResponses(kafka.process, kafka.dataDirectory);
   assert.ok(expected.size > 200);
 
-  const different = [...expected].filter(([name, answers]) => actual.get(name)?.join() !== answers.join());
-  t.diagnostic(`${expected.size - different.length} of ${expected.size} cases match`);
-  const unexpected = different
+  const mismatches = [...expected].filter(
+    ([name, responses]) => actual.get(name)?.join() !== responses.join(),
+  );
+  t.diagnostic(`${expected.size - mismatches.length} of ${expected.size} cases match`);
+  const unexpected = mismatches
     .filter(([name]) => DEVIATIONS[name] === undefined)
-    .flatMap(([name, answers]) =>
-      answers.map((answer, i) => ({ name, number: i + 1, answer, ours: actual.get(name)?.[i] })),
+    .flatMap(([name, responses]) =>
+      responses.map((response, i) => ({
+        name,
+        number: i + 1,
+        answer: response,
+        ours: actual.get(name)?.[i],
+      })),
     )
-    .filter(({ answer, ours }) => answer !== ours)
+    .filter(({ answer: response, ours }) => response !== ours)
     .map(
-      ({ name, number, answer, ours }) => `${name}, ${number}\n    Kafka   ${answer}\n    Odradek ${ours}`,
+      ({ name, number, answer: response, ours }) =>
+        `${name}, ${number}\n    Kafka   ${response}\n    Odradek ${ours}`,
     );
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
-  const names = new Set(different.map(([name]) => name));
-  const settled = Object.keys(DEVIATIONS).filter((name) => !names.has(name));
-  assert.deepEqual(settled, [], 'these cases now match Kafka; remove them from DEVIATIONS');
+  const names = new Set(mismatches.map(([name]) => name));
+  const obsolete = Object.keys(DEVIATIONS).filter((name) => !names.has(name));
+  assert.deepEqual(obsolete, [], 'these cases now match Kafka; remove them from DEVIATIONS');
 });
 
 /** Starts the broker, runs every case and stops it. */
-async function answersOf(broker: BrokerProcess, logDirectory: string): Promise<Map<string, string[]>> {
+async function collectResponses(broker: BrokerProcess, logDirectory: string): Promise<Map<string, string[]>> {
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
-  const answers = new Map<string, string[]>();
+  const responses = new Map<string, string[]>();
   await broker.start();
   try {
-    const separate = Object.entries({ ...TOPIC_CASES, ...CONFIG_CASES });
-    const names = separate.flatMap((_, i) => [`case${i}-a`, `case${i}-b`]);
+    const independentCases = Object.entries({ ...TOPIC_CASES, ...CONFIG_CASES });
+    const names = independentCases.flatMap((_, i) => [`case${i}-a`, `case${i}-b`]);
     const topics = names.map((name) => ({ name, numPartitions: 2, replicationFactor: 1 }));
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
     // The offsets topic is created last, so once it has a leader the other topics do too.
-    await groupsAreCoordinated(broker.port);
+    await untilGroupCoordinatorReady(broker.port);
     const described = await admin.describeTopics(names);
     const topicIds = new Map(described.map(({ name, topicId }) => [name, topicId]));
-    const run = async (name: string, adminCase: AdminCase, unique: string): Promise<void> => {
+    const run = async (name: string, adminCase: AdminCase, prefix: string): Promise<void> => {
       const connection = await RawConnection.open(broker.port);
-      const world = { connection, port: broker.port, unique, topicIds, logDirectory };
+      const context = { connection, port: broker.port, prefix, topicIds, logDirectory };
       const failure = (error: unknown) => [String(error)];
-      answers.set(name, await adminAnswers(world, adminCase).catch(failure));
+      responses.set(name, await runAdminCase(context, adminCase).catch(failure));
       connection.close();
     };
-    const look = async (name: string, unique: string): Promise<void> => {
+    const recordRemainingTopics = async (name: string, prefix: string): Promise<void> => {
       const connection = await RawConnection.open(broker.port);
-      const left = await topicsLeft({ connection, port: broker.port, unique, topicIds, logDirectory });
-      answers.get(name)?.push(left);
+      const remaining = await remainingTopics({
+        connection,
+        port: broker.port,
+        prefix,
+        topicIds,
+        logDirectory,
+      });
+      responses.get(name)?.push(remaining);
       connection.close();
     };
-    const waiting = [...separate.entries()];
-    const work = async (): Promise<void> => {
-      for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+    const queue = [...independentCases.entries()];
+    const runWorker = async (): Promise<void> => {
+      for (let next = queue.shift(); next !== undefined; next = queue.shift()) {
         const [i, [name, adminCase]] = next;
         await run(name, adminCase, `case${i}`);
       }
     };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
     for (const [name, adminCase] of Object.entries(CLUSTER_CASES)) await run(name, adminCase, 'cluster');
     // Inspect the topics last, because Kafka applies the changes from all cases sequentially.
-    for (const [i, [name]] of separate.entries()) await look(name, `case${i}`);
+    for (const [i, [name]] of independentCases.entries()) await recordRemainingTopics(name, `case${i}`);
   } finally {
     admin.close();
     await close();
     await broker.dispose();
   }
-  return answers;
+  return responses;
 }

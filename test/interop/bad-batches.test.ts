@@ -11,7 +11,7 @@ import { produceCases } from '../harness/produce-cases.ts';
 import { RawConnection } from '../harness/raw-connection.ts';
 import { startTarget } from '../harness/target.ts';
 
-const ANSWER_TIMEOUT_MS = 60_000;
+const RESPONSE_TIMEOUT_MS = 60_000;
 
 /** Case names and expected error codes. Order matters: the last cases depend on earlier producer state. */
 const EXPECTED: readonly (readonly [string, ErrorCode])[] = [
@@ -39,16 +39,16 @@ test("invalid batches are rejected with Kafka's error codes and are not appended
   const target = await startTarget(t, { 'message.max.bytes': '10000' });
   const admin = new Admin(ports, { bootstrap: [target.process.bootstrap] });
   t.after(() => admin.close());
-  const [made] = await admin.createTopics([{ name: 'strict', numPartitions: 1, replicationFactor: 1 }]);
-  assert.equal(made?.error, null);
+  const [created] = await admin.createTopics([{ name: 'strict', numPartitions: 1, replicationFactor: 1 }]);
+  assert.equal(created?.error, null);
   const connection = await RawConnection.open(target.process.port);
   t.after(() => connection.close());
   const produce = async (records: Buffer): Promise<ErrorCode | undefined> => {
     const topicData = [{ name: 'strict', partitionData: [{ index: 0, records }] }];
     const parts = PRODUCE.encode(9, 3, 'raw', { acks: -1, timeoutMs: 30_000, topicData });
     connection.write(Buffer.concat(parts as Buffer[]));
-    const answer = await connection.readFrame(ANSWER_TIMEOUT_MS);
-    return PRODUCE.decode(9, answer, 0, answer.length).responses[0]?.partitionResponses[0]?.errorCode;
+    const response = await connection.readFrame(RESPONSE_TIMEOUT_MS);
+    return PRODUCE.decode(9, response, 0, response.length).responses[0]?.partitionResponses[0]?.errorCode;
   };
 
   const cases = new Map(produceCases(ports.compute, Date.now()).map(({ name, bytes }) => [name, bytes]));

@@ -16,7 +16,7 @@ import { freePort } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 
 const MAX_FRAME_BYTES = 1_048_576;
-const ANSWER_TIMEOUT_MS = 60_000;
+const RESPONSE_TIMEOUT_MS = 60_000;
 
 function int32(value: number): Buffer {
   const out = Buffer.alloc(4);
@@ -25,7 +25,7 @@ function int32(value: number): Buffer {
 }
 
 /** Inputs that must cause the broker to close the connection. */
-const DEADLY: readonly (readonly [string, Buffer])[] = [
+const MALFORMED_INPUTS: readonly (readonly [string, Buffer])[] = [
   ['a negative frame size', int32(-1)],
   ['a frame one byte over the limit', int32(MAX_FRAME_BYTES + 1)],
   ['the maximum int32 frame size', int32(0x7fffffff)],
@@ -45,15 +45,15 @@ const DEADLY: readonly (readonly [string, Buffer])[] = [
 ];
 
 /** Opens an unrelated connection and returns a function that asserts it is still served. */
-async function witness(t: TestContext, target: Target): Promise<() => Promise<void>> {
+async function openControlConnection(t: TestContext, target: Target): Promise<() => Promise<void>> {
   const connection = await RawConnection.open(target.process.port);
   t.after(() => connection.close());
   let correlationId = 0;
   return async () => {
     connection.writeFrame(apiVersionsRequest(++correlationId));
-    const answer = await connection.readFrame(ANSWER_TIMEOUT_MS);
-    assert.equal(answer.readInt32BE(0), correlationId);
-    assert.equal(answer.readInt16BE(4), 0);
+    const response = await connection.readFrame(RESPONSE_TIMEOUT_MS);
+    assert.equal(response.readInt32BE(0), correlationId);
+    assert.equal(response.readInt16BE(4), 0);
   };
 }
 
@@ -63,84 +63,87 @@ test('a malformed frame closes only the connection that sent it', async (t) => {
     'socket.request.max.bytes': String(MAX_FRAME_BYTES),
     ...(TARGET_IS_KAFKA ? {} : { 'odradek.admin.port': String(adminPort) }),
   });
-  const seesNothing = await witness(t, target);
+  const assertUnaffected = await openControlConnection(t, target);
 
   const linesBefore = target.process.lines.length;
-  for (const [name, bytes] of DEADLY) {
+  for (const [name, bytes] of MALFORMED_INPUTS) {
     await t.test(name, async () => {
       const connection = await RawConnection.open(target.process.port);
       connection.write(bytes);
-      assert.ok(await connection.waitClosed(ANSWER_TIMEOUT_MS), 'the connection must be closed');
-      await seesNothing();
+      assert.ok(await connection.waitClosed(RESPONSE_TIMEOUT_MS), 'the connection must be closed');
+      await assertUnaffected();
     });
   }
   // Only an upper bound can be checked, because a log line may arrive after its connection has closed.
-  const said = target.process.lines.slice(linesBefore);
-  if (!TARGET_IS_KAFKA) assert.ok(said.length <= DEADLY.length, said.join('\n'));
+  const logged = target.process.lines.slice(linesBefore);
+  if (!TARGET_IS_KAFKA) assert.ok(logged.length <= MALFORMED_INPUTS.length, logged.join('\n'));
   await t.test('an unsupported ApiVersions version gets a response with the supported range', () =>
-    tryUnknownApiVersions(target),
+    checkUnsupportedApiVersions(target),
   );
   await t.test('trailing bytes after a request are ignored and counted', async () => {
-    await tryTrailingBytes(target);
+    await checkTrailingBytes(target);
     if (!TARGET_IS_KAFKA) assert.equal(await metric(adminPort, 'trailing_bytes_total'), 30);
   });
   await t.test('a frame that arrives one byte at a time is handled normally', async () => {
-    await trySingleBytes(target);
-    await seesNothing();
+    await checkByteByByteFrame(target);
+    await assertUnaffected();
   });
   await t.test('a size prefix alone does not allocate the frame buffer', () =>
-    tryManyPrefixes(target, seesNothing),
+    checkSizePrefixMemory(target, assertUnaffected),
   );
   await t.test('randomly corrupted requests never cause a handler failure', async () => {
-    await damage(target);
-    await seesNothing();
+    await sendCorruptRequests(target);
+    await assertUnaffected();
     if (!TARGET_IS_KAFKA) assert.equal(await metric(adminPort, 'handler_failures_total'), 0);
   });
 });
 
-async function tryUnknownApiVersions(target: Target): Promise<void> {
+async function checkUnsupportedApiVersions(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   connection.writeFrame(request(ApiKey.API_VERSIONS, 99, 5, Buffer.from([0])));
-  const answer = await connection.readFrame(ANSWER_TIMEOUT_MS);
-  assert.equal(answer.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + '0004');
+  const response = await connection.readFrame(RESPONSE_TIMEOUT_MS);
+  assert.equal(response.toString('hex'), '00000005' + '0023' + '00000001' + '0012' + '0000' + '0004');
   connection.writeFrame(apiVersionsRequest(6));
-  assert.equal((await connection.readFrame(ANSWER_TIMEOUT_MS)).readInt32BE(0), 6);
+  assert.equal((await connection.readFrame(RESPONSE_TIMEOUT_MS)).readInt32BE(0), 6);
   connection.close();
 }
 
-async function tryTrailingBytes(target: Target): Promise<void> {
+async function checkTrailingBytes(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   for (let i = 1; i <= 3; i++) {
     connection.writeFrame(request(ApiKey.API_VERSIONS, 0, i, Buffer.alloc(10, 0xab)));
-    assert.equal((await connection.readFrame(ANSWER_TIMEOUT_MS)).readInt32BE(0), i);
+    assert.equal((await connection.readFrame(RESPONSE_TIMEOUT_MS)).readInt32BE(0), i);
   }
   connection.close();
 }
 
-async function trySingleBytes(target: Target): Promise<void> {
+async function checkByteByByteFrame(target: Target): Promise<void> {
   const connection = await RawConnection.open(target.process.port);
   for (const byte of frame(apiVersionsRequest(77))) {
     connection.write(Buffer.from([byte]));
     await sleep(5);
   }
-  assert.equal((await connection.readFrame(ANSWER_TIMEOUT_MS)).readInt32BE(0), 77);
+  assert.equal((await connection.readFrame(RESPONSE_TIMEOUT_MS)).readInt32BE(0), 77);
   connection.close();
 }
 
-async function tryManyPrefixes(target: Target, seesNothing: () => Promise<void>): Promise<void> {
+async function checkSizePrefixMemory(target: Target, assertUnaffected: () => Promise<void>): Promise<void> {
   const before = residentBytes(target.process.pid);
-  const many = await Promise.all(Array.from({ length: 200 }, () => RawConnection.open(target.process.port)));
-  for (const connection of many) connection.write(Buffer.concat([int32(MAX_FRAME_BYTES), Buffer.alloc(64)]));
+  const connections = await Promise.all(
+    Array.from({ length: 200 }, () => RawConnection.open(target.process.port)),
+  );
+  for (const connection of connections)
+    connection.write(Buffer.concat([int32(MAX_FRAME_BYTES), Buffer.alloc(64)]));
   await sleep(500);
-  await seesNothing();
-  const grown = residentBytes(target.process.pid) - before;
+  await assertUnaffected();
+  const growthBytes = residentBytes(target.process.pid) - before;
   // The size prefixes add up to 200 MiB.
-  if (!TARGET_IS_KAFKA) assert.ok(grown < 40 * 1024 * 1024, `${grown} bytes`);
-  for (const connection of many) connection.close();
+  if (!TARGET_IS_KAFKA) assert.ok(growthBytes < 40 * 1024 * 1024, `${growthBytes} bytes`);
+  for (const connection of connections) connection.close();
 }
 
 /** Sends randomly corrupted copies of valid requests, each on a separate connection. */
-async function damage(target: Target): Promise<void> {
+async function sendCorruptRequests(target: Target): Promise<void> {
   const random = new Random(20_260_101);
   const encoded = <Q>(call: Call<Q, unknown>, version: number, body: Q) =>
     Buffer.concat(call.encode(version, 1, 'raw', body) as Buffer[]);
@@ -165,12 +168,12 @@ async function damage(target: Target): Promise<void> {
   for (let round = 0; round < 40; round++) {
     await Promise.all(
       valid.map(async (bytes) => {
-        const damaged = Buffer.from(bytes);
+        const corrupted = Buffer.from(bytes);
         // Leave the size, API key and version intact so that the corruption reaches a decoder or handler.
         for (let i = random.between(1, 4); i > 0; i--)
-          damaged[random.between(8, damaged.length - 1)] = random.below(256);
+          corrupted[random.between(8, corrupted.length - 1)] = random.below(256);
         const connection = await RawConnection.open(target.process.port);
-        connection.write(damaged);
+        connection.write(corrupted);
         await Promise.race([connection.readFrame(300).catch(() => null), connection.waitClosed(300)]);
         connection.close();
       }),

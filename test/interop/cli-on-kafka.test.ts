@@ -17,7 +17,7 @@ import type { RunOptions, RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 /** Subcommands that change metadata that a later command may read. */
-const CHANGES = new Set(['create', 'alter', 'delete']);
+const MUTATING_SUBCOMMANDS = new Set(['create', 'alter', 'delete']);
 
 /**
  * Waits until Kafka has applied each metadata change, so that the next command sees it, as it would on
@@ -31,9 +31,9 @@ class KafkaCli extends Cli {
     this.#port = port;
   }
 
-  override async call(words: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
-    const result = await super.call(words, options);
-    if (CHANGES.has(words[1] ?? '')) await untilApplied(this.#port);
+  override async call(args: readonly string[], options: Partial<RunOptions> = {}): Promise<RunResult> {
+    const result = await super.call(args, options);
+    if (MUTATING_SUBCOMMANDS.has(args[1] ?? '')) await untilApplied(this.#port);
     return result;
   }
 }

@@ -13,7 +13,7 @@ import { untilApplied } from '../harness/applied-metadata.ts';
 import { toolOrSkip } from '../harness/environment.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
-import { produceThroughCrashes, readWithOwnClient } from '../harness/numbered-clients.ts';
+import { produceThroughCrashes, readWithBuiltInClient } from '../harness/numbered-clients.ts';
 import { isNumberedValue, numberedValue } from '../harness/numbered-records.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { run } from '../harness/run.ts';
@@ -32,7 +32,7 @@ const HEADERS = [
   { key: 'a', value: null },
 ];
 
-interface World {
+interface Fixture {
   readonly address: string;
   readonly port: number;
   readonly bootstrap: readonly string[];
@@ -53,40 +53,40 @@ test('the built-in client manages topics, produces and consumes on Apache Kafka'
   t.after(close);
   const admin = new Admin(ports, { bootstrap: [address] });
   t.after(() => admin.close());
-  const world: World = { address, port: kafka.process.port, bootstrap: [address], ports, admin };
+  const fixture: Fixture = { address, port: kafka.process.port, bootstrap: [address], ports, admin };
 
   await t.test('topics are created, described and deleted, with errors reported per topic', () =>
-    tryTopics(world),
+    checkTopics(fixture),
   );
   for (const [codec, name] of CODECS) {
     await t.test(`records with keys and headers round-trip with codec ${name}`, () =>
-      tryCodec(world, codec, name),
+      checkCodec(fixture, codec, name),
     );
   }
   await t.test("kcat and the built-in client read each other's compressed batches", async (step) => {
     const kcat = toolOrSkip(step, 'kcat');
-    if (kcat !== null) for (const [, name] of CODECS.slice(1)) await tryKcat(world, kcat, name);
+    if (kcat !== null) for (const [, name] of CODECS.slice(1)) await checkKcat(fixture, kcat, name);
   });
-  await t.test('listOffsets resolves special offsets and timestamps', () => tryOffsets(world));
+  await t.test('listOffsets resolves special offsets and timestamps', () => checkOffsets(fixture));
   await t.test('an idempotent producer writes each record exactly once across a broker crash', async () => {
     const topic = { bootstrap: address, topic: 'crash', count: 4_000, file: '', workDirectory: '' };
     await produceThroughCrashes(topic, kafka.process, { crashes: 1, batchBytes: 16_384 });
-    assert.equal(await readWithOwnClient(topic), null);
+    assert.equal(await readWithBuiltInClient(topic), null);
   });
 });
 
-async function tryTopics({ admin, port }: World): Promise<void> {
-  const [made, refused] = await admin.createTopics([
+async function checkTopics({ admin, port }: Fixture): Promise<void> {
+  const [created, rejected] = await admin.createTopics([
     { name: 'made', numPartitions: 3, configs: { 'retention.ms': '600000' } },
     { name: 'not a name', numPartitions: 1 },
   ]);
-  assert.equal(made?.error, null);
-  assert.equal(refused?.error?.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
+  assert.equal(created?.error, null);
+  assert.equal(rejected?.error?.errorCode, ErrorCode.INVALID_TOPIC_EXCEPTION);
   await untilApplied(port);
-  const [again] = await admin.createTopics([{ name: 'made' }]);
-  assert.equal(again?.error?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
+  const [duplicate] = await admin.createTopics([{ name: 'made' }]);
+  assert.equal(duplicate?.error?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   const [topic, absent] = await admin.describeTopics(['made', 'absent']);
-  assert.equal(topic?.topicId, made?.topicId);
+  assert.equal(topic?.topicId, created?.topicId);
   assert.deepEqual(
     topic?.partitions.map(({ leader }) => leader),
     [1, 1, 1],
@@ -94,15 +94,15 @@ async function tryTopics({ admin, port }: World): Promise<void> {
   assert.equal(absent?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   assert.ok((await admin.describeTopics(null)).some(({ name }) => name === 'made'));
   assert.equal((await admin.describeCluster()).brokers.length, 1);
-  const [gone] = await admin.deleteTopics(['made']);
-  assert.equal(gone?.error, null);
+  const [deleted] = await admin.deleteTopics(['made']);
+  assert.equal(deleted?.error, null);
 }
 
-async function tryCodec(world: World, compression: CompressionCodec, name: string): Promise<void> {
+async function checkCodec(fixture: Fixture, compression: CompressionCodec, name: string): Promise<void> {
   const topic = `codec-${name}`;
   // The timestamps are from 1970, so the next retention check would otherwise delete the records.
-  await world.admin.createTopics([{ name: topic, numPartitions: 1, configs: { 'retention.ms': '-1' } }]);
-  const producer = new Producer(world.ports, { bootstrap: world.bootstrap, compression });
+  await fixture.admin.createTopics([{ name: topic, numPartitions: 1, configs: { 'retention.ms': '-1' } }]);
+  const producer = new Producer(fixture.ports, { bootstrap: fixture.bootstrap, compression });
   const record = (i: number) => ({
     topic,
     partition: 0,
@@ -117,7 +117,7 @@ async function tryCodec(world: World, compression: CompressionCodec, name: strin
   producer.close();
 
   const from = 7;
-  const records = await readRecords(world, topic, from, COUNT - from);
+  const records = await readRecords(fixture, topic, from, COUNT - from);
   for (const [i, { offset, timestampMs, key, value, headers }] of records.entries()) {
     const number = from + i;
     assert.equal(offset, number);
@@ -128,22 +128,22 @@ async function tryCodec(world: World, compression: CompressionCodec, name: strin
   }
 }
 
-async function tryKcat(world: World, kcat: string, codec: string): Promise<void> {
+async function checkKcat(fixture: Fixture, kcat: string, codec: string): Promise<void> {
   const call = async (args: string, input = '') =>
-    (await run(kcat, ['-b', world.address, ...args.split(' ')], { timeoutMs: 30_000, input })).stdout;
+    (await run(kcat, ['-b', fixture.address, ...args.split(' ')], { timeoutMs: 30_000, input })).stdout;
   const keys = await call(`-C -t codec-${codec} -p 0 -e -q -c 500 -f %k,`);
   assert.equal(keys, Array.from({ length: 500 }, (_, i) => `k${i},`).join(''));
 
   const lines = Array.from({ length: 2_000 }, (_, i) => `line ${i}`);
   await call(`-P -t kcat-${codec} -p 0 -z ${codec}`, `${lines.join('\n')}\n`);
-  const records = await readRecords(world, `kcat-${codec}`, 0, lines.length);
+  const records = await readRecords(fixture, `kcat-${codec}`, 0, lines.length);
   assert.deepEqual(
     records.map(({ value }) => String(value)),
     lines,
   );
 }
 
-async function tryOffsets({ admin }: World): Promise<void> {
+async function checkOffsets({ admin }: Fixture): Promise<void> {
   const at = (timestampMs: number) => ({ topic: 'codec-none', partition: 0, timestampMs });
   const found = await admin.listOffsets([
     at(OffsetSpec.EARLIEST),
@@ -159,7 +159,7 @@ async function tryOffsets({ admin }: World): Promise<void> {
 
 /** Reads at least `count` records from partition 0, starting at `offset`. */
 async function readRecords(
-  { ports, bootstrap }: World,
+  { ports, bootstrap }: Fixture,
   topic: string,
   offset: number,
   count: number,

@@ -12,10 +12,10 @@ import { RECORD_COUNT, STEP_TIMEOUT_MS, toolOrSkip } from '../harness/environmen
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import {
   produceWithKcat,
-  produceWithOwnClient,
+  produceWithBuiltInClient,
   readWithConsoleConsumer,
   readWithKcat,
-  readWithOwnClient,
+  readWithBuiltInClient,
 } from '../harness/numbered-clients.ts';
 import { writeNumberedFile } from '../harness/numbered-records.ts';
 import { realPorts } from '../harness/own-client.ts';
@@ -25,7 +25,7 @@ import { startTarget, TARGET_NODES } from '../harness/target.ts';
 const TOOL_TIMEOUT_MS = 60_000;
 
 /** Lower than RECORD_COUNT because every codec is read by every consumer. */
-const CODEC_COUNT = Math.min(RECORD_COUNT, 5_000);
+const CODEC_RECORD_COUNT = Math.min(RECORD_COUNT, 5_000);
 
 /** The JSON output of LogDirsCommand. */
 interface LogDirectories {
@@ -117,7 +117,7 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
     });
 
   await t.test('TopicCommand', async () => {
-    const made = await topics([
+    const created = await topics([
       '--create',
       '--topic',
       'spools',
@@ -126,9 +126,9 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
       '--config',
       'retention.ms=5000000',
     ]);
-    assert.match(made.stdout, /Created topic spools/);
-    const again = await topics(['--create', '--topic', 'spools'], [1]);
-    assert.match(again.stdout + again.stderr, /already exists/);
+    assert.match(created.stdout, /Created topic spools/);
+    const duplicate = await topics(['--create', '--topic', 'spools'], [1]);
+    assert.match(duplicate.stdout + duplicate.stderr, /already exists/);
     const bad = await topics(['--create', '--topic', 'x', '--config', 'retention.ms=soon'], [1]);
     assert.match(bad.stdout + bad.stderr, /retention\.ms/);
     assert.equal((await topics(['--list'])).stdout.trim(), 'spools');
@@ -156,8 +156,8 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
       { timeoutMs: STEP_TIMEOUT_MS },
     );
     assert.match(load.stdout, new RegExp(`${RECORD_COUNT} records sent`));
-    assert.equal(await countOf(tools, server, 'latest'), RECORD_COUNT);
-    assert.equal(await countOf(tools, server, 'earliest'), 0);
+    assert.equal(await sumOffsets(tools, server, 'latest'), RECORD_COUNT);
+    assert.equal(await sumOffsets(tools, server, 'earliest'), 0);
   });
 
   await t.test('LogDirsCommand', async () => {
@@ -184,13 +184,13 @@ test("Apache Kafka's tools create, describe, produce to and delete records from 
       { timeoutMs: TOOL_TIMEOUT_MS },
     );
     assert.match(stdout, /partition: spools-0\s+low_watermark: \d+/);
-    assert.equal(await countOf(tools, server, 'earliest'), RECORD_COUNT);
-    assert.equal(await countOf(tools, server, 'latest'), RECORD_COUNT);
+    assert.equal(await sumOffsets(tools, server, 'earliest'), RECORD_COUNT);
+    assert.equal(await sumOffsets(tools, server, 'latest'), RECORD_COUNT);
   });
 });
 
 /** Sums the offsets from GetOffsetShell, which prints one `topic:partition:offset` line per partition. */
-async function countOf(tools: KafkaTools, server: readonly string[], time: string): Promise<number> {
+async function sumOffsets(tools: KafkaTools, server: readonly string[], time: string): Promise<number> {
   const args = [...server, '--topic', 'spools', '--time', time];
   const { stdout } = await tools.run('org.apache.kafka.tools.GetOffsetShell', args, {
     timeoutMs: TOOL_TIMEOUT_MS,
@@ -208,8 +208,8 @@ test('records produced with every codec by kcat and the built-in client can be c
   const { bootstrap } = target.process;
   const { workDirectory } = target;
   const file = join(workDirectory, 'numbered');
-  writeNumberedFile(file, CODEC_COUNT);
-  const numbered = (topic: string) => ({ bootstrap, topic, count: CODEC_COUNT, file, workDirectory });
+  writeNumberedFile(file, CODEC_RECORD_COUNT);
+  const numbered = (topic: string) => ({ bootstrap, topic, count: CODEC_RECORD_COUNT, file, workDirectory });
   for (const [codec, name] of [
     [1, 'gzip'],
     [2, 'snappy'],
@@ -218,8 +218,8 @@ test('records produced with every codec by kcat and the built-in client can be c
   ] as const) {
     await t.test(`the built-in client produces with ${name}`, async (step) => {
       const topic = numbered(`own-${name}`);
-      await produceWithOwnClient(topic, { compression: codec });
-      assert.equal(await readWithOwnClient(topic), null);
+      await produceWithBuiltInClient(topic, { compression: codec });
+      assert.equal(await readWithBuiltInClient(topic), null);
       const kcat = toolOrSkip(step, 'kcat');
       if (kcat !== null) assert.equal(await readWithKcat(kcat, topic), null);
     });
@@ -228,7 +228,7 @@ test('records produced with every codec by kcat and the built-in client can be c
       if (kcat === null) return;
       const topic = numbered(`kcat-${name}`);
       await produceWithKcat(kcat, topic, ['-z', name]);
-      assert.equal(await readWithOwnClient(topic), null);
+      assert.equal(await readWithBuiltInClient(topic), null);
       assert.equal(await readWithKcat(kcat, topic), null);
       const tools = await KafkaTools.orSkip(step);
       if (tools !== null) assert.equal(await readWithConsoleConsumer(tools, topic), null);
@@ -273,7 +273,7 @@ test('a delayed fetch waits while there is no data and completes as soon as a re
   const { ports, close } = realPorts();
   t.after(close);
   const bootstrap = [target.process.bootstrap];
-  await makeTopic(t, bootstrap, 'slow');
+  await createTopic(t, bootstrap, 'slow');
   const consumer = new Consumer(ports, { bootstrap, maxWaitMs: 100_000 });
   t.after(() => consumer.close());
   consumer.assign([{ topic: 'slow', partition: 0, offset: 'latest' }]);
@@ -282,15 +282,15 @@ test('a delayed fetch waits while there is no data and completes as soon as a re
   assert.ok(performance.now() - started >= 690);
   const producer = new Producer(ports, { bootstrap, lingerMs: 0 });
   t.after(() => producer.close());
-  const waiting = consumer.fetch(90_000);
+  const pendingFetch = consumer.fetch(90_000);
   const sent = performance.now();
   await producer.send({ topic: 'slow', partition: 0, value: 'now' });
-  const [chunk] = await waiting;
+  const [chunk] = await pendingFetch;
   assert.equal(String(chunk?.records[0]?.value), 'now');
   assert.ok(performance.now() - sent < 20_000, `it took ${performance.now() - sent} ms`);
 });
 
-async function makeTopic(t: TestContext, bootstrap: readonly string[], name: string): Promise<void> {
+async function createTopic(t: TestContext, bootstrap: readonly string[], name: string): Promise<void> {
   const { ports, close } = realPorts();
   t.after(close);
   const admin = new Admin(ports, { bootstrap });

@@ -17,12 +17,12 @@ import { toolOrSkip } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { differenceOf, printedByBoth } from '../harness/tool-output.ts';
+import { formatDiff, toolOutputOfBoth } from '../harness/tool-output.ts';
 import { eventually } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
 const NODES = [1, 2, 3];
-const KILLED = 3;
+const KILLED_NODE_ID = 3;
 
 const SETTINGS = {
   'auto.leader.rebalance.enable': 'false',
@@ -56,7 +56,7 @@ const FILES = {
   INVALID: moves([1, 9], [1, 1], [1]),
 } as const;
 
-const CREATION: readonly Step[] = [
+const CREATE_STEPS: readonly Step[] = [
   [
     'topics',
     '--create --topic placed --replica-assignment 1:2:3,2:3:1,3:1:2,3:2:1 --config min.insync.replicas=2',
@@ -69,7 +69,7 @@ const CREATION: readonly Step[] = [
   ['topics', '--create --topic moved --replica-assignment 1:2,1:2'],
 ];
 
-const BEFORE_MOVES: readonly Step[] = [
+const START_REASSIGNMENT_STEPS: readonly Step[] = [
   ['moves', '--list'],
   ['moves', '--cancel --reassignment-json-file MOVED'],
   ['moves', '--execute --reassignment-json-file INVALID'],
@@ -77,13 +77,13 @@ const BEFORE_MOVES: readonly Step[] = [
   ['moves', '--execute --reassignment-json-file MOVED --throttle 100000000'],
 ];
 
-const AFTER_MOVES: readonly Step[] = [
+const VERIFY_REASSIGNMENT_STEPS: readonly Step[] = [
   ['moves', '--verify --reassignment-json-file MOVED'],
   ['moves', '--verify --reassignment-json-file STUCK'],
   ['topics', '--describe --topic moved'],
 ];
 
-const WITH_ALL: readonly Step[] = [
+const ALL_NODES_UP_STEPS: readonly Step[] = [
   ['topics', '--list --exclude-internal'],
   ['topics', '--describe --topic placed'],
   ['topics', '--describe --topic missing'],
@@ -98,7 +98,7 @@ const WITH_ALL: readonly Step[] = [
   ['topics', '--delete --topic three.times'],
 ];
 
-const WITH_TWO: readonly Step[] = [
+const ONE_NODE_DOWN_STEPS: readonly Step[] = [
   ['topics', '--describe --topic placed'],
   ['topics', '--describe --exclude-internal --under-replicated-partitions'],
   ['topics', '--describe --exclude-internal --at-min-isr-partitions'],
@@ -113,7 +113,7 @@ const WITH_TWO: readonly Step[] = [
   ['moves', '--list'],
 ];
 
-const AFTER_RETURN: readonly Step[] = [
+const AFTER_RESTART_STEPS: readonly Step[] = [
   ['topics', '--describe --topic placed'],
   ['leaders', '--election-type preferred --path-to-json-file ELECTED'],
   ['leaders', '--election-type preferred --all-topic-partitions'],
@@ -133,52 +133,52 @@ test('topic, leader, group and reassignment tools print the same output on Odrad
   t.after(directory.remove);
   const { ports, close } = realPorts();
   t.after(close);
-  const sides = await Promise.all(
-    [kafkaProgram(tools), ODRADEK_NODE].map((program) => Side.start(t, program, ports)),
+  const clusters = await Promise.all(
+    [kafkaProgram(tools), ODRADEK_NODE].map((program) => TestCluster.start(t, program, ports)),
   );
   const archive = join(directory.path, 'classes.jsa');
   await tools.archiveClasses(archive, TOOLS.topics, [
     '--bootstrap-server',
-    sides[0]?.bootstrap ?? '',
+    clusters[0]?.bootstrap ?? '',
     '--list',
   ]);
   const pathOf = (name: string): string => join(directory.path, `${name}.json`);
   for (const [name, content] of Object.entries(FILES)) writeFileSync(pathOf(name), JSON.stringify(content));
-  const different: string[] = [];
+  const mismatches: string[] = [];
   let count = 0;
   const compare = async (phase: string, steps: readonly Step[]) => {
     for (const [tool, options] of steps) {
       const command = { tools, archive, mainClass: TOOLS[tool] };
       const step = options.replace(/\b[A-Z]+\b/, pathOf);
-      const bootstraps = sides.map(({ bootstrap }) => bootstrap);
-      const [ofKafka = '', ofOdradek = ''] = await printedByBoth(command, bootstraps, step);
+      const bootstraps = clusters.map(({ bootstrap }) => bootstrap);
+      const [kafkaOutput = '', odradekOutput = ''] = await toolOutputOfBoth(command, bootstraps, step);
       count++;
-      if (ofKafka !== ofOdradek)
-        different.push(differenceOf(`${phase}: ${tool} ${options}`, ofKafka, ofOdradek));
+      if (kafkaOutput !== odradekOutput)
+        mismatches.push(formatDiff(`${phase}: ${tool} ${options}`, kafkaOutput, odradekOutput));
     }
   };
-  const all = (act: (side: Side) => Promise<void>) => Promise.all(sides.map(act));
+  const onBoth = (action: (testCluster: TestCluster) => Promise<void>) => Promise.all(clusters.map(action));
 
-  await compare('new', CREATION);
-  await all((side) => side.fill(kcat));
-  await compare('three nodes', WITH_ALL);
-  await compare('three nodes', BEFORE_MOVES);
-  await all((side) => side.settle());
-  await compare('three nodes', AFTER_MOVES);
-  await all((side) => side.lose());
-  await compare('two nodes', WITH_TWO);
-  await all((side) => side.regain());
-  await compare('after restart', AFTER_RETURN);
-  t.diagnostic(`${count - different.length} of ${count} steps have matching output`);
-  assert.deepEqual(different.join('\n\n'), '');
+  await compare('new', CREATE_STEPS);
+  await onBoth((testCluster) => testCluster.populate(kcat));
+  await compare('three nodes', ALL_NODES_UP_STEPS);
+  await compare('three nodes', START_REASSIGNMENT_STEPS);
+  await onBoth((testCluster) => testCluster.waitForReassignments());
+  await compare('three nodes', VERIFY_REASSIGNMENT_STEPS);
+  await onBoth((testCluster) => testCluster.killNode());
+  await compare('two nodes', ONE_NODE_DOWN_STEPS);
+  await onBoth((testCluster) => testCluster.restartNode());
+  await compare('after restart', AFTER_RESTART_STEPS);
+  t.diagnostic(`${count - mismatches.length} of ${count} steps have matching output`);
+  assert.deepEqual(mismatches.join('\n\n'), '');
 });
 
-function ordered(ids: readonly number[]): string {
+function sortedIds(ids: readonly number[]): string {
   return ids.toSorted((a, b) => a - b).join();
 }
 
 /** A cluster of three combined broker and controller nodes, with admin clients. */
-class Side {
+class TestCluster {
   readonly #cluster: NodeCluster;
   readonly #admin: Admin;
   readonly #groups: GroupAdmin;
@@ -193,29 +193,29 @@ class Side {
     this.#groups = new GroupAdmin(ports, options);
   }
 
-  static async start(t: TestContext, program: NodeProgram, ports: ClientPorts): Promise<Side> {
+  static async start(t: TestContext, program: NodeProgram, ports: ClientPorts): Promise<TestCluster> {
     const nodes = NODES.map((id) => ({ id, roles: 'broker,controller', program }) as const);
     const cluster = await NodeCluster.start(t, { voters: 'initial', settings: SETTINGS, nodes });
-    const side = new Side(cluster, ports);
-    t.after(() => side.#end());
-    await side.#until('all brokers are registered', async () => {
-      const { brokers } = await side.#admin.describeCluster();
+    const testCluster = new TestCluster(cluster, ports);
+    t.after(() => testCluster.#close());
+    await testCluster.#waitFor('all brokers are registered', async () => {
+      const { brokers } = await testCluster.#admin.describeCluster();
       return brokers.length === NODES.length;
     });
-    return side;
+    return testCluster;
   }
 
   /** Addresses of the nodes that are never killed. */
   get bootstrap(): string {
-    const lasting = NODES.filter((id) => id !== KILLED);
-    return lasting.map((id) => this.#cluster.node(id).process.bootstrap).join(',');
+    const surviving = NODES.filter((id) => id !== KILLED_NODE_ID);
+    return surviving.map((id) => this.#cluster.node(id).process.bootstrap).join(',');
   }
 
   /**
    * Produces records and sets up two groups with committed offsets: `live` has one member and `read` is
    * empty.
    */
-  async fill(kcat: string): Promise<void> {
+  async populate(kcat: string): Promise<void> {
     const producer = new Producer(this.#ports, { bootstrap: this.bootstrap.split(',') });
     for (let i = 0; i < 9; i++) await producer.send({ topic: 'placed', partition: i % 3, value: String(i) });
     producer.close();
@@ -225,29 +225,29 @@ class Side {
     );
     const properties = ['auto.offset.reset=earliest', 'client.id=reader', 'auto.commit.interval.ms=100'];
     const options = properties.flatMap((text) => ['-X', text]);
-    const words = ['-b', this.bootstrap, '-G', 'live', ...options, 'placed'];
-    this.#member = spawn(kcat, words, { stdio: 'ignore' });
-    await this.#untilRead();
+    const args = ['-b', this.bootstrap, '-G', 'live', ...options, 'placed'];
+    this.#member = spawn(kcat, args, { stdio: 'ignore' });
+    await this.#waitForCommits();
   }
 
-  async settle(): Promise<void> {
-    await this.#until(
+  async waitForReassignments(): Promise<void> {
+    await this.#waitFor(
       'all reassignments have completed',
       async () => (await movesUnderWay(this.#admin)).length === 0,
     );
   }
 
   /** Kills a node, then waits for leadership to move to the others and for the group to stabilize. */
-  async lose(): Promise<void> {
-    await this.#cluster.node(KILLED).process.kill();
-    await this.#untilInSync(NODES.filter((id) => id !== KILLED));
-    await this.#untilRead();
+  async killNode(): Promise<void> {
+    await this.#cluster.node(KILLED_NODE_ID).process.kill();
+    await this.#waitForIsr(NODES.filter((id) => id !== KILLED_NODE_ID));
+    await this.#waitForCommits();
   }
 
   /** Restarts the killed node and waits until it rejoins every ISR. */
-  async regain(): Promise<void> {
-    await this.#cluster.start([KILLED]);
-    await this.#untilInSync(NODES);
+  async restartNode(): Promise<void> {
+    await this.#cluster.start([KILLED_NODE_ID]);
+    await this.#waitForIsr(NODES);
     // These partitions are placed at random. Elect their preferred leaders now so that later output is
     // deterministic.
     const topic = '__consumer_offsets';
@@ -258,31 +258,31 @@ class Side {
     );
   }
 
-  async #untilRead(): Promise<void> {
-    await this.#until('the consumer has committed all records', async () => {
+  async #waitForCommits(): Promise<void> {
+    await this.#waitFor('the consumer has committed all records', async () => {
       const [group] = await this.#groups.describeGroups(['live']);
       const committed = await this.#groups.committedOffsets('live');
       return group?.state === 'Stable' && committed.reduce((sum, { offset }) => sum + offset, 0) === 9;
     });
   }
 
-  async #untilInSync(ids: readonly number[]): Promise<void> {
-    await this.#until(`brokers ${ids.join()} are in sync`, async () => {
+  async #waitForIsr(ids: readonly number[]): Promise<void> {
+    await this.#waitFor(`brokers ${ids.join()} are in sync`, async () => {
       const topics = await this.#admin.describeTopics(null);
       return topics.every(({ partitions }) =>
         partitions.every(({ leader, isr, replicas }) => {
           const expected = replicas.filter((id) => ids.includes(id));
-          return ids.includes(leader) && ordered(isr) === ordered(expected);
+          return ids.includes(leader) && sortedIds(isr) === sortedIds(expected);
         }),
       );
     });
   }
 
-  async #until(what: string, probe: () => Promise<boolean>): Promise<void> {
-    await eventually(`${this.#cluster.node(1).program.name}: ${what}`, probe, WAIT);
+  async #waitFor(description: string, probe: () => Promise<boolean>): Promise<void> {
+    await eventually(`${this.#cluster.node(1).program.name}: ${description}`, probe, WAIT);
   }
 
-  #end(): void {
+  #close(): void {
     this.#member?.kill('SIGKILL');
     this.#groups.close();
     this.#admin.close();

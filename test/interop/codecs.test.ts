@@ -28,7 +28,7 @@ const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 type CodecName = (typeof CODECS)[number];
 
 /** Extra topic configs for each `compression.type`, which select non-default compression levels. */
-const STORED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const TOPIC_CONFIGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   producer: {},
   uncompressed: {},
   gzip: { 'compression.gzip.level': '9' },
@@ -37,7 +37,7 @@ const STORED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   zstd: { 'compression.zstd.level': '19' },
 };
 
-interface Written extends NumberedTopic {
+interface CodecTopic extends NumberedTopic {
   readonly sent: CodecName;
   readonly stored: string;
 }
@@ -48,29 +48,29 @@ test("batches from third-party clients in every codec are stored in the topic's 
   const { workDirectory } = target;
   const file = join(workDirectory, 'numbered');
   writeFileSync(file, Array.from({ length: COUNT }, (_, i) => `${line(i)}\n`).join(''));
-  const written: Written[] = [];
-  const nameOf = (writer: string, sent: CodecName, stored: string): Written => ({
+  const written: CodecTopic[] = [];
+  const codecTopic = (producerName: string, sent: CodecName, stored: string): CodecTopic => ({
     bootstrap,
     count: COUNT,
     file,
     workDirectory,
     sent,
     stored,
-    topic: `${writer}-${sent}-as-${stored}`,
+    topic: `${producerName}-${sent}-as-${stored}`,
   });
   const { ports, close } = realPorts();
   t.after(close);
   const admin = new Admin(ports, { bootstrap: [bootstrap] });
   t.after(() => admin.close());
-  const make = async (topics: readonly Written[]): Promise<void> => {
-    const made = await admin.createTopics(
+  const createTopics = async (topics: readonly CodecTopic[]): Promise<void> => {
+    const created = await admin.createTopics(
       topics.map(({ topic, stored }) => ({
         name: topic,
         numPartitions: 1,
-        configs: { 'compression.type': stored, ...STORED[stored] },
+        configs: { 'compression.type': stored, ...TOPIC_CONFIGS[stored] },
       })),
     );
-    for (const { error } of made) assert.equal(error, null);
+    for (const { error } of created) assert.equal(error, null);
     written.push(...topics);
   };
 
@@ -78,9 +78,9 @@ test("batches from third-party clients in every codec are stored in the topic's 
     const kcat = toolOrSkip(step, 'kcat');
     if (kcat === null) return;
     const topics = CODECS.flatMap((sent) =>
-      Object.keys(STORED).map((stored) => nameOf('kcat', sent, stored)),
+      Object.keys(TOPIC_CONFIGS).map((stored) => codecTopic('kcat', sent, stored)),
     );
-    await make(topics);
+    await createTopics(topics);
     for (const topic of topics) {
       await produceWithKcat(kcat, topic, topic.sent === 'none' ? [] : ['-z', topic.sent]);
       assert.equal(await readWithKcat(kcat, topic), null, topic.topic);
@@ -90,12 +90,12 @@ test("batches from third-party clients in every codec are stored in the topic's 
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   await t.test('the console producer produces with every codec', async (step) => {
-    const others = ['zstd', 'lz4', 'uncompressed', 'snappy', 'gzip'];
+    const topicCodecs = ['zstd', 'lz4', 'uncompressed', 'snappy', 'gzip'];
     const topics = CODECS.flatMap((sent, i) => [
-      nameOf('java', sent, 'producer'),
-      nameOf('java', sent, others[i] as string),
+      codecTopic('java', sent, 'producer'),
+      codecTopic('java', sent, topicCodecs[i] as string),
     ]);
-    await make(topics);
+    await createTopics(topics);
     for (const topic of topics) {
       await produceWithConsoleProducer(tools, topic, ['--compression-codec', topic.sent]);
       const kcat = toolOrSkip(step, 'kcat');

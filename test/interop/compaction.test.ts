@@ -44,10 +44,19 @@ for (const codec of ['none', 'zstd']) {
     await odradek.process.start();
     // Enough records to fill more than one segment even with zstd, which needs only 8 bytes per record in
     // large batches.
-    const given = ['--messages', '400000', '--duplicates', '20', '--percent-deletes', '20', '--sleep', '5'];
+    const workloadArgs = [
+      '--messages',
+      '400000',
+      '--duplicates',
+      '20',
+      '--percent-deletes',
+      '20',
+      '--sleep',
+      '5',
+    ];
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.LogCompactionTester',
-      ['--bootstrap-server', odradek.process.bootstrap, '--compression-type', codec, ...given],
+      ['--bootstrap-server', odradek.process.bootstrap, '--compression-type', codec, ...workloadArgs],
       { timeoutMs: TIMEOUT_MS },
     );
     const reduction = /([\d.]+)% reduction|reduction of ([\d.]+)|Deduplicated/i.exec(stdout);
@@ -55,11 +64,11 @@ for (const codec of ['none', 'zstd']) {
     t.diagnostic(reduction?.[0] ?? stdout.trim().split('\n').at(-1) ?? '');
     const cleaned = await eventually(
       'the cleaner checkpoint has advanced',
-      () => checkpointOf(odradek).find(({ offset }) => offset > 10_000),
+      () => readCleanerCheckpoint(odradek).find(({ offset }) => offset > 10_000),
       { timeoutMs: TIMEOUT_MS },
     );
     await odradek.process.stop();
-    await dump(tools, join(odradek.dataDirectory, `${cleaned.topic}-0`));
+    await verifyWithDumpLog(tools, join(odradek.dataDirectory, `${cleaned.topic}-0`));
   });
 }
 
@@ -95,10 +104,10 @@ test('a log compacted by Odradek can be served and compacted by Kafka, and vice 
   await write(kcat, odradek, random, expected);
   const byOdradek = await cleanAndRead(kcat, odradek, expected);
   await odradek.process.stop();
-  await dump(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
+  await verifyWithDumpLog(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
 
   t.diagnostic('Kafka serves the same records and compacts new ones');
-  moveIn(odradek, kafka);
+  copyPartition(odradek, kafka);
   await kafka.process.start();
   assert.deepEqual(await read(kcat, kafka), byOdradek);
   await write(kcat, kafka, random, expected);
@@ -106,16 +115,16 @@ test('a log compacted by Odradek can be served and compacted by Kafka, and vice 
   await kafka.process.stop();
 
   t.diagnostic('Odradek serves the same records and compacts new ones');
-  moveIn(kafka, odradek);
+  copyPartition(kafka, odradek);
   await odradek.process.start();
   assert.deepEqual(await read(kcat, odradek), byKafka);
   await write(kcat, odradek, random, expected);
   await cleanAndRead(kcat, odradek, expected);
   await odradek.process.kill();
   await odradek.process.start();
-  check(await read(kcat, odradek), expected, 0);
+  assertCompacted(await read(kcat, odradek), expected, 0);
   await odradek.process.stop();
-  await dump(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
+  await verifyWithDumpLog(tools, join(odradek.dataDirectory, `${TOPIC}-0`));
 });
 
 test("segments after an offset gap left by Kafka's cleaner survive crashes under either cleanup policy", async (t) => {
@@ -156,14 +165,14 @@ test("segments after an offset gap left by Kafka's cleaner survive crashes under
     });
     t.after(() => odradek.process.dispose());
     await odradek.process.start();
-    const own = { ...configs, 'cleanup.policy': policy };
-    await withClient(odradek.process.port, (client) => createTopics(client, [TOPIC], own));
+    const topicConfigs = { ...configs, 'cleanup.policy': policy };
+    await withClient(odradek.process.port, (client) => createTopics(client, [TOPIC], topicConfigs));
     await run(kcat, ['-b', odradek.process.bootstrap, '-P', '-t', TOPIC, '-p', '0', '-K', '|'], {
       input: 'k0|first\n',
       timeoutMs: TIMEOUT_MS,
     });
     await odradek.process.kill();
-    moveIn(kafka, odradek);
+    copyPartition(kafka, odradek);
     for (const name of ['recovery-point-offset-checkpoint', 'replication-offset-checkpoint'])
       rmSync(join(odradek.dataDirectory, name), { force: true });
     for (let kill = 0; kill < 3; kill++) {
@@ -224,21 +233,21 @@ async function read(kcat: string, node: Node): Promise<Line[]> {
 /** Waits until every segment except the active one is compacted, then reads and verifies the log. */
 async function cleanAndRead(kcat: string, node: Node, expected: Map<string, string | null>): Promise<Line[]> {
   const directory = join(node.dataDirectory, `${TOPIC}-0`);
-  const lastBase = (): number =>
+  const activeBaseOffset = (): number =>
     Math.max(
       ...readdirSync(directory)
         .filter((name) => name.endsWith('.log'))
         .map((name) => Number.parseInt(name, 10)),
     );
-  const isClean = (): boolean => (checkpointOf(node)[0]?.offset ?? 0) >= lastBase();
+  const isClean = (): boolean => (readCleanerCheckpoint(node)[0]?.offset ?? 0) >= activeBaseOffset();
   await eventually('the log is compacted', isClean, { timeoutMs: TIMEOUT_MS, intervalMs: 200 });
   const lines = await read(kcat, node);
-  check(lines, expected, lastBase());
+  assertCompacted(lines, expected, activeBaseOffset());
   return lines;
 }
 
 /** Asserts that keys are unique below `cleanedOffset` and that each key ends with its expected value. */
-function check(
+function assertCompacted(
   lines: readonly Line[],
   expected: ReadonlyMap<string, string | null>,
   cleanedOffset: number,
@@ -256,29 +265,29 @@ function check(
   }
 }
 
-function checkpointOf(node: Node) {
+function readCleanerCheckpoint(node: Node) {
   const path = join(node.dataDirectory, 'cleaner-offset-checkpoint');
   const entries = existsSync(path) ? parseOffsetCheckpoint(readFileSync(path, 'utf8')) : [];
   return entries.filter(({ topic }) => !topic.startsWith('__'));
 }
 
-function moveIn(from: Node, to: Node): void {
+function copyPartition(from: Node, to: Node): void {
   const target = join(to.dataDirectory, `${TOPIC}-0`);
-  const identity = readFileSync(join(target, 'partition.metadata'));
+  const partitionMetadata = readFileSync(join(target, 'partition.metadata'));
   rmSync(target, { recursive: true });
   cpSync(join(from.dataDirectory, `${TOPIC}-0`), target, { recursive: true });
-  writeFileSync(join(target, 'partition.metadata'), identity);
+  writeFileSync(join(target, 'partition.metadata'), partitionMetadata);
   // The checkpoint describes the log that was just replaced.
   rmSync(join(to.dataDirectory, 'cleaner-offset-checkpoint'), { force: true });
 }
 
 /** Validates every record and index with DumpLogSegments. */
-async function dump(tools: KafkaTools, directory: string): Promise<void> {
+async function verifyWithDumpLog(tools: KafkaTools, directory: string): Promise<void> {
   const files = readdirSync(directory).map((name) => join(directory, name));
-  const of = (suffix: string): string[] => files.filter((file) => file.endsWith(suffix));
+  const withSuffix = (suffix: string): string[] => files.filter((file) => file.endsWith(suffix));
   for (const [args, names] of [
-    [['--deep-iteration'], of('.log')],
-    [['--index-sanity-check'], [...of('.index'), ...of('.timeindex')]],
+    [['--deep-iteration'], withSuffix('.log')],
+    [['--index-sanity-check'], [...withSuffix('.index'), ...withSuffix('.timeindex')]],
   ] as const) {
     const { stdout, stderr } = await tools.run(
       'kafka.tools.DumpLogSegments',
@@ -286,10 +295,10 @@ async function dump(tools: KafkaTools, directory: string): Promise<void> {
       { timeoutMs: TIMEOUT_MS },
     );
     // Offset gaps are expected in a compacted log.
-    const others = stderr
+    const unexpected = stderr
       .split('\n')
       .filter((line) => !/^(Non-consecutive offsets in|  \d+ is followed by) /.test(line));
-    assert.equal(others.join('\n').trim(), '');
+    assert.equal(unexpected.join('\n').trim(), '');
     assert.doesNotMatch(stdout, /isvalid: false|mismatch|not found|corrupt|Exception/i);
   }
 }

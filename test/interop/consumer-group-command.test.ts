@@ -14,7 +14,7 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { differenceOf, printedByBoth } from '../harness/tool-output.ts';
+import { formatDiff, toolOutputOfBoth } from '../harness/tool-output.ts';
 import { eventually } from '../harness/wait.ts';
 
 const COMMAND = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
@@ -23,7 +23,7 @@ const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
 const FIRST_TIMESTAMP_MS = Date.UTC(2024, 0, 1);
 
 /** Keeps retention from deleting the old records. */
-const KEPT = { 'retention.ms': '-1' };
+const INFINITE_RETENTION = { 'retention.ms': '-1' };
 
 /** Consumer properties for the member of the group `live`. */
 const MEMBER_PROPERTIES = [
@@ -91,10 +91,10 @@ const STEPS: readonly string[] = [
 ];
 
 /** A broker with the topics and groups that the steps use. */
-interface Side {
+interface Fixture {
   readonly bootstrap: string;
   /** Stops the consumers and releases the client resources. */
-  readonly end: () => Promise<void>;
+  readonly close: () => Promise<void>;
 }
 
 test('ConsumerGroupCommand prints the same output for Odradek and Apache Kafka', async (t) => {
@@ -108,42 +108,42 @@ test('ConsumerGroupCommand prints the same output for Odradek and Apache Kafka',
   writeFileSync(file, '"t",0,1\n"t",1,2\n');
   const kafka = await prepareKafka(tools, join(directory.path, 'kafka'), SETTINGS);
   const odradek = await prepareOdradek(join(directory.path, 'odradek'), SETTINGS);
-  const sides: Side[] = [];
+  const fixtures: Fixture[] = [];
   t.after(async () => {
-    for (const side of sides) await side.end();
+    for (const fixture of fixtures) await fixture.close();
     await kafka.process.dispose();
     await odradek.process.dispose();
   });
   await kafka.process.start();
   await odradek.process.start();
   for (const broker of [kafka.process, odradek.process]) {
-    sides.push(await prepare(broker.bootstrap, kcat, tools));
+    fixtures.push(await createFixture(broker.bootstrap, kcat, tools));
   }
   const archive = join(directory.path, 'classes.jsa');
   await tools.archiveClasses(archive, COMMAND, ['--bootstrap-server', kafka.process.bootstrap, '--list']);
   const command = { tools, archive, mainClass: COMMAND };
-  const different: string[] = [];
+  const mismatches: string[] = [];
   for (const step of STEPS) {
-    const bootstraps = sides.map(({ bootstrap }) => bootstrap);
-    const [ofKafka = '', ofOdradek = ''] = await printedByBoth(
+    const bootstraps = fixtures.map(({ bootstrap }) => bootstrap);
+    const [kafkaOutput = '', odradekOutput = ''] = await toolOutputOfBoth(
       command,
       bootstraps,
       step.replace('FILE', file),
     );
-    if (ofKafka !== ofOdradek) different.push(differenceOf(step, ofKafka, ofOdradek));
+    if (kafkaOutput !== odradekOutput) mismatches.push(formatDiff(step, kafkaOutput, odradekOutput));
   }
-  t.diagnostic(`${STEPS.length - different.length} of ${STEPS.length} steps have matching output`);
-  assert.deepEqual(different.join('\n\n'), '');
+  t.diagnostic(`${STEPS.length - mismatches.length} of ${STEPS.length} steps have matching output`);
+  assert.deepEqual(mismatches.join('\n\n'), '');
 });
 
 /** Creates topics with records, empty groups with committed offsets, and one active group per protocol. */
-async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Promise<Side> {
+async function createFixture(bootstrap: string, kcat: string, tools: KafkaTools): Promise<Fixture> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [bootstrap] };
   const admin = new Admin(ports, options);
   await admin.createTopics([
-    { name: 't', numPartitions: 2, configs: KEPT },
-    { name: 'u', numPartitions: 1, configs: KEPT },
+    { name: 't', numPartitions: 2, configs: INFINITE_RETENTION },
+    { name: 'u', numPartitions: 1, configs: INFINITE_RETENTION },
   ]);
   const producer = new Producer(ports, options);
   for (let i = 0; i < 10; i++) {
@@ -163,9 +163,13 @@ async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Prom
     ['-b', bootstrap, '-G', 'live', ...MEMBER_PROPERTIES.flatMap((text) => ['-X', text]), 't'],
     { stdio: 'ignore' },
   );
-  const modern = spawn(tools.java, tools.javaArguments(CONSOLE_CONSUMER, modernArguments(bootstrap)), {
-    stdio: 'ignore',
-  });
+  const javaMember = spawn(
+    tools.java,
+    tools.javaArguments(CONSOLE_CONSUMER, consumerProtocolArguments(bootstrap)),
+    {
+      stdio: 'ignore',
+    },
+  );
   for (const group of ['live', 'modern']) {
     await eventually(
       `the member of ${group} has committed all records`,
@@ -177,14 +181,15 @@ async function prepare(bootstrap: string, kcat: string, tools: KafkaTools): Prom
   admin.close();
   return {
     bootstrap,
-    end: async () => await Promise.all([ended(member), ended(modern), close()]).then(() => undefined),
+    close: async () =>
+      await Promise.all([killAndWait(member), killAndWait(javaMember), close()]).then(() => undefined),
   };
 }
 
 const CONSOLE_CONSUMER = 'org.apache.kafka.tools.consumer.ConsoleConsumer';
 
 /** ConsoleConsumer arguments for a member that uses the consumer protocol (KIP-848). */
-function modernArguments(bootstrap: string): string[] {
+function consumerProtocolArguments(bootstrap: string): string[] {
   const properties = [
     'group.protocol=consumer',
     'client.id=modern-reader',
@@ -202,7 +207,7 @@ function modernArguments(bootstrap: string): string[] {
   ];
 }
 
-async function ended(child: ChildProcess): Promise<void> {
+async function killAndWait(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null) return;
   await new Promise<void>((resolve) => {
     child.once('close', () => resolve());

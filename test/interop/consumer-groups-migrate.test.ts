@@ -15,7 +15,10 @@ const SETTINGS = {
   'group.consumer.min.heartbeat.interval.ms': '500',
 };
 
-async function settled(members: readonly VerifiableMember[], sizes: readonly number[]): Promise<void> {
+async function waitForAssignment(
+  members: readonly VerifiableMember[],
+  sizes: readonly number[],
+): Promise<void> {
   await eventually(
     `the members own ${sizes.join(' and ')} partitions`,
     () => {
@@ -35,7 +38,7 @@ test('a group converts between the classic and consumer protocols as Java consum
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: 't', numPartitions: PARTITIONS }] });
   await admin.disconnect();
-  const typeOf = async (): Promise<string> => {
+  const groupType = async (): Promise<string> => {
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
       ['--bootstrap-server', bootstrap, '--list', '--type'],
@@ -44,18 +47,18 @@ test('a group converts between the classic and consumer protocols as Java consum
     return /^g\s+(\w+)/m.exec(stdout)?.[1] ?? stdout;
   };
   const classic = new VerifiableMember(t, tools, bootstrap, 'classic');
-  await settled([classic], [4]);
-  assert.equal(await typeOf(), 'Classic');
+  await waitForAssignment([classic], [4]);
+  assert.equal(await groupType(), 'Classic');
   const first = new VerifiableMember(t, tools, bootstrap, 'consumer');
-  await settled([classic, first], [2, 2]);
-  assert.equal(await typeOf(), 'Consumer');
+  await waitForAssignment([classic, first], [2, 2]);
+  assert.equal(await groupType(), 'Consumer');
   await first.stop();
-  await settled([classic], [4]);
-  assert.equal(await typeOf(), 'Classic');
+  await waitForAssignment([classic], [4]);
+  assert.equal(await groupType(), 'Classic');
   const second = new VerifiableMember(t, tools, bootstrap, 'consumer');
-  await settled([classic, second], [2, 2]);
+  await waitForAssignment([classic, second], [2, 2]);
   await classic.stop();
-  await settled([second], [4]);
-  assert.equal(await typeOf(), 'Consumer');
+  await waitForAssignment([second], [4]);
+  assert.equal(await groupType(), 'Consumer');
   await second.stop();
 });

@@ -2,10 +2,10 @@
 // tools.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { committed, filledTopic, PARTITIONS } from '../harness/group-topics.ts';
+import { committedOffsetSum, createFilledTopic, PARTITIONS } from '../harness/group-topics.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { startTarget } from '../harness/target.ts';
-import { consumeVerifiably } from '../harness/verifiable-member.ts';
+import { runVerifiableConsumer } from '../harness/verifiable-member.ts';
 
 const TOOL_TIMEOUT_MS = 60_000;
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
@@ -23,7 +23,7 @@ test('ConsoleConsumer subscribes by name and by pattern, and ConsumerGroupComman
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't-1', 20);
+  await createFilledTopic(bootstrap, 't-1', 20);
   const read = async (group: string, ...topic: string[]): Promise<string[]> => {
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.consumer.ConsoleConsumer',
@@ -64,15 +64,15 @@ test('two VerifiableConsumers using the consumer protocol share the partitions, 
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 200);
-  const consume = () => consumeVerifiably(tools, bootstrap, 'consumer', 100);
+  await createFilledTopic(bootstrap, 't', 200);
+  const consume = () => runVerifiableConsumer(tools, bootstrap, 'consumer', 100);
   const all = await Promise.all([consume(), consume()]);
   for (const events of all) {
     assert.ok(events.some(({ name }) => name === 'partitions_assigned'));
     assert.ok(events.some(({ name, success }) => name === 'offsets_committed' && success === true));
     assert.ok(events.some(({ name }) => name === 'shutdown_complete'));
   }
-  assert.equal(await committed(bootstrap), 200);
+  assert.equal(await committedOffsetSum(bootstrap), 200);
   const described = await consumerGroups(tools, bootstrap, '--describe', '--group', 'g', '--state');
   assert.match(described, /^g\s.*\sEmpty\s/m, described);
 });

@@ -2,7 +2,7 @@
 // output for Odradek and Apache Kafka.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { filledTopic, PARTITIONS } from '../harness/group-topics.ts';
+import { createFilledTopic, PARTITIONS } from '../harness/group-topics.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { startTarget } from '../harness/target.ts';
@@ -14,7 +14,7 @@ const TIMEOUT_MS = 60_000;
 const SETTINGS = { 'offsets.topic.num.partitions': '5' };
 
 /** Substitutions that mask expected differences in the output. */
-const RULES: readonly (readonly [pattern: RegExp, replacement: string, why: string])[] = [
+const SUBSTITUTIONS: readonly (readonly [pattern: RegExp, replacement: string, reason: string])[] = [
   [/\b[A-Za-z0-9_-]{22}(?=\s)/g, 'ID', 'member IDs are random'],
   [/(localhost|127\.0\.0\.1):\d+/g, 'HOST:PORT', 'each broker listens on a different port'],
   [/HOST:PORT +\(\d+\)/g, 'HOST:PORT (NODE)', 'any node may be the coordinator'],
@@ -24,26 +24,31 @@ const RULES: readonly (readonly [pattern: RegExp, replacement: string, why: stri
 /**
  * Applies the substitutions and sorts the lines, because members and partitions are printed in hash order.
  */
-function filtered(text: string): string[] {
+function normalizeOutput(text: string): string[] {
   const lines = text.split('\n').map((line) => {
-    let kept = line;
-    for (const [pattern, replacement] of RULES) kept = kept.replaceAll(pattern, replacement);
-    return kept.trim();
+    let normalized = line;
+    for (const [pattern, replacement] of SUBSTITUTIONS)
+      normalized = normalized.replaceAll(pattern, replacement);
+    return normalized.trim();
   });
   return lines.filter((line) => line !== '').sort();
 }
 
 /** Runs the steps and returns the normalized output of each. */
-async function play(t: TestContext, tools: KafkaTools, bootstrap: string): Promise<Record<string, string[]>> {
-  await filledTopic(bootstrap, 't', 20);
-  const told: Record<string, string[]> = {};
+async function runSteps(
+  t: TestContext,
+  tools: KafkaTools,
+  bootstrap: string,
+): Promise<Record<string, string[]>> {
+  await createFilledTopic(bootstrap, 't', 20);
+  const outputs: Record<string, string[]> = {};
   const groups = async (...args: string[]): Promise<void> => {
     const { stdout, stderr } = await tools.run(
       'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
       ['--bootstrap-server', bootstrap, ...args],
       { timeoutMs: TIMEOUT_MS, expectCodes: 'any' },
     );
-    told[`${Object.keys(told).length} ${args.join(' ')}`] = filtered(`${stdout}\n${stderr}`);
+    outputs[`${Object.keys(outputs).length} ${args.join(' ')}`] = normalizeOutput(`${stdout}\n${stderr}`);
   };
   const member = new VerifiableMember(t, tools, bootstrap, 'consumer');
   await eventually('the member owns all partitions', () => member.owned.size === PARTITIONS, {
@@ -65,7 +70,7 @@ async function play(t: TestContext, tools: KafkaTools, bootstrap: string): Promi
   await groups('--describe', '--group', 'g');
   await groups('--delete', '--group', 'g');
   await groups('--describe', '--group', 'g');
-  return told;
+  return outputs;
 }
 
 test('ConsumerGroupCommand prints the same output for a consumer protocol group on Odradek and Apache Kafka', async (t) => {
@@ -76,8 +81,8 @@ test('ConsumerGroupCommand prints the same output for a consumer protocol group 
   const kafka = await prepareKafka(tools, directory.path, SETTINGS);
   t.after(() => kafka.process.dispose());
   await kafka.process.start();
-  const expected = await play(t, tools, kafka.process.bootstrap);
+  const expected = await runSteps(t, tools, kafka.process.bootstrap);
   await kafka.process.stop();
   const target = await startTarget(t, SETTINGS);
-  assert.deepEqual(await play(t, tools, target.process.bootstrap), expected);
+  assert.deepEqual(await runSteps(t, tools, target.process.bootstrap), expected);
 });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CHUNK_BYTES } from '../../src/log/log-resources.ts';
 import { RECORD_COUNT } from '../harness/environment.ts';
-import { produceThroughCrashes, readWithOwnClient } from '../harness/numbered-clients.ts';
+import { produceThroughCrashes, readWithBuiltInClient } from '../harness/numbered-clients.ts';
 import { startTarget } from '../harness/target.ts';
 
 const COUNT = Math.min(RECORD_COUNT, 20_000);
@@ -17,6 +17,6 @@ for (const batchBytes of [16_384, CHUNK_BYTES + 2_048, 1_000_000]) {
     const { bootstrap } = target.process;
     const topic = { bootstrap, topic: 'crash', count: COUNT, file: '', workDirectory: '' };
     await produceThroughCrashes(topic, target.process, { crashes: CRASHES, batchBytes });
-    assert.equal(await readWithOwnClient(topic), null);
+    assert.equal(await readWithBuiltInClient(topic), null);
   });
 }

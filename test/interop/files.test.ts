@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { RECORD_COUNT } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
-import { produceWithOwnClient } from '../harness/numbered-clients.ts';
+import { produceWithBuiltInClient } from '../harness/numbered-clients.ts';
 import { startTarget, type Target, TARGET_IS_KAFKA } from '../harness/target.ts';
 
 /** Small segments and dense indexes, to produce many files and index entries. */
@@ -35,11 +35,11 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
   const topicOf = (topic: string) => ({ bootstrap, topic, count: COUNT, file: '', workDirectory: '' });
-  for (const [topic, compression] of TOPICS) await produceWithOwnClient(topicOf(topic), { compression });
+  for (const [topic, compression] of TOPICS) await produceWithBuiltInClient(topicOf(topic), { compression });
 
   await t.test('after a clean shutdown', async () => {
     await target.process.stop();
-    await readAll(
+    await verifyPartitions(
       tools,
       target.dataDirectory,
       TOPICS.map(([topic]) => topic),
@@ -52,11 +52,11 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
 
   await t.test('after crash recovery', async () => {
     await target.process.start();
-    await produceWithOwnClient({ ...topicOf('later') });
+    await produceWithBuiltInClient({ ...topicOf('later') });
     await target.process.kill();
     await target.process.start();
     await target.process.stop();
-    await readAll(tools, target.dataDirectory, ['plain', 'later']);
+    await verifyPartitions(tools, target.dataDirectory, ['plain', 'later']);
   });
 
   await t.test('the metadata log can be decoded', async () => {
@@ -90,16 +90,20 @@ test('DumpLogSegments reads every segment, index and snapshot after a clean shut
  * Dumps and verifies every file in partition 0 of each topic. Files are batched into few runs because JVM
  * startup is slow.
  */
-async function readAll(tools: KafkaTools, dataDirectory: string, topics: readonly string[]): Promise<void> {
+async function verifyPartitions(
+  tools: KafkaTools,
+  dataDirectory: string,
+  topics: readonly string[],
+): Promise<void> {
   const directories = topics.map((topic) => join(dataDirectory, `${topic}-0`));
-  const of = (ending: string) =>
+  const withSuffix = (suffix: string) =>
     directories.flatMap((directory) =>
       paths(
         directory,
-        readdirSync(directory).filter((name) => name.endsWith(ending)),
+        readdirSync(directory).filter((name) => name.endsWith(suffix)),
       ),
     );
-  const segments = await dump(tools, ['--deep-iteration'], of('.log'));
+  const segments = await dump(tools, ['--deep-iteration'], withSuffix('.log'));
   assert.doesNotMatch(segments, /isvalid: false/);
   for (const directory of directories) {
     const dumped = sectionsOf(segments, directory);
@@ -108,13 +112,13 @@ async function readAll(tools: KafkaTools, dataDirectory: string, topics: readonl
     for (const [i, offset] of offsets.entries()) assert.equal(offset, i, directory);
   }
 
-  const indexes = [...of('.index'), ...of('.timeindex')];
-  assert.equal(indexes.length, 2 * of('.log').length);
+  const indexes = [...withSuffix('.index'), ...withSuffix('.timeindex')];
+  assert.equal(indexes.length, 2 * withSuffix('.log').length);
   const checked = await dump(tools, ['--verify-index-only'], indexes);
   assert.doesNotMatch(checked, /mismatch|not found|non-monotonic|corrupt/i);
-  const entriesAndSnapshots = await dump(tools, [], [...indexes, ...of('.snapshot')]);
+  const entriesAndSnapshots = await dump(tools, [], [...indexes, ...withSuffix('.snapshot')]);
   assert.doesNotMatch(entriesAndSnapshots, /mismatch|corrupt/i);
-  for (const snapshot of of('.snapshot')) {
+  for (const snapshot of withSuffix('.snapshot')) {
     const dumped = sectionsOf(entriesAndSnapshots, snapshot);
     if (!snapshot.includes('00000000000000000000.'))
       assert.match(dumped, /producerId: \d+ producerEpoch: 0/, snapshot);

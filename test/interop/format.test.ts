@@ -12,7 +12,7 @@ import { readSnapshot } from '../../src/quorum/snapshot-format.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { KAFKA_CLUSTER_ID, prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
-import { produceWithOwnClient, readWithOwnClient } from '../harness/numbered-clients.ts';
+import { produceWithBuiltInClient, readWithBuiltInClient } from '../harness/numbered-clients.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -20,8 +20,8 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 const compute = new PortableCompute();
 const FORMAT_TIMEOUT_MS = 60_000;
 
-const FIXED = { 'controller.quorum.voters': '1@127.0.0.1:9093' };
-const IN_LOG = { 'controller.quorum.bootstrap.servers': '127.0.0.1:9093' };
+const STATIC_QUORUM = { 'controller.quorum.voters': '1@127.0.0.1:9093' };
+const DYNAMIC_QUORUM = { 'controller.quorum.bootstrap.servers': '127.0.0.1:9093' };
 const VOTERS = [
   '1@127.0.0.1:9093:JEXY6aqzQY-32P5TStzaFg',
   '2@[0:0:0:0:0:0:0:1]:9094:MvDxzVmcRsaTz33bUuRU6A',
@@ -31,30 +31,30 @@ const SCRAM = 'SCRAM-SHA-512=[name=alice,password=alice-secret,iterations=8192,s
 
 /** Each case is the broker settings, the format options, and whether formatting succeeds. */
 const CASES: readonly (readonly [Readonly<Record<string, string>>, string, boolean])[] = [
-  [FIXED, '', true],
-  [FIXED, '-N', true],
-  [FIXED, '-s', false],
-  [FIXED, `-I ${VOTERS}`, false],
-  [FIXED, '-f kraft.version=1', false],
-  [FIXED, '-r 3.3', true],
-  [FIXED, '-r 3.7.1 -f group.version=0', true],
-  [FIXED, '-r 4.0-IV1 -f eligible.leader.replicas.version=1 -f transaction.version=1', true],
-  [FIXED, '-r 3.9 -f eligible.leader.replicas.version=1', false],
-  [FIXED, '-r 4.1', true],
-  [FIXED, '-r 4.3', false],
-  [FIXED, '-r 4.0 -f metadata.version=22', false],
-  [FIXED, '-f metadata.version=24', true],
-  [FIXED, '-f no.version=1', false],
-  [FIXED, `-r 3.5 -S ${SCRAM}`, true],
-  [FIXED, `-r 3.4 -S ${SCRAM}`, false],
-  [FIXED, '-S SCRAM-SHA-256=[name=alice,password=alice-secret,iterations=4095]', false],
-  [IN_LOG, '', false],
-  [IN_LOG, '-N', true],
-  [IN_LOG, `-I ${VOTERS}`, true],
-  [IN_LOG, `--initial-controllers ${VOTERS} --feature kraft.version=1 --release-version 3.9`, true],
-  [IN_LOG, '-I 1@127.0.0.1:9093', false],
-  [IN_LOG, '-s -N', false],
-  [IN_LOG, '-s -f kraft.version=0', false],
+  [STATIC_QUORUM, '', true],
+  [STATIC_QUORUM, '-N', true],
+  [STATIC_QUORUM, '-s', false],
+  [STATIC_QUORUM, `-I ${VOTERS}`, false],
+  [STATIC_QUORUM, '-f kraft.version=1', false],
+  [STATIC_QUORUM, '-r 3.3', true],
+  [STATIC_QUORUM, '-r 3.7.1 -f group.version=0', true],
+  [STATIC_QUORUM, '-r 4.0-IV1 -f eligible.leader.replicas.version=1 -f transaction.version=1', true],
+  [STATIC_QUORUM, '-r 3.9 -f eligible.leader.replicas.version=1', false],
+  [STATIC_QUORUM, '-r 4.1', true],
+  [STATIC_QUORUM, '-r 4.3', false],
+  [STATIC_QUORUM, '-r 4.0 -f metadata.version=22', false],
+  [STATIC_QUORUM, '-f metadata.version=24', true],
+  [STATIC_QUORUM, '-f no.version=1', false],
+  [STATIC_QUORUM, `-r 3.5 -S ${SCRAM}`, true],
+  [STATIC_QUORUM, `-r 3.4 -S ${SCRAM}`, false],
+  [STATIC_QUORUM, '-S SCRAM-SHA-256=[name=alice,password=alice-secret,iterations=4095]', false],
+  [DYNAMIC_QUORUM, '', false],
+  [DYNAMIC_QUORUM, '-N', true],
+  [DYNAMIC_QUORUM, `-I ${VOTERS}`, true],
+  [DYNAMIC_QUORUM, `--initial-controllers ${VOTERS} --feature kraft.version=1 --release-version 3.9`, true],
+  [DYNAMIC_QUORUM, '-I 1@127.0.0.1:9093', false],
+  [DYNAMIC_QUORUM, '-s -N', false],
+  [DYNAMIC_QUORUM, '-s -f kraft.version=0', false],
 ];
 
 /** Runs a format tool. Does not throw on a non-zero exit code. */
@@ -69,12 +69,12 @@ function formatters(tools: KafkaTools): Readonly<Record<'kafka' | 'odradek', For
 }
 
 /** Reads a formatted directory, leaving out random IDs and timestamps. */
-function contentOf(directory: string): Record<string, unknown> {
+function readFormattedDirectory(directory: string): Record<string, unknown> {
   const content: Record<string, unknown> = {};
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();
   for (const name of names) {
     const path = join(directory, name);
-    if (name.endsWith('.checkpoint')) content[name] = snapshotOf(path);
+    if (name.endsWith('.checkpoint')) content[name] = readSnapshotFile(path);
     else if (name !== 'meta.properties') content[name] = 'present';
     else {
       const lines = readFileSync(path, 'utf8').split('\n');
@@ -84,7 +84,7 @@ function contentOf(directory: string): Record<string, unknown> {
   return content;
 }
 
-function snapshotOf(path: string) {
+function readSnapshotFile(path: string) {
   const bytes = readFileSync(path);
   const records: MetadataRecord[] = [];
   const source = {
@@ -105,7 +105,7 @@ test('odradek format and StorageTool accept the same options and write the same 
   t.after(work.remove);
   const [data, metadata] = [join(work.path, 'data'), join(work.path, 'metadata')];
   const file = join(work.path, 'server.properties');
-  for (const [settings, options, works] of CASES) {
+  for (const [settings, options, succeeds] of CASES) {
     const properties = {
       'process.roles': 'broker,controller',
       'node.id': '1',
@@ -118,19 +118,24 @@ test('odradek format and StorageTool accept the same options and write the same 
     const lines = Object.entries(properties).map((entry) => entry.join('='));
     writeFileSync(file, lines.join('\n'));
     const common = ['-c', file, '-t', KAFKA_CLUSTER_ID];
-    const words = options === '' ? [] : options.split(' ');
-    const found: Record<string, unknown>[] = [];
+    const args = options === '' ? [] : options.split(' ');
+    const contents: Record<string, unknown>[] = [];
     for (const name of ['kafka', 'odradek'] as const) {
-      const what = `${name}: ${Object.keys(settings).join()} ${options}`;
-      const { code, stdout, stderr } = await formatters(tools)[name]([...common, ...words]);
-      assert.equal(code === 0, works, `${what}\n${stdout}${stderr}`);
-      if (works) found.push({ data: contentOf(data), metadata: contentOf(metadata) });
+      const label = `${name}: ${Object.keys(settings).join()} ${options}`;
+      const { code, stdout, stderr } = await formatters(tools)[name]([...common, ...args]);
+      assert.equal(code === 0, succeeds, `${label}\n${stdout}${stderr}`);
+      if (succeeds)
+        contents.push({ data: readFormattedDirectory(data), metadata: readFormattedDirectory(metadata) });
       else
-        assert.equal(existsSync(data) || existsSync(metadata), false, `${what} failed but still wrote files`);
+        assert.equal(
+          existsSync(data) || existsSync(metadata),
+          false,
+          `${label} failed but still wrote files`,
+        );
       rmSync(data, { recursive: true, force: true });
       rmSync(metadata, { recursive: true, force: true });
     }
-    assert.deepEqual(found[1], found[0], options);
+    assert.deepEqual(contents[1], contents[0], options);
   }
 });
 
@@ -167,10 +172,10 @@ for (const voters of ['configured', 'in-log'] as const)
       const [first, second] = formatter === 'kafka' ? [odradek, kafka.process] : [kafka.process, odradek];
       const records = { topic: 'spool', count: 2_000, file: '', workDirectory: '' };
       await first.start();
-      await produceWithOwnClient({ ...records, bootstrap: first.bootstrap });
+      await produceWithBuiltInClient({ ...records, bootstrap: first.bootstrap });
       await first.stop();
       await second.start();
-      assert.equal(await readWithOwnClient({ ...records, bootstrap: second.bootstrap }), null);
+      assert.equal(await readWithBuiltInClient({ ...records, bootstrap: second.bootstrap }), null);
       await second.stop();
     }
   });

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test';
 import { AssignerProtocol, Kafka, logLevel, type PartitionAssigner } from 'kafkajs';
 import { assignRange } from '../../src/client/range-assignor.ts';
 import { toolOrSkip } from '../harness/environment.ts';
-import { GroupWatch } from '../harness/group-watch.ts';
+import { GroupMonitor } from '../harness/group-watch.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { startTarget } from '../harness/target.ts';
@@ -34,38 +34,42 @@ test('every record is consumed and committed while kcat members join, leave, pau
   if (kcat === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  const watch = await GroupWatch.begin(t, bootstrap, { groupId: 'g', topic: 't', partitions: PARTITIONS });
+  const monitor = await GroupMonitor.start(t, bootstrap, {
+    groupId: 'g',
+    topic: 't',
+    partitions: PARTITIONS,
+  });
   const members = [0, 1, 2].map(() => kcatMember(t, kcat, bootstrap));
   const [first, second, third] = members;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
-  const all = () => members.flatMap((member) => member.numbers());
+  const consumedValues = () => members.flatMap((member) => member.numbers());
 
-  await watch.settled(3, STEP_TIMEOUT_MS);
-  await watch.write(120);
-  await watch.allRead(all, STEP_TIMEOUT_MS);
+  await monitor.untilStable(3, STEP_TIMEOUT_MS);
+  await monitor.write(120);
+  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
 
   await t.test('a member leaves gracefully', async () => {
-    await first.end('SIGINT');
-    await watch.settled(2, STEP_TIMEOUT_MS);
-    await watch.write(120);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
+    await first.terminate('SIGINT');
+    await monitor.untilStable(2, STEP_TIMEOUT_MS);
+    await monitor.write(120);
+    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
   });
   await t.test('a member pauses past its session timeout and rejoins', async () => {
     second.signal('SIGSTOP');
-    await watch.settled(1, STEP_TIMEOUT_MS);
-    await watch.write(120);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
+    await monitor.untilStable(1, STEP_TIMEOUT_MS);
+    await monitor.write(120);
+    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
     second.signal('SIGCONT');
-    await watch.settled(2, STEP_TIMEOUT_MS);
+    await monitor.untilStable(2, STEP_TIMEOUT_MS);
   });
   await t.test('a member is killed while another joins', async () => {
     third.signal('SIGKILL');
     members.push(kcatMember(t, kcat, bootstrap));
-    await watch.write(120);
-    await watch.settled(2, STEP_TIMEOUT_MS);
-    await watch.allRead(all, STEP_TIMEOUT_MS);
+    await monitor.write(120);
+    await monitor.untilStable(2, STEP_TIMEOUT_MS);
+    await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
   });
-  await watch.allCommitted(STEP_TIMEOUT_MS);
+  await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
 });
 
 /** kafkajs has no built-in range assignor. */
@@ -109,7 +113,11 @@ test('kafkajs, kcat, Java and odradek consumers share one group as they join and
   if (kcat === null || tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  const watch = await GroupWatch.begin(t, bootstrap, { groupId: 'g', topic: 't', partitions: PARTITIONS });
+  const monitor = await GroupMonitor.start(t, bootstrap, {
+    groupId: 'g',
+    topic: 't',
+    partitions: PARTITIONS,
+  });
   const seen: number[] = [];
   const kafka = new Kafka({ brokers: [bootstrap], clientId: 'kafkajs', logLevel: logLevel.NOTHING });
   const kafkajs = kafka.consumer({
@@ -128,43 +136,43 @@ test('kafkajs, kcat, Java and odradek consumers share one group as they join and
       return Promise.resolve();
     },
   });
-  await watch.settled(1, STEP_TIMEOUT_MS);
-  const foreign = [kcatMember(t, kcat, bootstrap)];
-  const all = () => [...seen, ...foreign.flatMap((member) => member.numbers())];
-  await watch.settled(2, STEP_TIMEOUT_MS);
-  await watch.write(120);
-  await watch.allRead(all, STEP_TIMEOUT_MS);
+  await monitor.untilStable(1, STEP_TIMEOUT_MS);
+  const processMembers = [kcatMember(t, kcat, bootstrap)];
+  const consumedValues = () => [...seen, ...processMembers.flatMap((member) => member.numbers())];
+  await monitor.untilStable(2, STEP_TIMEOUT_MS);
+  await monitor.write(120);
+  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
 
   const java = new MemberProcess(
     t,
     tools.java,
     tools.javaArguments(CONSOLE_CONSUMER, consoleArguments(bootstrap)),
   );
-  foreign.push(java);
-  await watch.settled(3, STEP_TIMEOUT_MS);
+  processMembers.push(java);
+  await monitor.untilStable(3, STEP_TIMEOUT_MS);
   const odradek = MemberProcess.odradek(t, bootstrap, ['consume', 't', '-g', 'g', '--follow']);
-  foreign.push(odradek);
-  await watch.settled(4, STEP_TIMEOUT_MS);
-  await watch.write(120);
-  await watch.allRead(all, STEP_TIMEOUT_MS);
-  for (const member of foreign)
+  processMembers.push(odradek);
+  await monitor.untilStable(4, STEP_TIMEOUT_MS);
+  await monitor.write(120);
+  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  for (const member of processMembers)
     assert.ok(member.numbers().length > 0, 'every client must have consumed some records');
 
   await kafkajs.disconnect();
-  await watch.settled(3, STEP_TIMEOUT_MS);
-  await watch.write(120);
+  await monitor.untilStable(3, STEP_TIMEOUT_MS);
+  await monitor.write(120);
   // On a signal, kcat commits its current record without printing it, so stop it only after everything is
   // consumed.
-  await watch.allRead(all, STEP_TIMEOUT_MS);
-  await foreign[0]?.end('SIGINT');
-  await watch.settled(2, STEP_TIMEOUT_MS);
-  await java.end('SIGTERM');
-  await watch.settled(1, STEP_TIMEOUT_MS);
-  await watch.write(120);
-  await watch.allRead(all, STEP_TIMEOUT_MS);
-  await odradek.end('SIGTERM');
-  await watch.settled(0, STEP_TIMEOUT_MS);
-  await watch.allCommitted(STEP_TIMEOUT_MS);
+  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await processMembers[0]?.terminate('SIGINT');
+  await monitor.untilStable(2, STEP_TIMEOUT_MS);
+  await java.terminate('SIGTERM');
+  await monitor.untilStable(1, STEP_TIMEOUT_MS);
+  await monitor.write(120);
+  await monitor.untilAllRead(consumedValues, STEP_TIMEOUT_MS);
+  await odradek.terminate('SIGTERM');
+  await monitor.untilStable(0, STEP_TIMEOUT_MS);
+  await monitor.untilAllCommitted(STEP_TIMEOUT_MS);
 });
 
 const CONSOLE_CONSUMER = 'org.apache.kafka.tools.consumer.ConsoleConsumer';

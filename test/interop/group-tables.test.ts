@@ -14,12 +14,12 @@ import {
   CONSUMER_TABLE_TOPICS,
   consumerTableEntry,
 } from '../harness/consumer-table.ts';
-import { type AnswerTable, compareTable } from '../harness/answer-table.ts';
-import { groupsAreCoordinated } from '../harness/table-member.ts';
+import { type ResponseTable, compareTable } from '../harness/answer-table.ts';
+import { untilGroupCoordinatorReady } from '../harness/table-member.ts';
 
-const CLASSIC: AnswerTable = {
+const CLASSIC: ResponseTable = {
   settings: TABLE_SETTINGS,
-  isReady: groupsAreCoordinated,
+  untilReady: untilGroupCoordinatorReady,
   topics: Object.fromEntries(TABLE_TOPICS.map((name) => [name, 2])),
   states: TABLE_STATES,
   requests: Object.keys(TABLE_PROBES),
@@ -27,23 +27,23 @@ const CLASSIC: AnswerTable = {
   deviations: {},
 };
 
-const FORGOTTEN =
+const EMPTY_GROUP_DROPPED =
   'Kafka rejects the member but still drops the empty consumer group from memory without writing a ' +
   'record, so the group reappears after a restart';
 
-const CONSUMER: AnswerTable = {
+const CONSUMER: ResponseTable = {
   settings: TABLE_SETTINGS,
-  isReady: groupsAreCoordinated,
+  untilReady: untilGroupCoordinatorReady,
   topics: CONSUMER_TABLE_TOPICS,
   states: CONSUMER_TABLE_STATES,
   requests: Object.keys(CONSUMER_TABLE_PROBES),
   entry: (broker, state, request) =>
     consumerTableEntry(broker, state as (typeof CONSUMER_TABLE_STATES)[number], request),
   deviations: {
-    'Empty | classic member: join, gives nothing up': FORGOTTEN,
-    'Empty | classic member: join, owns nothing': FORGOTTEN,
-    'Empty | classic member: join, gives half up': FORGOTTEN,
-    'Empty | classic member: join, no protocol in common': FORGOTTEN,
+    'Empty | classic member: join, gives nothing up': EMPTY_GROUP_DROPPED,
+    'Empty | classic member: join, owns nothing': EMPTY_GROUP_DROPPED,
+    'Empty | classic member: join, gives half up': EMPTY_GROUP_DROPPED,
+    'Empty | classic member: join, no protocol in common': EMPTY_GROUP_DROPPED,
   },
 };
 

@@ -15,7 +15,7 @@ const PARTITIONS = 3;
 
 /** Joins group `g`, consumes `count` records from topic `t` and leaves. */
 async function consume(bootstrap: string, count: number): Promise<void> {
-  const consumer = kafkaAt(bootstrap).consumer({ groupId: 'g' });
+  const consumer = kafkajsClient(bootstrap).consumer({ groupId: 'g' });
   await consumer.connect();
   await consumer.subscribe({ topic: 't', fromBeginning: true });
   let seen = 0;
@@ -30,7 +30,7 @@ async function consume(bootstrap: string, count: number): Promise<void> {
   assert.equal(seen, count, 'no record may be consumed twice');
 }
 
-function kafkaAt(bootstrap: string): Kafka {
+function kafkajsClient(bootstrap: string): Kafka {
   return new Kafka({
     brokers: [bootstrap],
     logLevel: logLevel.NOTHING,
@@ -39,7 +39,7 @@ function kafkaAt(bootstrap: string): Kafka {
 }
 
 async function produce(bootstrap: string, count: number): Promise<void> {
-  const producer = kafkaAt(bootstrap).producer();
+  const producer = kafkajsClient(bootstrap).producer();
   await producer.connect();
   const messages = Array.from({ length: count }, (_, i) => ({ partition: i % PARTITIONS, value: String(i) }));
   await producer.send({ topic: 't', messages });
@@ -47,15 +47,15 @@ async function produce(bootstrap: string, count: number): Promise<void> {
 }
 
 /** Returns the group's state and its committed offset for each partition. */
-async function groupAt(bootstrap: string) {
+async function describeGroupWithRetry(bootstrap: string) {
   // The kafkajs admin client does not retry while the coordinator is loading.
-  return await eventually('the group can be described', () => askForGroup(bootstrap), {
+  return await eventually('the group can be described', () => describeGroup(bootstrap), {
     timeoutMs: TIMEOUT_MS,
   });
 }
 
-async function askForGroup(bootstrap: string) {
-  const admin = kafkaAt(bootstrap).admin();
+async function describeGroup(bootstrap: string) {
+  const admin = kafkajsClient(bootstrap).admin();
   await admin.connect();
   try {
     const [topic] = await admin.fetchOffsets({ groupId: 'g', topics: ['t'] });
@@ -69,7 +69,7 @@ async function askForGroup(bootstrap: string) {
   }
 }
 
-function odradekOn(kafka: KafkaBroker): BrokerProcess {
+function odradekReplacing(kafka: KafkaBroker): BrokerProcess {
   return new BrokerProcess({
     name: 'Odradek',
     command: process.execPath,
@@ -86,31 +86,31 @@ test('a classic group keeps its offsets when a node switches from Apache Kafka t
   t.after(directory.remove);
   const kafka = await prepareKafka(tools, directory.path, { 'offsets.topic.num.partitions': '5' });
   t.after(() => kafka.process.dispose());
-  const odradek = odradekOn(kafka);
+  const odradek = odradekReplacing(kafka);
   t.after(() => odradek.dispose());
   const { bootstrap } = kafka.process;
 
   await kafka.process.start();
-  const admin = kafkaAt(bootstrap).admin();
+  const admin = kafkajsClient(bootstrap).admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: 't', numPartitions: PARTITIONS }] });
   await admin.disconnect();
   await produce(bootstrap, 30);
   await consume(bootstrap, 30);
-  const left = { offsets: [10, 10, 10], state: 'Empty', protocolType: 'consumer' };
-  assert.deepEqual(await groupAt(bootstrap), left);
+  const initial = { offsets: [10, 10, 10], state: 'Empty', protocolType: 'consumer' };
+  assert.deepEqual(await describeGroupWithRetry(bootstrap), initial);
   await kafka.process.stop();
 
   await odradek.start();
-  assert.deepEqual(await groupAt(bootstrap), left);
+  assert.deepEqual(await describeGroupWithRetry(bootstrap), initial);
   await produce(bootstrap, 15);
   await consume(bootstrap, 15);
-  const further = { ...left, offsets: [15, 15, 15] };
-  assert.deepEqual(await groupAt(bootstrap), further);
+  const advanced = { ...initial, offsets: [15, 15, 15] };
+  assert.deepEqual(await describeGroupWithRetry(bootstrap), advanced);
   await odradek.stop();
 
   await kafka.process.start();
-  assert.deepEqual(await groupAt(bootstrap), further);
+  assert.deepEqual(await describeGroupWithRetry(bootstrap), advanced);
   await produce(bootstrap, 3);
   await consume(bootstrap, 3);
 });
@@ -122,7 +122,7 @@ test('a consumer group keeps its epoch and offsets when a node switches from Apa
   t.after(directory.remove);
   const kafka = await prepareKafka(tools, directory.path, { 'offsets.topic.num.partitions': '5' });
   t.after(() => kafka.process.dispose());
-  const odradek = odradekOn(kafka);
+  const odradek = odradekReplacing(kafka);
   t.after(() => odradek.dispose());
   const { bootstrap } = kafka.process;
   const consumeAll = async (count: number): Promise<void> => {
@@ -145,7 +145,7 @@ test('a consumer group keeps its epoch and offsets when a node switches from Apa
     );
     assert.equal(stdout.split('\n').filter((line) => /^\d+$/.test(line)).length, count, stdout);
   };
-  const epochAt = async (): Promise<number> => {
+  const groupEpoch = async (): Promise<number> => {
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
       ['--bootstrap-server', bootstrap, '--describe', '--group', 'g', '--state', '--verbose'],
@@ -157,25 +157,25 @@ test('a consumer group keeps its epoch and offsets when a node switches from Apa
   };
 
   await kafka.process.start();
-  const admin = kafkaAt(bootstrap).admin();
+  const admin = kafkajsClient(bootstrap).admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: 't', numPartitions: PARTITIONS }] });
   await admin.disconnect();
   await produce(bootstrap, 30);
   await consumeAll(30);
-  const first = await epochAt();
+  const first = await groupEpoch();
   await kafka.process.stop();
 
   await odradek.start();
-  assert.equal(await epochAt(), first);
+  assert.equal(await groupEpoch(), first);
   await produce(bootstrap, 15);
   await consumeAll(15);
-  const second = await epochAt();
+  const second = await groupEpoch();
   assert.ok(second > first, `epoch ${second} must be greater than ${first}`);
   await odradek.stop();
 
   await kafka.process.start();
-  assert.equal(await epochAt(), second);
+  assert.equal(await groupEpoch(), second);
   await produce(bootstrap, 3);
   await consumeAll(3);
 });

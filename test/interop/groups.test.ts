@@ -8,17 +8,23 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Consumer as KafkajsConsumer } from 'kafkajs';
 import { toolOrSkip } from '../harness/environment.ts';
-import { committed, fill, filledTopic, kafkaOf, PARTITIONS } from '../harness/group-topics.ts';
+import {
+  committedOffsetSum,
+  produceNumbers,
+  createFilledTopic,
+  kafkajsClient,
+  PARTITIONS,
+} from '../harness/group-topics.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { run } from '../harness/run.ts';
 import { startTarget } from '../harness/target.ts';
-import { consumeVerifiably } from '../harness/verifiable-member.ts';
+import { runVerifiableConsumer } from '../harness/verifiable-member.ts';
 import { eventually } from '../harness/wait.ts';
 
 const TOOL_TIMEOUT_MS = 60_000;
 const SETTINGS = { 'group.initial.rebalance.delay.ms': '0' };
 
-async function until(probe: () => boolean | Promise<boolean>, timeoutMs: number): Promise<void> {
+async function waitFor(probe: () => boolean | Promise<boolean>, timeoutMs: number): Promise<void> {
   await eventually('the expected condition holds', probe, { timeoutMs });
 }
 
@@ -29,7 +35,7 @@ async function kafkajsMember(
   seen: Set<string>,
   name: string,
 ): Promise<KafkajsConsumer> {
-  const consumer = kafkaOf(bootstrap, name).consumer({
+  const consumer = kafkajsClient(bootstrap, name).consumer({
     groupId,
     sessionTimeout: 6_000,
     heartbeatInterval: 300,
@@ -49,28 +55,28 @@ async function kafkajsMember(
 test('kafkajs consumers share a group, rebalance when one leaves and resume after a broker crash', async (t) => {
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 100);
+  await createFilledTopic(bootstrap, 't', 100);
   const seen = new Set<string>();
   const first = await kafkajsMember(bootstrap, 'g', seen, 'first');
   const second = await kafkajsMember(bootstrap, 'g', seen, 'second');
-  await until(() => seen.size === 100, TOOL_TIMEOUT_MS);
-  const admin = kafkaOf(bootstrap, 'admin').admin();
+  await waitFor(() => seen.size === 100, TOOL_TIMEOUT_MS);
+  const admin = kafkajsClient(bootstrap, 'admin').admin();
   await admin.connect();
-  await until(async () => {
+  await waitFor(async () => {
     const { groups } = await admin.describeGroups(['g']);
     return groups[0]?.state === 'Stable' && groups[0].members.length === 2;
   }, TOOL_TIMEOUT_MS);
   await first.disconnect();
-  await fill(bootstrap, 't', 100, 200);
-  await until(() => seen.size === 200, TOOL_TIMEOUT_MS);
-  await until(async () => (await committed(bootstrap)) === 200, TOOL_TIMEOUT_MS);
+  await produceNumbers(bootstrap, 't', 100, 200);
+  await waitFor(() => seen.size === 200, TOOL_TIMEOUT_MS);
+  await waitFor(async () => (await committedOffsetSum(bootstrap)) === 200, TOOL_TIMEOUT_MS);
   await target.process.kill();
   await target.process.start();
-  assert.equal(await committed(bootstrap), 200, 'acknowledged commits must survive the crash');
-  await fill(bootstrap, 't', 200, 300);
-  await until(() => seen.size === 300, TOOL_TIMEOUT_MS);
+  assert.equal(await committedOffsetSum(bootstrap), 200, 'acknowledged commits must survive the crash');
+  await produceNumbers(bootstrap, 't', 200, 300);
+  await waitFor(() => seen.size === 300, TOOL_TIMEOUT_MS);
   await second.disconnect();
-  await until(async () => (await committed(bootstrap)) === 300, TOOL_TIMEOUT_MS);
+  await waitFor(async () => (await committedOffsetSum(bootstrap)) === 300, TOOL_TIMEOUT_MS);
   await admin.deleteGroups(['g']);
   assert.deepEqual((await admin.listGroups()).groups, []);
   await admin.disconnect();
@@ -79,12 +85,15 @@ test('kafkajs consumers share a group, rebalance when one leaves and resume afte
 test('a @platformatic/kafka consumer resumes from offsets committed by kafkajs', async (t) => {
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 40);
+  await createFilledTopic(bootstrap, 't', 40);
   const seen = new Set<string>();
   const kafkajs = await kafkajsMember(bootstrap, 'g', seen, 'kafkajs');
-  await until(async () => seen.size === 40 && (await committed(bootstrap)) === 40, TOOL_TIMEOUT_MS);
+  await waitFor(
+    async () => seen.size === 40 && (await committedOffsetSum(bootstrap)) === 40,
+    TOOL_TIMEOUT_MS,
+  );
   await kafkajs.disconnect();
-  await fill(bootstrap, 't', 40, 80);
+  await produceNumbers(bootstrap, 't', 40, 80);
   const consumer = new PlatformaticConsumer({
     groupId: 'g',
     clientId: 'platformatic',
@@ -96,11 +105,11 @@ test('a @platformatic/kafka consumer resumes from offsets committed by kafkajs',
     mode: MessagesStreamModes.COMMITTED,
     autocommit: true,
   });
-  const later: string[] = [];
-  stream.on('data', ({ value }) => later.push(value ?? ''));
-  await until(() => later.length >= 40, TOOL_TIMEOUT_MS);
+  const resumed: string[] = [];
+  stream.on('data', ({ value }) => resumed.push(value ?? ''));
+  await waitFor(() => resumed.length >= 40, TOOL_TIMEOUT_MS);
   assert.deepEqual(
-    later.map(Number).sort((a, b) => a - b),
+    resumed.map(Number).sort((a, b) => a - b),
     Array.from({ length: 40 }, (_, i) => 40 + i),
   );
   await stream.close();
@@ -112,7 +121,7 @@ test('kcat consumes as a group member and resumes from its committed offsets', a
   if (kcat === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 20);
+  await createFilledTopic(bootstrap, 't', 20);
   const read = async (count: number): Promise<number[]> => {
     const args = ['-b', bootstrap, '-G', 'g', '-X', 'auto.offset.reset=earliest', '-c', String(count), 't'];
     const { stdout } = await run(kcat, args, { timeoutMs: TOOL_TIMEOUT_MS });
@@ -126,7 +135,7 @@ test('kcat consumes as a group member and resumes from its committed offsets', a
     await read(20),
     Array.from({ length: 20 }, (_, i) => i),
   );
-  await fill(bootstrap, 't', 20, 30);
+  await produceNumbers(bootstrap, 't', 20, 30);
   assert.deepEqual(
     await read(10),
     Array.from({ length: 10 }, (_, i) => 20 + i),
@@ -138,8 +147,8 @@ test('ConsoleConsumer joins a classic group, which ConsumerGroupCommand lists, d
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 20);
-  const console = await tools.run(
+  await createFilledTopic(bootstrap, 't', 20);
+  const result = await tools.run(
     'org.apache.kafka.tools.consumer.ConsoleConsumer',
     [
       '--bootstrap-server',
@@ -156,7 +165,7 @@ test('ConsoleConsumer joins a classic group, which ConsumerGroupCommand lists, d
     ],
     { timeoutMs: TOOL_TIMEOUT_MS },
   );
-  assert.equal(console.stdout.split('\n').filter((line) => /^\d+$/.test(line)).length, 20, console.stdout);
+  assert.equal(result.stdout.split('\n').filter((line) => /^\d+$/.test(line)).length, 20, result.stdout);
   const groups = async (...args: string[]): Promise<string> => {
     const command = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand';
     const { stdout } = await tools.run(command, ['--bootstrap-server', bootstrap, ...args], {
@@ -186,24 +195,24 @@ test('VerifiableConsumer is assigned every partition, consumes all records, comm
   if (tools === null) return;
   const target = await startTarget(t, SETTINGS);
   const { bootstrap } = target.process;
-  await filledTopic(bootstrap, 't', 20);
-  const events = await consumeVerifiably(tools, bootstrap, 'classic', 20);
-  const told = JSON.stringify(events);
+  await createFilledTopic(bootstrap, 't', 20);
+  const events = await runVerifiableConsumer(tools, bootstrap, 'classic', 20);
+  const eventLog = JSON.stringify(events);
   const assigned = events.find(({ name }) => name === 'partitions_assigned');
-  assert.equal(assigned?.partitions?.length, PARTITIONS, told);
+  assert.equal(assigned?.partitions?.length, PARTITIONS, eventLog);
   const consumed = events.filter(({ name }) => name === 'records_consumed');
   assert.equal(
     consumed.reduce((sum, { count }) => sum + (count ?? 0), 0),
     20,
-    told,
+    eventLog,
   );
   assert.ok(
     events.some(({ name, success }) => name === 'offsets_committed' && success === true),
-    told,
+    eventLog,
   );
   assert.ok(
     events.some(({ name }) => name === 'shutdown_complete'),
-    told,
+    eventLog,
   );
-  assert.equal(await committed(bootstrap), 20);
+  assert.equal(await committedOffsetSum(bootstrap), 20);
 });

@@ -55,17 +55,17 @@ const DEVIATIONS: Readonly<Record<string, string>> = {
 };
 
 /** Errors returned until the broker has learned that it leads the partition. */
-const NOT_LED_YET: readonly number[] = [
+const NO_LEADER_ERRORS: readonly number[] = [
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ];
 
-interface Answer {
+interface ProduceOutcome {
   readonly error: string;
   /** Number of per-record errors in the response. */
   readonly recordErrorCount: number;
   /** Whether the response contains a log append time. */
-  readonly setTime: boolean;
+  readonly hasLogAppendTime: boolean;
   /** Number of records appended to the log. */
   readonly appended: number;
 }
@@ -79,24 +79,24 @@ test('Odradek responds to valid and invalid batches the same way as Apache Kafka
   t.after(close);
   const cases = produceCases(ports.compute, Date.now());
   const kafka = await prepareKafka(tools, directory.path, SETTINGS);
-  const expected = await answersOf(kafka.process, ports, cases);
+  const expected = await collectOutcomes(kafka.process, ports, cases);
   const odradek = await prepareOdradek(join(directory.path, 'odradek'), SETTINGS);
-  const actual = await answersOf(odradek.process, ports, cases);
+  const actual = await collectOutcomes(odradek.process, ports, cases);
   assert.equal(expected.size, cases.length * Object.keys(TOPICS).length);
 
-  let same = 0;
+  let matchCount = 0;
   const unexpected: string[] = [];
   const used = new Set<string>();
-  for (const [name, answer] of expected) {
+  for (const [name, outcome] of expected) {
     const ours = actual.get(name);
-    const deviation = Object.keys(DEVIATIONS).find((start) => name.split(' | ')[1]?.startsWith(start));
-    const agrees = JSON.stringify(answer) === JSON.stringify(ours);
-    if (agrees) same++;
+    const deviation = Object.keys(DEVIATIONS).find((prefix) => name.split(' | ')[1]?.startsWith(prefix));
+    const matches = JSON.stringify(outcome) === JSON.stringify(ours);
+    if (matches) matchCount++;
     else if (deviation !== undefined) used.add(deviation);
     else
-      unexpected.push(`${name}\n    Kafka   ${JSON.stringify(answer)}\n    Odradek ${JSON.stringify(ours)}`);
+      unexpected.push(`${name}\n    Kafka   ${JSON.stringify(outcome)}\n    Odradek ${JSON.stringify(ours)}`);
   }
-  t.diagnostic(`${same} of ${expected.size} responses match`);
+  t.diagnostic(`${matchCount} of ${expected.size} responses match`);
   assert.deepEqual(unexpected, [], unexpected.join('\n'));
   assert.deepEqual(
     Object.keys(DEVIATIONS).filter((name) => !used.has(name)),
@@ -106,12 +106,12 @@ test('Odradek responds to valid and invalid batches the same way as Apache Kafka
 });
 
 /** Starts the broker, produces every case to every topic and stops it. */
-async function answersOf(
+async function collectOutcomes(
   broker: BrokerProcess,
   ports: ClientPorts,
   cases: readonly ProduceCase[],
-): Promise<Map<string, Answer>> {
-  const answers = new Map<string, Answer>();
+): Promise<Map<string, ProduceOutcome>> {
+  const outcomes = new Map<string, ProduceOutcome>();
   const admin = new Admin(ports, { bootstrap: [broker.bootstrap] });
   await broker.start();
   try {
@@ -124,15 +124,15 @@ async function answersOf(
     for (const { error } of await admin.createTopics(topics)) assert.equal(error, null);
     for (const topic of Object.keys(TOPICS)) {
       const connection = await RawConnection.open(broker.port);
-      let end = 0;
+      let endOffset = 0;
       for (const { name, bytes } of cases) {
-        const answer = await eventually('the topic has a leader', () => produce(connection, topic, bytes), {
+        const outcome = await eventually('the topic has a leader', () => produce(connection, topic, bytes), {
           timeoutMs: 10_000,
         });
         const [found] = await admin.listOffsets([{ topic, partition: 0, timestampMs: OffsetSpec.LATEST }]);
-        const newEnd = found?.offset ?? -1;
-        answers.set(`${topic} | ${name}`, { ...answer, appended: newEnd - end });
-        end = newEnd;
+        const newEndOffset = found?.offset ?? -1;
+        outcomes.set(`${topic} | ${name}`, { ...outcome, appended: newEndOffset - endOffset });
+        endOffset = newEndOffset;
       }
       connection.close();
     }
@@ -140,7 +140,7 @@ async function answersOf(
     admin.close();
     await broker.dispose();
   }
-  return answers;
+  return outcomes;
 }
 
 /** Returns null if the partition has no leader yet. */
@@ -148,7 +148,7 @@ async function produce(
   connection: RawConnection,
   topic: string,
   records: Buffer,
-): Promise<Omit<Answer, 'appended'> | null> {
+): Promise<Omit<ProduceOutcome, 'appended'> | null> {
   const request = {
     acks: -1,
     timeoutMs: 30_000,
@@ -156,11 +156,11 @@ async function produce(
   };
   connection.write(Buffer.concat(PRODUCE.encode(9, 1, 'raw', request) as Buffer[]));
   const frame = await connection.readFrame(60_000);
-  const answer = PRODUCE.decode(9, frame, 0, frame.length).responses[0]?.partitionResponses[0];
-  if (answer === undefined || NOT_LED_YET.includes(answer.errorCode)) return null;
+  const response = PRODUCE.decode(9, frame, 0, frame.length).responses[0]?.partitionResponses[0];
+  if (response === undefined || NO_LEADER_ERRORS.includes(response.errorCode)) return null;
   return {
-    error: errorName(answer.errorCode ?? -1),
-    recordErrorCount: answer.recordErrors.length ?? -1,
-    setTime: (answer.logAppendTimeMs ?? -1) >= 0,
+    error: errorName(response.errorCode ?? -1),
+    recordErrorCount: response.recordErrors.length ?? -1,
+    hasLogAppendTime: (response.logAppendTimeMs ?? -1) >= 0,
   };
 }

@@ -12,7 +12,7 @@ import {
 import type { TestClient } from '../broker/test-client.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { untilApplied } from '../harness/applied-metadata.ts';
-import { addAndRemoveBroker } from '../harness/former-broker.ts';
+import { registerAndUnregisterBroker } from '../harness/former-broker.ts';
 import { type KafkaBroker, prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import {
@@ -21,12 +21,16 @@ import {
   deleteTopic,
   describeSecurity,
   describeTopics,
-  fillWithEverything,
+  populateMetadata,
   SASL_USER,
   setConfig,
   withClient,
 } from '../harness/node-content.ts';
-import { type NumberedTopic, produceWithOwnClient, readWithOwnClient } from '../harness/numbered-clients.ts';
+import {
+  type NumberedTopic,
+  produceWithBuiltInClient,
+  readWithBuiltInClient,
+} from '../harness/numbered-clients.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
@@ -36,7 +40,7 @@ const TOOL_TIMEOUT_MS = 120_000;
 const COUNT = 2_000;
 
 /** Makes the metadata log roll and snapshot frequently. */
-const SMALL = {
+const FREQUENT_SNAPSHOTS = {
   'metadata.log.max.record.bytes.between.snapshots': '1000',
   'internal.metadata.log.segment.bytes': '20000',
 };
@@ -56,11 +60,16 @@ for (const voters of ['configured', 'in-log'] as const) {
     const directory = temporaryDirectory('kafka-node');
     t.after(directory.remove);
     const saslPort = await freePort();
-    const kafka = await prepareKafka(tools, directory.path, { ...SMALL, ...SECURITY }, { voters, saslPort });
+    const kafka = await prepareKafka(
+      tools,
+      directory.path,
+      { ...FREQUENT_SNAPSHOTS, ...SECURITY },
+      { voters, saslPort },
+    );
     t.after(() => kafka.process.dispose());
-    const odradek = odradekOn(kafka);
+    const odradek = odradekReplacing(kafka);
     t.after(() => odradek.dispose());
-    await moves(t, { tools, kafka, odradek, saslPort });
+    await switchBackAndForth(t, { tools, kafka, odradek, saslPort });
   });
 }
 
@@ -101,23 +110,23 @@ interface Nodes {
 }
 
 /** Each phase depends on the previous one, so they are not subtests and the first failure ends the test. */
-async function moves(t: TestContext, nodes: Nodes): Promise<void> {
+async function switchBackAndForth(t: TestContext, nodes: Nodes): Promise<void> {
   const { tools, kafka, odradek, saslPort } = nodes;
   const { port } = kafka.process;
 
   t.diagnostic('Kafka writes records and every type of metadata');
   await kafka.process.start();
-  await withClient(port, fillWithEverything);
+  await withClient(port, populateMetadata);
   await withClient(saslPort, createTokens, true);
-  await addAndRemoveBroker(kafka);
-  await withClient(port, askForProducerId);
-  await produceWithOwnClient(recordsOf(kafka.process, 'spool'));
+  await registerAndUnregisterBroker(kafka);
+  await withClient(port, allocateProducerId);
+  await produceWithBuiltInClient(numberedTopic(kafka.process, 'spool'));
   await untilApplied(port);
   const fromKafka = await withClient(port, describeTopics);
   const security = await withClient(saslPort, describeSecurity, true);
-  await stopWell(kafka.process);
+  await stopCleanly(kafka.process);
   assert.ok(snapshotsIn(kafka.dataDirectory).length > 0, 'Kafka must have written a snapshot');
-  const types = [...(await dumped(tools, kafka.dataDirectory)).matchAll(/"type":"([A-Z_]+)_RECORD"/g)];
+  const types = [...(await dumpMetadata(tools, kafka.dataDirectory)).matchAll(/"type":"([A-Z_]+)_RECORD"/g)];
   const written = new Set(types.map(([, type]) => type));
   assert.deepEqual(
     RECORD_TYPES.filter((type) => !written.has(type)),
@@ -128,18 +137,18 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
   t.diagnostic('Odradek serves the same topics, configs and records, then modifies them');
   await odradek.start();
   await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), fromKafka));
-  assert.equal(await readWithOwnClient(recordsOf(odradek, 'spool')), null);
+  assert.equal(await readWithBuiltInClient(numberedTopic(odradek, 'spool')), null);
   await withClient(port, async (client) => {
     for (let i = 0; i < 30; i++) await createTopics(client, [`woven-${i}`], { 'segment.bytes': '1048576' });
     for (let i = 0; i < 10; i++) await deleteTopic(client, `woven-${i}`);
     await setConfig(client, [2, 'spool'], 'max.message.bytes', '345678');
   });
-  await produceWithOwnClient(recordsOf(odradek, 'woven-10'));
+  await produceWithBuiltInClient(numberedTopic(odradek, 'woven-10'));
   const fromOdradek = await withClient(port, describeTopics);
-  await stopWell(odradek);
+  await stopCleanly(odradek);
 
   t.diagnostic("Kafka's tools read the metadata that Odradek wrote");
-  await readWithTools(tools, kafka.dataDirectory);
+  await verifyWithKafkaTools(tools, kafka.dataDirectory);
 
   t.diagnostic("Kafka restarts with Odradek's changes");
   await kafka.process.start();
@@ -148,40 +157,44 @@ async function moves(t: TestContext, nodes: Nodes): Promise<void> {
     assert.deepEqual(await withClient(saslPort, describeSecurity, true), security),
   );
   for (const topic of ['spool', 'woven-10']) {
-    assert.equal(await readWithOwnClient(recordsOf(kafka.process, topic)), null, topic);
+    assert.equal(await readWithBuiltInClient(numberedTopic(kafka.process, topic)), null, topic);
   }
   await withClient(port, (client) => createTopics(client, ['late']));
   await untilApplied(port);
-  const again = await withClient(port, describeTopics);
+  const beforeKill = await withClient(port, describeTopics);
   await kafka.process.kill();
 
   t.diagnostic('Odradek starts after Kafka is killed');
   await odradek.start();
-  await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), again));
-  assert.equal(await readWithOwnClient(recordsOf(odradek, 'spool')), null);
-  await stopWell(odradek);
+  await untilHolds(async () => assert.deepEqual(await withClient(port, describeTopics), beforeKill));
+  assert.equal(await readWithBuiltInClient(numberedTopic(odradek, 'spool')), null);
+  await stopCleanly(odradek);
 }
 
 /**
  * Makes the broker allocate a producer ID block from the controller. The first request gets a retriable
  * error.
  */
-async function askForProducerId(client: TestClient): Promise<void> {
-  const ask = () =>
+async function allocateProducerId(client: TestClient): Promise<void> {
+  const initProducerId = () =>
     client.call({ request: InitProducerIdRequest, response: InitProducerIdResponse }, 5, {
       transactionalId: null,
       transactionTimeoutMs: 60_000,
     });
-  await eventually('the broker can allocate producer IDs', async () => (await ask()).errorCode === 0, {
-    timeoutMs: 10_000,
-  });
+  await eventually(
+    'the broker can allocate producer IDs',
+    async () => (await initProducerId()).errorCode === 0,
+    {
+      timeoutMs: 10_000,
+    },
+  );
 }
 
-function recordsOf(process: BrokerProcess, topic: string): NumberedTopic {
+function numberedTopic(process: BrokerProcess, topic: string): NumberedTopic {
   return { bootstrap: process.bootstrap, topic, count: COUNT, file: '', workDirectory: '' };
 }
 
-async function stopWell(process: BrokerProcess): Promise<void> {
+async function stopCleanly(process: BrokerProcess): Promise<void> {
   const { code, signal } = await process.stop();
   // The JVM exits with 143 (128 + SIGTERM) after a clean shutdown.
   assert.ok(code === 0 || code === 143, `${code} ${signal}\n${process.lines.slice(-20).join('\n')}`);
@@ -190,7 +203,7 @@ async function stopWell(process: BrokerProcess): Promise<void> {
 /**
  * Creates an Odradek process with Kafka's directory, ports and configuration, minus the security settings.
  */
-function odradekOn(kafka: KafkaBroker): BrokerProcess {
+function odradekReplacing(kafka: KafkaBroker): BrokerProcess {
   const lines = readFileSync(kafka.propertiesFile, 'utf8')
     .split('\n')
     .filter((line) => !Object.keys(SECURITY).some((name) => line.startsWith(`${name}=`)))
@@ -213,7 +226,7 @@ function snapshotsIn(dataDirectory: string): string[] {
 }
 
 /** Decodes the metadata log and its snapshots with DumpLogSegments. */
-async function dumped(tools: KafkaTools, dataDirectory: string): Promise<string> {
+async function dumpMetadata(tools: KafkaTools, dataDirectory: string): Promise<string> {
   const directory = join(dataDirectory, METADATA_LOG);
   const files = readdirSync(directory).filter((name) => /\.(log|checkpoint)$/.test(name));
   const { stdout } = await tools.run(
@@ -224,9 +237,9 @@ async function dumped(tools: KafkaTools, dataDirectory: string): Promise<string>
   return stdout;
 }
 
-async function readWithTools(tools: KafkaTools, dataDirectory: string): Promise<void> {
+async function verifyWithKafkaTools(tools: KafkaTools, dataDirectory: string): Promise<void> {
   const directory = join(dataDirectory, METADATA_LOG);
-  const dump = await dumped(tools, dataDirectory);
+  const dump = await dumpMetadata(tools, dataDirectory);
   assert.match(dump, /"name":"woven-10"/);
   assert.match(dump, /SnapshotHeader/);
   assert.doesNotMatch(dump, /isvalid: false|Could not|Exception/i);

@@ -8,10 +8,10 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
-import { answers } from '../harness/raw-connection.ts';
+import { isResponsive } from '../harness/raw-connection.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 
-const REFUSAL_TIMEOUT_MS = 30_000;
+const EXIT_TIMEOUT_MS = 30_000;
 
 test('a second Odradek on a locked directory exits and reports the directory and the lock holder', async (t) => {
   const directory = temporaryDirectory('locks');
@@ -22,12 +22,12 @@ test('a second Odradek on a locked directory exits and reports the directory and
   await first.process.start();
   const second = await prepareOdradek(dataDirectory);
   second.process.launch();
-  const end = await second.process.waitEnd(REFUSAL_TIMEOUT_MS);
-  assert.equal(end.code, 1);
-  const said = second.process.lines.join('\n');
-  assert.ok(said.includes(dataDirectory), said);
-  assert.ok(said.includes(String(first.process.pid)), said);
-  assert.ok(await answers(first.process.port), 'the first broker must still respond');
+  const exit = await second.process.waitForExit(EXIT_TIMEOUT_MS);
+  assert.equal(exit.code, 1);
+  const output = second.process.lines.join('\n');
+  assert.ok(output.includes(dataDirectory), output);
+  assert.ok(output.includes(String(first.process.pid)), output);
+  assert.ok(await isResponsive(first.process.port), 'the first broker must still respond');
 
   await first.process.kill();
   await second.process.start();
@@ -44,12 +44,12 @@ test('Odradek exits and reports the lock holder if Apache Kafka has locked the d
   await kafka.process.start();
   const odradek = await prepareOdradek(kafka.dataDirectory);
   odradek.process.launch();
-  const end = await odradek.process.waitEnd(REFUSAL_TIMEOUT_MS);
-  assert.equal(end.code, 1);
-  const said = odradek.process.lines.join('\n');
-  assert.ok(said.includes(kafka.dataDirectory), said);
-  assert.ok(said.includes(String(kafka.process.pid)), said);
-  assert.ok(await answers(kafka.process.port), 'Kafka must still respond');
+  const exit = await odradek.process.waitForExit(EXIT_TIMEOUT_MS);
+  assert.equal(exit.code, 1);
+  const output = odradek.process.lines.join('\n');
+  assert.ok(output.includes(kafka.dataDirectory), output);
+  assert.ok(output.includes(String(kafka.process.pid)), output);
+  assert.ok(await isResponsive(kafka.process.port), 'Kafka must still respond');
 });
 
 test('Apache Kafka fails to start if Odradek has locked the directory', async (t) => {
@@ -63,19 +63,23 @@ test('Apache Kafka fails to start if Odradek has locked the directory', async (t
   await odradek.process.start();
   assert.ok(existsSync(join(dataDirectory, '.lock')));
 
-  const kafka = await kafkaOn(tools, directory.path, dataDirectory);
+  const kafka = await kafkaOnDirectory(tools, directory.path, dataDirectory);
   t.after(() => kafka.dispose());
   kafka.launch();
-  const end = await kafka.waitEnd(REFUSAL_TIMEOUT_MS);
-  assert.notEqual(end.code, 0);
+  const exit = await kafka.waitForExit(EXIT_TIMEOUT_MS);
+  assert.notEqual(exit.code, 0);
   assert.match(kafka.lines.join('\n'), /Failed to acquire lock on file .lock/);
-  assert.ok(await answers(odradek.process.port), 'Odradek must still respond');
+  assert.ok(await isResponsive(odradek.process.port), 'Odradek must still respond');
 });
 
 /**
  * Configures Apache Kafka with the node ID from the directory's meta.properties, as a migrating user would.
  */
-async function kafkaOn(tools: KafkaTools, directory: string, dataDirectory: string): Promise<BrokerProcess> {
+async function kafkaOnDirectory(
+  tools: KafkaTools,
+  directory: string,
+  dataDirectory: string,
+): Promise<BrokerProcess> {
   const meta = readFileSync(join(dataDirectory, 'meta.properties'), 'latin1');
   const nodeId = /^node\.id=(\d+)$/m.exec(meta)?.[1];
   assert.ok(nodeId !== undefined, meta);
@@ -100,6 +104,6 @@ async function kafkaOn(tools: KafkaTools, directory: string, dataDirectory: stri
     command: tools.java,
     args: tools.javaArguments('kafka.Kafka', [file], ['-Xmx256m', '-XX:TieredStopAtLevel=1']),
     port,
-    startTimeoutMs: REFUSAL_TIMEOUT_MS,
+    startTimeoutMs: EXIT_TIMEOUT_MS,
   });
 }

@@ -16,18 +16,18 @@ import {
   javaClient,
   KAFKAJS,
   kcatClient,
-  type Login,
-  type LoginClient,
-  type LoginKind,
+  type AuthOptions,
+  type AuthClient,
+  type AuthMethod,
   PLATFORMATIC,
 } from '../harness/login-clients.ts';
 import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/odradek-broker.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
-const ALL = process.env['ODRADEK_LOGINS'] === 'all';
-const LIMIT = { timeoutMs: 30_000 };
+const FULL_MATRIX = process.env['ODRADEK_LOGINS'] === 'all';
+const RUN_OPTIONS = { timeoutMs: 30_000 };
 const HOST = '127.0.0.1';
 const ANNA = { user: 'anna', password: 'anna-secret' } as const;
 /** The scope required of OAUTHBEARER tokens. */
@@ -40,40 +40,40 @@ const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
  * ignore the broker's OAUTHBEARER error and fail on the next request. With a bad certificate the connection
  * just closes, because Node's TLS server sends no reason; only the broker log has it.
  */
-const REFUSALS: Partial<Record<LoginKind, RegExp>> = {
+const EXPECTED_ERRORS: Partial<Record<AuthMethod, RegExp>> = {
   OAUTHBEARER: /authentication|scope|SASL state|no brokers/i,
   'client certificate': /closed|reset|eof|disconnected|certificate|handshake|terminated/i,
 };
 
 /** A broker with SASL_PLAINTEXT, SASL_SSL and SSL listeners. */
-interface LoginNode {
+interface AuthBroker {
   readonly directory: string;
   /** Address of the listener that requires a client certificate. */
-  readonly byCertificate: string;
+  readonly mtlsAddress: string;
   /** Returns the broker's log lines. */
   readonly lines: () => readonly string[];
   /** Returns valid or invalid credentials for the user anna. */
-  login(kind: LoginKind, isEncrypted: boolean, isRight: boolean): Login;
+  login(kind: AuthMethod, useTls: boolean, isValid: boolean): AuthOptions;
 }
 
-async function startNode(t: TestContext): Promise<LoginNode> {
+async function startBroker(t: TestContext): Promise<AuthBroker> {
   const { path: directory, remove } = temporaryDirectory('logins');
   t.after(remove);
-  const at = (name: string) => join(directory, name);
-  const odradek = (...args: string[]) => run(process.execPath, [ODRADEK_PROGRAM, ...args], LIMIT);
+  const pathOf = (name: string) => join(directory, name);
+  const odradek = (...args: string[]) => run(process.execPath, [ODRADEK_PROGRAM, ...args], RUN_OPTIONS);
   await odradek('certificates', 'node', 'anna', '--directory', directory);
-  await odradek('certificates', 'stranger', '--directory', at('others'));
-  const [plain = 0, secured = 0, certified = 0] = await takePorts(3);
+  await odradek('certificates', 'stranger', '--directory', pathOf('others'));
+  const [plain = 0, secured = 0, mtlsPort = 0] = await reservePorts(3);
   const addresses = { plain: `${HOST}:${plain}`, secured: `${HOST}:${secured}` };
-  const byCertificate = `${HOST}:${certified}`;
+  const mtlsAddress = `${HOST}:${mtlsPort}`;
   const module = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
   const users = `${module} user_${ANNA.user}="${ANNA.password}";`;
   const tokens = `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredValidatorRequiredScope="${SCOPE}";`;
   const settings = {
-    listeners: `SASL_PLAINTEXT://${addresses.plain},SASL_SSL://${addresses.secured},SSL://${byCertificate}`,
+    listeners: `SASL_PLAINTEXT://${addresses.plain},SASL_SSL://${addresses.secured},SSL://${mtlsAddress}`,
     'inter.broker.listener.name': 'SSL',
-    'ssl.keystore.location': at('node.pem'),
-    'ssl.truststore.location': at('ca.crt'),
+    'ssl.keystore.location': pathOf('node.pem'),
+    'ssl.truststore.location': pathOf('ca.crt'),
     'ssl.client.auth': 'required',
     'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',
     'listener.name.sasl_plaintext.plain.sasl.jaas.config': users,
@@ -82,38 +82,39 @@ async function startNode(t: TestContext): Promise<LoginNode> {
     'listener.name.sasl_ssl.oauthbearer.sasl.jaas.config': tokens,
     'delegation.token.secret.key': 'token-key',
   };
-  const { process: broker } = await prepareOdradek(at('data'), settings, plain);
+  const { process: broker } = await prepareOdradek(pathOf('data'), settings, plain);
   t.after(() => broker.dispose());
   await broker.start();
 
-  const config = at('plain.properties');
+  const config = pathOf('plain.properties');
   const login = `${module} username="${ANNA.user}" password="${ANNA.password}";`;
   const properties = [`bootstrap.servers=${addresses.plain}`, 'security.protocol=SASL_PLAINTEXT'];
   writeFileSync(config, [...properties, 'sasl.mechanism=PLAIN', `sasl.jaas.config=${login}`].join('\n'));
-  writeFileSync(at('password'), ANNA.password);
+  writeFileSync(pathOf('password'), ANNA.password);
   const scram = ['--mechanism', 'SCRAM-SHA-256', '--mechanism', 'SCRAM-SHA-512'];
-  const file = ['--password-file', at('password'), '--command-config', config];
+  const file = ['--password-file', pathOf('password'), '--command-config', config];
   await odradek('users', 'add', ANNA.user, ...scram, ...file);
   const token = await createDelegationToken(addresses.plain, ANNA);
   return {
     directory,
-    byCertificate,
+    mtlsAddress,
     lines: () => broker.lines,
-    login(kind, isEncrypted, isRight) {
-      const authority = isEncrypted ? at('ca.crt') : null;
+    login(kind, useTls, isValid) {
+      const caFile = useTls ? pathOf('ca.crt') : null;
       if (kind === 'client certificate') {
-        const identity = isRight ? at('anna.pem') : at('others/stranger.pem');
-        return { kind, bootstrap: byCertificate, authority, user: '', password: '', identity };
+        const identity = isValid ? pathOf('anna.pem') : pathOf('others/stranger.pem');
+        return { kind, bootstrap: mtlsAddress, caFile, user: '', password: '', identity };
       }
-      const right = kind === 'OAUTHBEARER' ? SCOPE : ANNA.password;
-      const [user, password] = kind === 'delegation token' ? [token.id, token.hmac] : [ANNA.user, right];
-      const bootstrap = isEncrypted ? addresses.secured : addresses.plain;
-      return { kind, bootstrap, authority, user, password: isRight ? password : 'guess', identity: null };
+      const validSecret = kind === 'OAUTHBEARER' ? SCOPE : ANNA.password;
+      const [user, password] =
+        kind === 'delegation token' ? [token.id, token.hmac] : [ANNA.user, validSecret];
+      const bootstrap = useTls ? addresses.secured : addresses.plain;
+      return { kind, bootstrap, caFile, user, password: isValid ? password : 'guess', identity: null };
     },
   };
 }
 
-async function clientsFor(t: TestContext, { directory }: LoginNode): Promise<LoginClient[]> {
+async function clientsFor(t: TestContext, { directory }: AuthBroker): Promise<AuthClient[]> {
   const clients = [KAFKAJS, PLATFORMATIC];
   const kcat = toolOrSkip(t, 'kcat');
   if (kcat !== null) clients.push(await kcatClient(kcat));
@@ -121,46 +122,46 @@ async function clientsFor(t: TestContext, { directory }: LoginNode): Promise<Log
   if (confluent !== null) clients.push(confluent);
   const tools = await KafkaTools.orSkip(t);
   if (tools !== null) clients.push(javaClient(tools, directory));
-  const franzGo = await franzGoClient(ALL);
+  const franzGo = await franzGoClient(FULL_MATRIX);
   if (typeof franzGo === 'string') t.diagnostic(`skipping franz-go: ${franzGo}`);
   else clients.push(franzGo);
   return clients;
 }
 
 /** By default Java runs only one case, because it is as slow as all other clients combined. */
-function isWanted({ name }: LoginClient, kind: LoginKind, isEncrypted: boolean): boolean {
-  if (kind === 'client certificate' && !isEncrypted) return false;
-  return ALL || name !== 'Java' || (kind === 'SCRAM-SHA-512' && isEncrypted);
+function shouldRun({ name }: AuthClient, kind: AuthMethod, useTls: boolean): boolean {
+  if (kind === 'client certificate' && !useTls) return false;
+  return FULL_MATRIX || name !== 'Java' || (kind === 'SCRAM-SHA-512' && useTls);
 }
 
 test('clients authenticate with every mechanism they support', async (t) => {
-  const node = await startNode(t);
+  const node = await startBroker(t);
   const clients = await clientsFor(t, node);
   let topics = 0;
   for (const client of clients)
-    for (const kind of client.kinds)
-      for (const isEncrypted of [false, true]) {
-        if (!isWanted(client, kind, isEncrypted)) continue;
-        await t.test(`${client.name} with ${kind}${isEncrypted ? ' over TLS' : ''}`, async () => {
+    for (const kind of client.methods)
+      for (const useTls of [false, true]) {
+        if (!shouldRun(client, kind, useTls)) continue;
+        await t.test(`${client.name} with ${kind}${useTls ? ' over TLS' : ''}`, async () => {
           const topic = `lines-${++topics}`;
-          const read = await client.exchange(node.login(kind, isEncrypted, true), topic, LINES);
+          const read = await client.roundTrip(node.login(kind, useTls, true), topic, LINES);
           assert.deepEqual(read, LINES);
-          const refusal = await client.refusal(node.login(kind, isEncrypted, false));
-          assert.match(refusal, REFUSALS[kind] ?? /authentication|credentials/i);
+          const failure = await client.rejectionMessage(node.login(kind, useTls, false));
+          assert.match(failure, EXPECTED_ERRORS[kind] ?? /authentication|credentials/i);
         });
       }
 
   assert.ok(node.lines().some(isEvent('tls.handshake_failed')));
   assert.doesNotMatch(node.lines().join('\n'), /anna-secret|guess|token-key/);
 
-  await t.test('OpenSSL can connect only with TLS 1.2 and 1.3', async (own) => {
-    const openssl = toolOrSkip(own, 'openssl');
+  await t.test('OpenSSL can connect only with TLS 1.2 and 1.3', async (step) => {
+    const openssl = toolOrSkip(step, 'openssl');
     if (openssl === null) return;
-    const at = (name: string) => join(node.directory, name);
-    const identity = ['-CAfile', at('ca.crt'), '-cert', at('anna.pem'), '-key', at('anna.pem')];
+    const pathOf = (name: string) => join(node.directory, name);
+    const identity = ['-CAfile', pathOf('ca.crt'), '-cert', pathOf('anna.pem'), '-key', pathOf('anna.pem')];
     const connect = async (version: string) => {
-      const args = ['s_client', '-connect', node.byCertificate, '-verify_return_error', `-${version}`];
-      const options = { ...LIMIT, expectCodes: 'any' } as const;
+      const args = ['s_client', '-connect', node.mtlsAddress, '-verify_return_error', `-${version}`];
+      const options = { ...RUN_OPTIONS, expectCodes: 'any' } as const;
       return await run(openssl, [...args, ...identity], options);
     };
     for (const [version, name] of [

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Cli } from '../harness/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
-import { areEqual, damage } from '../harness/cluster/replica-files.ts';
+import { replicasAreEqual, corruptBatch } from '../harness/cluster/replica-files.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { eventually } from '../harness/wait.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -37,16 +37,18 @@ test("Apache Kafka's controller moves leadership off a corrupt replica, which re
     return topic?.partitions[0];
   };
   const leader = (await partition())?.leader ?? 0;
-  damage(cluster, leader, { topic: TOPIC, offset: 2 });
+  corruptBatch(cluster, leader, { topic: TOPIC, offset: 2 });
   await eventually(
     'leadership has moved and the ISR is complete',
     async () => {
       await cli.call(['consume', TOPIC]);
-      const now = await partition();
-      return now?.leader !== leader && now?.isr.length === 3;
+      const current = await partition();
+      return current?.leader !== leader && current?.isr.length === 3;
     },
     { timeoutMs: 60_000, intervalMs: 200 },
   );
-  await eventually('all replicas are identical', () => areEqual(cluster, TOPIC), { timeoutMs: 20_000 });
+  await eventually('all replicas are identical', () => replicasAreEqual(cluster, TOPIC), {
+    timeoutMs: 20_000,
+  });
   assert.deepEqual((await cli.text(['consume', TOPIC])).trimEnd().split('\n'), lines);
 });

@@ -35,11 +35,11 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
   await cluster.nodes.format();
   await cluster.nodes.start();
   await cluster.cli(2).text(['topics', 'create', 'orders', '-p', String(PARTITIONS), '-r', '2']);
-  await cluster.untilKnown('orders', BROKERS);
+  await cluster.untilAssignmentsMatch('orders', BROKERS);
   const { bootstrap } = cluster.nodes;
   const load = new AcknowledgedLoad({ bootstrap, topic: 'orders', partitions: PARTITIONS });
   t.after(() => load.close());
-  await load.more(10);
+  await load.waitForMore(10);
 
   // On broker 2, move partition 0 to directory a and all other partitions to directory b.
   const partitions = Array.from({ length: PARTITIONS }, (_, i) => i);
@@ -51,13 +51,13 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
     const { results } = await client.call(AlterReplicaLogDirs, 2, { dirs });
     for (const { errorCode } of results[0]?.partitions ?? []) assert.equal(errorCode, ErrorCode.NONE);
   });
-  const places = partitions.map((partition) => (partition === 0 ? 'a' : 'b'));
+  const expectedDirs = partitions.map((partition) => (partition === 0 ? 'a' : 'b'));
   await eventually(
     'the controller has the new directory assignments',
-    () => cluster.assigned(2, 'orders').join() === places.join(),
+    () => cluster.assignedDirectories(2, 'orders').join() === expectedDirs.join(),
     WAIT,
   );
-  await load.more(5);
+  await load.waitForMore(5);
 
   rmSync(cluster.pathOf(2, 'b'), { recursive: true });
   await eventually(
@@ -68,11 +68,11 @@ test("Apache Kafka's controller moves leadership off a failed directory after re
       ),
     WAIT,
   );
-  await load.more(5);
+  await load.waitForMore(5);
   await cluster.nodes.node(2).process.kill();
   await cluster.nodes.format([2]);
   await cluster.nodes.start([2]);
-  await cluster.allInSync('orders');
-  await cluster.untilKnown('orders', BROKERS);
+  await cluster.untilAllInSync('orders');
+  await cluster.untilAssignmentsMatch('orders', BROKERS);
   t.diagnostic(`${await load.finish()} records`);
 });

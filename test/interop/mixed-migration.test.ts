@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Cli } from '../harness/cli.ts';
-import { leaderOf, untilKnown } from '../harness/cluster/elections.ts';
+import { leaderOf, untilRegistered } from '../harness/cluster/elections.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
@@ -22,14 +22,14 @@ test('the controller quorum of a running cluster migrates from Apache Kafka to O
   });
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'of-kafka', '-p', '3', '-c', 'retention.ms=123456']);
-  await untilKnown(cli, [1, 2, 3, 4]);
-  await toOdradek(t, cluster, cli);
-  await toKafka(t, cluster, cli);
+  await untilRegistered(cli, [1, 2, 3, 4]);
+  await migrateToOdradek(t, cluster, cli);
+  await migrateToKafka(t, cluster, cli);
   const topics = ['of-kafka 3 123456', 'of-kafka-again 1 ', 'of-odradek 2 '];
   await untilHolds(async () => assert.deepEqual(await topicsOf(cli), topics));
 });
 
-async function toOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
+async function migrateToOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
   t.diagnostic('migrating to Odradek');
   assert.deepEqual(await votersAfter(cli, 'add-controller', '2', '3'), [1, 2, 3]);
   assert.deepEqual(await votersAfter(cli, 'remove-controller', '1'), [2, 3]);
@@ -38,7 +38,7 @@ async function toOdradek(t: TestContext, cluster: NodeCluster, cli: Cli): Promis
   await cli.text(['topics', 'create', 'of-odradek', '-p', '2']);
 }
 
-async function toKafka(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
+async function migrateToKafka(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<void> {
   t.diagnostic('migrating back to Apache Kafka, whose controller auto-joins the quorum');
   const node = cluster.node(1);
   node.configure({ 'controller.quorum.auto.join.enable': 'true' });
@@ -58,8 +58,8 @@ async function toKafka(t: TestContext, cluster: NodeCluster, cli: Cli): Promise<
   await cli.text(['topics', 'create', 'of-kafka-again']);
 }
 
-async function votersAfter(cli: Cli, ...words: readonly string[]): Promise<readonly number[]> {
-  return ((await cli.json(['cluster', ...words])) as { readonly voters: readonly number[] }).voters;
+async function votersAfter(cli: Cli, ...args: readonly string[]): Promise<readonly number[]> {
+  return ((await cli.json(['cluster', ...args])) as { readonly voters: readonly number[] }).voters;
 }
 
 /** Describes each topic as `name partitionCount retentionMs`. */

@@ -19,7 +19,7 @@ const SETTINGS = {
   'min.insync.replicas': '2',
   'offsets.topic.replication.factor': '3',
 };
-const IN_TIME = { timeoutMs: 40_000, intervalMs: 250 };
+const WAIT = { timeoutMs: 40_000, intervalMs: 250 };
 
 interface Partition {
   readonly partition: number;
@@ -34,11 +34,11 @@ async function partitionsOf(cli: Cli): Promise<readonly Partition[]> {
   return topic?.partitions ?? [];
 }
 
-async function allInSync(cli: Cli): Promise<void> {
+async function waitForFullIsr(cli: Cli): Promise<void> {
   await eventually(
     'all replicas are in sync',
     async () => (await partitionsOf(cli)).every(({ isr }) => isr.length === 3),
-    IN_TIME,
+    WAIT,
   );
 }
 
@@ -69,13 +69,13 @@ test('Odradek and Kafka brokers replicate from each other and recover after eith
   const written: string[] = [];
   for (const [round, killed] of [null, KAFKA_ID, 1].entries()) {
     if (killed !== null) await cluster.node(killed).process.kill();
-    const through = killed === 1 ? 2 : 1;
+    const brokerId = killed === 1 ? 2 : 1;
     const lines = Array.from({ length: 500 }, (_, i) => `${round}-${i} ${'x'.repeat(i === 9 ? 800_000 : i)}`);
-    await cliOf(through).text(['produce', 'shared'], { input: `${lines.join('\n')}\n` });
+    await cliOf(brokerId).text(['produce', 'shared'], { input: `${lines.join('\n')}\n` });
     written.push(...lines);
     if (killed !== null) await cluster.start([killed]);
-    await allInSync(cliOf(through));
-    const read = await cliOf(through).text(['consume', 'shared']);
+    await waitForFullIsr(cliOf(brokerId));
+    const read = await cliOf(brokerId).text(['consume', 'shared']);
     assert.deepEqual(read.trimEnd().split('\n').sort(), [...written].sort());
   }
   for (const { partition } of await partitionsOf(cliOf(1))) {
@@ -85,7 +85,7 @@ test('Odradek and Kafka brokers replicate from each other and recover after eith
         const [first, ...others] = [1, 2, KAFKA_ID].map((id) => logOf(cluster, id, partition));
         return others.every((other) => first?.equals(other));
       },
-      IN_TIME,
+      WAIT,
     );
   }
 });

@@ -13,21 +13,21 @@ import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 
-const LIMIT = { timeoutMs: 60_000, intervalMs: 250 };
+const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
 const LINES = [1, 1_000, 70_000, 900_000].map((size) => 'x'.repeat(size));
-const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
-const NODE = 'username="node" password="node-secret" user_node="node-secret"';
+const LOGIN_MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
+const NODE_CREDENTIALS = 'username="node" password="node-secret" user_node="node-secret"';
 
 test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const { path, remove } = temporaryDirectory('mixed-security');
   t.after(remove);
-  const at = (name: string) => join(path, name);
-  await run(process.execPath, [ODRADEK_PROGRAM, 'certificates', 'node', '-d', path], LIMIT);
+  const pathOf = (name: string) => join(path, name);
+  await run(process.execPath, [ODRADEK_PROGRAM, 'certificates', 'node', '-d', path], WAIT);
   const tls = {
     'ssl.truststore.type': 'PEM',
-    'ssl.truststore.location': at('ca.crt'),
+    'ssl.truststore.location': pathOf('ca.crt'),
   };
   const kafka = kafkaProgram(tools);
   const cluster = await NodeCluster.prepare(t, {
@@ -40,14 +40,14 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
     settings: {
       ...tls,
       'ssl.keystore.type': 'PEM',
-      'ssl.keystore.location': at('node.pem'),
+      'ssl.keystore.location': pathOf('node.pem'),
       'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SASL_SSL',
       'inter.broker.listener.name': 'PLAINTEXT',
       'sasl.enabled.mechanisms': 'PLAIN',
       'sasl.mechanism.inter.broker.protocol': 'PLAIN',
       'sasl.mechanism.controller.protocol': 'PLAIN',
-      'listener.name.controller.plain.sasl.jaas.config': `${MODULE} ${NODE};`,
-      'listener.name.plaintext.plain.sasl.jaas.config': `${MODULE} ${NODE} user_anna="anna-secret";`,
+      'listener.name.controller.plain.sasl.jaas.config': `${LOGIN_MODULE} ${NODE_CREDENTIALS};`,
+      'listener.name.plaintext.plain.sasl.jaas.config': `${LOGIN_MODULE} ${NODE_CREDENTIALS} user_anna="anna-secret";`,
       'default.replication.factor': '3',
       'min.insync.replicas': '3',
     },
@@ -59,18 +59,18 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
     ...tls,
     'security.protocol': 'SASL_SSL',
     'sasl.mechanism': 'PLAIN',
-    'sasl.jaas.config': `${MODULE} username="anna" password="anna-secret";`,
+    'sasl.jaas.config': `${LOGIN_MODULE} username="anna" password="anna-secret";`,
   };
   const lines = Object.entries(properties).map((pair) => `${pair.join('=')}\n`);
-  writeFileSync(at('anna.properties'), lines.join(''));
-  const config = ['--command-config', at('anna.properties')];
+  writeFileSync(pathOf('anna.properties'), lines.join(''));
+  const config = ['--command-config', pathOf('anna.properties')];
   const clis = cluster.nodes.map(({ process: node }) => new Cli(node.bootstrap));
   const [first, second] = clis as [Cli, Cli];
   const create = ['topics', 'create', 'lines', '--partitions', '3', ...config];
   await eventually(
     'all three brokers are available',
     async () => (await first.call(create)).code === 0,
-    LIMIT,
+    WAIT,
   );
   // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
   // write.

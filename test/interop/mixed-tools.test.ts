@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { controllerCli } from '../harness/cli.ts';
-import { elect, untilKnown } from '../harness/cluster/elections.ts';
+import { elect, untilRegistered } from '../harness/cluster/elections.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
@@ -19,16 +19,16 @@ const CLUSTER = 'org.apache.kafka.tools.ClusterTool';
  * A tool invocation that changes no state. ADDRESS marks the bootstrap option, whose position depends on the
  * tool.
  */
-type Use = readonly [tool: string, use: string];
+type Invocation = readonly [tool: string, invocation: string];
 
 /** Commands that every node handles locally. */
-const OF_NODES: readonly Use[] = [
+const LOCAL_COMMANDS: readonly Invocation[] = [
   [FEATURES, 'ADDRESS describe'],
   [CLUSTER, 'cluster-id ADDRESS'],
   [CLUSTER, 'list-endpoints ADDRESS'],
 ];
 /** Commands that are handled by the quorum leader, whichever node receives them. */
-const OF_LEADER: readonly Use[] = [
+const LEADER_COMMANDS: readonly Invocation[] = [
   [QUORUM, 'ADDRESS describe --status'],
   [QUORUM, 'ADDRESS describe --replication'],
   [FEATURES, 'ADDRESS upgrade --feature group.version=7'],
@@ -53,32 +53,41 @@ test('tools print the same output for Odradek and Apache Kafka nodes in a mixed 
   const brokers = [4, 5].map((id) => `--bootstrap-server ${cluster.node(id).process.bootstrap}`);
   const directory = temporaryDirectory('tools');
   t.after(directory.remove);
-  const ask = await asking(tools, join(directory.path, 'tools.jsa'), controllers[0] ?? '');
+  const runTool = await createToolRunner(tools, join(directory.path, 'tools.jsa'), controllers[0] ?? '');
 
   const cli = controllerCli(cluster.bootstrapControllers);
   await elect(cluster, ODRADEK_NODE);
-  await untilKnown(cli, [1, 2, 3]);
-  const told = new Map<string, string>();
-  for (const use of [...OF_NODES, ...OF_LEADER])
+  await untilRegistered(cli, [1, 2, 3]);
+  const expectedOutputs = new Map<string, string>();
+  for (const invocation of [...LOCAL_COMMANDS, ...LEADER_COMMANDS])
     for (const addresses of [controllers, brokers]) {
       // Retry, because metadata reaches the nodes at different times.
       await untilHolds(async () => {
-        const [ofOdradek = '', ofKafka] = await Promise.all(addresses.map((address) => ask(use, address)));
-        assert.equal(ofOdradek, ofKafka, use[1]);
-        told.set(use[1], ofOdradek);
+        const [odradekOutput = '', kafkaOutput] = await Promise.all(
+          addresses.map((address) => runTool(invocation, address)),
+        );
+        assert.equal(odradekOutput, kafkaOutput, invocation[1]);
+        expectedOutputs.set(invocation[1], odradekOutput);
       });
     }
-  assert.match(told.get('ADDRESS describe --status') ?? '', /^CurrentVoters: .*"id": 3, .*CONTROLLER:/m);
-  assert.match(told.get('list-endpoints ADDRESS') ?? '', /^5 .* unfenced broker $/m);
+  assert.match(
+    expectedOutputs.get('ADDRESS describe --status') ?? '',
+    /^CurrentVoters: .*"id": 3, .*CONTROLLER:/m,
+  );
+  assert.match(expectedOutputs.get('list-endpoints ADDRESS') ?? '', /^5 .* unfenced broker $/m);
 
   await elect(cluster, kafka);
-  await untilKnown(cli, [1, 2, 3]);
-  for (const use of OF_LEADER) {
+  await untilRegistered(cli, [1, 2, 3]);
+  for (const invocation of LEADER_COMMANDS) {
     await untilHolds(async () => {
       const addresses = [controllers[0] ?? '', brokers[0] ?? ''];
-      const answers = await Promise.all(addresses.map((address) => ask(use, address)));
-      for (const answer of answers)
-        assert.equal(answer, told.get(use[1]), `${use[1]} with an Apache Kafka leader`);
+      const outputs = await Promise.all(addresses.map((address) => runTool(invocation, address)));
+      for (const output of outputs)
+        assert.equal(
+          output,
+          expectedOutputs.get(invocation[1]),
+          `${invocation[1]} with an Apache Kafka leader`,
+        );
     });
   }
 });
@@ -87,26 +96,26 @@ test('tools print the same output for Odradek and Apache Kafka nodes in a mixed 
  * Returns a function that runs a tool against an address. A class data archive speeds up the many JVM
  * launches.
  */
-async function asking(
+async function createToolRunner(
   tools: KafkaTools,
   archive: string,
   anyAddress: string,
-): Promise<(use: Use, address: string) => Promise<string>> {
+): Promise<(argTemplate: Invocation, address: string) => Promise<string>> {
   await tools.archiveClasses(archive, QUORUM, [...anyAddress.split(' '), 'describe', '--status']);
-  return async ([tool, use], address) => {
-    const args = use.replace('ADDRESS', address).split(' ');
+  return async ([tool, argTemplate], address) => {
+    const args = argTemplate.replace('ADDRESS', address).split(' ');
     const { code, stdout, stderr } = await tools.run(
       tool,
       args,
       { timeoutMs: 60_000, expectCodes: 'any' },
       archive,
     );
-    return `${code}\n${comparable(stdout)}\n${comparable(stderr)}`;
+    return `${code}\n${normalizeOutput(stdout)}\n${normalizeOutput(stderr)}`;
   };
 }
 
 /** Removes timestamps, offsets and the leader's identity from tool output. */
-function comparable(output: string): string {
+function normalizeOutput(output: string): string {
   return output
     .split('\n')
     .filter((line) => !/^\s+at /.test(line))

@@ -12,17 +12,17 @@ import {
   produceWithConsoleProducer,
   produceWithKafkajs,
   produceWithKcat,
-  produceWithOwnClient,
+  produceWithBuiltInClient,
   produceWithPlatformatic,
   readWithConsoleConsumer,
   readWithKcat,
-  readWithOwnClient,
+  readWithBuiltInClient,
 } from '../harness/numbered-clients.ts';
 import { writeNumberedFile } from '../harness/numbered-records.ts';
 import { startTarget } from '../harness/target.ts';
 
 /** `produce` returns false if the client is not installed. */
-interface Way {
+interface Writer {
   readonly topic: string;
   produce(t: TestContext, topic: NumberedTopic): Promise<boolean>;
 }
@@ -39,15 +39,15 @@ interface Reader {
 /** Batches close to the broker's maximum size. */
 const LARGE_BATCHES = { batchBytes: 1_000_000, lingerMs: 100 };
 
-const WAYS: readonly Way[] = [
-  { topic: 'kafkajs', produce: always((topic) => produceWithKafkajs(topic, false)) },
-  { topic: 'kafkajs-idempotent', produce: always((topic) => produceWithKafkajs(topic, true)) },
-  { topic: 'platformatic', produce: always(produceWithPlatformatic) },
-  { topic: 'own', produce: always((topic) => produceWithOwnClient(topic)) },
-  { topic: 'own-large', produce: always((topic) => produceWithOwnClient(topic, LARGE_BATCHES)) },
-  { topic: 'kcat', produce: byKcat([]) },
-  { topic: 'kcat-large', produce: byKcat(['-X', 'batch.size=1000000', '-X', 'linger.ms=100']) },
-  { topic: 'kcat-idempotent', produce: byKcat(['-X', 'enable.idempotence=true']) },
+const WRITERS: readonly Writer[] = [
+  { topic: 'kafkajs', produce: alwaysAvailable((topic) => produceWithKafkajs(topic, false)) },
+  { topic: 'kafkajs-idempotent', produce: alwaysAvailable((topic) => produceWithKafkajs(topic, true)) },
+  { topic: 'platformatic', produce: alwaysAvailable(produceWithPlatformatic) },
+  { topic: 'own', produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic)) },
+  { topic: 'own-large', produce: alwaysAvailable((topic) => produceWithBuiltInClient(topic, LARGE_BATCHES)) },
+  { topic: 'kcat', produce: withKcat([]) },
+  { topic: 'kcat-large', produce: withKcat(['-X', 'batch.size=1000000', '-X', 'linger.ms=100']) },
+  { topic: 'kcat-idempotent', produce: withKcat(['-X', 'enable.idempotence=true']) },
   {
     topic: 'console',
     produce: async (t, topic) => {
@@ -59,7 +59,7 @@ const WAYS: readonly Way[] = [
 ];
 
 const READERS: readonly Reader[] = [
-  { name: 'the built-in client', read: (_t, topic) => readWithOwnClient(topic) },
+  { name: 'the built-in client', read: (_t, topic) => readWithBuiltInClient(topic) },
   {
     name: 'kcat',
     read: async (t, topic) => {
@@ -76,14 +76,14 @@ const READERS: readonly Reader[] = [
   },
 ];
 
-function always(produce: (topic: NumberedTopic) => Promise<void>): Way['produce'] {
+function alwaysAvailable(produce: (topic: NumberedTopic) => Promise<void>): Writer['produce'] {
   return async (_t, topic) => {
     await produce(topic);
     return true;
   };
 }
 
-function byKcat(extra: readonly string[]): Way['produce'] {
+function withKcat(extra: readonly string[]): Writer['produce'] {
   return async (t, topic) => {
     const kcat = toolOrSkip(t, 'kcat');
     if (kcat !== null) await produceWithKcat(kcat, topic, extra);
@@ -99,16 +99,16 @@ test(`${RECORD_COUNT} numbered records round-trip through every client and survi
   const { workDirectory } = target;
   const written: NumberedTopic[] = [];
 
-  for (const way of WAYS) {
-    const topic = { bootstrap, topic: way.topic, count: RECORD_COUNT, file, workDirectory };
-    await t.test(`${way.topic} produces the file`, async (step) => {
-      if (await way.produce(step, topic)) written.push(topic);
+  for (const writer of WRITERS) {
+    const topic = { bootstrap, topic: writer.topic, count: RECORD_COUNT, file, workDirectory };
+    await t.test(`${writer.topic} produces the file`, async (step) => {
+      if (await writer.produce(step, topic)) written.push(topic);
     });
   }
-  const readAll = async (when: string): Promise<void> => {
+  const readAll = async (phase: string): Promise<void> => {
     for (const topic of written) {
       for (const reader of READERS) {
-        await t.test(`${when}, ${reader.name} reads what ${topic.topic} wrote`, async (step) => {
+        await t.test(`${phase}, ${reader.name} reads what ${topic.topic} wrote`, async (step) => {
           assert.equal(await reader.read(step, topic), null);
         });
       }

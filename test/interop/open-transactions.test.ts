@@ -7,13 +7,13 @@ import { Cli } from '../harness/cli.ts';
 import { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { kafkaProgram, ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
-import { PATIENT_RETRY, sendOffsets } from '../harness/transactional-clients.ts';
+import { KAFKAJS_RETRY, sendOffsets } from '../harness/transactional-clients.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
 const SETTINGS = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500' };
 const WAIT = { timeoutMs: 40_000, intervalMs: 200 };
-const LONG_MS = 600_000;
-const SHORT_MS = 12_000;
+const LONG_TIMEOUT_MS = 600_000;
+const SHORT_TIMEOUT_MS = 12_000;
 
 /** The values and the group offset committed so far. */
 interface Expected {
@@ -36,21 +36,21 @@ test('after a crash, the other implementation aborts open transactions and keeps
   const expected: Expected = { values: [], offset: 0 };
   for (const [round, next] of [ODRADEK_NODE, kafka, ODRADEK_NODE].entries()) {
     t.diagnostic(`killing ${node.program.name} and starting ${next.name}`);
-    await leaveTransactions(t, cluster.bootstrap, round, expected);
+    await leaveTransactionsOpen(t, cluster.bootstrap, round, expected);
     await node.process.kill();
     node.changeProgram(next);
     await node.process.start();
-    await goOn(t, cluster.bootstrap, cli, round, expected);
+    await verifyRecovery(t, cluster.bootstrap, cli, round, expected);
   }
 });
 
-async function begin(
+async function beginTransaction(
   t: TestContext,
   bootstrap: string,
   transactionalId: string,
   transactionTimeout: number,
 ): Promise<Transaction> {
-  const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING, retry: PATIENT_RETRY });
+  const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING, retry: KAFKAJS_RETRY });
   const producer = kafka.producer({
     transactionalId,
     transactionTimeout,
@@ -73,24 +73,28 @@ async function write(transaction: Transaction, value: string, offset: number): P
  * Commits one transaction and leaves two open: one to be aborted by a new producer instance, and one to time
  * out.
  */
-async function leaveTransactions(
+async function leaveTransactionsOpen(
   t: TestContext,
   bootstrap: string,
   round: number,
   expected: Expected,
 ): Promise<void> {
-  const done = await begin(t, bootstrap, `done-${round}`, LONG_MS);
-  await write(done, `committed ${round}`, ++expected.offset);
-  await done.commit();
+  const committed = await beginTransaction(t, bootstrap, `done-${round}`, LONG_TIMEOUT_MS);
+  await write(committed, `committed ${round}`, ++expected.offset);
+  await committed.commit();
   expected.values.push(`committed ${round}`, `committed ${round}`);
   for (const [name, timeoutMs] of [
-    ['left', LONG_MS],
-    ['timed', SHORT_MS],
+    ['left', LONG_TIMEOUT_MS],
+    ['timed', SHORT_TIMEOUT_MS],
   ] as const)
-    await write(await begin(t, bootstrap, `${name}-${round}`, timeoutMs), `${name} ${round}`, 1000);
+    await write(
+      await beginTransaction(t, bootstrap, `${name}-${round}`, timeoutMs),
+      `${name} ${round}`,
+      1000,
+    );
 }
 
-async function goOn(
+async function verifyRecovery(
   t: TestContext,
   bootstrap: string,
   cli: Cli,
@@ -104,9 +108,9 @@ async function goOn(
     WAIT,
   );
   assert.match(await states(), new RegExp(`left-${round} .* Ongoing`));
-  const heir = await begin(t, bootstrap, `left-${round}`, LONG_MS);
-  await write(heir, `successor ${round}`, ++expected.offset);
-  await heir.commit();
+  const successor = await beginTransaction(t, bootstrap, `left-${round}`, LONG_TIMEOUT_MS);
+  await write(successor, `successor ${round}`, ++expected.offset);
+  await successor.commit();
   expected.values.push(`successor ${round}`, `successor ${round}`);
   const read = async (): Promise<string[]> =>
     (await cli.text(['consume', 'orders', '--isolation', 'read_committed'])).trimEnd().split('\n');

@@ -24,19 +24,23 @@ const work = temporaryDirectory('package');
 const bin = join(work.path, 'bin');
 
 /** Returns an environment without the variables that npm and the test runner pass to child processes. */
-function userEnvironment(more: Readonly<Record<string, string>> = {}): Record<string, string | undefined> {
-  const told = Object.keys(process.env).filter((name) => /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name));
+function userEnvironment(
+  extraEnv: Readonly<Record<string, string>> = {},
+): Record<string, string | undefined> {
+  const inherited = Object.keys(process.env).filter((name) =>
+    /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name),
+  );
   const path = [bin, process.env['PATH']].join(delimiter);
-  return { ...Object.fromEntries(told.map((name) => [name, undefined])), PATH: path, ...more };
+  return { ...Object.fromEntries(inherited.map((name) => [name, undefined])), PATH: path, ...extraEnv };
 }
 
 function runIn(
   directory: string,
   command: string,
   args: readonly string[],
-  more?: Readonly<Record<string, string>>,
+  extraEnv?: Readonly<Record<string, string>>,
 ): Promise<RunResult> {
-  return run(command, args, { timeoutMs: TIMEOUT_MS, cwd: directory, env: userEnvironment(more) });
+  return run(command, args, { timeoutMs: TIMEOUT_MS, cwd: directory, env: userEnvironment(extraEnv) });
 }
 
 /** Returns the entry point of an npm version installed by the `before` hook. */
@@ -45,7 +49,7 @@ function npmScript(version: string): string {
 }
 
 /** Commits a copy of the working tree to a new repository that npm can clone. */
-async function makeRepository(): Promise<string> {
+async function createRepository(): Promise<string> {
   const repository = join(work.path, 'repository');
   await copyCheckout(repository);
   const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
@@ -60,13 +64,13 @@ async function install(
   name: string,
   npm: string,
   source: string,
-  more: Readonly<Record<string, string>>,
+  extraEnv: Readonly<Record<string, string>>,
 ): Promise<string> {
   const directory = join(work.path, name);
   mkdirSync(directory);
   writeFileSync(join(directory, 'package.json'), '{ "type": "module", "private": true }');
   const args = [npmScript(npm), 'install', '--no-audit', '--no-fund', source, ...OTHER_PACKAGES];
-  await runIn(directory, 'node', args, more);
+  await runIn(directory, 'node', args, extraEnv);
   return directory;
 }
 
@@ -94,8 +98,8 @@ async function checkCommand(
     const server = ['--bootstrap-server', broker.bootstrap];
     const created = await runIn(directory, 'node', [...odradek, 'topics', 'create', 'spool', ...server]);
     assert.match(created.stdout, /Created topic spool/);
-    const told = broker.lines.some(isEvent('node.native_addon_unavailable'));
-    assert.equal(told, implementation === 'portable', broker.lines.join('\n'));
+    const usedFallback = broker.lines.some(isEvent('node.native_addon_unavailable'));
+    assert.equal(usedFallback, implementation === 'portable', broker.lines.join('\n'));
   } finally {
     assert.equal((await broker.stop()).code, 0);
   }
@@ -117,8 +121,13 @@ async function checkTypes(directory: string): Promise<void> {
     ['nodenext', 'nodenext'],
     ['esnext', 'bundler'],
   ] as const) {
-    const found = ['--module', module, '--moduleResolution', resolution];
-    await runIn(directory, 'node', ['node_modules/typescript/bin/tsc', ...strict, ...found, 'program.ts']);
+    const moduleArgs = ['--module', module, '--moduleResolution', resolution];
+    await runIn(directory, 'node', [
+      'node_modules/typescript/bin/tsc',
+      ...strict,
+      ...moduleArgs,
+      'program.ts',
+    ]);
   }
 }
 
@@ -132,7 +141,7 @@ suite('npm package', () => {
     writeFileSync(join(work.path, 'package.json'), '{ "private": true }');
     const versions = NPM_VERSIONS.map((version) => `npm${version}@npm:npm@${version}`);
     await runIn(work.path, 'npm', ['install', '--no-audit', '--no-fund', ...versions]);
-    repository = await makeRepository();
+    repository = await createRepository();
     const args = [npmScript('11'), 'pack', '--json', '--pack-destination', work.path, ROOT_DIRECTORY];
     await runIn(work.path, 'node', args);
     tarball = join(work.path, readdirSync(work.path).find((name) => name.endsWith('.tgz')) ?? '');

@@ -13,12 +13,12 @@ import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import {
   CODECS,
-  expectByConsoleConsumer,
-  expectByKcat,
-  expectByOwnClient,
+  verifyWithConsoleConsumer,
+  verifyWithKcat,
+  verifyWithBuiltInClient,
   type Isolation,
   type WrittenRecord,
-  writeOpen,
+  writeOpenTransaction,
   writePlain,
   type WriteTarget,
   writeTopic,
@@ -28,10 +28,10 @@ import {
 const ROUNDS = 30;
 const CONFIGS = { 'segment.bytes': '1048576', 'retention.ms': '-1' };
 /** Amounts appended after each copy: rounds of transactions on Kafka, plain batches on Odradek. */
-const MORE_ROUNDS = 2;
-const MORE_BATCHES = 50;
+const EXTRA_ROUNDS = 2;
+const EXTRA_BATCHES = 50;
 /** The topic whose last transaction is left open. */
-const OPEN = 'open';
+const OPEN_TXN_TOPIC = 'open';
 const ISOLATIONS = ['read_committed', 'read_uncommitted'] as const;
 const DUMP_TIMEOUT_MS = 120_000;
 
@@ -57,7 +57,7 @@ test("Odradek and Kafka serve each other's partition directories after clean shu
   t.diagnostic('creating the topics on both brokers and producing to Kafka');
   await kafka.process.start();
   await odradek.process.start();
-  for (const name of [...CODECS.map(([codec]) => codec), OPEN]) {
+  for (const name of [...CODECS.map(([codec]) => codec), OPEN_TXN_TOPIC]) {
     await withClient(kafka.process.port, (client) => createTopics(client, [name], CONFIGS));
     await withClient(odradek.process.port, (client) => createTopics(client, [name], CONFIGS));
     // Produce one record so that partition.metadata is written. The record is discarded when Kafka's
@@ -69,30 +69,30 @@ test("Odradek and Kafka serve each other's partition directories after clean shu
   t.diagnostic("Odradek serves and appends to Kafka's logs after a clean shutdown");
   await kafka.process.stop();
   await odradek.process.stop();
-  moveIn(kafka, odradek, topics.keys(), 'clean');
+  copyPartitions(kafka, odradek, topics.keys(), 'clean');
   await odradek.process.start();
   await expectAll(readers, odradek, ISOLATIONS);
-  await writeAll(odradek, topics, (target) => writePlain(target, MORE_BATCHES));
+  await writeAll(odradek, topics, (target) => writePlain(target, EXTRA_BATCHES));
 
   t.diagnostic("Kafka serves and appends to Odradek's logs after a clean shutdown");
   await odradek.process.stop();
   await dumpAll(tools, odradek, topics);
-  moveIn(odradek, kafka, topics.keys(), 'clean');
+  copyPartitions(odradek, kafka, topics.keys(), 'clean');
   await kafka.process.start();
   await expectAll(readers, kafka, ['read_committed']);
-  await writeAll(kafka, topics, (target) => writeTopic(target, MORE_ROUNDS));
+  await writeAll(kafka, topics, (target) => writeTopic(target, EXTRA_ROUNDS));
 
   t.diagnostic("Odradek serves and appends to Kafka's logs after a crash with an open transaction");
-  const target = { bootstrap: kafka.process.bootstrap, topic: OPEN, codec: 0 } as const;
-  const open = await writeOpen(target, () => kafka.process.kill());
-  moveIn(kafka, odradek, [...topics.keys(), OPEN], 'killed');
+  const target = { bootstrap: kafka.process.bootstrap, topic: OPEN_TXN_TOPIC, codec: 0 } as const;
+  const open = await writeOpenTransaction(target, () => kafka.process.kill());
+  copyPartitions(kafka, odradek, [...topics.keys(), OPEN_TXN_TOPIC], 'killed');
   await odradek.process.start();
-  await expectAll({ ...readers, topics: new Map([...topics, [OPEN, open]]) }, odradek, ISOLATIONS);
-  await writeAll(odradek, topics, (to) => writePlain(to, MORE_BATCHES));
+  await expectAll({ ...readers, topics: new Map([...topics, [OPEN_TXN_TOPIC, open]]) }, odradek, ISOLATIONS);
+  await writeAll(odradek, topics, (to) => writePlain(to, EXTRA_BATCHES));
 
   t.diagnostic("Kafka serves Odradek's logs after a crash");
   await odradek.process.kill();
-  moveIn(odradek, kafka, topics.keys(), 'killed');
+  copyPartitions(odradek, kafka, topics.keys(), 'killed');
   await kafka.process.start();
   await expectAll(readers, kafka, ['read_committed']);
   await kafka.process.stop();
@@ -111,7 +111,7 @@ async function writeAll(
     topics.set(topic, all);
     // Wait for the transaction markers. They are written after EndTxn returns, and the other broker would
     // never write them.
-    await expectByOwnClient(node.process.bootstrap, topic, all, 'read_committed');
+    await verifyWithBuiltInClient(node.process.bootstrap, topic, all, 'read_committed');
   }
 }
 
@@ -120,16 +120,16 @@ async function writeAll(
  * brokers must be stopped. With `clean`, the broker skips recovery and trusts the copied indexes and producer
  * snapshots.
  */
-function moveIn(from: Node, to: Node, topics: Iterable<string>, stopped: 'clean' | 'killed'): void {
+function copyPartitions(from: Node, to: Node, topics: Iterable<string>, shutdown: 'clean' | 'killed'): void {
   for (const topic of topics) {
     const target = join(to.dataDirectory, `${topic}-0`);
-    const identity = readFileSync(join(target, 'partition.metadata'));
+    const partitionMetadata = readFileSync(join(target, 'partition.metadata'));
     rmSync(target, { recursive: true });
     cpSync(join(from.dataDirectory, `${topic}-0`), target, { recursive: true });
-    writeFileSync(join(target, 'partition.metadata'), identity);
+    writeFileSync(join(target, 'partition.metadata'), partitionMetadata);
   }
   const marker = join(to.dataDirectory, '.kafka_cleanshutdown');
-  if (stopped === 'clean') {
+  if (shutdown === 'clean') {
     assert.ok(existsSync(marker), 'the destination broker must have shut down cleanly');
     return;
   }
@@ -155,11 +155,11 @@ async function expectAll(
   const kcat = toolOrSkip(t, 'kcat');
   for (const isolation of isolations) {
     for (const [topic, written] of topics) {
-      await expectByOwnClient(bootstrap, topic, written, isolation);
-      if (kcat !== null) await expectByKcat(kcat, bootstrap, topic, written, isolation);
+      await verifyWithBuiltInClient(bootstrap, topic, written, isolation);
+      if (kcat !== null) await verifyWithKcat(kcat, bootstrap, topic, written, isolation);
     }
     const written = topics.get('lz4') ?? [];
-    await expectByConsoleConsumer(tools, { bootstrap, topic: 'lz4', workDirectory }, written, isolation);
+    await verifyWithConsoleConsumer(tools, { bootstrap, topic: 'lz4', workDirectory }, written, isolation);
   }
 }
 
@@ -169,9 +169,9 @@ async function dumpAll(tools: KafkaTools, node: Node, topics: Topics): Promise<v
     const directory = join(node.dataDirectory, `${topic}-0`);
     return readdirSync(directory).map((name) => join(directory, name));
   });
-  const of = (suffix: string) => files.filter((file) => file.endsWith(suffix));
-  assert.ok(of('.log').length > 2 * topics.size, 'expected several segments per topic');
-  assert.ok(of('.txnindex').length >= topics.size, 'expected aborted transactions in every topic');
+  const withSuffix = (suffix: string) => files.filter((file) => file.endsWith(suffix));
+  assert.ok(withSuffix('.log').length > 2 * topics.size, 'expected several segments per topic');
+  assert.ok(withSuffix('.txnindex').length >= topics.size, 'expected aborted transactions in every topic');
   const dump = async (args: string[], names: string[]) => {
     const result = await tools.run('kafka.tools.DumpLogSegments', [...args, '--files', names.join(',')], {
       timeoutMs: DUMP_TIMEOUT_MS,
@@ -180,8 +180,8 @@ async function dumpAll(tools: KafkaTools, node: Node, topics: Topics): Promise<v
     assert.doesNotMatch(result.stdout, /isvalid: false|mismatch|not found|corrupt|Exception/i);
     return result.stdout;
   };
-  await dump(['--deep-iteration'], of('.log'));
-  await dump(['--index-sanity-check'], [...of('.index'), ...of('.timeindex')]);
-  const transactions = await dump([], [...of('.txnindex'), ...of('.snapshot')]);
+  await dump(['--deep-iteration'], withSuffix('.log'));
+  await dump(['--index-sanity-check'], [...withSuffix('.index'), ...withSuffix('.timeindex')]);
+  const transactions = await dump([], [...withSuffix('.txnindex'), ...withSuffix('.snapshot')]);
   assert.match(transactions, /AbortedTxn|version: 0 producerId: \d+ firstOffset: \d+/);
 }

@@ -12,13 +12,13 @@ import { temporaryDirectory } from '../harness/temporary.ts';
 
 const QUORUM = 'org.apache.kafka.tools.MetadataQuorumCommand';
 const FEATURES = 'org.apache.kafka.tools.FeatureCommand';
-const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
+const UNKNOWN_DIRECTORY_ID = 'AAAAAAAAAAAAAAAAAAAAZw';
 
 /** Tool invocations. Order matters because some change state that later ones read. */
-const USES: readonly (readonly [tool: string, ...args: string[]])[] = [
+const INVOCATIONS: readonly (readonly [tool: string, ...args: string[]])[] = [
   [QUORUM, 'describe', '--status'],
   [QUORUM, 'describe', '--replication'],
-  [QUORUM, 'remove-controller', '--controller-id', '9', '--controller-directory-id', OTHER_DIRECTORY],
+  [QUORUM, 'remove-controller', '--controller-id', '9', '--controller-directory-id', UNKNOWN_DIRECTORY_ID],
   [FEATURES, 'describe'],
   [FEATURES, 'upgrade', '--feature', 'kraft.version=1', '--dry-run'],
   [FEATURES, 'upgrade', '--feature', 'kraft.version=2'],
@@ -32,11 +32,11 @@ const USES: readonly (readonly [tool: string, ...args: string[]])[] = [
   [FEATURES, 'describe'],
   [QUORUM, 'describe', '--status'],
   [QUORUM, 'describe', '--replication'],
-  [QUORUM, 'remove-controller', '--controller-id', '9', '--controller-directory-id', OTHER_DIRECTORY],
+  [QUORUM, 'remove-controller', '--controller-id', '9', '--controller-directory-id', UNKNOWN_DIRECTORY_ID],
 ];
 
 /** Invocations that are sent to the controller listener. */
-const CONTROLLER_USES: readonly (readonly [tool: string, ...args: string[]])[] = [
+const CONTROLLER_INVOCATIONS: readonly (readonly [tool: string, ...args: string[]])[] = [
   [QUORUM, 'describe', '--status'],
   [FEATURES, 'describe'],
   [FEATURES, 'upgrade', '--feature', 'group.version=7'],
@@ -45,28 +45,28 @@ const CONTROLLER_USES: readonly (readonly [tool: string, ...args: string[]])[] =
 test('the quorum and feature tools print the same output for Odradek and Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const answers: string[][] = [];
+  const transcripts: string[][] = [];
   for (const name of ['Apache Kafka', 'Odradek'] as const) {
     const directory = temporaryDirectory('quorum');
     t.after(directory.remove);
     const kafka = await prepareKafka(tools, directory.path);
-    const node = name === 'Odradek' ? odradekOn(kafka) : kafka.process;
+    const node = name === 'Odradek' ? odradekReplacing(kafka) : kafka.process;
     t.after(() => node.dispose());
     await node.start();
-    const answered: string[] = [];
+    const transcript: string[] = [];
     const servers = ['--bootstrap-server', node.bootstrap];
     const controllers = ['--bootstrap-controller', `127.0.0.1:${kafka.controllerPort}`];
-    const uses = [
-      ...USES.map((invocation) => ({ invocation, nodes: servers })),
-      ...CONTROLLER_USES.map((invocation) => ({ invocation, nodes: controllers })),
+    const invocations = [
+      ...INVOCATIONS.map((invocation) => ({ invocation, nodes: servers })),
+      ...CONTROLLER_INVOCATIONS.map((invocation) => ({ invocation, nodes: controllers })),
     ];
-    for (const { invocation, nodes } of uses) {
+    for (const { invocation, nodes } of invocations) {
       const [tool, ...args] = invocation;
       const options = { timeoutMs: 60_000, expectCodes: 'any' } as const;
       const { code, stdout, stderr } = await tools.run(tool, [...nodes, ...args], options);
-      answered.push(`> ${args.join(' ')}\n${code}\n${comparable(stdout)}\n${comparable(stderr)}`);
+      transcript.push(`> ${args.join(' ')}\n${code}\n${normalizeOutput(stdout)}\n${normalizeOutput(stderr)}`);
     }
-    answers.push(answered);
+    transcripts.push(transcript);
     await node.stop();
     if (name === 'Odradek') {
       const log = `${kafka.dataDirectory}/__cluster_metadata-0/00000000000000000000.log`;
@@ -89,9 +89,9 @@ test('the quorum and feature tools print the same output for Odradek and Apache 
       await kafka.process.dispose();
     }
   }
-  const [ofKafka = [], ofOdradek = []] = answers;
-  assert.equal(ofKafka.length, USES.length + CONTROLLER_USES.length);
-  assert.deepEqual(ofOdradek, ofKafka);
+  const [kafkaTranscript = [], odradekTranscript = []] = transcripts;
+  assert.equal(kafkaTranscript.length, INVOCATIONS.length + CONTROLLER_INVOCATIONS.length);
+  assert.deepEqual(odradekTranscript, kafkaTranscript);
 });
 
 test('after a metadata.version upgrade from 3.6, Odradek registers again with its log directories', async (t) => {
@@ -100,7 +100,7 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
   const directory = temporaryDirectory('release');
   t.after(directory.remove);
   const kafka = await prepareKafka(tools, directory.path, {}, { releaseVersion: '3.6' });
-  const odradek = odradekOn(kafka);
+  const odradek = odradekReplacing(kafka);
   t.after(() => odradek.dispose());
   await odradek.start();
   const { bootstrap } = odradek;
@@ -132,7 +132,7 @@ test('after a metadata.version upgrade from 3.6, Odradek registers again with it
 });
 
 /** Masks node-specific values (UUIDs, ports, timestamps, offsets and epochs) and removes stack frames. */
-function comparable(output: string): string {
+function normalizeOutput(output: string): string {
   return output
     .split('\n')
     .filter((line) => !/^\s+at |^\s*\.\.\. \d+ more/.test(line))
@@ -153,7 +153,7 @@ function comparable(output: string): string {
 }
 
 /** Creates an Odradek process with Kafka's configuration and the directory that Kafka formatted. */
-function odradekOn(kafka: KafkaBroker): BrokerProcess {
+function odradekReplacing(kafka: KafkaBroker): BrokerProcess {
   const file = kafka.propertiesFile.replace('server', 'odradek');
   writeFileSync(file, readFileSync(kafka.propertiesFile));
   return new BrokerProcess({

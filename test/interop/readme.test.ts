@@ -23,7 +23,7 @@ interface Block {
   readonly text: string;
 }
 
-function blocksOf(page: string): Block[] {
+function parseCodeBlocks(page: string): Block[] {
   return [...page.matchAll(/^```(\w+)\n(.*?)^```$/gms)].map(([, language = '', text = '']) => ({
     language,
     text,
@@ -31,7 +31,7 @@ function blocksOf(page: string): Block[] {
 }
 
 /** Simulates a user who follows the README in a terminal. */
-class Reader {
+class ReadmeRunner {
   readonly #t: TestContext;
   readonly #environment: Readonly<Record<string, string | undefined>>;
   #directory: string;
@@ -40,15 +40,17 @@ class Reader {
   constructor(t: TestContext, directory: string) {
     this.#t = t;
     this.#directory = directory;
-    const told = Object.keys(process.env).filter((name) => /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name));
+    const inherited = Object.keys(process.env).filter((name) =>
+      /^(npm_|NODE_TEST_CONTEXT|INIT_CWD)/i.test(name),
+    );
     const path = `${join(ROOT_DIRECTORY, 'node_modules/.bin')}:${process.env['PATH'] ?? ''}`;
-    this.#environment = { ...Object.fromEntries(told.map((name) => [name, undefined])), PATH: path };
+    this.#environment = { ...Object.fromEntries(inherited.map((name) => [name, undefined])), PATH: path };
   }
 
-  async follow({ language, text }: Block): Promise<void> {
+  async runBlock({ language, text }: Block): Promise<void> {
     if (language === 'sh') await this.#runLines(text.trim().split('\n'));
-    else if (language === 'console') await this.#compare(text);
-    else if (language === 'js') this.#write(text);
+    else if (language === 'console') await this.#runConsoleBlock(text);
+    else if (language === 'js') this.#saveProgram(text);
     else assert.fail(`unsupported code block language: ${language}`);
   }
 
@@ -66,14 +68,14 @@ class Reader {
   }
 
   async #run(command: string): Promise<string> {
-    const place = join(this.#directory, '.place');
-    const { stdout } = await run('bash', ['-e', '-c', `exec 2>&1; ${command}\npwd > '${place}'`], {
+    const cwdFile = join(this.#directory, '.place');
+    const { stdout } = await run('bash', ['-e', '-c', `exec 2>&1; ${command}\npwd > '${cwdFile}'`], {
       timeoutMs: TIMEOUT_MS,
       cwd: this.#directory,
       env: this.#environment,
     });
-    this.#directory = readFileSync(place, 'utf8').trim();
-    rmSync(place);
+    this.#directory = readFileSync(cwdFile, 'utf8').trim();
+    rmSync(cwdFile);
     return stdout;
   }
 
@@ -98,7 +100,7 @@ class Reader {
   }
 
   /** Runs each line that starts with `$ ` and compares its output with the lines that follow. */
-  async #compare(text: string): Promise<void> {
+  async #runConsoleBlock(text: string): Promise<void> {
     for (const step of text.split(/^\$ /m).slice(1)) {
       const end = step.indexOf('\n');
       const command = step.slice(0, end);
@@ -107,7 +109,7 @@ class Reader {
   }
 
   /** Saves a program under the file name given in its first-line comment. */
-  #write(text: string): void {
+  #saveProgram(text: string): void {
     const name = /^\/\/ (\S+)\n/.exec(text)?.[1];
     assert.ok(name !== undefined, 'a js block must start with a comment that names its file');
     writeFileSync(join(this.#directory, name), text);
@@ -121,9 +123,9 @@ test('the README examples work when run in order', async (t) => {
   const checkout = join(work.path, 'odradek');
   await copyCheckout(checkout);
   symlinkSync(join(ROOT_DIRECTORY, 'node_modules'), join(checkout, 'node_modules'));
-  const blocks = blocksOf(readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8'));
+  const blocks = parseCodeBlocks(readFileSync(join(ROOT_DIRECTORY, 'README.md'), 'utf8'));
   assert.ok(blocks.length >= 7, 'expected at least 7 code blocks in the README');
-  const reader = new Reader(t, checkout);
-  for (const block of blocks) await reader.follow(block);
-  await reader.stopBroker();
+  const runner = new ReadmeRunner(t, checkout);
+  for (const block of blocks) await runner.runBlock(block);
+  await runner.stopBroker();
 });

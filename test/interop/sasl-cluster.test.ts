@@ -6,18 +6,18 @@ import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Admin } from '../../src/client/admin.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import {
   CreateDelegationTokenRequest,
   CreateDelegationTokenResponse,
 } from '../../src/protocol/messages/create-delegation-token.ts';
 import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
-import { clientLogin } from '../../src/security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../../src/security/sasl/client-login.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { findTool } from '../harness/environment.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
@@ -35,7 +35,7 @@ async function createToken(bootstrap: string, mechanism: string, jaas: string) {
     ['sasl.mechanism', mechanism],
     ['sasl.jaas.config', jaas],
   ]);
-  const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
+  const security = { tls: null, createSaslClient: saslClientFromProperties(nodeSecurityPorts, properties) };
   const { ports, close } = realPorts();
   const admin = new Admin(ports, { bootstrap: [bootstrap], security, timeoutMs: 5000 });
   const request = {
@@ -45,9 +45,9 @@ async function createToken(bootstrap: string, mechanism: string, jaas: string) {
     maxLifetimeMs: -1,
   };
   try {
-    const call = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
-    const answer = await admin.request(call, () => request);
-    return { ...answer, hmac: Buffer.from(answer.hmac) };
+    const call = defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
+    const response = await admin.request(call, () => request);
+    return { ...response, hmac: Buffer.from(response.hmac) };
   } finally {
     admin.close();
     await close();
@@ -56,7 +56,7 @@ async function createToken(bootstrap: string, mechanism: string, jaas: string) {
 
 /** Formats three nodes with an initial SCRAM user. */
 async function prepareNodes(t: TestContext): Promise<BrokerProcess[]> {
-  const ports = await takePorts(6);
+  const ports = await reservePorts(6);
   const directory = temporaryDirectory('sasl-cluster');
   t.after(directory.remove);
   const voters = [1, 2, 3].map((id) => `${id}@127.0.0.1:${ports[id + 2]}`).join(',');

@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { Kafka, logLevel } from 'kafkajs';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { callOf, METADATA } from '../../src/client/apis.ts';
+import { defineCall, METADATA } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import {
   SaslAuthenticateRequest,
@@ -19,7 +19,7 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { findTool } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { RawConnection } from '../harness/raw-connection.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -31,15 +31,15 @@ const LINES = `one\n${'x'.repeat(900_000)}\n`;
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 
 /** A broker with an OAUTHBEARER listener. */
-interface Secured {
+interface SaslBroker {
   readonly bootstrap: string;
   readonly directory: string;
   readonly process: BrokerProcess;
 }
 
 /** Starts a broker that also uses OAUTHBEARER for inter-broker connections. */
-async function startSecured(t: TestContext, settings: string): Promise<Secured> {
-  const [port = 0, controllerPort = 0] = await takePorts(2);
+async function startSaslBroker(t: TestContext, settings: string): Promise<SaslBroker> {
+  const [port = 0, controllerPort = 0] = await reservePorts(2);
   const directory = temporaryDirectory('sasl-oauth');
   t.after(directory.remove);
   const config = join(directory.path, 'server.properties');
@@ -73,13 +73,13 @@ ${settings}
 
 /** Runs kcat with the given librdkafka properties. */
 function kcat(
-  { bootstrap }: Secured,
+  { bootstrap }: SaslBroker,
   settings: Readonly<Record<string, string>>,
   args: readonly string[],
   input = '',
 ): Promise<RunResult> {
-  const all = { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'OAUTHBEARER', ...settings };
-  const options = Object.entries(all).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
+  const properties = { 'security.protocol': 'SASL_PLAINTEXT', 'sasl.mechanism': 'OAUTHBEARER', ...settings };
+  const options = Object.entries(properties).flatMap(([name, value]) => ['-X', `${name}=${value}`]);
   return run(findTool('kcat') ?? 'kcat', ['-b', bootstrap, ...options, ...args], {
     input,
     timeoutMs: TIMEOUT_MS,
@@ -88,7 +88,7 @@ function kcat(
 }
 
 /** Lists topics with kafkajs, authenticating with `token`. */
-async function topicsOf({ bootstrap }: Secured, token: string): Promise<string[]> {
+async function listTopics({ bootstrap }: SaslBroker, token: string): Promise<string[]> {
   const kafka = new Kafka({
     brokers: [bootstrap],
     logLevel: logLevel.NOTHING,
@@ -105,7 +105,7 @@ async function topicsOf({ bootstrap }: Secured, token: string): Promise<string[]
 }
 
 /** Writes a file for `--command-config`. */
-function clientProperties({ directory }: Secured, name: string, lines: readonly string[]): string {
+function clientProperties({ directory }: SaslBroker, name: string, lines: readonly string[]): string {
   const path = join(directory, `${name}.properties`);
   writeFileSync(
     path,
@@ -119,42 +119,42 @@ const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString
 test('clients authenticate with unsigned tokens when no JWKS endpoint is configured', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const secured = await startSecured(
+  const broker = await startSaslBroker(
     t,
     `listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="node";`,
   );
-  const anna = clientProperties(secured, 'anna', [
+  const anna = clientProperties(broker, 'anna', [
     `sasl.jaas.config=${MODULE} unsecuredLoginStringClaim_sub="anna";`,
   ]);
 
   await t.test('the broker logs a warning about unsigned tokens', () => {
-    assert.match(secured.process.lines.join('\n'), /Listener SASL_PLAINTEXT accepts unsigned OAuth tokens/);
+    assert.match(broker.process.lines.join('\n'), /Listener SASL_PLAINTEXT accepts unsigned OAuth tokens/);
   });
 
   await t.test('kcat produces and consumes', async () => {
-    const login = {
+    const auth = {
       'enable.sasl.oauthbearer.unsecure.jwt': 'true',
       'sasl.oauthbearer.config': 'principal=ben',
     };
-    await kcat(secured, login, ['-P', '-t', 'spools'], LINES);
-    const read = await kcat(secured, login, ['-C', '-t', 'spools', '-e', '-q']);
+    await kcat(broker, auth, ['-P', '-t', 'spools'], LINES);
+    const read = await kcat(broker, auth, ['-C', '-t', 'spools', '-e', '-q']);
     assert.equal(read.stdout, LINES, read.stderr);
   });
 
   await t.test('TopicCommand and odradek topics list the topics', async () => {
-    const args = ['--bootstrap-server', secured.bootstrap, '--command-config', anna, '--list'];
+    const args = ['--bootstrap-server', broker.bootstrap, '--command-config', anna, '--list'];
     const options = { timeoutMs: TIMEOUT_MS };
     const listed = await tools.run('org.apache.kafka.tools.TopicCommand', args, options);
     assert.equal(listed.stdout.trim(), 'spools');
-    const own = [ODRADEK_PROGRAM, 'topics', 'list', '-b', secured.bootstrap, '--command-config', anna];
-    assert.match((await run(process.execPath, own, options)).stdout, /spools/);
+    const cliArgs = [ODRADEK_PROGRAM, 'topics', 'list', '-b', broker.bootstrap, '--command-config', anna];
+    assert.match((await run(process.execPath, cliArgs, options)).stdout, /spools/);
   });
 
   await t.test('kafkajs authenticates with a valid token but not with an expired one', async () => {
     const now = Date.now() / 1000;
     const tokenOf = (exp: number) => `${encoded({ alg: 'none' })}.${encoded({ sub: 'carla', exp })}.`;
-    assert.deepEqual(await topicsOf(secured, tokenOf(now + 600)), ['spools']);
-    await assert.rejects(topicsOf(secured, tokenOf(now - 600)));
+    assert.deepEqual(await listTopics(broker, tokenOf(now + 600)), ['spools']);
+    await assert.rejects(listTopics(broker, tokenOf(now - 600)));
   });
 });
 
@@ -164,7 +164,7 @@ interface Provider {
   /** Returns a token signed with the provider's key. */
   readonly sign: (subject: string, lifetimeSeconds?: number) => Promise<string>;
   /** IDs of the clients that obtained a token, in request order. */
-  readonly given: readonly string[];
+  readonly issuedTo: readonly string[];
 }
 
 const SECRETS: Readonly<Record<string, string>> = { node: 'node-secret', anna: 'anna-secret' };
@@ -181,7 +181,7 @@ async function startProvider(t: TestContext): Promise<Provider> {
       .setIssuedAt()
       .setExpirationTime(Math.floor(Date.now() / 1000) + lifetimeSeconds)
       .sign(privateKey);
-  const given: string[] = [];
+  const issuedTo: string[] = [];
   const server = createServer((request, response) => {
     response.setHeader('content-type', 'application/json');
     if (request.url === '/keys') return void response.end(keys);
@@ -189,22 +189,22 @@ async function startProvider(t: TestContext): Promise<Provider> {
     const [id = '', secret] = Buffer.from(credentials, 'base64').toString().split(':');
     if (secret === undefined || SECRETS[id] !== secret)
       return void response.writeHead(401).end('{"error":"invalid_client"}');
-    given.push(id);
+    issuedTo.push(id);
     return void sign(id).then((token) =>
       response.end(JSON.stringify({ access_token: token, expires_in: 600 })),
     );
   });
-  const [port = 0] = await takePorts(1);
+  const [port = 0] = await reservePorts(1);
   await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   t.after(() => {
     server.closeAllConnections();
     server.close();
   });
-  return { url: `http://127.0.0.1:${port}`, sign, given };
+  return { url: `http://127.0.0.1:${port}`, sign, issuedTo };
 }
 
-const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
-const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
+const HANDSHAKE = defineCall(SaslHandshakeRequest, SaslHandshakeResponse);
+const AUTHENTICATE = defineCall(SaslAuthenticateRequest, SaslAuthenticateResponse);
 
 /** A raw connection that supports re-authentication. */
 class Session {
@@ -214,33 +214,33 @@ class Session {
     this.#connection = connection;
   }
 
-  static async open({ process: { port } }: Secured): Promise<Session> {
+  static async open({ process: { port } }: SaslBroker): Promise<Session> {
     return new Session(await RawConnection.open(port));
   }
 
-  async ask<Request, Answer>(call: Call<Request, Answer>, request: Request): Promise<Answer> {
+  async send<Request, Response>(call: Call<Request, Response>, request: Request): Promise<Response> {
     this.#connection.write(Buffer.concat(call.encode(call.maxVersion, 1, 'c', request) as Buffer[]));
     const frame = await this.#connection.readFrame(TIMEOUT_MS);
     return call.decode(call.maxVersion, frame, 0, frame.length);
   }
 
   /** Authenticates, retrying the handshake until the broker allows re-authentication. */
-  async logIn(token: string): Promise<SaslAuthenticateResponse> {
+  async authenticate(token: string): Promise<SaslAuthenticateResponse> {
     await eventually(
       'the broker accepts the SASL handshake',
-      async () => (await this.ask(HANDSHAKE, { mechanism: 'OAUTHBEARER' })).errorCode === ErrorCode.NONE,
+      async () => (await this.send(HANDSHAKE, { mechanism: 'OAUTHBEARER' })).errorCode === ErrorCode.NONE,
       { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
     );
     const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`);
-    return await this.ask(AUTHENTICATE, { authBytes });
+    return await this.send(AUTHENTICATE, { authBytes });
   }
 }
 
-const HANDLERS = 'org.apache.kafka.common.security.oauthbearer.OAuthBearer';
+const HANDLER_PREFIX = 'org.apache.kafka.common.security.oauthbearer.OAuthBearer';
 
 /** Properties for a client that obtains its tokens from the provider. */
-const clientOf = ({ url }: Provider, id: string, secret: string) => [
-  `sasl.login.callback.handler.class=${HANDLERS}LoginCallbackHandler`,
+const providerProperties = ({ url }: Provider, id: string, secret: string) => [
+  `sasl.login.callback.handler.class=${HANDLER_PREFIX}LoginCallbackHandler`,
   `sasl.oauthbearer.token.endpoint.url=${url}/token`,
   `sasl.oauthbearer.client.credentials.client.id=${id}`,
   `sasl.oauthbearer.client.credentials.client.secret=${secret}`,
@@ -252,27 +252,27 @@ test('clients and the broker authenticate with tokens from an identity provider'
   if (tools === null) return;
   const provider = await startProvider(t);
   const prefix = 'listener.name.sasl_plaintext.oauthbearer';
-  const secured = await startSecured(
+  const broker = await startSaslBroker(
     t,
     `${prefix}.sasl.jaas.config=${MODULE} clientId="node" clientSecret="node-secret";
-${prefix}.sasl.server.callback.handler.class=${HANDLERS}ValidatorCallbackHandler
-${prefix}.sasl.login.callback.handler.class=${HANDLERS}LoginCallbackHandler
+${prefix}.sasl.server.callback.handler.class=${HANDLER_PREFIX}ValidatorCallbackHandler
+${prefix}.sasl.login.callback.handler.class=${HANDLER_PREFIX}LoginCallbackHandler
 ${prefix}.sasl.oauthbearer.jwks.endpoint.url=${provider.url}/keys
 ${prefix}.sasl.oauthbearer.token.endpoint.url=${provider.url}/token
 ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   );
 
   await t.test('kafkajs authenticates with a signed token but not with an altered one', async () => {
-    assert.deepEqual(await topicsOf(secured, await provider.sign('carla')), []);
-    await assert.rejects(topicsOf(secured, `${await provider.sign('carla')}x`));
+    assert.deepEqual(await listTopics(broker, await provider.sign('carla')), []);
+    await assert.rejects(listTopics(broker, `${await provider.sign('carla')}x`));
   });
 
   await t.test('TopicCommand obtains a token with its client credentials', async () => {
     const create = (name: string, secret: string) => {
-      const config = clientProperties(secured, name, clientOf(provider, 'anna', secret));
+      const config = clientProperties(broker, name, providerProperties(provider, 'anna', secret));
       const args = [
         '--bootstrap-server',
-        secured.bootstrap,
+        broker.bootstrap,
         '--command-config',
         config,
         '--create',
@@ -280,8 +280,8 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
         name,
       ];
       const allowed = `-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${provider.url}/token`;
-      const all = tools.javaArguments('org.apache.kafka.tools.TopicCommand', args, ['-Xmx256m', allowed]);
-      return run(tools.java, all, { timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
+      const allArgs = tools.javaArguments('org.apache.kafka.tools.TopicCommand', args, ['-Xmx256m', allowed]);
+      return run(tools.java, allArgs, { timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
     };
     const created = await create('spools', 'anna-secret');
     assert.match(created.stdout, /Created topic spools/, created.stderr);
@@ -289,23 +289,23 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   });
 
   await t.test('kcat produces and consumes with tokens obtained by librdkafka', async (t) => {
-    const login = {
+    const auth = {
       'sasl.oauthbearer.method': 'oidc',
       'sasl.oauthbearer.client.id': 'anna',
       'sasl.oauthbearer.client.secret': 'anna-secret',
       'sasl.oauthbearer.token.endpoint.url': `${provider.url}/token`,
     };
-    const written = await kcat(secured, login, ['-P', '-t', 'spools'], LINES);
+    const written = await kcat(broker, auth, ['-P', '-t', 'spools'], LINES);
     if (written.stderr.includes('not supported in this build'))
       return t.skip('this librdkafka build does not support OIDC');
-    const read = await kcat(secured, login, ['-C', '-t', 'spools', '-e', '-q']);
+    const read = await kcat(broker, auth, ['-C', '-t', 'spools', '-e', '-q']);
     return assert.equal(read.stdout, LINES, read.stderr);
   });
 
   await t.test("odradek obtains a token, and reports the provider's error if that fails", async () => {
     const list = (name: string, secret: string) => {
-      const config = clientProperties(secured, name, clientOf(provider, 'anna', secret));
-      const args = [ODRADEK_PROGRAM, 'topics', 'list', '-b', secured.bootstrap, '--command-config', config];
+      const config = clientProperties(broker, name, providerProperties(provider, 'anna', secret));
+      const args = [ODRADEK_PROGRAM, 'topics', 'list', '-b', broker.bootstrap, '--command-config', config];
       return run(process.execPath, args, { timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
     };
     const listed = await list('own', 'anna-secret');
@@ -319,37 +319,41 @@ ${prefix}.sasl.oauthbearer.expected.audience=kafka`,
   await t.test(
     're-authentication cannot change the principal, and a session ends when its token expires',
     async () => {
-      const session = await Session.open(secured);
-      assert.equal((await session.logIn(await provider.sign('anna'))).errorCode, ErrorCode.NONE);
-      assert.equal((await session.logIn(await provider.sign('anna', 2))).errorCode, ErrorCode.NONE);
-      const other = await session.logIn(await provider.sign('ben'));
+      const session = await Session.open(broker);
+      assert.equal((await session.authenticate(await provider.sign('anna'))).errorCode, ErrorCode.NONE);
+      assert.equal((await session.authenticate(await provider.sign('anna', 2))).errorCode, ErrorCode.NONE);
+      const other = await session.authenticate(await provider.sign('ben'));
       assert.match(other.errorMessage ?? '', /Cannot change principals .* from User\.anna: User\.ben/);
-      const short = await Session.open(secured);
-      await short.logIn(await provider.sign('anna', 2));
+      const expiring = await Session.open(broker);
+      await expiring.authenticate(await provider.sign('anna', 2));
       await eventually(
         'the session has expired',
-        async () => (await short.ask(METADATA, { topics: [] }).catch(() => null)) === null,
+        async () => (await expiring.send(METADATA, { topics: [] }).catch(() => null)) === null,
         { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
       );
     },
   );
 
   await t.test('the log contains no secrets or tokens', () => {
-    assert.doesNotMatch(secured.process.lines.join('\n'), /secret|eyJ/);
+    assert.doesNotMatch(broker.process.lines.join('\n'), /secret|eyJ/);
   });
 });
 
 /** Prepares a combined node and a broker-only node that authenticate to each other as `node`. */
 async function prepareNodes(t: TestContext, { url }: Provider): Promise<BrokerProcess[]> {
-  const [firstPort = 0, secondPort = 0, controllerPort = 0] = await takePorts(3);
+  const [firstPort = 0, secondPort = 0, controllerPort = 0] = await reservePorts(3);
   const directory = temporaryDirectory('sasl-oauth-cluster');
   t.after(directory.remove);
   const nodes = [
-    { port: firstPort, roles: 'broker,controller', more: `,CONTROLLER://127.0.0.1:${controllerPort}` },
+    {
+      port: firstPort,
+      roles: 'broker,controller',
+      extraListener: `,CONTROLLER://127.0.0.1:${controllerPort}`,
+    },
     { port: secondPort, roles: 'broker', more: '' },
   ];
   return await Promise.all(
-    nodes.map(async ({ port, roles, more }, i) => {
+    nodes.map(async ({ port, roles, extraListener }, i) => {
       const config = join(directory.path, `server-${i}.properties`);
       writeFileSync(
         config,
@@ -358,7 +362,7 @@ node.id=${i + 1}
 log.dirs=${join(directory.path, String(i))}
 controller.quorum.voters=1@127.0.0.1:${controllerPort}
 controller.listener.names=CONTROLLER
-listeners=CLIENTS://127.0.0.1:${port}${more}
+listeners=CLIENTS://127.0.0.1:${port}${extraListener}
 listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT
 inter.broker.listener.name=CLIENTS
 sasl.enabled.mechanisms=OAUTHBEARER
@@ -420,7 +424,7 @@ test('nodes authenticate to each other with tokens from the identity provider', 
     const messages = Array.from({ length: 100 }, (_, i) => ({ key: String(i), value: 'x' }));
     const written = await producer.send({ topic: 'spools', acks: -1, messages });
     assert.deepEqual(new Set(written.map(({ errorCode }) => errorCode)), new Set([0]));
-    assert.deepEqual(new Set(provider.given), new Set(['node']));
+    assert.deepEqual(new Set(provider.issuedTo), new Set(['node']));
   } finally {
     await Promise.all([admin.disconnect(), producer.disconnect()]);
   }

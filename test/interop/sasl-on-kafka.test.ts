@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { exportJWK, generateKeyPair, type JWTPayload, SignJWT } from 'jose';
 import { Admin } from '../../src/client/admin.ts';
-import { API_VERSIONS, callOf, METADATA } from '../../src/client/apis.ts';
+import { API_VERSIONS, defineCall, METADATA } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import {
   SaslAuthenticateRequest,
@@ -16,7 +16,7 @@ import {
 } from '../../src/protocol/messages/sasl-authenticate.ts';
 import { nodeSecurityPorts } from '../../src/io/node/security-ports.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../src/protocol/messages/sasl-handshake.ts';
-import { clientLogin } from '../../src/security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../../src/security/sasl/client-login.ts';
 import { BrokerProcess } from '../harness/broker-process.ts';
 import { KAFKA_CLUSTER_ID, prepareKafka } from '../harness/kafka-broker.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
@@ -38,8 +38,8 @@ const SETTINGS = {
 };
 const USER = 'SCRAM-SHA-512=[name=ben,password=ben-secret]';
 
-const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
-const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
+const HANDSHAKE = defineCall(SaslHandshakeRequest, SaslHandshakeResponse);
+const AUTHENTICATE = defineCall(SaslAuthenticateRequest, SaslAuthenticateResponse);
 
 /** An API, a request body and the version to send. */
 type Step = readonly [Call<object, object>, object, number];
@@ -57,7 +57,7 @@ const metadata = step(METADATA, { topics: [] }, 1);
 const anna = token('\0anna\0anna-secret');
 
 /** Request sequences, each sent on a new connection. */
-const CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
+const EXCHANGES: Readonly<Record<string, readonly Step[]>> = {
   'authentication followed by a request': [versions, plain, anna, metadata],
   'authentication without ApiVersions': [plain, anna, metadata],
   'a mechanism that is not enabled': [versions, step(HANDSHAKE, { mechanism: 'GSSAPI' })],
@@ -89,28 +89,28 @@ const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString
 const now = Math.floor(Date.now() / 1000);
 const claims = { sub: 'anna', scope: ['read'], iat: now - 5, exp: now + 3600 };
 /** Builds the initial client message with an unsigned token. */
-const bearer = (changes: object, end = '', header = 'n,,') =>
+const bearer = (overrides: object, suffix = '', header = 'n,,') =>
   token(
-    `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...changes })}.${end}\u0001\u0001`,
+    `${header}\u0001auth=Bearer ${encoded({ alg: 'none' })}.${encoded({ ...claims, ...overrides })}.${suffix}\u0001\u0001`,
   );
-const acknowledged = token('\u0001');
+const errorAck = token('\u0001');
 
 /** Request sequences for OAUTHBEARER. */
-const OAUTH_CONVERSATIONS: Readonly<Record<string, readonly Step[]>> = {
+const OAUTH_EXCHANGES: Readonly<Record<string, readonly Step[]>> = {
   'a valid token': [oauth, bearer({}), metadata],
   'a token with extensions': [oauth, bearer({}, '\u0001tenant=a b'), metadata],
   'a token with a matching authorization ID': [oauth, bearer({}, '', 'n,a=anna,')],
   'a token with a different authorization ID': [oauth, bearer({}, '', 'n,a=ben,')],
-  'a token without a subject': [oauth, bearer({ sub: '' }), acknowledged],
-  'an expired token': [oauth, bearer({ iat: now - 9, exp: now - 5 }), acknowledged],
-  'a token issued in the future': [oauth, bearer({ iat: now + 600 }), acknowledged],
-  'a token without an expiration time': [oauth, bearer({ exp: null }), acknowledged],
-  'a token without the required scope': [oauth, bearer({ scope: 'write' }), acknowledged],
-  'a token with a signature': [oauth, bearer({}, 'c2ln'), acknowledged],
-  'a malformed token': [oauth, token('n,,\u0001auth=Bearer abc\u0001\u0001'), acknowledged],
+  'a token without a subject': [oauth, bearer({ sub: '' }), errorAck],
+  'an expired token': [oauth, bearer({ iat: now - 9, exp: now - 5 }), errorAck],
+  'a token issued in the future': [oauth, bearer({ iat: now + 600 }), errorAck],
+  'a token without an expiration time': [oauth, bearer({ exp: null }), errorAck],
+  'a token without the required scope': [oauth, bearer({ scope: 'write' }), errorAck],
+  'a token with a signature': [oauth, bearer({}, 'c2ln'), errorAck],
+  'a malformed token': [oauth, token('n,,\u0001auth=Bearer abc\u0001\u0001'), errorAck],
   'an invalid extension name': [oauth, bearer({}, '\u0001a1=b')],
   'an empty message': [oauth, token('')],
-  'an error acknowledgment without a preceding error': [oauth, acknowledged],
+  'an error acknowledgment without a preceding error': [oauth, errorAck],
 };
 
 /** Returns the SASL fields of each response, followed by the final state of the connection. */
@@ -124,15 +124,15 @@ async function outcomesOf(port: number, steps: readonly Step[]): Promise<unknown
       outcomes.push('closed');
       break;
     }
-    const answer = call.decode(version, frame, 0, frame.length) as SaslHandshakeResponse &
+    const response = call.decode(version, frame, 0, frame.length) as SaslHandshakeResponse &
       SaslAuthenticateResponse;
-    const { errorCode, errorMessage, mechanisms, authBytes } = answer;
+    const { errorCode, errorMessage, mechanisms, authBytes } = response;
     const json = authBytes?.toString().startsWith('{') ? authBytes.toString() : '';
     outcomes.push([call.name, errorCode, errorMessage, mechanisms?.toSorted(), json]);
   }
-  const isOver = outcomes.at(-1) === 'closed' || (await connection.waitClosed(500));
+  const isClosed = outcomes.at(-1) === 'closed' || (await connection.waitClosed(500));
   connection.close();
-  return [...outcomes, isOver ? 'over' : 'open'];
+  return [...outcomes, isClosed ? 'over' : 'open'];
 }
 
 /** Starts Apache Kafka, or Odradek with the same configuration, and returns the SASL port. */
@@ -169,16 +169,16 @@ async function start(
 }
 
 /** Authenticates the built-in client with each mechanism. */
-async function useOwnClient(port: number): Promise<void> {
+async function checkBuiltInClient(port: number): Promise<void> {
   const { ports, close } = realPorts();
-  const logins = [
+  const credentials = [
     ['PLAIN', `${PLAIN} username="anna" password="anna-secret";`],
     ['SCRAM-SHA-512', `${SCRAM} username="ben" password="ben-secret";`],
     ['OAUTHBEARER', `${OAUTH} unsecuredLoginStringClaim_sub="anna" unsecuredLoginStringClaim_scope="read";`],
   ] as const;
-  for (const [mechanism, jaas] of logins) {
+  for (const [mechanism, jaas] of credentials) {
     const properties = new Map(Object.entries({ 'sasl.mechanism': mechanism, 'sasl.jaas.config': jaas }));
-    const security = { tls: null, login: clientLogin(nodeSecurityPorts, properties) };
+    const security = { tls: null, createSaslClient: saslClientFromProperties(nodeSecurityPorts, properties) };
     const admin = new Admin(ports, { bootstrap: [`127.0.0.1:${port}`], security, timeoutMs: TIMEOUT_MS });
     await admin.probe();
     admin.close();
@@ -190,27 +190,27 @@ test('SASL exchanges have the same outcome as on Apache Kafka', async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
   const [kafka, odradek] = await Promise.all([start(t, tools, true), start(t, tools, false)]);
-  for (const port of [kafka, odradek]) await useOwnClient(port);
-  for (const [name, steps] of Object.entries({ ...CONVERSATIONS, ...OAUTH_CONVERSATIONS })) {
-    const [expected, found] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);
-    await t.test(name, () => assert.deepEqual(found, expected));
+  for (const port of [kafka, odradek]) await checkBuiltInClient(port);
+  for (const [name, steps] of Object.entries({ ...EXCHANGES, ...OAUTH_EXCHANGES })) {
+    const [expected, actual] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);
+    await t.test(name, () => assert.deepEqual(actual, expected));
   }
 });
 
 /** Builds exchanges with valid and invalid signed tokens, and writes the provider's JWKS to `keyFile`. */
-async function signedConversations(keyFile: string): Promise<Record<string, readonly Step[]>> {
+async function signedTokenExchanges(keyFile: string): Promise<Record<string, readonly Step[]>> {
   const [known, unknown] = [await generateKeyPair('RS256'), await generateKeyPair('RS256')];
   writeFileSync(keyFile, JSON.stringify({ keys: [{ ...(await exportJWK(known.publicKey)), kid: 'known' }] }));
-  const good = { sub: 'anna', aud: 'kafka', iss: 'provider', iat: now - 5, exp: now + 3600 };
+  const validClaims = { sub: 'anna', aud: 'kafka', iss: 'provider', iat: now - 5, exp: now + 3600 };
   const signed = async (
-    changes: Readonly<Record<string, unknown>>,
+    overrides: Readonly<Record<string, unknown>>,
     { privateKey } = known,
     kid = 'known',
   ): Promise<readonly Step[]> => {
-    const text = await new SignJWT({ ...good, ...changes } as JWTPayload)
+    const text = await new SignJWT({ ...validClaims, ...overrides } as JWTPayload)
       .setProtectedHeader({ alg: 'RS256', kid })
       .sign(privateKey);
-    return [oauth, token(`n,,\u0001auth=Bearer ${text}\u0001\u0001`), acknowledged];
+    return [oauth, token(`n,,\u0001auth=Bearer ${text}\u0001\u0001`), errorAck];
   };
   return {
     'a valid signed token': await signed({}),
@@ -229,7 +229,7 @@ async function signedConversations(keyFile: string): Promise<Record<string, read
     'a duplicate scope': await signed({ scope: ['a', 'a'] }),
     'a signature from a different key': await signed({}, unknown),
     'an unknown key ID': await signed({}, unknown, 'unknown'),
-    'an unsigned token': [oauth, bearer(good), acknowledged],
+    'an unsigned token': [oauth, bearer(validClaims), errorAck],
   };
 }
 
@@ -239,7 +239,7 @@ test('signed tokens are validated the same way as on Apache Kafka', async (t) =>
   const directory = temporaryDirectory('signed-on-kafka');
   t.after(directory.remove);
   const keyFile = join(directory.path, 'keys.json');
-  const conversations = await signedConversations(keyFile);
+  const exchanges = await signedTokenExchanges(keyFile);
   const url = pathToFileURL(keyFile).href;
   const prefix = 'listener.name.sasl_plaintext.oauthbearer';
   const settings = {
@@ -256,8 +256,8 @@ test('signed tokens are validated the same way as on Apache Kafka', async (t) =>
     start(t, tools, true, settings, flags),
     start(t, tools, false, settings),
   ]);
-  for (const [name, steps] of Object.entries(conversations)) {
-    const [expected, found] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);
-    await t.test(name, () => assert.deepEqual(found, expected));
+  for (const [name, steps] of Object.entries(exchanges)) {
+    const [expected, actual] = await Promise.all([outcomesOf(kafka, steps), outcomesOf(odradek, steps)]);
+    await t.test(name, () => assert.deepEqual(actual, expected));
   }
 });

@@ -10,7 +10,7 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { findTool } from '../harness/environment.ts';
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { run, type RunResult } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
@@ -21,15 +21,15 @@ const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const SCRAM = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
 
 /** A broker with PLAIN and SCRAM enabled. */
-interface Secured {
+interface SaslBroker {
   readonly bootstrap: string;
   readonly directory: string;
   readonly process: BrokerProcess;
 }
 
 /** Formats a node with an initial SCRAM user and starts it. */
-async function startSecured(t: TestContext): Promise<Secured> {
-  const [port = 0, controllerPort = 0] = await takePorts(2);
+async function startSaslBroker(t: TestContext): Promise<SaslBroker> {
+  const [port = 0, controllerPort = 0] = await reservePorts(2);
   const directory = temporaryDirectory('sasl');
   t.after(directory.remove);
   const config = join(directory.path, 'server.properties');
@@ -50,8 +50,8 @@ offsets.topic.replication.factor=1
 delegation.token.secret.key=token-secret
 `,
   );
-  const first = 'SCRAM-SHA-256=[name=ben,password=ben-secret]';
-  const format = ['format', '-c', config, '-t', 'ZTKbdLGDQw2YIxJ8EqLr2g', '--add-scram', first];
+  const initialUser = 'SCRAM-SHA-256=[name=ben,password=ben-secret]';
+  const format = ['format', '-c', config, '-t', 'ZTKbdLGDQw2YIxJ8EqLr2g', '--add-scram', initialUser];
   await run(process.execPath, [ODRADEK_PROGRAM, ...format], { timeoutMs: TIMEOUT_MS });
   const broker = new BrokerProcess({
     name: 'Odradek',
@@ -67,7 +67,7 @@ delegation.token.secret.key=token-secret
 
 /** Runs kcat with the given SASL credentials. */
 function kcat(
-  { bootstrap }: Secured,
+  { bootstrap }: SaslBroker,
   [mechanism, user, password]: readonly [string, string, string],
   args: readonly string[],
   input = '',
@@ -78,12 +78,12 @@ function kcat(
     `sasl.username=${user}`,
     `sasl.password=${password}`,
   ].flatMap((option) => ['-X', option]);
-  const all = ['-b', bootstrap, ...options, ...args];
-  return run(findTool('kcat') ?? 'kcat', all, { input, timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
+  const allArgs = ['-b', bootstrap, ...options, ...args];
+  return run(findTool('kcat') ?? 'kcat', allArgs, { input, timeoutMs: TIMEOUT_MS, expectCodes: 'any' });
 }
 
 /** Lists topics with kafkajs. */
-async function topicsOf({ bootstrap }: Secured, sasl: SASLOptions): Promise<string[]> {
+async function listTopics({ bootstrap }: SaslBroker, sasl: SASLOptions): Promise<string[]> {
   const kafka = new Kafka({
     brokers: [bootstrap],
     logLevel: logLevel.NOTHING,
@@ -100,7 +100,7 @@ async function topicsOf({ bootstrap }: Secured, sasl: SASLOptions): Promise<stri
 }
 
 /** Writes a file for `--command-config`. */
-function clientProperties({ directory }: Secured, mechanism: string, jaas: string): string {
+function clientProperties({ directory }: SaslBroker, mechanism: string, jaas: string): string {
   const path = join(directory, 'client.properties');
   writeFileSync(
     path,
@@ -110,31 +110,31 @@ function clientProperties({ directory }: Secured, mechanism: string, jaas: strin
 }
 
 test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) => {
-  const secured = await startSecured(t);
+  const broker = await startSaslBroker(t);
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const config = clientProperties(secured, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
+  const config = clientProperties(broker, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
 
   await t.test('kcat produces and consumes with PLAIN', async () => {
     const anna = ['PLAIN', 'anna', 'anna-secret'] as const;
-    await kcat(secured, anna, ['-P', '-t', 'spools'], LINES);
-    const read = await kcat(secured, anna, ['-C', '-t', 'spools', '-e', '-q']);
+    await kcat(broker, anna, ['-P', '-t', 'spools'], LINES);
+    const read = await kcat(broker, anna, ['-C', '-t', 'spools', '-e', '-q']);
     assert.equal(read.stdout, LINES, read.stderr);
-    const wrong = await kcat(secured, ['PLAIN', 'anna', 'guess'], ['-L', '-m', '2']);
+    const wrong = await kcat(broker, ['PLAIN', 'anna', 'guess'], ['-L', '-m', '2']);
     assert.match(wrong.stderr, /Invalid username or password/);
   });
 
   await t.test('kafkajs authenticates as the SCRAM user added by odradek format', async () => {
     const ben = { mechanism: 'scram-sha-256', username: 'ben' } as const;
-    assert.deepEqual(await topicsOf(secured, { ...ben, password: 'ben-secret' }), ['spools']);
-    const refused = [
+    assert.deepEqual(await listTopics(broker, { ...ben, password: 'ben-secret' }), ['spools']);
+    const failures = [
       ['scram-sha-256', 'guess', /invalid credentials with SASL mechanism SCRAM-SHA-256/],
       ['scram-sha-512', 'ben-secret', /invalid credentials with SASL mechanism SCRAM-SHA-512/],
     ] as const;
-    for (const [mechanism, password, message] of refused)
-      await assert.rejects(topicsOf(secured, { mechanism, username: 'ben', password }), message);
+    for (const [mechanism, password, message] of failures)
+      await assert.rejects(listTopics(broker, { mechanism, username: 'ben', password }), message);
     assert.doesNotMatch(
-      secured.process.lines.join('\n'),
+      broker.process.lines.join('\n'),
       /guess|secret/,
       'the log must not contain passwords',
     );
@@ -146,7 +146,7 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
         'kafka.admin.ConfigCommand',
         [
           '--bootstrap-server',
-          secured.bootstrap,
+          broker.bootstrap,
           '--command-config',
           config,
           '--entity-type',
@@ -157,15 +157,15 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
       );
     await users('--entity-name', 'carla', '--alter', '--add-config', 'SCRAM-SHA-512=[password=carla-secret]');
     const carla = { mechanism: 'scram-sha-512', username: 'carla', password: 'carla-secret' } as const;
-    assert.deepEqual(await topicsOf(secured, carla), ['spools']);
-    const login = `${SCRAM} username="carla" password="carla-secret";`;
+    assert.deepEqual(await listTopics(broker, carla), ['spools']);
+    const jaas = `${SCRAM} username="carla" password="carla-secret";`;
     const { stdout } = await tools.run(
       'org.apache.kafka.tools.TopicCommand',
       [
         '--bootstrap-server',
-        secured.bootstrap,
+        broker.bootstrap,
         '--command-config',
-        clientProperties(secured, 'SCRAM-SHA-512', login),
+        clientProperties(broker, 'SCRAM-SHA-512', jaas),
         '--list',
       ],
       { timeoutMs: TIMEOUT_MS },
@@ -175,30 +175,30 @@ test('clients authenticate with PLAIN, SCRAM and delegation tokens', async (t) =
 
   await t.test('a Java client authenticates with a token from DelegationTokenCommand', async () => {
     const tool = (mainClass: string, file: string, ...args: string[]) =>
-      tools.run(mainClass, ['--bootstrap-server', secured.bootstrap, '--command-config', file, ...args], {
+      tools.run(mainClass, ['--bootstrap-server', broker.bootstrap, '--command-config', file, ...args], {
         timeoutMs: TIMEOUT_MS,
       });
-    const anna = clientProperties(secured, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
+    const anna = clientProperties(broker, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
     const create = ['--create', '--max-life-time-period', '-1', '--renewer-principal', 'User:ben'];
     const { stdout } = await tool('org.apache.kafka.tools.DelegationTokenCommand', anna, ...create);
     const [, id = '', hmac = ''] = /^(\S+)\s+(\S+)\s+User:anna\s/m.exec(stdout) ?? [];
     assert.notEqual(id, '', stdout);
-    const login = `${SCRAM} username="${id}" password="${hmac}" tokenauth="true";`;
-    const config256 = clientProperties(secured, 'SCRAM-SHA-256', login);
+    const jaas = `${SCRAM} username="${id}" password="${hmac}" tokenauth="true";`;
+    const config256 = clientProperties(broker, 'SCRAM-SHA-256', jaas);
     const topics = await tool('org.apache.kafka.tools.TopicCommand', config256, '--list');
     assert.equal(topics.stdout.trim(), 'spools');
   });
 
   await t.test('odradek users lists, adds and removes users', async () => {
-    const anna = clientProperties(secured, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
+    const anna = clientProperties(broker, 'PLAIN', `${PLAIN} username="anna" password="anna-secret";`);
     const users = async (...args: string[]) => {
-      const all = ['users', ...args, '-b', secured.bootstrap, '--command-config', anna, '--json'];
+      const allArgs = ['users', ...args, '-b', broker.bootstrap, '--command-config', anna, '--json'];
       const options = { timeoutMs: TIMEOUT_MS, expectCodes: 'any' } as const;
-      const { stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...all], options);
+      const { stdout, stderr } = await run(process.execPath, [ODRADEK_PROGRAM, ...allArgs], options);
       return stdout === '' ? stderr : JSON.parse(stdout);
     };
     const { password } = await users('add', 'dora');
-    assert.deepEqual(await topicsOf(secured, { mechanism: 'scram-sha-512', username: 'dora', password }), [
+    assert.deepEqual(await listTopics(broker, { mechanism: 'scram-sha-512', username: 'dora', password }), [
       'spools',
     ]);
     assert.deepEqual(await users('list', 'dora'), [

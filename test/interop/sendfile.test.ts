@@ -4,7 +4,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RECORD_COUNT, toolOrSkip } from '../harness/environment.ts';
-import { produceWithOwnClient, readWithOwnClient } from '../harness/numbered-clients.ts';
+import { produceWithBuiltInClient, readWithBuiltInClient } from '../harness/numbered-clients.ts';
 import { NUMBERED_RECORD_BYTES } from '../harness/numbered-records.ts';
 import { SystemCallTrace } from '../harness/strace.ts';
 import { startTarget } from '../harness/target.ts';
@@ -33,7 +33,7 @@ test('fetched data is sent with sendfile and is not copied through user space', 
     file: '',
     workDirectory: target.workDirectory,
   };
-  await produceWithOwnClient(topic);
+  await produceWithBuiltInClient(topic);
   const directory = join(target.dataDirectory, 'spool-0');
   const logBytes = readdirSync(directory)
     .filter((name) => name.endsWith('.log'))
@@ -42,7 +42,7 @@ test('fetched data is sent with sendfile and is not copied through user space', 
 
   const file = join(target.workDirectory, 'trace');
   const trace = await SystemCallTrace.attach(strace, target.process.pid, CALLS, file);
-  const difference = await readWithOwnClient(topic);
+  const difference = await readWithBuiltInClient(topic);
   const totals = await trace.finish();
   assert.equal(difference, null);
 

@@ -52,14 +52,14 @@ test('Kafka Streams processes every record exactly once while brokers and Stream
   };
   const start = (command: string, name: string): MemberProcess =>
     new MemberProcess(t, tools.java, argumentsOf(command, name));
-  const echoed = async (): Promise<number> =>
+  const echoedCount = async (): Promise<number> =>
     (await cli.text(['consume', 'echo', '--isolation', 'read_committed', '--format', '%o\\n'])).split('\n')
       .length;
 
   const generator = start('run', 'generator');
   let instance = start('process-complex', 'first');
   const other = start('process-complex', 'second');
-  await eventually('the application produces output', async () => (await echoed()) > 100, {
+  await eventually('the application produces output', async () => (await echoedCount()) > 100, {
     timeoutMs: 90_000,
     intervalMs: 1000,
   });
@@ -68,21 +68,21 @@ test('Kafka Streams processes every record exactly once while brokers and Stream
     await sleep(3000);
     await cluster.start([id]);
     if (id === 2) {
-      await instance.end('SIGKILL');
+      await instance.terminate('SIGKILL');
       instance = start('process-complex', 'first');
     }
-    const before = await echoed();
+    const before = await echoedCount();
     await eventually(
       `processing resumes after node ${id} was killed`,
-      async () => (await echoed()) > before + 100,
+      async () => (await echoedCount()) > before + 100,
       {
         timeoutMs: 60_000,
         intervalMs: 500,
       },
     );
   }
-  await generator.end('SIGTERM');
-  await Promise.all([instance.end('SIGTERM'), other.end('SIGTERM')]);
+  await generator.terminate('SIGTERM');
+  await Promise.all([instance.terminate('SIGTERM'), other.terminate('SIGTERM')]);
   const { stdout, stderr } = await tools.run(
     'org.apache.kafka.streams.tests.StreamsEosTest',
     [join(directory.path, 'generator.properties'), 'verify-complex'],

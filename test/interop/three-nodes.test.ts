@@ -13,13 +13,13 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { withClient } from '../harness/node-content.ts';
 import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
-import { takePorts } from '../harness/ports.ts';
+import { reservePorts } from '../harness/ports.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { kafkajs, PATIENT_RETRY } from '../harness/transactional-clients.ts';
+import { kafkajs, KAFKAJS_RETRY } from '../harness/transactional-clients.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
-const DEADLINE = { timeoutMs: 30_000 };
+const RUN_OPTIONS = { timeoutMs: 30_000 };
 const PARTITIONS = [0, 1, 2];
 const COMMITTED = PARTITIONS.map((partition) => `committed ${partition}`);
 
@@ -36,26 +36,26 @@ test('three nodes serve topics, transactions and groups through every broker', a
     const tools = await KafkaTools.orSkip(subtest);
     if (tools === null) return;
     const args = nodes.map(({ id, address }) => `java-${id}@${address}`);
-    const { stdout } = await tools.run(join(ROOT_DIRECTORY, 'test/java/EveryBroker.java'), args, DEADLINE);
+    const { stdout } = await tools.run(join(ROOT_DIRECTORY, 'test/java/EveryBroker.java'), args, RUN_OPTIONS);
     assert.equal(stdout, `${COMMITTED.join()}\n`.repeat(nodes.length));
-    await untilNoTopics(nodes, 'java-');
+    await waitForTopicDeletion(nodes, 'java-');
   });
 
   await t.test('librdkafka', async (subtest) => {
     const [python, kcat] = [toolOrSkip(subtest, 'python3'), toolOrSkip(subtest, 'kcat')];
     if (python === null || kcat === null) return;
-    await Promise.all(nodes.map((node) => useLibrdkafka(python, kcat, node)));
-    await untilNoTopics(nodes, 'librdkafka-');
+    await Promise.all(nodes.map((node) => checkLibrdkafka(python, kcat, node)));
+    await waitForTopicDeletion(nodes, 'librdkafka-');
   });
 
   await t.test('kafkajs', async (subtest) => {
-    await Promise.all(nodes.map((node) => useKafkajs(subtest, node)));
-    await untilNoTopics(nodes, 'kafkajs-');
+    await Promise.all(nodes.map((node) => checkKafkajs(subtest, node)));
+    await waitForTopicDeletion(nodes, 'kafkajs-');
   });
 });
 
 async function startCluster(t: TestContext): Promise<Node[]> {
-  const ports = await takePorts(3);
+  const ports = await reservePorts(3);
   const [first = 0] = ports;
   const directory = temporaryDirectory('three-nodes');
   const cluster = new BrokerProcess({
@@ -63,7 +63,7 @@ async function startCluster(t: TestContext): Promise<Node[]> {
     command: process.execPath,
     args: [ODRADEK_PROGRAM, 'start', '--nodes', '3', '--port', String(first), '--data-dir', directory.path],
     port: first,
-    startTimeoutMs: DEADLINE.timeoutMs,
+    startTimeoutMs: RUN_OPTIONS.timeoutMs,
   });
   t.after(async () => {
     await cluster.dispose();
@@ -71,21 +71,25 @@ async function startCluster(t: TestContext): Promise<Node[]> {
   });
   await cluster.start();
   const isReady = (): boolean => cluster.lines.some(isEvent('cluster.ready'));
-  await eventually('the cluster is ready', isReady, DEADLINE);
+  await eventually('the cluster is ready', isReady, RUN_OPTIONS);
   return ports.map((port, i) => ({ id: i + 1, port, address: `127.0.0.1:${port}` }));
 }
 
-async function useLibrdkafka(python: string, kcat: string, { id, address }: Node): Promise<void> {
+async function checkLibrdkafka(python: string, kcat: string, { id, address }: Node): Promise<void> {
   const topic = `librdkafka-${id}`;
   const script = join(ROOT_DIRECTORY, 'test/harness/librdkafka-topic.py');
-  await run(python, [script, 'write', address, String(id), topic], DEADLINE);
+  await run(python, [script, 'write', address, String(id), topic], RUN_OPTIONS);
   const settings = ['-X', 'isolation.level=read_committed', '-X', 'auto.offset.reset=earliest'];
-  const { stdout } = await run(kcat, ['-b', address, ...settings, '-c', '3', '-G', topic, topic], DEADLINE);
+  const { stdout } = await run(
+    kcat,
+    ['-b', address, ...settings, '-c', '3', '-G', topic, topic],
+    RUN_OPTIONS,
+  );
   assert.deepEqual(stdout.trim().split('\n').sort(), COMMITTED);
-  await run(python, [script, 'delete', address, String(id), topic], DEADLINE);
+  await run(python, [script, 'delete', address, String(id), topic], RUN_OPTIONS);
 }
 
-async function useKafkajs(t: TestContext, { id, port, address }: Node): Promise<void> {
+async function checkKafkajs(t: TestContext, { id, port, address }: Node): Promise<void> {
   const topic = `kafkajs-${id}`;
   const options = { brokers: [address], logLevel: logLevel.NOTHING };
   // Send every request to this broker, regardless of which one the metadata names as controller.
@@ -105,7 +109,7 @@ async function useKafkajs(t: TestContext, { id, port, address }: Node): Promise<
   await (await producer.begin(topic, valuesOf('aborted'))).abort();
   await (await producer.begin(topic, valuesOf('committed'))).commit();
 
-  const consumer = new Kafka({ ...options, retry: PATIENT_RETRY }).consumer({
+  const consumer = new Kafka({ ...options, retry: KAFKAJS_RETRY }).consumer({
     groupId: topic,
     maxWaitTimeInMs: 100,
   });
@@ -115,14 +119,18 @@ async function useKafkajs(t: TestContext, { id, port, address }: Node): Promise<
   await consumer.run({
     eachMessage: ({ message }) => Promise.resolve(void values.push(String(message.value))),
   });
-  await eventually(`all records of ${topic} are consumed`, () => values.length >= COMMITTED.length, DEADLINE);
+  await eventually(
+    `all records of ${topic} are consumed`,
+    () => values.length >= COMMITTED.length,
+    RUN_OPTIONS,
+  );
   await consumer.disconnect();
   await producer.close();
   assert.deepEqual(values.sort(), COMMITTED);
   await admin.deleteTopics({ topics: [topic] });
 }
 
-async function untilNoTopics(nodes: readonly Node[], prefix: string): Promise<void> {
+async function waitForTopicDeletion(nodes: readonly Node[], prefix: string): Promise<void> {
   const request = { topics: null, allowAutoTopicCreation: false };
   for (const { port } of nodes)
     await untilHolds(async () => {

@@ -12,7 +12,7 @@ import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../harness/cluster
 import { KafkaTools } from '../harness/kafka-tools.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { differenceOf, printedByBoth } from '../harness/tool-output.ts';
+import { formatDiff, toolOutputOfBoth } from '../harness/tool-output.ts';
 import { eventually } from '../harness/wait.ts';
 
 const WAIT = { timeoutMs: 90_000, intervalMs: 250 };
@@ -26,7 +26,7 @@ const MOVE = { version: 1, partitions: [{ topic: 'heavy', partition: 0, replicas
 type Step = readonly [tool: keyof typeof TOOLS, options: string];
 
 /** At the initial throttle rate, the reassignment stays in progress for minutes. */
-const SLOW: readonly Step[] = [
+const THROTTLED_STEPS: readonly Step[] = [
   ['moves', '--execute --reassignment-json-file MOVE --throttle 1000'],
   ['moves', '--verify --reassignment-json-file MOVE'],
   ['configs', '--describe --entity-type topics --entity-name heavy'],
@@ -35,7 +35,7 @@ const SLOW: readonly Step[] = [
   ['moves', '--execute --additional --reassignment-json-file MOVE --throttle 500000000'],
 ];
 
-const MOVED: readonly Step[] = [
+const COMPLETED_STEPS: readonly Step[] = [
   ['moves', '--verify --reassignment-json-file MOVE'],
   ['configs', '--describe --entity-type topics --entity-name heavy'],
   ['configs', '--describe --entity-type brokers --entity-name 2'],
@@ -48,38 +48,39 @@ test('ReassignPartitionsCommand throttles reassignments the same way on Odradek 
   t.after(directory.remove);
   const file = join(directory.path, 'move.json');
   writeFileSync(file, JSON.stringify(MOVE));
-  const sides = await Promise.all(
-    [kafkaProgram(tools), ODRADEK_NODE].map((program) => startSide(t, program)),
+  const clusters = await Promise.all(
+    [kafkaProgram(tools), ODRADEK_NODE].map((program) => startCluster(t, program)),
   );
   const archive = join(directory.path, 'classes.jsa');
   await tools.archiveClasses(archive, TOOLS.moves, [
     '--bootstrap-server',
-    sides[0]?.bootstrap ?? '',
+    clusters[0]?.bootstrap ?? '',
     '--list',
   ]);
-  const bootstraps = sides.map(({ bootstrap }) => bootstrap);
-  const different: string[] = [];
+  const bootstraps = clusters.map(({ bootstrap }) => bootstrap);
+  const mismatches: string[] = [];
   const compare = async (steps: readonly Step[]): Promise<void> => {
     for (const [tool, options] of steps) {
       const command = { tools, archive, mainClass: TOOLS[tool] };
       const step = options.replace('MOVE', file);
-      const [ofKafka = '', ofOdradek = ''] = await printedByBoth(command, bootstraps, step);
-      if (ofKafka !== ofOdradek) different.push(differenceOf(`${tool} ${options}`, ofKafka, ofOdradek));
+      const [kafkaOutput = '', odradekOutput = ''] = await toolOutputOfBoth(command, bootstraps, step);
+      if (kafkaOutput !== odradekOutput)
+        mismatches.push(formatDiff(`${tool} ${options}`, kafkaOutput, odradekOutput));
     }
   };
-  await compare(SLOW);
-  await Promise.all(sides.map(({ settle }) => settle()));
-  await compare(MOVED);
-  assert.deepEqual(different.join('\n\n'), '');
+  await compare(THROTTLED_STEPS);
+  await Promise.all(clusters.map(({ waitForReassignment }) => waitForReassignment()));
+  await compare(COMPLETED_STEPS);
+  assert.deepEqual(mismatches.join('\n\n'), '');
 });
 
-interface Side {
+interface TestCluster {
   readonly bootstrap: string;
-  readonly settle: () => Promise<void>;
+  readonly waitForReassignment: () => Promise<void>;
 }
 
 /** Starts two brokers and writes an 18 MB partition to broker 2. */
-async function startSide(t: TestContext, program: NodeProgram): Promise<Side> {
+async function startCluster(t: TestContext, program: NodeProgram): Promise<TestCluster> {
   const nodes = [
     { id: 1, roles: 'broker,controller', program },
     { id: 2, roles: 'broker', program },
@@ -104,12 +105,12 @@ async function startSide(t: TestContext, program: NodeProgram): Promise<Side> {
   assert.equal(created?.error, null);
   const value = 'x'.repeat(900_000);
   for (let i = 0; i < 20; i++) await producer.send({ topic: 'heavy', value });
-  const settle = async (): Promise<void> => {
+  const waitForReassignment = async (): Promise<void> => {
     await eventually(
       `${program.name}: the reassignment has completed`,
       async () => (await movesUnderWay(admin)).length === 0,
       WAIT,
     );
   };
-  return { bootstrap, settle };
+  return { bootstrap, waitForReassignment };
 }

@@ -14,14 +14,14 @@ import {
   kafkajs,
   kcat,
   type OpenTransaction,
-  PATIENT_RETRY,
+  KAFKAJS_RETRY,
   platformatic,
   sendOffsets,
   type TransactionalClient,
 } from '../harness/transactional-clients.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
 
-const PATIENCE = { timeoutMs: 30_000, intervalMs: 200 };
+const WAIT = { timeoutMs: 30_000, intervalMs: 200 };
 
 const SETTINGS = {
   'broker.heartbeat.interval.ms': '500',
@@ -32,12 +32,12 @@ const SETTINGS = {
   'transaction.state.log.min.isr': '2',
 };
 
-async function threeNodes(t: TestContext): Promise<NodeCluster> {
+async function startCluster(t: TestContext): Promise<NodeCluster> {
   const nodes = [1, 2, 3].map((id) => ({ id, roles: 'broker,controller', program: ODRADEK_NODE }) as const);
   return await NodeCluster.start(t, { voters: 'configured', settings: SETTINGS, nodes });
 }
 
-async function committed(cli: Cli, topic: string): Promise<string[]> {
+async function readCommitted(cli: Cli, topic: string): Promise<string[]> {
   const text = await cli.text(['consume', topic, '--isolation', 'read_committed']);
   return text === '' ? [] : text.trimEnd().split('\n');
 }
@@ -51,7 +51,7 @@ function digestOf(lines: readonly string[]): string {
 test("Apache Kafka's producer commits every transaction with transaction protocol v2", async (t) => {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const cluster = await threeNodes(t);
+  const cluster = await startCluster(t);
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '6']);
   await tools.run(
@@ -75,16 +75,16 @@ test("Apache Kafka's producer commits every transaction with transaction protoco
     { timeoutMs: 120_000 },
   );
   // The EndTxn response is sent before the markers are written to all partitions.
-  await untilHolds(async () => assert.equal((await committed(cli, 'orders')).length, 20_000));
+  await untilHolds(async () => assert.equal((await readCommitted(cli, 'orders')).length, 20_000));
 });
 
 /** For each broker in `killed`, aborts one transaction, commits another and then kills the broker. */
-async function commitsAndAborts(
+async function checkCommitAndAbort(
   t: TestContext,
   client: TransactionalClient,
   killed: readonly number[],
 ): Promise<void> {
-  const cluster = await threeNodes(t);
+  const cluster = await startCluster(t);
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '3']);
   const producer = await client(cluster.bootstrap, 'shop');
@@ -93,45 +93,47 @@ async function commitsAndAborts(
     first: number,
   ): Promise<{ readonly transaction: OpenTransaction; readonly values: string[] }> => {
     const values = Array.from({ length: 60 }, (_, i) => sizedValue(first + i, MIXED).toString('latin1'));
-    const placed = values.map((value, i) => ({ partition: i % 3, value }));
-    const transaction = await producer.begin('orders', placed);
+    const records = values.map((value, i) => ({ partition: i % 3, value }));
+    const transaction = await producer.begin('orders', records);
     return { transaction, values };
   };
   const expected: string[] = [];
   for (const id of killed) {
     const aborted = await write(id * 1000);
     await aborted.transaction.abort();
-    const kept = await write(id * 1000 + 500);
-    expected.push(...kept.values);
-    await kept.transaction.commit();
+    const toCommit = await write(id * 1000 + 500);
+    expected.push(...toCommit.values);
+    await toCommit.transaction.commit();
     await cluster.node(id).process.kill();
     const other = new Cli(cluster.node((id % 3) + 1).process.bootstrap);
     // If the coordinator was killed, its successor writes the markers.
     await eventually(
       `all committed records are readable while node ${id} is down`,
-      async () => (await committed(other, 'orders')).length >= expected.length,
-      PATIENCE,
+      async () => (await readCommitted(other, 'orders')).length >= expected.length,
+      WAIT,
     );
-    assert.equal(digestOf(await committed(other, 'orders')), digestOf(expected));
+    assert.equal(digestOf(await readCommitted(other, 'orders')), digestOf(expected));
     await cluster.start([id]);
   }
 }
 
 /** Checks that a new producer with the same transactional ID fences the client and aborts its transaction. */
-async function isFenced(t: TestContext, client: TransactionalClient): Promise<void> {
-  const cluster = await threeNodes(t);
+async function checkFencing(t: TestContext, client: TransactionalClient): Promise<void> {
+  const cluster = await startCluster(t);
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '1']);
   const zombie = await client(cluster.bootstrap, 'shop');
-  const left = await zombie.begin('orders', [{ partition: 0, value: 'from the zombie' }]);
-  const isThere = async (): Promise<boolean> => (await cli.text(['transactions', 'list'])).includes('shop');
-  await eventually("the zombie's transaction has started", isThere, PATIENCE);
-  const heir = await kafkajs(cluster.bootstrap, 'shop');
-  const begun = await heir.begin('orders', [{ partition: 0, value: 'from the successor' }]);
-  await assert.rejects(left.commit());
-  await begun.commit();
-  await Promise.all([zombie.close(), heir.close()]);
-  await untilHolds(async () => assert.deepEqual(await committed(cli, 'orders'), ['from the successor']));
+  const zombieTransaction = await zombie.begin('orders', [{ partition: 0, value: 'from the zombie' }]);
+  const isListed = async (): Promise<boolean> => (await cli.text(['transactions', 'list'])).includes('shop');
+  await eventually("the zombie's transaction has started", isListed, WAIT);
+  const successor = await kafkajs(cluster.bootstrap, 'shop');
+  const successorTransaction = await successor.begin('orders', [
+    { partition: 0, value: 'from the successor' },
+  ]);
+  await assert.rejects(zombieTransaction.commit());
+  await successorTransaction.commit();
+  await Promise.all([zombie.close(), successor.close()]);
+  await untilHolds(async () => assert.deepEqual(await readCommitted(cli, 'orders'), ['from the successor']));
 }
 
 const CLIENTS: readonly {
@@ -154,24 +156,24 @@ const CLIENTS: readonly {
 for (const { name, client, killed } of CLIENTS) {
   test(`${name}: aborted records are never read and committed records survive a broker crash`, async (t) => {
     const found = client(t);
-    if (found !== null) await commitsAndAborts(t, found, killed);
+    if (found !== null) await checkCommitAndAbort(t, found, killed);
   });
 
   test(`${name}: a new producer with the same transactional ID fences the old one and aborts its transaction`, async (t) => {
     const found = client(t);
-    if (found !== null) await isFenced(t, found);
+    if (found !== null) await checkFencing(t, found);
   });
 }
 
 test('transactional offsets are committed or aborted together with their transaction', async (t) => {
-  const cluster = await threeNodes(t);
+  const cluster = await startCluster(t);
   const cli = new Cli(cluster.bootstrap);
   await cli.text(['topics', 'create', 'orders', '--partitions', '2']);
   await cli.text(['produce', 'orders'], { input: 'a\nb\nc\n' });
   const kafka = new Kafka({
     brokers: cluster.bootstrap.split(','),
     logLevel: logLevel.NOTHING,
-    retry: PATIENT_RETRY,
+    retry: KAFKAJS_RETRY,
   });
   const producer = kafka.producer({ transactionalId: 'shop', maxInFlightRequests: 1, idempotent: true });
   const admin = kafka.admin();
@@ -186,14 +188,14 @@ test('transactional offsets are committed or aborted together with their transac
     const partitions = [{ partition: 0, offset }];
     await sendOffsets(transaction, { consumerGroupId: 'billing', topics: [{ topic: 'orders', partitions }] });
   };
-  const kept = await producer.transaction();
-  await send(kept, '1');
+  const toCommit = await producer.transaction();
+  await send(toCommit, '1');
   assert.deepEqual(await offsets(), ['-1', '-1'], 'the offset must not be visible before the commit');
-  await kept.commit();
+  await toCommit.commit();
   await eventually('the offset is visible', async () => (await offsets())[0] === '1', { timeoutMs: 20_000 });
-  const dropped = await producer.transaction();
-  await send(dropped, '2');
-  await dropped.abort();
+  const toAbort = await producer.transaction();
+  await send(toAbort, '2');
+  await toAbort.abort();
   const last = await producer.transaction();
   await last.send({ topic: 'orders', messages: [{ value: 'last', partition: 1 }] });
   await last.commit();

@@ -5,7 +5,7 @@ import { Consumer } from '../../src/client/consumer.ts';
 import { Producer } from '../../src/client/producer.ts';
 import type { History } from '../chaos/history.ts';
 import { sizedValue, type SizeMix } from '../harness/sized-records.ts';
-import { eventually, PATIENCE, sleep } from '../harness/wait.ts';
+import { eventually, TIMEOUT_FACTOR, sleep } from '../harness/wait.ts';
 
 /** A compacted topic with segments that roll quickly. */
 export const ACCOUNTS = {
@@ -21,22 +21,22 @@ export const ACCOUNTS = {
 
 const KEYS = 200;
 /** Fraction of records that are tombstones. */
-const TOMBSTONES = 0.05;
+const TOMBSTONE_RATIO = 0.05;
 const MIX: SizeMix = {
   classes: [
     { maxBytes: 1_000, share: 0.95 },
     { maxBytes: 50_000, share: 0.05 },
   ],
 };
-const BURST = 40;
-const EVERY_MS = 200;
+const BURST_RECORDS = 40;
+const BURST_INTERVAL_MS = 200;
 const DELIVERY_TIMEOUT_MS = 4 * 3600_000;
 const REQUEST_TIMEOUT_MS = 5_000;
 const WAIT = { timeoutMs: 60_000, intervalMs: 1_000 };
 const POLL_MS = 500;
 
 /** A produced record. Its value is derived from `number`, which is null for a tombstone. */
-interface Written {
+interface AccountUpdate {
   readonly key: string;
   readonly number: number | null;
 }
@@ -52,14 +52,14 @@ export class AccountLoad {
   readonly #random: Random;
   readonly #producer: Producer;
   readonly #timer: NodeJS.Timeout;
-  readonly #byOffset = new Map<number, Written>();
+  readonly #byOffset = new Map<number, AccountUpdate>();
   /**
    * Records acknowledged without an offset, because they were duplicates of batches that the broker no longer
    * caches.
    */
-  readonly #placeless: Written[] = [];
+  readonly #withoutOffset: AccountUpdate[] = [];
   readonly #latest = new Map<string, number | null>();
-  #next = 0;
+  #nextNumber = 0;
 
   /** The topic must already exist. */
   constructor(ports: ClientPorts, bootstrap: readonly string[], history: History, random: Random) {
@@ -71,9 +71,9 @@ export class AccountLoad {
       bootstrap,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
-      createTopics: false,
+      allowAutoCreateTopics: false,
     });
-    this.#timer = setInterval(() => this.#give(), EVERY_MS);
+    this.#timer = setInterval(() => this.#produceBurst(), BURST_INTERVAL_MS);
   }
 
   /** Stops producing and compares the compacted topic with the records written. */
@@ -85,7 +85,7 @@ export class AccountLoad {
       WAIT,
     );
     // Compaction may still be in progress.
-    await eventually('the accounts are compacted', async () => (await this.#read()) < this.#next, WAIT);
+    await eventually('the accounts are compacted', async () => (await this.#read()) < this.#nextNumber, WAIT);
   }
 
   /** Stops without verification. */
@@ -94,17 +94,17 @@ export class AccountLoad {
     this.#producer.close();
   }
 
-  #give(): void {
-    if (this.#producer.outstandingCount > BURST) return;
-    for (let i = 0; i < BURST; i++) {
-      const number = this.#next++;
+  #produceBurst(): void {
+    if (this.#producer.outstandingCount > BURST_RECORDS) return;
+    for (let i = 0; i < BURST_RECORDS; i++) {
+      const number = this.#nextNumber++;
       const key = `account-${this.#random.below(KEYS)}`;
-      const written = { key, number: this.#random.chance(TOMBSTONES) ? null : number };
-      const value = written.number === null ? null : sizedValue(number, MIX);
-      this.#latest.set(key, written.number);
+      const update = { key, number: this.#random.chance(TOMBSTONE_RATIO) ? null : number };
+      const value = update.number === null ? null : sizedValue(number, MIX);
+      this.#latest.set(key, update.number);
       this.#producer.produce({ topic: ACCOUNTS.name, partition: 0, key, value }, (error, offset) => {
-        if (error === null && offset < 0) this.#placeless.push(written);
-        else if (error === null) this.#byOffset.set(offset, written);
+        if (error === null && offset < 0) this.#withoutOffset.push(update);
+        else if (error === null) this.#byOffset.set(offset, update);
         else if (error.reason !== 'CLOSED')
           this.#history.report('no record fails permanently', `${key} in ${ACCOUNTS.name}: ${error.message}`);
       });
@@ -126,20 +126,20 @@ export class AccountLoad {
   }
 
   async #check(consumer: Consumer): Promise<number> {
-    const end = (): number => consumer.highWatermark(ACCOUNTS.name, 0);
+    const highWatermark = (): number => consumer.highWatermark(ACCOUNTS.name, 0);
     const found = new Map<string, number | null>();
     let count = 0;
-    const deadlineMs = performance.now() + WAIT.timeoutMs * PATIENCE;
-    while (end() < 0 || consumer.position(ACCOUNTS.name, 0) < end()) {
+    const deadlineMs = performance.now() + WAIT.timeoutMs * TIMEOUT_FACTOR;
+    while (highWatermark() < 0 || consumer.position(ACCOUNTS.name, 0) < highWatermark()) {
       if (performance.now() > deadlineMs) throw new Error(`timed out reading ${ACCOUNTS.name}`);
       for (const { offset, key, value } of await this.#fetch(consumer)) {
         const name = key?.toString() ?? '';
-        const written =
+        const update =
           this.#byOffset.get(offset) ??
-          this.#placeless.find((one) => one.key === name && isValueOf(one, value));
-        if (written?.key !== name || !isValueOf(written, value))
+          this.#withoutOffset.find((candidate) => candidate.key === name && isValueOf(candidate, value));
+        if (update?.key !== name || !isValueOf(update, value))
           this.#fail(`the record at offset ${offset} differs from the acknowledged record`);
-        found.set(name, written?.number ?? null);
+        found.set(name, update?.number ?? null);
         count++;
       }
     }
@@ -167,7 +167,7 @@ export class AccountLoad {
   }
 }
 
-function isValueOf({ number }: Written, value: Buffer | null): boolean {
+function isValueOf({ number }: AccountUpdate, value: Buffer | null): boolean {
   if (number === null || value === null) return number === value;
   return value.equals(sizedValue(number, MIX));
 }

@@ -14,21 +14,27 @@ const compute = new FastCompute();
 const PRODUCER = { producerId: 5, producerEpoch: 0 };
 
 test('replicas compacted at different times are equal if each key has the same latest record', (t) => {
-  const [old, young, gone] = [record(0, 'a', '1'), record(1, 'a', '2'), record(2, 'b', null)];
-  assert.deepEqual(compare(t, [old, young, record(3, 'b', '3')], [young, record(3, 'b', '3')]), []);
-  assert.deepEqual(compare(t, [old, young, gone], [young]), []);
-  assert.equal(compare(t, [old, young], [old]).length, 1);
-  assert.equal(compare(t, [young], [record(1, 'a', 'x')]).length, 1);
-  assert.equal(compare(t, [young], [record(2, 'a', '2')]).length, 1);
-  assert.equal(compare(t, [young, gone], [young, record(2, 'b', '3')]).length, 1);
+  const [older, newer, tombstone] = [record(0, 'a', '1'), record(1, 'a', '2'), record(2, 'b', null)];
+  assert.deepEqual(compare(t, [older, newer, record(3, 'b', '3')], [newer, record(3, 'b', '3')]), []);
+  assert.deepEqual(compare(t, [older, newer, tombstone], [newer]), []);
+  assert.equal(compare(t, [older, newer], [older]).length, 1);
+  assert.equal(compare(t, [newer], [record(1, 'a', 'x')]).length, 1);
+  assert.equal(compare(t, [newer], [record(2, 'a', '2')]).length, 1);
+  assert.equal(compare(t, [newer, tombstone], [newer, record(2, 'b', '3')]).length, 1);
 });
 
 test('transactional records are compared only after they are committed', (t) => {
-  const [before, within] = [record(0, 'a', '1'), record(1, 'a', '2', true)];
-  assert.deepEqual(compare(t, [before, within, marker(2, 'ABORT')], [before, marker(2, 'ABORT')]), []);
-  assert.deepEqual(compare(t, [before, within], [before]), []);
-  assert.deepEqual(compare(t, [before, within, marker(2, 'COMMIT')], [within, marker(2, 'COMMIT')]), []);
-  assert.equal(compare(t, [before, within, marker(2, 'COMMIT')], [before, marker(2, 'COMMIT')]).length, 1);
+  const [before, inTransaction] = [record(0, 'a', '1'), record(1, 'a', '2', true)];
+  assert.deepEqual(compare(t, [before, inTransaction, marker(2, 'ABORT')], [before, marker(2, 'ABORT')]), []);
+  assert.deepEqual(compare(t, [before, inTransaction], [before]), []);
+  assert.deepEqual(
+    compare(t, [before, inTransaction, marker(2, 'COMMIT')], [inTransaction, marker(2, 'COMMIT')]),
+    [],
+  );
+  assert.equal(
+    compare(t, [before, inTransaction, marker(2, 'COMMIT')], [before, marker(2, 'COMMIT')]).length,
+    1,
+  );
 });
 
 function record(offset: number, key: string, value: string | null, transactional = false): Buffer {
@@ -61,11 +67,11 @@ function compare(t: TestContext, ...replicas: readonly (readonly Buffer[])[]): s
     writeFileSync(join(log, `${'0'.repeat(20)}.log`), Buffer.concat(batches));
   }
   const history = new History();
-  const places = {
+  const locations = {
     ids: [...replicas.keys()],
     replicationFactor: replicas.length,
     dataDirectoryOf: (id: number) => join(directory.path, String(id)),
   };
-  compareCompacted(places, ['topic'], history);
+  compareCompacted(locations, ['topic'], history);
   return history.violations.map(({ message }) => message);
 }

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { decodeControlRecord } from '../../src/records/control-records.ts';
 import { readRecords } from '../../src/records/reader.ts';
 import type { History } from '../chaos/history.ts';
-import { batchesIn, type ReplicaPlaces } from '../chaos/replica-logs.ts';
+import { readBatches, type ReplicaLocations } from '../chaos/replica-logs.ts';
 
 /** A fingerprint of the latest record of each key. */
-type Latest = ReadonlyMap<string, string>;
+type LatestByKey = ReadonlyMap<string, string>;
 
 /**
  * Compares the latest record of each key across the replicas of compacted topics. The logs themselves may
@@ -15,7 +15,7 @@ type Latest = ReadonlyMap<string, string>;
  * @returns the number of keys.
  */
 export function compareCompacted(
-  { ids, dataDirectoryOf }: ReplicaPlaces,
+  { ids, dataDirectoryOf }: ReplicaLocations,
   topics: readonly string[],
   history: History,
 ): number {
@@ -25,18 +25,18 @@ export function compareCompacted(
     topics.includes(name.replace(/-\d+$/, '')),
   );
   for (const name of names) {
-    const first = latestOf(join(dataDirectoryOf(firstId), name));
+    const first = readLatestByKey(join(dataDirectoryOf(firstId), name));
     keyCount += first.size;
     for (const id of otherIds) {
-      const other = latestOf(join(dataDirectoryOf(id), name));
+      const other = readLatestByKey(join(dataDirectoryOf(id), name));
       const keys = new Set([...first.keys(), ...other.keys()]);
       const differences = [...keys].filter((key) => first.get(key) !== other.get(key));
       const [key] = differences;
       if (key === undefined) continue;
-      const what = `"${first.get(key)}" on node ${firstId} and "${other.get(key)}" on node ${id}`;
+      const detail = `"${first.get(key)}" on node ${firstId} and "${other.get(key)}" on node ${id}`;
       history.report(
         'all replicas have the same latest record for each key',
-        `${name} differs in ${differences.length} keys: ${JSON.stringify(key)} is ${what}`,
+        `${name} differs in ${differences.length} keys: ${JSON.stringify(key)} is ${detail}`,
       );
     }
   }
@@ -44,25 +44,25 @@ export function compareCompacted(
 }
 
 /** Returns the offset and hash of the latest committed value of each key, omitting deleted keys. */
-function latestOf(path: string): Latest {
+function readLatestByKey(path: string): LatestByKey {
   const latest = new Map<string, { readonly offset: number; readonly value: Buffer | null }>();
   /** Records of open transactions, by producer ID. */
   const open = new Map<number, (readonly [key: string, offset: number, value: Buffer | null])[]>();
-  const take = (key: string, offset: number, value: Buffer | null): void => {
+  const apply = (key: string, offset: number, value: Buffer | null): void => {
     if ((latest.get(key)?.offset ?? -1) < offset) latest.set(key, { offset, value });
   };
-  for (const { view } of batchesIn(path)) {
+  for (const { view } of readBatches(path)) {
     const { producerId, isControl, isTransactional } = view;
     const records = readRecords(view.buffer, view.start);
     for (const { offset, key, value } of records) {
-      const text = key?.toString('latin1') ?? '';
+      const keyText = key?.toString('latin1') ?? '';
       if (isControl) {
         const isCommitted = decodeControlRecord(key, value).type === 'COMMIT';
-        if (isCommitted) for (const entry of open.get(producerId) ?? []) take(...entry);
+        if (isCommitted) for (const entry of open.get(producerId) ?? []) apply(...entry);
         open.delete(producerId);
       } else if (isTransactional)
-        open.set(producerId, [...(open.get(producerId) ?? []), [text, offset, value]]);
-      else take(text, offset, value);
+        open.set(producerId, [...(open.get(producerId) ?? []), [keyText, offset, value]]);
+      else apply(keyText, offset, value);
     }
   }
   return new Map(

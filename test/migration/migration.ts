@@ -5,12 +5,12 @@ import { Random } from '../../src/base/random.ts';
 import type { Admin } from '../../src/client/admin.ts';
 import { electLeaders } from '../../src/client/elections.ts';
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
-import { Arena } from '../chaos/arena.ts';
-import type { ForeignClient } from '../chaos/foreign-producers.ts';
+import { Testbed } from '../chaos/arena.ts';
+import type { ThirdPartyClient } from '../chaos/foreign-producers.ts';
 import { History } from '../chaos/history.ts';
 import { Load } from '../chaos/load.ts';
 import { compareReplicas } from '../chaos/replica-logs.ts';
-import { replaceOneByOne } from '../chaos/upgrade.ts';
+import { rollingRestartWith } from '../chaos/upgrade.ts';
 import type { NodeProgram } from '../harness/cluster/node-program.ts';
 import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
@@ -20,7 +20,7 @@ import { compareCompacted } from './compacted-replicas.ts';
 import { TRANSACTIONS, TransactionLoad } from './transactions.ts';
 
 const NODES = 3;
-const TRANSACTORS = 2;
+const TRANSACTIONAL_PRODUCERS = 2;
 /** Makes the log cleaner run frequently. */
 const SETTINGS = { 'log.cleaner.backoff.ms': '1000' };
 const WAIT = { timeoutMs: 60_000, intervalMs: 250 };
@@ -28,12 +28,12 @@ const IN_SYNC_TIMEOUT_MS = 60_000;
 const STOP_TIMEOUT_MS = 10_000;
 
 /** Minimum client progress between two migration steps. */
-const PROGRESS = { records: 100, transactions: 5 };
+const MIN_PROGRESS = { records: 100, transactions: 5 };
 
 export interface MigrationPlan {
   readonly program: NodeProgram;
   /** Additional third-party producers. */
-  readonly clients?: readonly ForeignClient[];
+  readonly clients?: readonly ThirdPartyClient[];
   /** Passed to `Load.start`. */
   readonly pace?: number;
   /** The program of three spare nodes (4 to 6), which are not started initially. Implies a dynamic quorum. */
@@ -45,7 +45,7 @@ export interface MigrationPlan {
  * run transactions.
  */
 export class Migration {
-  readonly arena: Arena;
+  readonly arena: Testbed;
   readonly #t: TestContext;
   readonly #startedMs = performance.now();
   readonly #history: History;
@@ -53,7 +53,7 @@ export class Migration {
   readonly #accounts: AccountLoad;
   readonly #transactions: TransactionLoad;
 
-  private constructor(t: TestContext, arena: Arena, history: History, load: Load, random: Random) {
+  private constructor(t: TestContext, arena: Testbed, history: History, load: Load, random: Random) {
     const { ports, close } = realPorts();
     const bootstrap = arena.cluster.bootstrap.split(',');
     this.arena = arena;
@@ -61,7 +61,7 @@ export class Migration {
     this.#history = history;
     this.#load = load;
     this.#accounts = new AccountLoad(ports, bootstrap, history, random.fork());
-    this.#transactions = new TransactionLoad(ports, bootstrap, TRANSACTORS, random.fork());
+    this.#transactions = new TransactionLoad(ports, bootstrap, TRANSACTIONAL_PRODUCERS, random.fork());
     t.after(async () => {
       this.#accounts.close();
       this.#transactions.close();
@@ -79,7 +79,7 @@ export class Migration {
     { program, successor, clients = [], pace = 1 }: MigrationPlan,
   ): Promise<Migration> {
     const directory = temporaryDirectory('migration');
-    const arena = await Arena.start({
+    const arena = await Testbed.start({
       nodes: NODES,
       target: 'kafka',
       program,
@@ -100,14 +100,14 @@ export class Migration {
       ...rest,
       numPartitions,
     }));
-    for (const { error } of await arena.ask((admin) => admin.createTopics(topics)))
+    for (const { error } of await arena.withAdmin((admin) => admin.createTopics(topics)))
       if (error !== null) throw error;
     const history = new History();
     const random = new Random(NODES);
     const load = await Load.start(arena, history, { clients, random: random.fork(), pace });
     const migration = new Migration(t, arena, history, load, random);
-    await migration.untilClientsGoOn();
-    migration.tell('all clients are running');
+    await migration.untilClientsProgress();
+    migration.logProgress('all clients are running');
     return migration;
   }
 
@@ -115,12 +115,15 @@ export class Migration {
    * Switches the nodes to `program` one at a time. After each node, restores the preferred leaders, waits for
    * client progress, and calls `afterEachNode`.
    */
-  async replaceAll(program: NodeProgram, work: () => Promise<void> = () => Promise.resolve()): Promise<void> {
-    await replaceOneByOne(this.arena, program, this.#history, async () => {
-      await this.spreadLeaders();
-      await this.untilClientsGoOn();
-      this.tell('node replaced and in sync');
-      await work();
+  async replaceAll(
+    program: NodeProgram,
+    afterEachNode: () => Promise<void> = () => Promise.resolve(),
+  ): Promise<void> {
+    await rollingRestartWith(this.arena, program, this.#history, async () => {
+      await this.electPreferredLeaders();
+      await this.untilClientsProgress();
+      this.logProgress('node replaced and in sync');
+      await afterEachNode();
     });
   }
 
@@ -128,29 +131,29 @@ export class Migration {
   async kill(id: number): Promise<void> {
     const { process } = this.arena.cluster.node(id);
     await process.kill();
-    await this.untilClientsGoOn();
+    await this.untilClientsProgress();
     await process.start();
-    await this.arena.untilInSync(IN_SYNC_TIMEOUT_MS);
-    await this.spreadLeaders();
-    this.tell(`node ${id} was killed and restarted`);
+    await this.arena.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
+    await this.electPreferredLeaders();
+    this.logProgress(`node ${id} was killed and restarted`);
   }
 
   /** Moves leadership of every partition to its preferred replica. */
-  async spreadLeaders(): Promise<void> {
-    const areSpread = async (admin: Admin): Promise<boolean> => {
+  async electPreferredLeaders(): Promise<void> {
+    const arePreferred = async (admin: Admin): Promise<boolean> => {
       await electLeaders(admin, 'preferred', null);
       const topics = await admin.describeTopics(null);
       return topics.every(({ partitions }) =>
         partitions.every(({ leader, replicas }) => leader === replicas[0]),
       );
     };
-    await eventually('all preferred replicas are leaders', () => this.arena.ask(areSpread), WAIT);
+    await eventually('all preferred replicas are leaders', () => this.arena.withAdmin(arePreferred), WAIT);
   }
 
   /** Waits until the producers, transactional producers and consumers have all made progress. */
-  async untilClientsGoOn(): Promise<void> {
-    const records = this.#history.acknowledgedCount + PROGRESS.records;
-    const transactions = this.#transactions.committedCount + PROGRESS.transactions;
+  async untilClientsProgress(): Promise<void> {
+    const records = this.#history.acknowledgedCount + MIN_PROGRESS.records;
+    const transactions = this.#transactions.committedCount + MIN_PROGRESS.transactions;
     const commits = this.#history.commitCount;
     await eventually(
       'all clients make progress',
@@ -161,7 +164,7 @@ export class Migration {
           this.#history.commitCount > commits),
       WAIT,
     );
-    this.#expectNothingWrong();
+    this.#assertNoViolations();
   }
 
   /** Stops the clients and the nodes, and verifies the clients' history against all replicas. */
@@ -169,9 +172,9 @@ export class Migration {
     await this.#transactions.finish();
     await this.#accounts.finish();
     await this.#load.finish();
-    this.#expectNothingWrong();
-    await this.arena.untilInSync(IN_SYNC_TIMEOUT_MS);
-    this.tell('all records verified');
+    this.#assertNoViolations();
+    await this.arena.waitUntilInSync(IN_SYNC_TIMEOUT_MS);
+    this.logProgress('all records verified');
     const nodes = this.arena.cluster.nodes.filter(({ process }) => process.running);
     // Kafka's controlled shutdown waits for minutes once the quorum is gone, so ignore timeouts.
     await Promise.all(nodes.map(({ process }) => process.stop(STOP_TIMEOUT_MS).catch(() => undefined)));
@@ -180,20 +183,24 @@ export class Migration {
       readdirSync(this.arena.dataDirectoryOf(id)).filter((name) => name.endsWith('-stray')),
     );
     assert.deepEqual(strays, []);
-    const places = {
+    const replicaLocations = {
       ids: nodes.map(({ id }) => id),
       replicationFactor: this.arena.plan.replicationFactor,
       dataDirectoryOf: (id: number) => this.arena.dataDirectoryOf(id),
     };
-    const ofTransactions = Array.from({ length: TRANSACTIONS.partitions }, (_, partition) => ({
+    const transactionPartitions = Array.from({ length: TRANSACTIONS.partitions }, (_, partition) => ({
       topic: TRANSACTIONS.name,
       partition,
     }));
-    const batches = compareReplicas(places, [...this.#load.partitions, ...ofTransactions], this.#history);
+    const batches = compareReplicas(
+      replicaLocations,
+      [...this.#load.partitions, ...transactionPartitions],
+      this.#history,
+    );
     const compacted = [ACCOUNTS.name, GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC];
-    const keys = compareCompacted(places, compacted, this.#history);
-    this.#expectNothingWrong();
-    this.tell(`${batches} batches and ${keys} keys are equal on all nodes`);
+    const keys = compareCompacted(replicaLocations, compacted, this.#history);
+    this.#assertNoViolations();
+    this.logProgress(`${batches} batches and ${keys} keys are equal on all nodes`);
   }
 
   get #violations(): string[] {
@@ -202,12 +209,12 @@ export class Migration {
     );
   }
 
-  #expectNothingWrong(): void {
+  #assertNoViolations(): void {
     assert.deepEqual(this.#violations, []);
   }
 
   /** Reports the progress of the migration as a test diagnostic. */
-  tell(what: string): void {
+  logProgress(step: string): void {
     const seconds = ((performance.now() - this.#startedMs) / 1000).toFixed(0);
     const programs = this.arena.cluster.nodes
       .filter(({ process }) => process.running)
@@ -215,7 +222,7 @@ export class Migration {
       .join(', ');
     const { longestGapMs } = this.#load.clock;
     const gap = `longest time without an accepted write ${(longestGapMs / 1000).toFixed(1)} s`;
-    const done = `${this.#history.acknowledgedCount} records acknowledged, ${this.#transactions.summary}`;
-    this.#t.diagnostic(`${seconds} s, ${programs}: ${what}; ${done}; ${gap}`);
+    const totals = `${this.#history.acknowledgedCount} records acknowledged, ${this.#transactions.summary}`;
+    this.#t.diagnostic(`${seconds} s, ${programs}: ${step}; ${totals}; ${gap}`);
   }
 }

@@ -1,11 +1,11 @@
-import { NoDuplicates } from '../../sim/checkers/no-duplicates.ts';
-import { AcknowledgedIsKept } from '../../sim/checkers/acknowledged-is-kept.ts';
-import { ObservedIsKept } from '../../sim/checkers/observed-is-kept.ts';
-import { OneValuePerOffset } from '../../sim/checkers/one-value-per-offset.ts';
-import { OnlyCommittedIsRead } from '../../sim/checkers/only-committed-is-read.ts';
-import { ProducerOrder } from '../../sim/checkers/producer-order.ts';
-import { SoundReads } from '../../sim/checkers/sound-reads.ts';
-import { TransactionsAreWhole } from '../../sim/checkers/transactions-are-whole.ts';
+import { IdempotenceChecker } from '../../sim/checkers/no-duplicates.ts';
+import { AcknowledgedRecordsChecker } from '../../sim/checkers/acknowledged-is-kept.ts';
+import { ConsumedRecordsChecker } from '../../sim/checkers/observed-is-kept.ts';
+import { OffsetConsistencyChecker } from '../../sim/checkers/one-value-per-offset.ts';
+import { ReadCommittedChecker } from '../../sim/checkers/only-committed-is-read.ts';
+import { ProducerOrderChecker } from '../../sim/checkers/producer-order.ts';
+import { ValidReadsChecker } from '../../sim/checkers/sound-reads.ts';
+import { TransactionAtomicityChecker } from '../../sim/checkers/transactions-are-whole.ts';
 import { parseRecordKey, type RecordIdentity } from '../../sim/events.ts';
 import type { Random } from '../../src/base/random.ts';
 import { ClientError } from '../../src/client/client-error.ts';
@@ -13,9 +13,9 @@ import type { ClientPorts } from '../../src/client/cluster.ts';
 import { Consumer } from '../../src/client/consumer.ts';
 import { GroupAdmin } from '../../src/client/group-admin.ts';
 import { History } from '../chaos/history.ts';
-import { MIXED, numberOfSized } from '../harness/sized-records.ts';
-import { PATIENCE, sleep } from '../harness/wait.ts';
-import { Transactor } from './transactor.ts';
+import { MIXED, parseSizedValue } from '../harness/sized-records.ts';
+import { TIMEOUT_FACTOR, sleep } from '../harness/wait.ts';
+import { TransactionWorker } from './transactor.ts';
 
 /** The topic that the transactions write to. */
 export const TRANSACTIONS = { name: 'transactions', partitions: 3 } as const;
@@ -24,7 +24,7 @@ const POLL_MS = 500;
 const REQUEST_TIMEOUT_MS = 5_000;
 const TIMEOUT_MS = 60_000;
 
-interface Found {
+interface ConsumedRecord {
   readonly offset: number;
   readonly record: RecordIdentity;
 }
@@ -34,9 +34,9 @@ export class TransactionLoad {
   readonly history: History;
   readonly #ports: ClientPorts;
   readonly #bootstrap: readonly string[];
-  readonly #transactors: Transactor[] = [];
+  readonly #producers: TransactionWorker[] = [];
   readonly #random: Random;
-  readonly #reading: Promise<void>;
+  readonly #consuming: Promise<void>;
   #isStopped = false;
 
   /**
@@ -45,56 +45,56 @@ export class TransactionLoad {
    */
   constructor(ports: ClientPorts, bootstrap: readonly string[], count: number, random: Random) {
     this.history = new History([
-      new OnlyCommittedIsRead(),
-      new TransactionsAreWhole(),
-      new AcknowledgedIsKept(),
-      new ObservedIsKept(),
-      new OneValuePerOffset(),
-      new NoDuplicates(() => true),
-      new ProducerOrder(),
-      new SoundReads(),
+      new ReadCommittedChecker(),
+      new TransactionAtomicityChecker(),
+      new AcknowledgedRecordsChecker(),
+      new ConsumedRecordsChecker(),
+      new OffsetConsistencyChecker(),
+      new IdempotenceChecker(() => true),
+      new ProducerOrderChecker(),
+      new ValidReadsChecker(),
     ]);
     this.#ports = ports;
     this.#bootstrap = bootstrap;
     this.#random = random;
-    for (let i = 0; i < count; i++) this.addTransactor(`shop-${i}`);
-    this.#reading = this.#follow();
+    for (let i = 0; i < count; i++) this.addProducer(`shop-${i}`);
+    this.#consuming = this.#consumeLoop();
   }
 
   /** Starts another producer, whose transactions are audited with the others. */
-  addTransactor(transactionalId: string): Transactor {
+  addProducer(transactionalId: string): TransactionWorker {
     const { name: topic, partitions } = TRANSACTIONS;
-    const place = {
+    const context = {
       ports: this.#ports,
       bootstrap: this.#bootstrap,
       topic,
       partitions,
       history: this.history,
     };
-    const transactor = new Transactor(place, transactionalId, this.#random.fork());
-    this.#transactors.push(transactor);
-    return transactor;
+    const producer = new TransactionWorker(context, transactionalId, this.#random.fork());
+    this.#producers.push(producer);
+    return producer;
   }
 
   get committedCount(): number {
-    return this.#transactors.reduce((sum, one) => sum + one.committedCount, 0);
+    return this.#producers.reduce((sum, producer) => sum + producer.committedCount, 0);
   }
 
   get summary(): string {
-    const abortedCount = this.#transactors.reduce((sum, one) => sum + one.abortedCount, 0);
+    const abortedCount = this.#producers.reduce((sum, producer) => sum + producer.abortedCount, 0);
     return `${this.committedCount} transactions committed, ${abortedCount} aborted`;
   }
 
   /** Completes the open transactions, then audits the partitions and the committed offsets. */
   async finish(): Promise<void> {
-    await Promise.all(this.#transactors.map((one) => one.stop()));
+    await Promise.all(this.#producers.map((producer) => producer.stop()));
     this.#isStopped = true;
-    await this.#reading;
+    await this.#consuming;
     if (this.history.violations.length > 0) return;
     for (let partition = 0; partition < TRANSACTIONS.partitions; partition++) await this.#audit(partition);
     const admin = new GroupAdmin(this.#ports, { bootstrap: this.#bootstrap, timeoutMs: TIMEOUT_MS });
     const groups = new Map<string, number>();
-    for (const { group } of this.#transactors)
+    for (const { group } of this.#producers)
       groups.set(group, (await admin.committedOffsets(group))[0]?.offset ?? 0);
     admin.close();
     this.history.emit({ kind: 'offsets-audited', groups });
@@ -103,41 +103,41 @@ export class TransactionLoad {
   /** Stops without verification. */
   close(): void {
     this.#isStopped = true;
-    for (const one of this.#transactors) one.close();
+    for (const producer of this.#producers) producer.close();
   }
 
-  async #follow(): Promise<void> {
-    const consumer = this.#consumer(Array.from({ length: TRANSACTIONS.partitions }, (_, i) => i));
+  async #consumeLoop(): Promise<void> {
+    const consumer = this.#newConsumer(Array.from({ length: TRANSACTIONS.partitions }, (_, i) => i));
     while (!this.#isStopped)
-      await this.#poll(consumer, (partition, found) =>
-        this.history.emit({ kind: 'observed', partition, durable: true, ...found }),
+      await this.#poll(consumer, (partition, consumed) =>
+        this.history.emit({ kind: 'observed', partition, durable: true, ...consumed }),
       );
     consumer.close();
   }
 
   /** Reads a partition up to its high watermark and adds the records to the history. */
   async #audit(partition: number): Promise<void> {
-    const consumer = this.#consumer([partition]);
-    const records: Found[] = [];
+    const consumer = this.#newConsumer([partition]);
+    const records: ConsumedRecord[] = [];
     const { name: topic } = TRANSACTIONS;
-    const deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
-    const end = (): number => consumer.highWatermark(topic, partition);
-    while (end() < 0 || consumer.position(topic, partition) < end()) {
+    const deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
+    const highWatermark = (): number => consumer.highWatermark(topic, partition);
+    while (highWatermark() < 0 || consumer.position(topic, partition) < highWatermark()) {
       if (performance.now() > deadlineMs) {
-        const place = `${consumer.position(topic, partition)} of ${end()}`;
+        const progress = `${consumer.position(topic, partition)} of ${highWatermark()}`;
         this.history.report(
           'committed records are readable',
-          `${topic}-${partition} was read only up to offset ${place}`,
+          `${topic}-${partition} was read only up to offset ${progress}`,
         );
         break;
       }
-      await this.#poll(consumer, (_, found) => records.push(found));
+      await this.#poll(consumer, (_, consumed) => records.push(consumed));
     }
     consumer.close();
     this.history.emit({ kind: 'audit', partition: `${topic}-${partition}`, start: 0, records });
   }
 
-  #consumer(partitions: readonly number[]): Consumer {
+  #newConsumer(partitions: readonly number[]): Consumer {
     const consumer = new Consumer(this.#ports, {
       bootstrap: this.#bootstrap,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
@@ -147,14 +147,17 @@ export class TransactionLoad {
     return consumer;
   }
 
-  async #poll(consumer: Consumer, take: (partition: string, found: Found) => void): Promise<void> {
+  async #poll(
+    consumer: Consumer,
+    onRecord: (partition: string, consumed: ConsumedRecord) => void,
+  ): Promise<void> {
     try {
       for (const { topic, partition, records } of await consumer.fetch(POLL_MS))
         for (const { offset, key, value } of records) {
           const record = key === null ? null : parseRecordKey(key.toString());
           const name = `${topic}-${partition}`;
-          if (record !== null && numberOfSized(value, MIXED) === record.number)
-            take(name, { offset, record });
+          if (record !== null && parseSizedValue(value, MIXED) === record.number)
+            onRecord(name, { offset, record });
           else
             this.history.emit({
               kind: 'unsound',

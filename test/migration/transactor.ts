@@ -1,5 +1,5 @@
 import { recordKey, type RecordIdentity } from '../../sim/events.ts';
-import type { TransactionFacts } from '../../sim/transactions/transaction-events.ts';
+import type { TransactionSummary } from '../../sim/transactions/transaction-events.ts';
 import type { Random } from '../../src/base/random.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
@@ -15,12 +15,12 @@ const REQUEST_TIMEOUT_MS = 5_000;
 const TRANSACTION_TIMEOUT_MS = 900_000;
 const MAX_RECORDS = 30;
 /** Fraction of transactions that are aborted. */
-const ABORTED = 0.25;
+const ABORT_RATIO = 0.25;
 const PAUSE_MS = 200;
 const RETRY_MS = 200;
 
 /** State shared by all transactional producers of a load. */
-export interface TransactionPlace {
+export interface TransactionContext {
   readonly ports: ClientPorts;
   readonly bootstrap: readonly string[];
   readonly topic: string;
@@ -33,12 +33,12 @@ export interface TransactionPlace {
  * Runs transactions in a loop. Each writes to several partitions and advances a group's committed offset by
  * one.
  */
-export class Transactor {
+export class TransactionWorker {
   readonly group: string;
-  readonly #place: TransactionPlace;
+  readonly #context: TransactionContext;
   readonly #random: Random;
   readonly #producer: Producer;
-  readonly #number: number;
+  readonly #producerNumber: number;
   readonly #done: Promise<void>;
   #nextRecord = 0;
   #offset = 0;
@@ -46,18 +46,18 @@ export class Transactor {
   committedCount = 0;
   abortedCount = 0;
 
-  constructor(place: TransactionPlace, name: string, random: Random) {
+  constructor(context: TransactionContext, name: string, random: Random) {
     this.group = `group of ${name}`;
-    this.#place = place;
+    this.#context = context;
     this.#random = random;
-    this.#number = place.history.addProducer(true);
-    this.#producer = new Producer(place.ports, {
-      bootstrap: place.bootstrap,
+    this.#producerNumber = context.history.addProducer(true);
+    this.#producer = new Producer(context.ports, {
+      bootstrap: context.bootstrap,
       transactionalId: name,
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       deliveryTimeoutMs: DELIVERY_TIMEOUT_MS,
-      createTopics: false,
+      allowAutoCreateTopics: false,
     });
     this.#done = this.#run();
   }
@@ -77,60 +77,60 @@ export class Transactor {
   async #run(): Promise<void> {
     while (!this.#isStopped) {
       try {
-        await this.#makeOne();
+        await this.#runTransaction();
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
         if (error.reason === 'CLOSED') return;
-        this.#place.history.report('clients see only retriable errors', `${this.group}: ${error.message}`);
+        this.#context.history.report('clients see only retriable errors', `${this.group}: ${error.message}`);
         return;
       }
       await sleep(PAUSE_MS);
     }
   }
 
-  async #makeOne(): Promise<void> {
-    const { history, topic, partitions } = this.#place;
-    await this.#patiently(() => this.#producer.begin());
+  async #runTransaction(): Promise<void> {
+    const { history, topic, partitions } = this.#context;
+    await this.#withRetries(() => this.#producer.begin());
     const written: { readonly partition: string; readonly record: RecordIdentity; offset: number }[] = [];
-    for (let left = this.#random.between(1, MAX_RECORDS); left > 0; left--) {
-      const record = { producer: this.#number, number: this.#nextRecord++ };
+    for (let remaining = this.#random.between(1, MAX_RECORDS); remaining > 0; remaining--) {
+      const record = { producer: this.#producerNumber, number: this.#nextRecord++ };
       const partition = this.#random.below(partitions);
-      const place = { partition: `${topic}-${partition}`, record, offset: -1 };
+      const entry = { partition: `${topic}-${partition}`, record, offset: -1 };
       const value = sizedValue(record.number, MIXED);
       this.#producer.produce({ topic, partition, key: recordKey(record), value }, (_, offset) => {
-        place.offset = offset;
+        entry.offset = offset;
       });
-      written.push(place);
+      written.push(entry);
     }
     const from = this.#offset;
-    await this.#patiently(() =>
+    await this.#withRetries(() =>
       this.#producer.sendOffsets([{ topic, partition: 0, offset: from + 1 }], { groupId: this.group }),
     );
-    if (this.#random.chance(ABORTED)) {
-      await this.#patiently(() => this.#producer.abort());
+    if (this.#random.chance(ABORT_RATIO)) {
+      await this.#withRetries(() => this.#producer.abort());
       this.abortedCount++;
       return;
     }
-    const transaction: TransactionFacts = {
-      id: this.#number * 1_000_000 + this.committedCount,
+    const transaction: TransactionSummary = {
+      id: this.#producerNumber * 1_000_000 + this.committedCount,
       records: written.map(({ partition, record }) => ({ partition, key: recordKey(record) })),
       consumed: { group: this.group, from, to: from + 1 },
     };
     history.emit({ kind: 'commit-asked', transaction });
-    await this.#patiently(() => this.#producer.commit());
+    await this.#withRetries(() => this.#producer.commit());
     history.emit({ kind: 'commit-told', id: transaction.id, isCommitted: true });
     for (const { partition, record, offset } of written)
-      if (offset < 0) history.acknowledgedSomewhere(partition, record);
+      if (offset < 0) history.acknowledgedWithoutOffset(partition, record);
       else history.emit({ kind: 'acknowledged', partition, offset, record, durable: true });
     this.committedCount++;
     this.#offset++;
   }
 
   /** Retries on retriable errors, as an application would. */
-  async #patiently(act: () => Promise<void>): Promise<void> {
+  async #withRetries(action: () => Promise<void>): Promise<void> {
     for (;;) {
       try {
-        return await act();
+        return await action();
       } catch (error) {
         if (!(error instanceof ClientError) || !error.retriable) throw error;
         await sleep(RETRY_MS);

@@ -3,7 +3,7 @@
  * can read.
  */
 import { createHash } from 'node:crypto';
-import { type AccessRight, describeAcls } from '../../src/client/acls.ts';
+import { type AclBinding, describeAcls } from '../../src/client/acls.ts';
 import { Admin, type AdminOptions } from '../../src/client/admin.ts';
 import { type ClientQuotas, describeClientQuotas } from '../../src/client/client-quotas.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
@@ -63,7 +63,7 @@ export interface SecuredContent {
   readonly transactions: Readonly<Record<string, string>>;
   readonly groupOffsets: readonly number[];
   readonly users: readonly ScramUserInfo[];
-  readonly acls: readonly AccessRight[];
+  readonly acls: readonly AclBinding[];
   readonly quotas: readonly ClientQuotas[];
 }
 
@@ -91,7 +91,7 @@ export class SecuredCluster {
     this.saslBootstrap = saslBootstrap;
     this.ports = ports;
     this.options = { bootstrap: nodes.bootstrap.split(',') };
-    this.admin = this.own(new Admin(ports, this.options));
+    this.admin = this.closeWithCluster(new Admin(ports, this.options));
     owner.after(close);
   }
 
@@ -107,13 +107,13 @@ export class SecuredCluster {
   }
 
   /** Registers a client to be closed with the cluster. */
-  own<T extends { close(): void }>(client: T): T {
+  closeWithCluster<T extends { close(): void }>(client: T): T {
     this.#owner.after(() => Promise.resolve(client.close()));
     return client;
   }
 
   /** Waits until every partition has a leader and exactly `count` in-sync replicas. */
-  async untilIsrSize(count: number): Promise<void> {
+  async waitForIsrSize(count: number): Promise<void> {
     const isReached = async (): Promise<boolean> =>
       (await this.admin.describeTopics(null)).every(({ partitions }) =>
         partitions.every(({ leader, isr }) => leader >= 0 && isr.length === count),
@@ -123,7 +123,7 @@ export class SecuredCluster {
 
   async read(): Promise<SecuredContent> {
     const { admin } = this;
-    const groups = this.own(new GroupAdmin(this.ports, this.options));
+    const groups = this.closeWithCluster(new GroupAdmin(this.ports, this.options));
     const features = (await describeFeatures(admin)).filter(({ level }) => level > 0);
     const topics = (await admin.describeTopics(null)).map(({ name, topicId, partitions }) => {
       const replicas = partitions.map((partition) => partition.replicas.join(' '));
@@ -150,17 +150,17 @@ export class SecuredCluster {
   async records(isolationLevel: 'read_committed' | 'read_uncommitted'): Promise<string[][]> {
     const topic = LEDGER.name;
     const partitions = Array.from({ length: LEDGER.numPartitions }, (_, partition) => ({ topic, partition }));
-    const transactions = this.own(new TransactionAdmin(this.ports, this.options));
+    const transactions = this.closeWithCluster(new TransactionAdmin(this.ports, this.options));
     const producers = isolationLevel === 'read_committed' ? await transactions.producers(partitions) : [];
-    const latest = await this.admin.listOffsets(partitions.map((one) => ({ ...one, timestampMs: -1 })));
+    const latest = await this.admin.listOffsets(partitions.map((entry) => ({ ...entry, timestampMs: -1 })));
     const ends = latest.map(({ offset }, partition) => {
-      const open = producers.filter((one) => one.partition === partition);
+      const open = producers.filter((entry) => entry.partition === partition);
       return Math.min(offset, ...open.flatMap(({ transactionStart }) => transactionStart ?? []));
     });
     const consumer = new Consumer(this.ports, { ...this.options, isolationLevel, maxWaitMs: 50 });
-    this.own(consumer).assign(partitions.map((one) => ({ ...one, offset: 0 })));
+    this.closeWithCluster(consumer).assign(partitions.map((entry) => ({ ...entry, offset: 0 })));
     const lines: string[][] = partitions.map(() => []);
-    const isRead = async (): Promise<boolean> => {
+    const pollToEnd = async (): Promise<boolean> => {
       for (const { partition, records } of await consumer.fetch(100))
         for (const { offset, key, value } of records) {
           const hash = createHash('sha256').update(value ?? '');
@@ -168,20 +168,20 @@ export class SecuredCluster {
         }
       return ends.every((end, partition) => consumer.position(topic, partition) >= end);
     };
-    await eventually(`${topic} is fully consumed`, isRead, { ...WAIT, intervalMs: 0 });
+    await eventually(`${topic} is fully consumed`, pollToEnd, { ...WAIT, intervalMs: 0 });
     consumer.close();
     return lines;
   }
 
   async #transactions(): Promise<Record<string, string>> {
-    const admin = this.own(new TransactionAdmin(this.ports, this.options));
-    const found: Record<string, string> = {};
+    const admin = this.closeWithCluster(new TransactionAdmin(this.ports, this.options));
+    const summaries: Record<string, string> = {};
     for (const { transactionalId } of await admin.list()) {
       const { state, producerId, producerEpoch, partitions } = await admin.describe(transactionalId);
       const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`).sort();
-      found[transactionalId] = [state, `${producerId}:${producerEpoch}`, ...names].join(' ');
+      summaries[transactionalId] = [state, `${producerId}:${producerEpoch}`, ...names].join(' ');
     }
-    return found;
+    return summaries;
   }
 }
 

@@ -4,7 +4,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Admin } from '../../src/client/admin.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import { Producer } from '../../src/client/producer.ts';
 import {
   CreateDelegationTokenRequest,
@@ -21,7 +21,7 @@ import { ANNA, BERT, LEDGER, LEDGER_GROUP, type ReleasedCluster, SecuredCluster 
 
 const TIMEOUT_MS = 60_000;
 const KILLED_NODE = 3;
-const CREATE_TOKEN = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
+const CREATE_TOKEN = defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
 
 /** Includes an ACL, a user and a quota that are removed again. */
 const COMMANDS = [
@@ -47,8 +47,8 @@ const COMMANDS = [
  */
 export async function writeCluster(checkout: string, root: string): Promise<ReleasedCluster> {
   const program = join(checkout, 'dist/odradek.mjs');
-  const ends: (() => Promise<void>)[] = [];
-  const owner = { after: (end: () => Promise<void>) => void ends.push(end) };
+  const cleanups: (() => Promise<void>)[] = [];
+  const owner = { after: (cleanup: () => Promise<void>) => void cleanups.push(cleanup) };
   const cluster = await SecuredCluster.prepare(owner, odradekProgram(program), root);
   const { nodes, admin } = cluster;
   try {
@@ -63,7 +63,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     const token = await createToken(cluster);
     await writeTransactions(cluster, 'early');
     await nodes.node(KILLED_NODE).process.kill();
-    await cluster.untilIsrSize(2);
+    await cluster.waitForIsrSize(2);
     await writeTransactions(cluster, 'late');
     await leaveTransactionOpen(cluster);
     const content = await untilHolds(async () => {
@@ -80,7 +80,7 @@ export async function writeCluster(checkout: string, root: string): Promise<Rele
     for (const { propertiesFile } of nodes.nodes) rmSync(propertiesFile);
     return { content, token };
   } finally {
-    for (const end of ends) await end();
+    for (const cleanup of cleanups) await cleanup();
   }
 }
 
@@ -88,7 +88,7 @@ async function addUser(
   admin: Admin,
   { mechanism: name, username, password }: ScramCredentials,
 ): Promise<void> {
-  const mechanism = SCRAM_MECHANISMS.find((one) => one.name === name);
+  const mechanism = SCRAM_MECHANISMS.find((candidate) => candidate.name === name);
   assert.ok(mechanism !== undefined);
   await setScramPassword(admin, username, password, { mechanism, iterations: 4096, secrets: nodeSecrets });
 }
@@ -96,7 +96,7 @@ async function addUser(
 async function createToken(cluster: SecuredCluster): Promise<ScramCredentials> {
   const options = { bootstrap: cluster.saslBootstrap, security: scramSecurity(ANNA) };
   const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
-  const admin = cluster.own(new Admin(cluster.ports, options));
+  const admin = cluster.closeWithCluster(new Admin(cluster.ports, options));
   const { errorCode, tokenId, hmac } = await admin.request(CREATE_TOKEN, () => request);
   assert.equal(errorCode, 0);
   const password = Buffer.from(hmac).toString('base64');
@@ -129,7 +129,7 @@ async function leaveTransactionOpen(cluster: SecuredCluster): Promise<void> {
 }
 
 function producerOf(cluster: SecuredCluster, transactionalId: string): Producer {
-  return cluster.own(new Producer(cluster.ports, { ...cluster.options, transactionalId }));
+  return cluster.closeWithCluster(new Producer(cluster.ports, { ...cluster.options, transactionalId }));
 }
 
 async function sendToAll(producer: Producer, key: string, sizeBytes: number): Promise<void> {

@@ -17,7 +17,7 @@ for (const { format, commit } of FORMATS.slice(1))
     const cluster = await SecuredCluster.prepare(t, ODRADEK_NODE, directory.path);
     t.after(directory.remove);
     await cluster.nodes.start();
-    await cluster.untilIsrSize(3);
+    await cluster.waitForIsrSize(3);
 
     await t.test('clients read the same content as from the released version', async () => {
       // A new leader exposes its records once the followers have fetched.
@@ -51,7 +51,7 @@ function producerOf(
   transactionalId?: string,
 ): Producer {
   const options = { bootstrap: cluster.saslBootstrap, security: scramSecurity(credentials) };
-  return cluster.own(
+  return cluster.closeWithCluster(
     new Producer(cluster.ports, transactionalId === undefined ? options : { ...options, transactionalId }),
   );
 }

@@ -10,11 +10,11 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { withClient } from '../harness/node-content.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { FORMATS, readKept } from './fixtures.ts';
-import { missing } from './missing.ts';
-import { type AnsweredStep, TOUR_SETTINGS, takeSteps } from './steps.ts';
+import { FORMATS, readFixture } from './fixtures.ts';
+import { findIncompatibilities } from './missing.ts';
+import { type StepResult, STEP_BROKER_SETTINGS, runSteps } from './steps.ts';
 import type { Surface } from './surface.ts';
-import { brokerOn } from './writing.ts';
+import { prepareBroker } from './writing.ts';
 
 /** Set ODRADEK_CHECKOUT to validate this test against a released build. */
 const CHECKOUT = process.env['ODRADEK_CHECKOUT'] ?? ROOT_DIRECTORY;
@@ -24,7 +24,7 @@ const SHARED_OPTIONS =
 const CLUSTER_ID = 'promise-promise-promis';
 
 /** Broker command lines. `FILE`, `DATA`, `PORT`, `ADMIN` and `CLUSTER` are placeholders. */
-const STARTS = {
+const START_COMMANDS = {
   file: '--config FILE --format --port PORT --cluster-id CLUSTER --admin-port ADMIN --set num.partitions=5 --log-format json --log-level debug',
   plain: 'start -p PORT -d DATA -s num.partitions=5 -s log.retention.hours=3 --log-format human',
   long: 'start -c FILE --data-dir DATA --format --port PORT --log-level warn',
@@ -32,95 +32,99 @@ const STARTS = {
 
 test('command output is compatible with every released version', async (t) => {
   const directory = temporaryDirectory('commands');
-  const broker = await brokerOn(CHECKOUT, join(directory.path, 'data'), TOUR_SETTINGS);
+  const broker = await prepareBroker(CHECKOUT, join(directory.path, 'data'), STEP_BROKER_SETTINGS);
   t.after(async () => {
     await broker.dispose();
     directory.remove();
   });
   await broker.start();
-  const tours = FORMATS.map(({ format }) => readKept<AnsweredStep[]>(format, 'commands.json'));
-  const place = { bootstrap: broker.bootstrap, directory: directory.path };
-  const today = await takeSteps(tours.at(-1) ?? [], CHECKOUT, place);
-  for (const released of tours)
+  const recordings = FORMATS.map(({ format }) => readFixture<StepResult[]>(format, 'commands.json'));
+  const setup = { bootstrap: broker.bootstrap, directory: directory.path };
+  const current = await runSteps(recordings.at(-1) ?? [], CHECKOUT, setup);
+  for (const released of recordings)
     assert.deepEqual(
-      released.flatMap((step, i) => missing(step, today[i], step.line)),
+      released.flatMap((step, i) => findIncompatibilities(step, current[i], step.line)),
       [],
     );
 });
 
 test('every option of every released command is exercised', () => {
   for (const { format } of FORMATS) {
-    const lines = readKept<AnsweredStep[]>(format, 'commands.json').map(({ line }) => line);
-    const { commands } = readKept<Surface>(format, 'surface.json');
-    for (const [words, { options }] of Object.entries(commands)) {
-      const isStart = words === '' || words === 'start';
-      const steps = lines.filter((line) => line.startsWith(isStart ? 'start' : words));
-      const used = [...steps, ...(isStart ? Object.values(STARTS) : [])].join(' ');
-      for (const [long, written] of Object.entries(options)) {
-        const isAsked = SHARED_OPTIONS.test(long);
-        const isUsed = written
+    const lines = readFixture<StepResult[]>(format, 'commands.json').map(({ line }) => line);
+    const { commands } = readFixture<Surface>(format, 'surface.json');
+    for (const [command, { options }] of Object.entries(commands)) {
+      const isStart = command === '' || command === 'start';
+      const steps = lines.filter((line) => line.startsWith(isStart ? 'start' : command));
+      const used = [...steps, ...(isStart ? Object.values(START_COMMANDS) : [])].join(' ');
+      for (const [long, syntax] of Object.entries(options)) {
+        const isShared = SHARED_OPTIONS.test(long);
+        const isUsed = syntax
           .split(/[ ,]+/)
           .some((name) => name.startsWith('-') && new RegExp(`(^| )${name}( |=|$)`).test(used));
-        assert.ok(isAsked || isUsed, `odradek ${words} ${written} is tested`);
+        assert.ok(isShared || isUsed, `odradek ${command} ${syntax} is tested`);
       }
     }
   }
 });
 
 test('options override environment variables, which override the config file', async (t) => {
-  const place = await placeOf(t);
-  const broker = brokerBy(STARTS.file, place, {
+  const setup = await createSetup(t);
+  const broker = brokerFromCommandLine(START_COMMANDS.file, setup, {
     KAFKA_NUM_PARTITIONS: '4',
     KAFKA_LOG_RETENTION_HOURS: '2',
     KAFKA_CLUSTER_ID: 'by-a-variable-that-los',
   });
   t.after(() => broker.dispose());
   await broker.start();
-  const configs = await configsOf(place.port);
+  const configs = await configsOf(setup.port);
   // These come from the file, the environment and an option, respectively.
   assert.equal(configs.get('message.max.bytes'), '2000000');
   assert.equal(configs.get('log.retention.hours'), '2');
   assert.equal(configs.get('num.partitions'), '5');
-  assert.equal((await fetch(`http://127.0.0.1:${place.adminPort}/healthz`)).status, 200);
+  assert.equal((await fetch(`http://127.0.0.1:${setup.adminPort}/healthz`)).status, 200);
   const lines = broker.lines.map((line) => JSON.parse(line) as Record<string, unknown>);
   const ready = lines.find(({ message }) => String(message).startsWith('Ready'));
-  assert.equal(ready?.['connectTo'], `127.0.0.1:${place.port}`);
+  assert.equal(ready?.['connectTo'], `127.0.0.1:${setup.port}`);
   assert.equal(ready?.['level'], 'info');
-  const properties = readFileSync(join(place.directory, 'from-file/meta.properties'), 'utf8');
+  const properties = readFileSync(join(setup.directory, 'from-file/meta.properties'), 'utf8');
   assert.match(properties, new RegExp(`^cluster.id=${CLUSTER_ID}$`, 'm'));
   assert.deepEqual(await broker.stop(), { code: 0, signal: null });
-  const again = brokerBy(STARTS.long, place, {});
-  t.after(() => again.dispose());
-  await again.start();
-  assert.equal((await configsOf(place.port)).get('num.partitions'), '7');
-  await again.stop();
+  const restarted = brokerFromCommandLine(START_COMMANDS.long, setup, {});
+  t.after(() => restarted.dispose());
+  await restarted.start();
+  assert.equal((await configsOf(setup.port)).get('num.partitions'), '7');
+  await restarted.stop();
 });
 
 test('short options start a broker with the development profile', async (t) => {
-  const place = await placeOf(t);
-  const broker = brokerBy(STARTS.plain, place, {});
+  const setup = await createSetup(t);
+  const broker = brokerFromCommandLine(START_COMMANDS.plain, setup, {});
   t.after(() => broker.dispose());
   await broker.start();
-  const configs = await configsOf(place.port);
+  const configs = await configsOf(setup.port);
   assert.equal(configs.get('num.partitions'), '5');
   assert.equal(configs.get('log.retention.hours'), '3');
-  assert.match(broker.lines.join('\n'), new RegExp(`INFO +Ready connectTo=127.0.0.1:${place.port} `));
+  assert.match(broker.lines.join('\n'), new RegExp(`INFO +Ready connectTo=127.0.0.1:${setup.port} `));
   await broker.stop();
 });
 
 test('an invalid setting fails startup with exit code 2', async (t) => {
-  const broker = brokerBy(`${STARTS.plain} --set num.partitions=none`, await placeOf(t), {});
+  const broker = brokerFromCommandLine(
+    `${START_COMMANDS.plain} --set num.partitions=none`,
+    await createSetup(t),
+    {},
+  );
   broker.launch();
-  assert.deepEqual(await broker.waitEnd(20_000), { code: 2, signal: null });
+  assert.deepEqual(await broker.waitForExit(20_000), { code: 2, signal: null });
 });
 
-interface Place {
+interface BrokerSetup {
   readonly directory: string;
   readonly port: number;
   readonly adminPort: number;
 }
 
-async function placeOf(t: { after(end: () => void): void }): Promise<Place> {
+async function createSetup(t: { after(end: () => void): void }): Promise<BrokerSetup> {
   const directory = temporaryDirectory('start');
   t.after(directory.remove);
   const { path } = directory;
@@ -144,9 +148,9 @@ async function placeOf(t: { after(end: () => void): void }): Promise<Place> {
   return { directory: path, port: await freePort(), adminPort: await freePort() };
 }
 
-function brokerBy(
+function brokerFromCommandLine(
   line: string,
-  { directory, port, adminPort }: Place,
+  { directory, port, adminPort }: BrokerSetup,
   env: Readonly<Record<string, string>>,
 ): BrokerProcess {
   const values: Readonly<Record<string, string>> = {

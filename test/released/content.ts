@@ -14,7 +14,7 @@ import { DescribeConfigs, DescribeLogDirs, DescribeProducers, OffsetForLeaderEpo
 import type { TestClient } from '../broker/test-client.ts';
 import { withClient } from '../harness/node-content.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { PATIENCE } from '../harness/wait.ts';
+import { TIMEOUT_FACTOR } from '../harness/wait.ts';
 
 /** Number of records hashed together in one span. */
 const SPAN_RECORDS = 100;
@@ -70,7 +70,7 @@ export interface ClusterContent {
 }
 
 /** Resources whose configs are read. */
-export type ConfigPlaces = readonly (readonly [type: keyof typeof RESOURCE, name: string])[];
+export type ConfigResources = readonly (readonly [type: keyof typeof RESOURCE, name: string])[];
 
 /**
  * Reads a node's entire content, including all records, through a loopback port.
@@ -79,8 +79,8 @@ export type ConfigPlaces = readonly (readonly [type: keyof typeof RESOURCE, name
  */
 export async function readCluster(
   port: number,
-  places: ConfigPlaces,
-  former: ClusterContent | null = null,
+  resources: ConfigResources,
+  baseline: ClusterContent | null = null,
 ): Promise<ClusterContent> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [`127.0.0.1:${port}`], timeoutMs: READ_TIMEOUT_MS };
@@ -95,9 +95,9 @@ export async function readCluster(
         if (info.isInternal) continue;
         const configs = await configsOf(client, 'topic', info.name);
         const source = { ports, client, admin, topic: info.name, directories, port };
-        const known = former?.topics[info.name]?.partitions ?? [];
+        const baselinePartitions = baseline?.topics[info.name]?.partitions ?? [];
         const read = await Promise.all(
-          info.partitions.map((partition, i) => readPartition(source, partition, known[i])),
+          info.partitions.map((partition, i) => readPartition(source, partition, baselinePartitions[i])),
         );
         topics[info.name] = {
           topicId: info.topicId,
@@ -109,7 +109,7 @@ export async function readCluster(
         };
       }
       const configs: Record<string, Readonly<Record<string, string | null>>> = {};
-      for (const [type, name] of places) configs[`${type} ${name}`] = await configsOf(client, type, name);
+      for (const [type, name] of resources) configs[`${type} ${name}`] = await configsOf(client, type, name);
       return { clusterId, configs, topics, groups: await groupsOf(groups) };
     });
   } finally {
@@ -119,7 +119,7 @@ export async function readCluster(
   }
 }
 
-interface Source {
+interface TopicSource {
   readonly ports: ClientPorts;
   readonly client: TestClient;
   readonly admin: Admin;
@@ -130,18 +130,18 @@ interface Source {
 }
 
 async function readPartition(
-  source: Source,
+  source: TopicSource,
   { partition, leaderEpoch }: { readonly partition: number; readonly leaderEpoch: number },
-  former: PartitionContent | undefined,
+  baseline: PartitionContent | undefined,
 ): Promise<{ readonly content: PartitionContent; readonly records: readonly RecordView[] }> {
   const { admin, client, topic, directories } = source;
-  const ask = async (timestampMs: number) => {
+  const offsetFor = async (timestampMs: number) => {
     const [found] = await admin.listOffsets([{ topic, partition, timestampMs }]);
     return found?.offset ?? Number.NaN;
   };
-  const [start, end] = [await ask(-2), await ask(-1)];
+  const [start, end] = [await offsetFor(-2), await offsetFor(-1)];
   const all = start === end ? [] : await readRecords(source, partition, [start, end]);
-  const records = all.filter(({ offset }) => offset < (former?.end ?? end));
+  const records = all.filter(({ offset }) => offset < (baseline?.end ?? end));
   const middle = records[records.length >> 1];
   if (middle !== undefined) {
     const [next] = await readRecords(source, partition, [middle.offset, middle.offset + 1]);
@@ -152,9 +152,10 @@ async function readPartition(
     );
   }
   const times = [records[0], middle, records.at(-1)].flatMap((record) => record?.timestampMs ?? []);
-  const behind = (offset: number) => records.find((record) => record.offset >= offset)?.offset ?? offset;
+  const nextRecordOffset = (offset: number) =>
+    records.find((record) => record.offset >= offset)?.offset ?? offset;
   const byTime: [number, number][] = [];
-  for (const timestampMs of new Set(times)) byTime.push([timestampMs, await ask(timestampMs)]);
+  for (const timestampMs of new Set(times)) byTime.push([timestampMs, await offsetFor(timestampMs)]);
   return {
     records: all,
     content: {
@@ -163,8 +164,8 @@ async function readPartition(
       directory: directories.get(`${topic}-${partition}`) ?? 'none',
       spans: spansOf(records),
       byTime,
-      epochEnds: (await epochEndsOf(client, topic, partition, former?.epochEnds.length ?? leaderEpoch)).map(
-        behind,
+      epochEnds: (await epochEndsOf(client, topic, partition, baseline?.epochEnds.length ?? leaderEpoch)).map(
+        nextRecordOffset,
       ),
       producers: await producersOf(client, topic, partition),
     },
@@ -173,13 +174,13 @@ async function readPartition(
 
 /** Reads the records in `[start, end)`. */
 async function readRecords(
-  { ports, port, topic }: Source,
+  { ports, port, topic }: TopicSource,
   partition: number,
   [start, end]: readonly [number, number],
 ): Promise<RecordView[]> {
   const consumer = new Consumer(ports, { bootstrap: [`127.0.0.1:${port}`], maxWaitMs: 100 });
   const records: RecordView[] = [];
-  const deadlineMs = performance.now() + READ_TIMEOUT_MS * PATIENCE;
+  const deadlineMs = performance.now() + READ_TIMEOUT_MS * TIMEOUT_FACTOR;
   consumer.assign([{ topic, partition, offset: start }]);
   try {
     while (consumer.position(topic, partition) < end) {
@@ -207,7 +208,12 @@ function spansOf(records: readonly RecordView[]): Span[] {
       for (const header of headers)
         hash.update(JSON.stringify([header.key, header.value?.toString('hex') ?? null]));
     }
-    spans.push([span[0]?.offset ?? -1, span.at(-1)?.offset ?? -1, span.length, digits(hash.digest('hex'))]);
+    spans.push([
+      span[0]?.offset ?? -1,
+      span.at(-1)?.offset ?? -1,
+      span.length,
+      truncateHash(hash.digest('hex')),
+    ]);
   }
   return spans;
 }
@@ -220,10 +226,10 @@ function newestOf(records: readonly RecordView[]): Record<string, string | null>
 
 /** Hashes a value in the format of `TopicContent.newest`. */
 export function hashOf(value: Buffer | string): string {
-  return digits(createHash('sha256').update(value).digest('hex'));
+  return truncateHash(createHash('sha256').update(value).digest('hex'));
 }
 
-function digits(hash: string): string {
+function truncateHash(hash: string): string {
   return hash.slice(0, HASH_DIGITS);
 }
 
@@ -235,11 +241,11 @@ async function epochEndsOf(
 ): Promise<number[]> {
   const ends: number[] = [];
   for (let epoch = 0; epoch < epochs; epoch++) {
-    const answer = await client.call(OffsetForLeaderEpoch, 4, {
+    const response = await client.call(OffsetForLeaderEpoch, 4, {
       replicaId: -1,
       topics: [{ topic, partitions: [{ partition, currentLeaderEpoch: -1, leaderEpoch: epoch }] }],
     });
-    ends.push(Number(answer.topics[0]?.partitions[0]?.endOffset));
+    ends.push(Number(response.topics[0]?.partitions[0]?.endOffset));
   }
   return ends;
 }
@@ -249,10 +255,10 @@ async function producersOf(
   name: string,
   partition: number,
 ): Promise<[number, number, number][]> {
-  const answer = await client.call(DescribeProducers, 0, {
+  const response = await client.call(DescribeProducers, 0, {
     topics: [{ name, partitionIndexes: [partition] }],
   });
-  const producers = answer.topics[0]?.partitions[0]?.activeProducers ?? [];
+  const producers = response.topics[0]?.partitions[0]?.activeProducers ?? [];
   return producers
     .filter(({ lastTimestamp }) => lastTimestamp > Date.now() + YEAR_MS)
     .map(({ producerId, producerEpoch, lastSequence }): [number, number, number] => [
@@ -284,8 +290,8 @@ async function configsOf(
 ): Promise<Record<string, string | null>> {
   const resources = [{ resourceType: RESOURCE[type], resourceName, configurationKeys: null }];
   const { results } = await client.call(DescribeConfigs, 4, { resources });
-  const set = (results[0]?.configs ?? []).filter(({ configSource }) => DYNAMIC_SOURCES.has(configSource));
-  return Object.fromEntries(set.map(({ name, value }): [string, string | null] => [name, value]));
+  const dynamic = (results[0]?.configs ?? []).filter(({ configSource }) => DYNAMIC_SOURCES.has(configSource));
+  return Object.fromEntries(dynamic.map(({ name, value }): [string, string | null] => [name, value]));
 }
 
 async function groupsOf(admin: GroupAdmin): Promise<Record<string, GroupContent>> {

@@ -15,8 +15,8 @@ import { realPorts } from '../harness/own-client.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { type ClusterContent, hashOf, readCluster, type TopicContent } from './content.ts';
 import { FORMATS, unpackDirectories } from './fixtures.ts';
-import { FAR_MS } from './topics.ts';
-import { brokerOn, CONFIG_PLACES, type Ending } from './writing.ts';
+import { FAR_FUTURE_MS } from './topics.ts';
+import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './writing.ts';
 
 /** Prevents the committed offsets of empty groups from expiring as the fixtures age. */
 const SETTINGS = { 'offsets.retention.minutes': '2147483647' };
@@ -27,37 +27,37 @@ const NEW_KEYS = ['key 1', 'key 10'];
 const BATCH_RECORDS = 3;
 
 for (const { format, commit } of FORMATS)
-  for (const ending of ['stopped', 'killed'] as const)
-    test(`a broker reads and appends to the data of a ${ending} broker of format ${format} (${commit.slice(0, 7)})`, (t) =>
-      checkDirectories(t, format, ending));
+  for (const exitMode of ['stopped', 'killed'] as const)
+    test(`a broker reads and appends to the data of a ${exitMode} broker of format ${format} (${commit.slice(0, 7)})`, (t) =>
+      checkDirectories(t, format, exitMode));
 
 async function checkDirectories(
   t: { after(end: () => Promise<void>): void },
   format: number,
-  ending: Ending,
+  exitMode: ExitMode,
 ): Promise<void> {
   const directory = temporaryDirectory('released');
-  const released = unpackDirectories<ClusterContent>(format, ending, directory.path);
-  const broker = await brokerOn(ROOT_DIRECTORY, directory.path, SETTINGS);
+  const released = unpackDirectories<ClusterContent>(format, exitMode, directory.path);
+  const broker = await prepareBroker(ROOT_DIRECTORY, directory.path, SETTINGS);
   t.after(async () => {
     await broker.dispose();
     directory.remove();
   });
   for (const start of ['first', 'second']) {
     await broker.start();
-    const content = await readCluster(broker.port, CONFIG_PLACES, released);
+    const content = await readCluster(broker.port, CONFIG_RESOURCES, released);
     assert.deepEqual(content, released, `after the ${start} startup`);
     await broker.stop();
   }
   await broker.start();
-  await writeOn(broker, released);
+  await appendNewData(broker, released);
   await broker.kill();
   await broker.start();
-  await checkWrittenOn(broker, released);
+  await checkAppendedData(broker, released);
 }
 
 /** Appends to every partition, commits a group offset, and resends a batch of the idempotent producer. */
-async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise<void> {
+async function appendNewData(broker: BrokerProcess, released: ClusterContent): Promise<void> {
   const { ports, close } = realPorts();
   const options = { bootstrap: [broker.bootstrap] };
   const producer = new Producer(ports, options);
@@ -81,58 +81,62 @@ async function writeOn(broker: BrokerProcess, released: ClusterContent): Promise
     groups.close();
     await close();
   }
-  await repeatIdempotent(broker.port, released.topics['idempotent']);
+  await retryIdempotentBatch(broker.port, released.topics['idempotent']);
 }
 
 /** Retries the producer's last batch as if the response had been lost, then sends the next batch. */
-async function repeatIdempotent(port: number, topic: TopicContent | undefined): Promise<void> {
+async function retryIdempotentBatch(port: number, topic: TopicContent | undefined): Promise<void> {
   const [partition] = topic?.partitions ?? [];
   const [producer] = partition?.producers ?? [];
   assert.ok(partition !== undefined && producer !== undefined, 'the producer state exists');
   const [producerId, producerEpoch, lastSequence] = producer;
   const send = (baseSequence: number, count: number) =>
     withClient(port, async (client) => {
-      const record = { key: null, value: Buffer.from(NEW_VALUE), timestampMs: FAR_MS };
+      const record = { key: null, value: Buffer.from(NEW_VALUE), timestampMs: FAR_FUTURE_MS };
       const records = Array.from({ length: count }, () => record);
       const batch = buildBatch({ records, producerId, producerEpoch, baseSequence }, compute);
       const partitionData = [{ index: 0, records: batch }];
-      const answer = await client.call(Produce, 9, {
+      const response = await client.call(Produce, 9, {
         transactionalId: null,
         acks: -1,
         timeoutMs: 10_000,
         topicData: [{ name: 'idempotent', partitionData }],
       });
-      const [result] = answer.responses[0]?.partitionResponses ?? [];
+      const [result] = response.responses[0]?.partitionResponses ?? [];
       return [result?.errorCode, Number(result?.baseOffset)];
     });
-  const again = await send(lastSequence + 1 - BATCH_RECORDS, BATCH_RECORDS);
-  assert.deepEqual(again, [0, partition.end - BATCH_RECORDS], 'the duplicate batch is not appended again');
+  const duplicate = await send(lastSequence + 1 - BATCH_RECORDS, BATCH_RECORDS);
+  assert.deepEqual(
+    duplicate,
+    [0, partition.end - BATCH_RECORDS],
+    'the duplicate batch is not appended again',
+  );
   assert.deepEqual(await send(lastSequence + 1, 1), [0, partition.end]);
 }
 
 /** Checks that both the released content and the writes of `appendNewData` are present. */
-async function checkWrittenOn(broker: BrokerProcess, released: ClusterContent): Promise<void> {
-  const content = await readCluster(broker.port, CONFIG_PLACES, released);
+async function checkAppendedData(broker: BrokerProcess, released: ClusterContent): Promise<void> {
+  const content = await readCluster(broker.port, CONFIG_RESOURCES, released);
   for (const [name, topic] of Object.entries(released.topics)) {
-    const found = content.topics[name];
+    const actual = content.topics[name];
     if (topic.newest === undefined) {
       const partitions = topic.partitions.map((partition) => ({
         ...partition,
         end: partition.end + 1,
         producers: partition.producers.map(([id, epoch, sequence]) => [id, epoch, sequence + 1]),
       }));
-      assert.deepEqual(found, { ...topic, partitions }, name);
+      assert.deepEqual(actual, { ...topic, partitions }, name);
       continue;
     }
     // The cleaner may already have compacted the new records, so compare only the latest values.
     const newer = NEW_KEYS.map((key) => [key, hashOf(NEW_VALUE)]);
-    assert.deepEqual(found?.newest, { ...topic.newest, ...Object.fromEntries(newer) }, name);
+    assert.deepEqual(actual?.newest, { ...topic.newest, ...Object.fromEntries(newer) }, name);
   }
   const [committed] =
     content.groups['without-members']?.offsets.filter(({ topic }) => topic === 'segments') ?? [];
   assert.equal(committed?.offset, 99);
-  const words = ['consume', ...Object.keys(released.topics), '--newest', '1', '--format', '%t-%p %s\\n'];
-  const lines = (await new Cli(broker.bootstrap).text(words)).trimEnd().split('\n');
+  const args = ['consume', ...Object.keys(released.topics), '--newest', '1', '--format', '%t-%p %s\\n'];
+  const lines = (await new Cli(broker.bootstrap).text(args)).trimEnd().split('\n');
   const expected = Object.entries(released.topics).flatMap(([name, { partitions }]) =>
     partitions.map((_, partition) => `${name}-${partition} ${NEW_VALUE}`),
   );

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import type { Ending } from './writing.ts';
+import type { ExitMode } from './writing.ts';
 
 const DIRECTORY = join(ROOT_DIRECTORY, 'testdata/released');
 const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
@@ -12,7 +12,7 @@ const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;
 const WINDOW_BITS = 24;
 
 /** A single node that was stopped or killed, or a three-node cluster. */
-export type Archive = Ending | 'cluster';
+export type Archive = ExitMode | 'cluster';
 
 /** The released version that represents an on-disk format. */
 export interface ReleasedFormat {
@@ -27,26 +27,26 @@ export const FORMATS: readonly ReleasedFormat[] = JSON.parse(
   readFileSync(join(DIRECTORY, 'formats.json'), 'utf8'),
 );
 
-export function keptFile(format: number, name: string): string {
+export function fixturePath(format: number, name: string): string {
   return join(DIRECTORY, `format-${format}`, name);
 }
 
 /** Reads a JSON fixture without validating that it is a `T`. */
-export function readKept<T>(format: number, name: string): T {
-  return JSON.parse(readFileSync(keptFile(format, name), 'utf8')) as T;
+export function readFixture<T>(format: number, name: string): T {
+  return JSON.parse(readFileSync(fixturePath(format, name), 'utf8')) as T;
 }
 
 /** Writes a JSON fixture, with each innermost array on one line. */
-export function keep(format: number, name: string, content: unknown): void {
+export function writeFixture(format: number, name: string, content: unknown): void {
   const text = JSON.stringify(content, null, 1).replaceAll(/\[[^[\]{}]*\]/g, (array) =>
     array.replaceAll(/\n\s*/g, ''),
   );
-  mkdirSync(join(keptFile(format, name), '..'), { recursive: true });
-  writeFileSync(keptFile(format, name), `${text}\n`);
+  mkdirSync(join(fixturePath(format, name), '..'), { recursive: true });
+  writeFileSync(fixturePath(format, name), `${text}\n`);
 }
 
 /** Archives the log directories under `root` together with the content that clients read from them. */
-export function keepDirectories(format: number, name: Archive, root: string, content: unknown): void {
+export function archiveDirectories(format: number, name: Archive, root: string, content: unknown): void {
   const options = ['--sparse', '--sort=name', '--owner=0', '--group=0', '--numeric-owner'];
   const archive = execFileSync('tar', [...options, '-cf', '-', '.'], {
     cwd: root,
@@ -57,8 +57,8 @@ export function keepDirectories(format: number, name: Archive, root: string, con
     [constants.BROTLI_PARAM_LGWIN]: WINDOW_BITS,
     [constants.BROTLI_PARAM_SIZE_HINT]: archive.length,
   };
-  keep(format, `${name}.json`, content);
-  writeFileSync(keptFile(format, `${name}.tar.br`), brotliCompressSync(archive, { params }));
+  writeFixture(format, `${name}.json`, content);
+  writeFileSync(fixturePath(format, `${name}.tar.br`), brotliCompressSync(archive, { params }));
 }
 
 /**
@@ -66,7 +66,7 @@ export function keepDirectories(format: number, name: Archive, root: string, con
  * version.
  */
 export function unpackDirectories<T>(format: number, name: Archive, root: string): T {
-  const input = brotliDecompressSync(readFileSync(keptFile(format, `${name}.tar.br`)));
+  const input = brotliDecompressSync(readFileSync(fixturePath(format, `${name}.tar.br`)));
   execFileSync('tar', ['-xf', '-'], { cwd: root, input });
-  return readKept(format, `${name}.json`);
+  return readFixture(format, `${name}.json`);
 }

@@ -3,20 +3,21 @@
  * compatible: an object may gain members, a list of names may gain names, a range (a pair of numbers) may
  * widen, and a command's usage may gain optional arguments.
  */
-export function missing(released: unknown, today: unknown, path = ''): string[] {
-  const differs = () => [`${path}: ${JSON.stringify(released)} is ${JSON.stringify(today) ?? 'missing'}`];
-  if (path.endsWith('/usage') && extendsUsage(String(released), String(today))) return [];
-  if (typeof released !== 'object' || released === null) return released === today ? [] : differs();
-  if (typeof today !== 'object' || today === null) return differs();
-  if (isRange(released) && isRange(today))
-    return today[0] <= released[0] && today[1] >= released[1] ? [] : differs();
-  if (isNames(released) && isNames(today))
-    return released.filter((name) => !today.includes(name)).map((name) => `${path}: ${name} is missing`);
-  if (Array.isArray(released) !== Array.isArray(today)) return differs();
-  if (Array.isArray(released) && Array.isArray(today) && released.length !== today.length) return differs();
-  const found = new Map(Object.entries(today));
+export function findIncompatibilities(released: unknown, current: unknown, path = ''): string[] {
+  const mismatch = () => [`${path}: ${JSON.stringify(released)} is ${JSON.stringify(current) ?? 'missing'}`];
+  if (path.endsWith('/usage') && extendsUsage(String(released), String(current))) return [];
+  if (typeof released !== 'object' || released === null) return released === current ? [] : mismatch();
+  if (typeof current !== 'object' || current === null) return mismatch();
+  if (isRange(released) && isRange(current))
+    return current[0] <= released[0] && current[1] >= released[1] ? [] : mismatch();
+  if (isNames(released) && isNames(current))
+    return released.filter((name) => !current.includes(name)).map((name) => `${path}: ${name} is missing`);
+  if (Array.isArray(released) !== Array.isArray(current)) return mismatch();
+  if (Array.isArray(released) && Array.isArray(current) && released.length !== current.length)
+    return mismatch();
+  const currentMembers = new Map(Object.entries(current));
   return Object.entries(released).flatMap(([name, value]) =>
-    missing(value, found.get(name), `${path}/${name}`),
+    findIncompatibilities(value, currentMembers.get(name), `${path}/${name}`),
   );
 }
 
@@ -28,6 +29,6 @@ function isNames(value: object): value is string[] {
   return Array.isArray(value) && value.every((item) => typeof item === 'string');
 }
 
-function extendsUsage(released: string, today: string): boolean {
-  return today.startsWith(released) && /^( \[[\w-]+(\.\.\.)?\])*$/.test(today.slice(released.length));
+function extendsUsage(released: string, current: string): boolean {
+  return current.startsWith(released) && /^( \[[\w-]+(\.\.\.)?\])*$/.test(current.slice(released.length));
 }

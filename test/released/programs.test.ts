@@ -8,17 +8,17 @@ import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { FORMATS, keptFile } from './fixtures.ts';
+import { FORMATS, fixturePath } from './fixtures.ts';
 
 const TIMEOUT_MS = 60_000;
 /**
  * Clears the variable that the test runner sets for its children, so that the programs run as they would for
  * a user.
  */
-const AS_A_USER = { NODE_TEST_CONTEXT: undefined };
+const USER_ENV = { NODE_TEST_CONTEXT: undefined };
 
 const programs = FORMATS.flatMap(({ format }) =>
-  readdirSync(keptFile(format, 'programs')).map((name) => keptFile(format, join('programs', name))),
+  readdirSync(fixturePath(format, 'programs')).map((name) => fixturePath(format, join('programs', name))),
 );
 
 for (const program of programs)
@@ -27,7 +27,7 @@ for (const program of programs)
     const { stdout } = await run(process.execPath, args, {
       timeoutMs: TIMEOUT_MS,
       cwd: ROOT_DIRECTORY,
-      env: AS_A_USER,
+      env: USER_ENV,
     });
     assert.match(stdout, /partition 2 holds 3 records|pass [1-9]|every export works/);
   });
@@ -35,9 +35,9 @@ for (const program of programs)
 test("the programs compile against the package's type declarations", async (t) => {
   const directory = temporaryDirectory('types');
   t.after(directory.remove);
-  const compile = async (project: string, ...more: readonly string[]) => {
+  const compile = async (project: string, ...extraArgs: readonly string[]) => {
     const compiler = join(ROOT_DIRECTORY, 'node_modules/typescript/bin/tsc');
-    await run(process.execPath, [compiler, '-p', project, ...more], { timeoutMs: TIMEOUT_MS });
+    await run(process.execPath, [compiler, '-p', project, ...extraArgs], { timeoutMs: TIMEOUT_MS });
   };
   const types = join(directory.path, 'types');
   await compile(join(ROOT_DIRECTORY, 'tsconfig.types.json'), '--outDir', types);

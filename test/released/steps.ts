@@ -15,7 +15,7 @@ export interface Step {
   readonly input?: string;
 }
 
-export interface AnsweredStep extends Step {
+export interface StepResult extends Step {
   readonly code: number | null;
   /**
    * The parsed values for `--json`, the raw text for `consume` and `--export`, and null for human-readable
@@ -49,7 +49,7 @@ const OFFLINE = /^(start|format|random-uuid|certificates|profile|completion)\b/;
 const UUID = 'q1Sh-9_ISia_zwGINzRvyQ';
 
 /** Settings of the broker that the steps run against. */
-export const TOUR_SETTINGS = {
+export const STEP_BROKER_SETTINGS = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users': 'User:ANONYMOUS',
 };
@@ -199,17 +199,17 @@ export const STEPS: readonly Step[] = [
  * Runs the steps with a checkout's CLI against a broker that has no topics.
  * @param directory an empty working directory
  */
-export async function takeSteps(
+export async function runSteps(
   steps: readonly Step[],
   checkout: string,
   { bootstrap, directory }: { readonly bootstrap: string; readonly directory: string },
-): Promise<AnsweredStep[]> {
+): Promise<StepResult[]> {
   for (const [name, content] of Object.entries(FILES)) writeFileSync(join(directory, name), content);
-  const answered: AnsweredStep[] = [];
+  const results: StepResult[] = [];
   for (const { line, input } of steps) {
-    const words = line.split(' ').map((word) => word.replaceAll('~', ' '));
+    const commandWords = line.split(' ').map((word) => word.replaceAll('~', ' '));
     const connection = OFFLINE.test(line) ? [] : ['--bootstrap-server', bootstrap];
-    const args = [join(checkout, 'dist/odradek.mjs'), ...words, ...connection];
+    const args = [join(checkout, 'dist/odradek.mjs'), ...commandWords, ...connection];
     const { code, stdout } = await run(process.execPath, args, {
       timeoutMs: TIMEOUT_MS,
       cwd: directory,
@@ -217,41 +217,47 @@ export async function takeSteps(
       expectCodes: 'any',
       ...(input === undefined ? {} : { input }),
     });
-    answered.push({ line, ...(input === undefined ? {} : { input }), code, output: outputOf(words, stdout) });
+    results.push({
+      line,
+      ...(input === undefined ? {} : { input }),
+      code,
+      output: outputOf(commandWords, stdout),
+    });
   }
-  return answered;
+  return results;
 }
 
-function outputOf(words: readonly string[], stdout: string): unknown {
-  if (words.includes('--json')) return steady(words[0] === 'consume' ? recordsOf(stdout) : valuesOf(stdout));
-  return words[0] === 'consume' || words.includes('--export') ? stdout : null;
+function outputOf(commandWords: readonly string[], stdout: string): unknown {
+  if (commandWords.includes('--json'))
+    return maskVolatile(commandWords[0] === 'consume' ? recordsOf(stdout) : valuesOf(stdout));
+  return commandWords[0] === 'consume' || commandWords.includes('--export') ? stdout : null;
 }
 
 /** Parses records and sorts them by partition and offset, because partitions are consumed in any order. */
 function recordsOf(stdout: string): unknown {
-  const placeOf = (line: string) => {
+  const sortKey = (line: string) => {
     const { partition, offset } = JSON.parse(line) as { partition: number; offset: number };
     return partition * 1_000_000 + offset;
   };
   const lines = stdout.trimEnd().split('\n');
-  return lines.sort((a, b) => placeOf(a) - placeOf(b)).map((line): unknown => JSON.parse(line));
+  return lines.sort((a, b) => sortKey(a) - sortKey(b)).map((line): unknown => JSON.parse(line));
 }
 
 /** Parses output that is either one JSON object per line or a single JSON value. */
 function valuesOf(stdout: string): unknown {
   const lines = stdout.split('\n').filter((line) => line !== '');
-  const isEachWhole = lines.every((line) => line.startsWith('{') && line.endsWith('}'));
-  return isEachWhole ? lines.map((line): unknown => JSON.parse(line)) : JSON.parse(stdout);
+  const isJsonLines = lines.every((line) => line.startsWith('{') && line.endsWith('}'));
+  return isJsonLines ? lines.map((line): unknown => JSON.parse(line)) : JSON.parse(stdout);
 }
 
 /** Replaces volatile values with their type names. */
-function steady(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(steady);
+function maskVolatile(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(maskVolatile);
   if (typeof value !== 'object' || value === null) return value;
   return Object.fromEntries(
     Object.entries(value).map(([name, member]) => [
       name,
-      VOLATILE.test(name) ? typeof member : steady(member),
+      VOLATILE.test(name) ? typeof member : maskVolatile(member),
     ]),
   );
 }

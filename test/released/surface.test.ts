@@ -3,26 +3,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import { FORMATS, readKept } from './fixtures.ts';
-import { missing } from './missing.ts';
+import { FORMATS, readFixture } from './fixtures.ts';
+import { findIncompatibilities } from './missing.ts';
 import { readSurface, type Surface } from './surface.ts';
 
-const THROTTLE = 'Apache Kafka describes a replication throttle rate only if it is set';
+const THROTTLE_REASON = 'Apache Kafka describes a replication throttle rate only if it is set';
 /** Intentional fixes to incorrect released behavior, by format. Maps each difference to its justification. */
 const CORRECTIONS: Readonly<Record<number, Readonly<Record<string, string>>>> = {
   1: {
     '/settings/broker/broker.id: "-1" is "1"': 'node.id is a synonym of broker.id, as in Apache Kafka',
-    '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE,
-    '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE,
+    '/settings/broker/follower.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
+    '/settings/broker/leader.replication.throttled.rate: "9223372036854775807" is missing': THROTTLE_REASON,
     '/settings/broker/replica.alter.log.dirs.io.max.bytes.per.second: "9223372036854775807" is missing':
-      THROTTLE,
+      THROTTLE_REASON,
   },
 };
 
 test('the surface of every released version is preserved, apart from known corrections', async () => {
-  const today = await readSurface(ROOT_DIRECTORY);
+  const current = await readSurface(ROOT_DIRECTORY);
   for (const { format, commit } of FORMATS) {
-    const differences = missing(readKept<Surface>(format, 'surface.json'), today);
+    const differences = findIncompatibilities(readFixture<Surface>(format, 'surface.json'), current);
     assert.deepEqual(
       differences.sort(),
       Object.keys(CORRECTIONS[format] ?? {}).sort(),
@@ -33,12 +33,15 @@ test('the surface of every released version is preserved, apart from known corre
 
 test('removals and changes are detected, and additions are allowed', () => {
   assert.deepEqual(
-    missing({ a: { b: '1', c: null }, d: [1, 4], e: ['x'] }, { a: { b: '1' }, d: [2, 4], e: [] }),
+    findIncompatibilities(
+      { a: { b: '1', c: null }, d: [1, 4], e: ['x'] },
+      { a: { b: '1' }, d: [2, 4], e: [] },
+    ),
     ['/a/c: null is missing', '/d: [1,4] is [2,4]', '/e: x is missing'],
   );
   const usage = (text: string) => ({ usage: text });
-  assert.deepEqual(missing(usage('[options]'), usage('[options] [regex...]')), []);
+  assert.deepEqual(findIncompatibilities(usage('[options]'), usage('[options] [regex...]')), []);
   for (const other of ['[options] <name>', '', '[options] [a] b'])
-    assert.equal(missing(usage('[options]'), usage(other)).length, 1);
-  assert.deepEqual(missing({ a: [1, 4], b: ['x'] }, { a: [0, 5], b: ['y', 'x'], c: 1 }), []);
+    assert.equal(findIncompatibilities(usage('[options]'), usage(other)).length, 1);
+  assert.deepEqual(findIncompatibilities({ a: [1, 4], b: ['x'] }, { a: [0, 5], b: ['y', 'x'], c: 1 }), []);
 });

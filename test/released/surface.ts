@@ -10,7 +10,7 @@ import type { TestClient } from '../broker/test-client.ts';
 import { withClient } from '../harness/node-content.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { brokerOn } from './writing.ts';
+import { prepareBroker } from './writing.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 
@@ -40,13 +40,13 @@ export interface Surface {
 
 const HELP_TIMEOUT_MS = 30_000;
 /** Settings whose values depend on the test run rather than on the build. */
-const OF_THE_RUN = /^(advertised\.)?listeners$|^log\.dirs?$|^odradek\.(admin\.port|cluster\.id)$/;
+const RUN_SPECIFIC_SETTINGS = /^(advertised\.)?listeners$|^log\.dirs?$|^odradek\.(admin\.port|cluster\.id)$/;
 
 /** Reads the public surface of a checkout whose `dist` has been built. */
 export async function readSurface(checkout: string): Promise<Surface> {
   const directory = temporaryDirectory('surface');
   const adminPort = await freePort();
-  const broker = await brokerOn(checkout, directory.path, { 'odradek.admin.port': String(adminPort) });
+  const broker = await prepareBroker(checkout, directory.path, { 'odradek.admin.port': String(adminPort) });
   try {
     await broker.start();
     return await withClient(broker.port, async (client) => ({
@@ -71,30 +71,30 @@ async function exportsOf(checkout: string): Promise<Table<readonly string[]>> {
 function membersOf(value: unknown): string[] {
   if (typeof value !== 'function') return [];
   const prototype = value.prototype as object | undefined;
-  const usual = new Set(['length', 'name', 'prototype', 'constructor']);
+  const builtIn = new Set(['length', 'name', 'prototype', 'constructor']);
   return [
     ...Object.getOwnPropertyNames(value).map((name) => `static ${name}`),
     ...(prototype === undefined ? [] : Object.getOwnPropertyNames(prototype)),
-  ].filter((name) => !usual.has(name.replace('static ', '')));
+  ].filter((name) => !builtIn.has(name.replace('static ', '')));
 }
 
 /** Discovers all commands by recursively following the command lists in the help output. */
 async function commandsOf(checkout: string): Promise<Table<CommandSurface>> {
   const commands: Record<string, CommandSurface> = {};
-  const open: string[][] = [[]];
-  for (let words = open.shift(); words !== undefined; words = open.shift()) {
+  const queue: string[][] = [[]];
+  for (let commandPath = queue.shift(); commandPath !== undefined; commandPath = queue.shift()) {
     const program = join(checkout, 'dist/odradek.mjs');
-    const { stdout } = await run(process.execPath, [program, ...words, '--help'], {
+    const { stdout } = await run(process.execPath, [program, ...commandPath, '--help'], {
       timeoutMs: HELP_TIMEOUT_MS,
     });
     const options = [...stdout.matchAll(/^ {2}((?:-\w, )?(--[\w-]+)(?: [<[].+?[>\]])?)(?: {2}|$)/gm)];
-    commands[words.join(' ')] = {
-      usage: /^Usage: odradek ?(.*)/.exec(stdout)?.[1]?.slice(words.join(' ').length).trim() ?? '',
-      options: Object.fromEntries(options.map(([, written = '', long = '']) => [long, written])),
+    commands[commandPath.join(' ')] = {
+      usage: /^Usage: odradek ?(.*)/.exec(stdout)?.[1]?.slice(commandPath.join(' ').length).trim() ?? '',
+      options: Object.fromEntries(options.map(([, syntax = '', long = '']) => [long, syntax])),
     };
     const lists = stdout.matchAll(/^Commands.*:\n((?: {2}.*\n)+)/gm);
     for (const [, list = ''] of lists)
-      for (const [, name = ''] of list.matchAll(/^ {2}(\w[\w-]*) /gm)) open.push([...words, name]);
+      for (const [, name = ''] of list.matchAll(/^ {2}(\w[\w-]*) /gm)) queue.push([...commandPath, name]);
   }
   return commands;
 }
@@ -114,7 +114,7 @@ async function settingsOf(client: TestClient): Promise<Table<Table<string | null
   ] as const) {
     const resources = [{ resourceType, resourceName, configurationKeys: null }];
     const { results } = await client.call(DescribeConfigs, 4, { resources });
-    const configs = (results[0]?.configs ?? []).filter(({ name }) => !OF_THE_RUN.test(name));
+    const configs = (results[0]?.configs ?? []).filter(({ name }) => !RUN_SPECIFIC_SETTINGS.test(name));
     settings[kind] = Object.fromEntries(configs.map(({ name, value }) => [name, value]));
   }
   return settings;

@@ -29,16 +29,18 @@ export interface NewTopic {
 /** Timestamp of the first record. */
 const START_MS = Date.UTC(2026, 0, 1);
 /** Timestamp for records that must never reach time-based retention or expiration, whenever the tests run. */
-export const FAR_MS = Date.UTC(2100, 0, 1);
+export const FAR_FUTURE_MS = Date.UTC(2100, 0, 1);
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 const SEGMENT = { 'segment.bytes': '1048576' } as const;
 /** `Number.MAX_SAFE_INTEGER`, which is effectively infinite. */
 const FOREVER_MS = '9007199254740991';
-const KEPT = { 'retention.ms': '-1' } as const;
+const INFINITE_RETENTION = { 'retention.ms': '-1' } as const;
 
 export const TOPICS: Readonly<Record<string, NewTopic>> = {
-  ...Object.fromEntries(CODECS.map((codec) => [`codec-${codec}`, { partitions: 1, configs: KEPT }])),
-  segments: { partitions: 3, configs: { ...KEPT, ...SEGMENT, 'index.interval.bytes': '1024' } },
+  ...Object.fromEntries(
+    CODECS.map((codec) => [`codec-${codec}`, { partitions: 1, configs: INFINITE_RETENTION }]),
+  ),
+  segments: { partitions: 3, configs: { ...INFINITE_RETENTION, ...SEGMENT, 'index.interval.bytes': '1024' } },
   compacted: {
     partitions: 1,
     configs: {
@@ -48,16 +50,19 @@ export const TOPICS: Readonly<Record<string, NewTopic>> = {
       'delete.retention.ms': FOREVER_MS,
     },
   },
-  'by-size': { partitions: 1, configs: { ...KEPT, ...SEGMENT, 'retention.bytes': '1500000' } },
+  'by-size': { partitions: 1, configs: { ...INFINITE_RETENTION, ...SEGMENT, 'retention.bytes': '1500000' } },
   'by-time': {
     partitions: 1,
     configs: { 'retention.ms': '3600000', 'message.timestamp.after.max.ms': FOREVER_MS },
   },
-  'deleted-records': { partitions: 2, configs: KEPT },
-  idempotent: { partitions: 1, configs: { ...KEPT, 'message.timestamp.after.max.ms': FOREVER_MS } },
+  'deleted-records': { partitions: 2, configs: INFINITE_RETENTION },
+  idempotent: {
+    partitions: 1,
+    configs: { ...INFINITE_RETENTION, 'message.timestamp.after.max.ms': FOREVER_MS },
+  },
   'recompressed.by_broker': {
     partitions: 1,
-    configs: { ...KEPT, 'compression.type': 'zstd', 'message.timestamp.type': 'LogAppendTime' },
+    configs: { ...INFINITE_RETENTION, 'compression.type': 'zstd', 'message.timestamp.type': 'LogAppendTime' },
   },
 };
 
@@ -96,7 +101,8 @@ function codecBatches(codec: NewBatch['codec'], half: 0 | 1): NewBatch[] {
       key: `${half}-${n}-${i}`,
       // Large batches use repetitive values, as real topics do. Gzip would encode the same noise differently
       // each time, which would bloat the archive.
-      value: count < 1_000 ? part(i * valueBytes, valueBytes) : Buffer.alloc(valueBytes, `${half} ${i} `),
+      value:
+        count < 1_000 ? noiseSlice(i * valueBytes, valueBytes) : Buffer.alloc(valueBytes, `${half} ${i} `),
       headers: i % 10 === 0 ? { origin: codec } : {},
       timestampMs: timestampMs + i,
     }));
@@ -159,7 +165,7 @@ function timedBatches(half: 0 | 1): NewBatch[] {
         topic: 'by-time',
         partition: 0,
         value: Buffer.from(`${half} ${n}`),
-        timestampMs: (half === 0 ? START_MS : FAR_MS) + n,
+        timestampMs: (half === 0 ? START_MS : FAR_FUTURE_MS) + n,
       },
     ],
   }));
@@ -170,10 +176,10 @@ function smallBatches(half: 0 | 1): NewBatch[] {
   for (let n = 0; n < 20; n++) {
     const value = Buffer.from(`${half} ${n}`);
     const timestampMs = START_MS + half * 1_000_000 + n;
-    const one = (topic: string, partition = 0) => [{ topic, partition, value, timestampMs }];
+    const singleRecord = (topic: string, partition = 0) => [{ topic, partition, value, timestampMs }];
     batches.push(
-      { codec: 'gzip', records: one('deleted-records', n % 2) },
-      { codec: 'none', records: one('recompressed.by_broker') },
+      { codec: 'gzip', records: singleRecord('deleted-records', n % 2) },
+      { codec: 'none', records: singleRecord('recompressed.by_broker') },
       {
         codec: 'snappy',
         isIdempotent: true,
@@ -181,7 +187,7 @@ function smallBatches(half: 0 | 1): NewBatch[] {
           topic: 'idempotent',
           partition: 0,
           value: Buffer.from(`${half} ${n} ${i}`),
-          timestampMs: FAR_MS + half * 1_000_000 + n,
+          timestampMs: FAR_FUTURE_MS + half * 1_000_000 + n,
         })),
       },
     );
@@ -190,11 +196,11 @@ function smallBatches(half: 0 | 1): NewBatch[] {
 }
 
 /** Returns a slice of `NOISE`, wrapping around at the end. */
-function part(from: number, length: number): Buffer {
+function noiseSlice(from: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(length);
-  for (let at = 0; at < length; ) {
-    const start = (from + at) % NOISE.length;
-    at += NOISE.copy(bytes, at, start, Math.min(NOISE.length, start + length - at));
+  for (let position = 0; position < length; ) {
+    const start = (from + position) % NOISE.length;
+    position += NOISE.copy(bytes, position, start, Math.min(NOISE.length, start + length - position));
   }
   return bytes;
 }

@@ -12,14 +12,14 @@ import { BrokerProcess } from '../harness/broker-process.ts';
 import { run } from '../harness/run.ts';
 import { freePort } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
-import { type ClusterContent, type ConfigPlaces, readCluster } from './content.ts';
+import { type ClusterContent, type ConfigResources, readCluster } from './content.ts';
 import { batchesOf, type NewBatch, TOPICS } from './topics.ts';
 
 /** The first log directory also holds the metadata log. */
 export const LOG_DIRECTORIES = ['disk-1', 'disk-2', 'disk-3'] as const;
 
 /** Resources other than topics that have dynamic configs. */
-export const CONFIG_PLACES: ConfigPlaces = [
+export const CONFIG_RESOURCES: ConfigResources = [
   ['broker', '1'],
   ['group', 'consumer-group'],
   ['clientMetrics', 'subscription'],
@@ -36,13 +36,13 @@ const WRITER_SETTINGS: Readonly<Record<string, string>> = {
 };
 
 /** How the broker that wrote the directories exited. */
-export type Ending = 'stopped' | 'killed';
+export type ExitMode = 'stopped' | 'killed';
 
 const TIMEOUT_MS = 60_000;
 const SESSION_TIMEOUT_MS = 1_800_000;
 
 /** Prepares a broker process from `checkout` on the log directories under `root`. */
-export async function brokerOn(
+export async function prepareBroker(
   checkout: string,
   root: string,
   settings: Readonly<Record<string, string>>,
@@ -67,10 +67,10 @@ export async function brokerOn(
 export async function writeDirectories(
   checkout: string,
   root: string,
-  ending: Ending,
+  exitMode: ExitMode,
 ): Promise<ClusterContent> {
   const kafka = await clientsOf(checkout);
-  const broker = await brokerOn(checkout, root, WRITER_SETTINGS);
+  const broker = await prepareBroker(checkout, root, WRITER_SETTINGS);
   const writer = new Writer(kafka, checkout, broker);
   try {
     await broker.start();
@@ -78,16 +78,16 @@ export async function writeDirectories(
     await writer.write(0);
     await writer.configure();
     await writer.commitOffsets();
-    await writer.untilKeptLogsAreShort();
+    await writer.waitForTimeRetention();
     await broker.stop();
     await broker.start();
     await writer.write(1);
     await writer.deleteRecords();
     await writer.joinGroups();
-    if (ending === 'stopped') await writer.leaveGroups();
-    await writer.untilBackgroundWorkIsDone(root);
-    const content = await readCluster(broker.port, CONFIG_PLACES);
-    await (ending === 'stopped' ? broker.stop() : broker.kill());
+    if (exitMode === 'stopped') await writer.leaveGroups();
+    await writer.waitForBackgroundWork(root);
+    const content = await readCluster(broker.port, CONFIG_RESOURCES);
+    await (exitMode === 'stopped' ? broker.stop() : broker.kill());
     return content;
   } finally {
     await writer.close();
@@ -146,7 +146,7 @@ class Writer {
         topics: [{ name: 'made-again', count: 4, assignments: [{ brokerIds: [1] }, { brokerIds: [1] }] }],
       });
     const lines = Array.from({ length: 300 }, (_, i) => `key ${i}:${half} value ${i}\n`).join('');
-    const words = [
+    const commandArgs = [
       'produce',
       'made-again',
       '--key-separator',
@@ -154,7 +154,7 @@ class Writer {
       '--compression',
       half === 0 ? 'lz4' : 'zstd',
     ];
-    await this.#command([...words, '--header', `half=${half}`], lines);
+    await this.#command([...commandArgs, '--header', `half=${half}`], lines);
   }
 
   async #send({ codec, isIdempotent = false, records }: NewBatch): Promise<void> {
@@ -247,8 +247,8 @@ class Writer {
   }
 
   /** Waits until retention has deleted the expired records of the first half. */
-  async untilKeptLogsAreShort(): Promise<void> {
-    await eventually('old records are deleted', async () => (await this.#start('by-time')) === 10n, {
+  async waitForTimeRetention(): Promise<void> {
+    await eventually('old records are deleted', async () => (await this.#logStartOffset('by-time')) === 10n, {
       timeoutMs: TIMEOUT_MS,
     });
   }
@@ -256,29 +256,29 @@ class Writer {
   /**
    * Waits until size-based retention, the log cleaner, checkpoints and metadata snapshots have all caught up.
    */
-  async untilBackgroundWorkIsDone(root: string): Promise<void> {
+  async waitForBackgroundWork(root: string): Promise<void> {
     const metadata = join(root, LOG_DIRECTORIES[0], '__cluster_metadata-0');
     await eventually(
       'the background work is done',
       async () =>
-        (await this.#start('by-size')) > 20n &&
+        (await this.#logStartOffset('by-size')) > 20n &&
         readdirSync(metadata).some((name) => name.endsWith('.checkpoint')) &&
         LOG_DIRECTORIES.some((name) => isCheckpointed(join(root, name, 'log-start-offset-checkpoint'))) &&
-        isClean(root),
+        isCompacted(root),
       { timeoutMs: TIMEOUT_MS, intervalMs: 500 },
     );
   }
 
-  async #start(name: string): Promise<bigint> {
+  async #logStartOffset(name: string): Promise<bigint> {
     const [topic] = await this.#admin.listOffsets({
       topics: [{ name, partitions: [{ partitionIndex: 0, timestamp: -2n }] }],
     });
     return topic?.partitions[0]?.offset ?? -1n;
   }
 
-  async #command(words: readonly string[], input = ''): Promise<void> {
+  async #command(commandArgs: readonly string[], input = ''): Promise<void> {
     const program = join(this.#checkout, 'dist/odradek.mjs');
-    const args = [program, ...words, '--bootstrap-server', this.#bootstrap];
+    const args = [program, ...commandArgs, '--bootstrap-server', this.#bootstrap];
     await run(process.execPath, args, { input, timeoutMs: TIMEOUT_MS });
   }
 
@@ -293,7 +293,7 @@ function isCheckpointed(path: string): boolean {
 }
 
 /** Whether the cleaner has reached the active segment of the compacted topic. */
-function isClean(root: string): boolean {
+function isCompacted(root: string): boolean {
   for (const name of LOG_DIRECTORIES) {
     const folder = join(root, name, 'compacted-0');
     if (!existsSync(folder)) continue;

@@ -29,7 +29,7 @@ test('the controller logs each change to brokers, topics and partitions with its
   await cluster.call(admin, 'CreateTopics', 7, { topics: [topicOn('t', [2])], timeoutMs: 5_000 });
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, replicas: [2, 1] }] }];
   await cluster.call(admin, 'AlterPartitionReassignments', 0, { topics, timeoutMs: 5_000 });
-  await cluster.pass(2_000);
+  await cluster.advance(2_000);
   await cluster.stopNode(BROKER_NODE);
   await cluster.call(admin, 'DeleteTopics', 5, { topicNames: ['t'], timeoutMs: 5_000 });
   await cluster.call(admin, 'UnregisterBroker', 0, { brokerId: BROKER_NODE });
@@ -53,8 +53,8 @@ test('fencing logs a warning and summarizes many partitions in one line', async 
   const topics = [topicOn('many', ...Array.from({ length: 11 }, () => [2])), topicOn('replicated', [1, 2])];
   await cluster.call(admin, 'CreateTopics', 7, { topics, timeoutMs: 5_000 });
   takeEvents(cluster);
-  cluster.silence(BROKER_NODE);
-  await cluster.pass(10_000);
+  cluster.isolate(BROKER_NODE);
+  await cluster.advance(10_000);
   assert.deepEqual(takeEvents(cluster).sort(), [
     'info controller.isr_shrunk: replicated-0 (broker session expired)',
     'warn controller.broker_fenced: 2 (broker session expired)',

@@ -7,7 +7,7 @@ import type { ApiDescription } from '../../src/protocol/api-keys.ts';
 import type { FieldSpec, UntypedMessage } from '../../src/protocol/schema.ts';
 import { SEED } from '../harness/rounds.ts';
 import { exampleValues } from './examples.ts';
-import { Scene, type ServedApi } from './scene.ts';
+import { ClusterFixture, type AdvertisedApi } from './scene.ts';
 import {
   errorsIn,
   type Fields,
@@ -43,12 +43,12 @@ interface Outcome {
 }
 
 test('every API version works the same through a broker that is not the controller', async (t) => {
-  const local = await Scene.open(SEED, CONTROLLER_NODE);
-  const remote = await Scene.open(SEED, BROKER_NODE);
-  for (const served of await remote.servedApis(remote.admin)) {
-    await t.test(served.api.name, async () => {
-      const expected = await runVersions(local, served);
-      assert.deepEqual(await runVersions(remote, served), expected);
+  const local = await ClusterFixture.open(SEED, CONTROLLER_NODE);
+  const remote = await ClusterFixture.open(SEED, BROKER_NODE);
+  for (const advertised of await remote.advertisedApis(remote.admin)) {
+    await t.test(advertised.api.name, async () => {
+      const expected = await runVersions(local, advertised);
+      assert.deepEqual(await runVersions(remote, advertised), expected);
     });
   }
   for (const { cluster } of [local, remote]) {
@@ -57,26 +57,36 @@ test('every API version works the same through a broker that is not the controll
   }
 });
 
-async function runVersions(scene: Scene, { api, versions }: ServedApi): Promise<Record<string, Outcome>> {
-  const shared = READ_ONLY.test(api.name) ? await exampleValues(scene, api.name) : null;
+async function runVersions(
+  fixture: ClusterFixture,
+  { api, versions }: AdvertisedApi,
+): Promise<Record<string, Outcome>> {
+  const shared = READ_ONLY.test(api.name) ? await exampleValues(fixture, api.name) : null;
   const outcomes: Record<string, Outcome> = {};
   for (const version of versions)
     outcomes[`v${version}`] = await run(
-      scene,
+      fixture,
       api,
       version,
-      shared ?? (await exampleValues(scene, api.name)),
+      shared ?? (await exampleValues(fixture, api.name)),
     );
-  await scene.deleteTopics();
+  await fixture.deleteTopics();
   return outcomes;
 }
 
-async function run(scene: Scene, api: ApiDescription, version: number, values: Values): Promise<Outcome> {
-  const { cluster, nodeId } = scene;
+async function run(
+  fixture: ClusterFixture,
+  api: ApiDescription,
+  version: number,
+  values: Values,
+): Promise<Outcome> {
+  const { cluster, nodeId } = fixture;
   const title = `${api.name} v${version} through node ${nodeId}`;
   const request = fill(api.request.fields(), version, values);
-  const client = api.name.startsWith('Sasl') ? await cluster.connect(nodeId, null, 'INTERNAL') : scene.admin;
-  const before = await scene.state();
+  const client = api.name.startsWith('Sasl')
+    ? await cluster.connect(nodeId, null, 'INTERNAL')
+    : fixture.admin;
+  const before = await fixture.state();
   const offsetBefore = cluster.image().provenance.offset;
   const response = await cluster.call(client, api.name, version, request);
   const error = EXPECTED_ERRORS[`${api.name} v${version}`] ?? EXPECTED_ERRORS[api.name];
@@ -87,21 +97,21 @@ async function run(scene: Scene, api: ApiDescription, version: number, values: V
       cluster.image(nodeId).provenance.offset > offsetBefore,
       `${title} responded before it applied the change`,
     );
-  await cluster.pass(SETTLE_MS);
-  const changed = await scene.changesSince(before);
-  const effects = [...new Set(Array.from(changed, (fact) => fact.split(' ')[0] ?? ''))].sort();
+  await cluster.advance(SETTLE_MS);
+  const changed = await fixture.changesSince(before);
+  const effects = [...new Set(Array.from(changed, (entry) => entry.split(' ')[0] ?? ''))].sort();
   if (error === undefined) assert.equal(effects.length > 0, isChange, `${title} changed [${effects.join()}]`);
   // Both clusters have the same quorum, but partitions and coordinators are on the node under test.
   const self = api.name === 'DescribeQuorum' ? CONTROLLER_NODE : nodeId;
-  return { response: comparable(api.response.fields(), version, response, self), effects };
+  return { response: normalize(api.response.fields(), version, response, self), effects };
 }
 
 /** Normalizes a response by masking values that may differ between clusters and sorting arrays. */
-function comparable(fields: Fields, version: number, message: UntypedMessage, nodeId: number): unknown {
-  const single = (field: FieldSpec, value: unknown): unknown => {
+function normalize(fields: Fields, version: number, message: UntypedMessage, nodeId: number): unknown {
+  const normalizeValue = (field: FieldSpec, value: unknown): unknown => {
     const nested = nestedFields(field);
     if (value === null) return null;
-    if (nested !== null) return comparable(nested, version, value as UntypedMessage, nodeId);
+    if (nested !== null) return normalize(nested, version, value as UntypedMessage, nodeId);
     if (field.options.entityType === 'brokerId' && Number(value) >= 0)
       return value === nodeId ? 'self' : 'other';
     if (primitiveOf(field) === 'uuid') return value !== ZERO_UUID;
@@ -111,8 +121,8 @@ function comparable(fields: Fields, version: number, message: UntypedMessage, no
   const entries = fieldsIn(fields, version).map(([name, field]) => {
     const value = message[name];
     if (VOLATILE.test(name)) return [name, typeof value];
-    if (!Array.isArray(value)) return [name, single(field, value)];
-    const items = value.map((item) => single(field, item));
+    if (!Array.isArray(value)) return [name, normalizeValue(field, value)];
+    const items = value.map((item) => normalizeValue(field, item));
     return [name, items.sort((a, b) => toJson(a).localeCompare(toJson(b)))];
   });
   return Object.fromEntries(entries);

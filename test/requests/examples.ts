@@ -10,11 +10,11 @@ import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-byt
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import { DeleteTopics } from '../broker/apis.ts';
 import { batchOf } from '../broker/records.ts';
-import type { Scene } from './scene.ts';
+import type { ClusterFixture } from './scene.ts';
 import { type Values, valuesIn } from './schema-values.ts';
 import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
 
-type Example = (scene: Scene) => Values | Promise<Values>;
+type Example = (fixture: ClusterFixture) => Values | Promise<Values>;
 
 const METADATA_LOG = { '#topicName': '__cluster_metadata' };
 const TOPIC_CONFIG = 2;
@@ -27,95 +27,103 @@ const SCRAM = {
 };
 
 const RECORDS: Readonly<Record<string, Example>> = {
-  Produce: async (scene) => ({ ...(await scene.topic()), acks: -1, records: batchOf(['x']) }),
-  Fetch: async (scene) => ({ ...(await scene.topic()), partitionMaxBytes: 1 << 20, forgottenTopicsData: [] }),
-  ListOffsets: async (scene) => ({ ...(await scene.topic()), replicaId: -1, timestamp: -1n }),
-  DeleteRecords: async (scene) => ({ ...(await scene.topic()), offset: 1 }),
-  DescribeLogDirs: async (scene) => onPartitions(await scene.topic()),
-  async AlterReplicaLogDirs(scene) {
-    const topic = await scene.topic();
-    const current = scene.cluster.directoryOf(scene.nodeId, `${String(topic['#topicName'])}-0`);
-    return { ...onPartitions(topic), path: LOG_DIRECTORIES.find((path) => path !== current) };
+  Produce: async (fixture) => ({ ...(await fixture.topic()), acks: -1, records: batchOf(['x']) }),
+  Fetch: async (fixture) => ({
+    ...(await fixture.topic()),
+    partitionMaxBytes: 1 << 20,
+    forgottenTopicsData: [],
+  }),
+  ListOffsets: async (fixture) => ({ ...(await fixture.topic()), replicaId: -1, timestamp: -1n }),
+  DeleteRecords: async (fixture) => ({ ...(await fixture.topic()), offset: 1 }),
+  DescribeLogDirs: async (fixture) => withPartitionIndexes(await fixture.topic()),
+  async AlterReplicaLogDirs(fixture) {
+    const topic = await fixture.topic();
+    const current = fixture.cluster.directoryOf(fixture.nodeId, `${String(topic['#topicName'])}-0`);
+    return { ...withPartitionIndexes(topic), path: LOG_DIRECTORIES.find((path) => path !== current) };
   },
 };
 
 const GROUPS: Readonly<Record<string, Example>> = {
   FindCoordinator: () => ({ key: 'group', coordinatorKeys: 'group' }),
-  OffsetCommit: async (scene) => ({ ...(await scene.committedOffset()), committedOffset: 2 }),
-  OffsetFetch: (scene) => scene.committedOffset(),
-  OffsetDelete: (scene) => scene.committedOffset(),
-  DeleteGroups: (scene) => scene.committedOffset(),
-  JoinGroup: (scene) => ({
-    '#groupId': scene.newName('group'),
+  OffsetCommit: async (fixture) => ({ ...(await fixture.committedOffset()), committedOffset: 2 }),
+  OffsetFetch: (fixture) => fixture.committedOffset(),
+  OffsetDelete: (fixture) => fixture.committedOffset(),
+  DeleteGroups: (fixture) => fixture.committedOffset(),
+  JoinGroup: (fixture) => ({
+    '#groupId': fixture.newName('group'),
     groupInstanceId: 'static',
     protocolType: 'test',
     name: 'range',
   }),
-  SyncGroup: (scene) => scene.joinedMember(),
-  Heartbeat: (scene) => scene.stableMember(),
-  LeaveGroup: (scene) => scene.stableMember(),
-  DescribeGroups: (scene) => scene.stableMember(),
-  ConsumerGroupHeartbeat: consumer,
-  async ConsumerGroupDescribe(scene) {
-    const values = await consumer(scene);
-    await scene.send('ConsumerGroupHeartbeat', values);
+  SyncGroup: (fixture) => fixture.joinedMember(),
+  Heartbeat: (fixture) => fixture.stableMember(),
+  LeaveGroup: (fixture) => fixture.stableMember(),
+  DescribeGroups: (fixture) => fixture.stableMember(),
+  ConsumerGroupHeartbeat: consumerMember,
+  async ConsumerGroupDescribe(fixture) {
+    const values = await consumerMember(fixture);
+    await fixture.send('ConsumerGroupHeartbeat', values);
     return values;
   },
 };
 
 const TRANSACTIONS: Readonly<Record<string, Example>> = {
-  InitProducerId: (scene) => ({ '#transactionalId': scene.newName('transaction') }),
-  AddPartitionsToTxn: async (scene) => onPartitions(await scene.producer()),
-  AddOffsetsToTxn: (scene) => scene.producer(),
-  async TxnOffsetCommit(scene) {
-    const values = await scene.producer();
-    await scene.send('AddOffsetsToTxn', values);
+  InitProducerId: (fixture) => ({ '#transactionalId': fixture.newName('transaction') }),
+  AddPartitionsToTxn: async (fixture) => withPartitionIndexes(await fixture.producer()),
+  AddOffsetsToTxn: (fixture) => fixture.producer(),
+  async TxnOffsetCommit(fixture) {
+    const values = await fixture.producer();
+    await fixture.send('AddOffsetsToTxn', values);
     return values;
   },
-  EndTxn: async (scene) => ({ ...(await scene.transaction()), committed: true }),
-  WriteTxnMarkers: (scene) => scene.transaction(),
-  DescribeTransactions: (scene) => scene.transaction(),
-  DescribeProducers: (scene) => scene.transaction(),
+  EndTxn: async (fixture) => ({ ...(await fixture.transaction()), committed: true }),
+  WriteTxnMarkers: (fixture) => fixture.transaction(),
+  DescribeTransactions: (fixture) => fixture.transaction(),
+  DescribeProducers: (fixture) => fixture.transaction(),
 };
 
 const TOPICS: Readonly<Record<string, Example>> = {
-  Metadata: async (scene) => ({ ...(await scene.topic()), topicId: ZERO_UUID }),
-  DescribeTopicPartitions: async (scene) => ({ ...(await scene.topic()), cursor: null }),
-  CreateTopics: (scene) => ({
-    '#topicName': scene.newTopicName(),
+  Metadata: async (fixture) => ({ ...(await fixture.topic()), topicId: ZERO_UUID }),
+  DescribeTopicPartitions: async (fixture) => ({ ...(await fixture.topic()), cursor: null }),
+  CreateTopics: (fixture) => ({
+    '#topicName': fixture.newTopicName(),
     numPartitions: -1,
     replicationFactor: -1,
     configs: [{ name: 'retention.ms', value: '3600000' }],
   }),
-  DeleteTopics: async (scene) => ({ ...(await scene.topic()), topicId: ZERO_UUID }),
-  CreatePartitions: async (scene) => ({ ...(await scene.topic()), count: 2 }),
-  DescribeConfigs: async (scene) => ({ ...(await topicConfig(scene)), configurationKeys: null }),
+  DeleteTopics: async (fixture) => ({ ...(await fixture.topic()), topicId: ZERO_UUID }),
+  CreatePartitions: async (fixture) => ({ ...(await fixture.topic()), count: 2 }),
+  DescribeConfigs: async (fixture) => ({ ...(await topicConfig(fixture)), configurationKeys: null }),
   AlterConfigs: topicConfig,
   IncrementalAlterConfigs: topicConfig,
-  AlterPartitionReassignments: async (scene) => ({ ...(await scene.topic()), replicas: scene.otherNodeId }),
-  async ElectLeaders(scene) {
-    const topic = await scene.topic([scene.nodeId, scene.otherNodeId]);
-    await scene.send('AlterPartitionReassignments', {
+  AlterPartitionReassignments: async (fixture) => ({
+    ...(await fixture.topic()),
+    replicas: fixture.otherNodeId,
+  }),
+  async ElectLeaders(fixture) {
+    const topic = await fixture.topic([fixture.nodeId, fixture.otherNodeId]);
+    await fixture.send('AlterPartitionReassignments', {
       ...topic,
-      replicas: [scene.otherNodeId, scene.nodeId],
+      replicas: [fixture.otherNodeId, fixture.nodeId],
     });
-    return onPartitions(topic);
+    return withPartitionIndexes(topic);
   },
 };
 
 const SECURITY: Readonly<Record<string, Example>> = {
   SaslHandshake: () => ({ mechanism: 'PLAIN' }),
   CreateAcls: acl,
-  DescribeAcls: (scene) => created(scene, 'CreateAcls', acl(scene)),
-  DeleteAcls: (scene) => created(scene, 'CreateAcls', acl(scene)),
+  DescribeAcls: (fixture) => sendAndReturn(fixture, 'CreateAcls', acl(fixture)),
+  DeleteAcls: (fixture) => sendAndReturn(fixture, 'CreateAcls', acl(fixture)),
   AlterClientQuotas: quota,
-  DescribeClientQuotas: (scene) => created(scene, 'AlterClientQuotas', quota(scene)),
+  DescribeClientQuotas: (fixture) => sendAndReturn(fixture, 'AlterClientQuotas', quota(fixture)),
   AlterUserScramCredentials: credential,
-  DescribeUserScramCredentials: (scene) => created(scene, 'AlterUserScramCredentials', credential(scene)),
+  DescribeUserScramCredentials: (fixture) =>
+    sendAndReturn(fixture, 'AlterUserScramCredentials', credential(fixture)),
   CreateDelegationToken: tokenOwner,
-  RenewDelegationToken: async (scene) => ({ ...(await token(scene)), renewPeriodMs: 3_600_000 }),
-  ExpireDelegationToken: async (scene) => ({ ...(await token(scene)), expiryTimePeriodMs: -1 }),
-  DescribeDelegationToken: token,
+  RenewDelegationToken: async (fixture) => ({ ...(await createToken(fixture)), renewPeriodMs: 3_600_000 }),
+  ExpireDelegationToken: async (fixture) => ({ ...(await createToken(fixture)), expiryTimePeriodMs: -1 }),
+  DescribeDelegationToken: createToken,
 };
 
 const CLUSTER: Readonly<Record<string, Example>> = {
@@ -128,9 +136,9 @@ const CLUSTER: Readonly<Record<string, Example>> = {
     const isOn = cluster.image().features.level(feature) > 0;
     return { feature, maxVersionLevel: isOn ? 0 : 1, allowDowngrade: isOn, upgradeType: isOn ? 2 : 1 };
   },
-  async UnregisterBroker(scene) {
-    const controller = await scene.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
-    await scene.send('BrokerRegistration', registration(), undefined, controller);
+  async UnregisterBroker(fixture) {
+    const controller = await fixture.cluster.connect(CONTROLLER_NODE, 'admin', 'ADMIN');
+    await fixture.send('BrokerRegistration', registration(), undefined, controller);
     return registration();
   },
 };
@@ -139,18 +147,18 @@ const CLUSTER: Readonly<Record<string, Example>> = {
 const NODE_REQUESTS: Readonly<Record<string, Example>> = {
   BrokerRegistration: registration,
   ControllerRegistration: () => ({ ...registration(), controllerId: 9 }),
-  BrokerHeartbeat: (scene) => ({ ...asBroker(scene), wantFence: true }),
+  BrokerHeartbeat: (fixture) => ({ ...asBroker(fixture), wantFence: true }),
   AllocateProducerIds: asBroker,
-  AlterPartition: async (scene) => ({
-    ...(await scene.topic([scene.nodeId, scene.otherNodeId])),
-    ...asBroker(scene),
+  AlterPartition: async (fixture) => ({
+    ...(await fixture.topic([fixture.nodeId, fixture.otherNodeId])),
+    ...asBroker(fixture),
   }),
-  async AssignReplicasToDirs(scene) {
-    const id = scene.cluster.image().cluster.broker(scene.nodeId)?.logDirs[0];
-    return { ...(await scene.topic()), ...asBroker(scene), id };
+  async AssignReplicasToDirs(fixture) {
+    const id = fixture.cluster.image().cluster.broker(fixture.nodeId)?.logDirs[0];
+    return { ...(await fixture.topic()), ...asBroker(fixture), id };
   },
-  async Envelope(scene) {
-    const topicNames = [String((await scene.topic())['#topicName'])];
+  async Envelope(fixture) {
+    const topicNames = [String((await fixture.topic())['#topicName'])];
     return envelope(encodeRequest(DeleteTopics, 5, 1, 'test', { topicNames, timeoutMs: 5_000 }));
   },
   Vote: raftPeer,
@@ -171,9 +179,9 @@ const EXAMPLES = {
 };
 
 /** Creates the resources that a request of the API needs and returns its field values. */
-export async function exampleValues(scene: Scene, apiName: string): Promise<Values> {
-  const example: Example = EXAMPLES[apiName] ?? (() => scene.topic());
-  return { ...scene.defaults, ...(await example(scene)) };
+export async function exampleValues(fixture: ClusterFixture, apiName: string): Promise<Values> {
+  const example: Example = EXAMPLES[apiName] ?? (() => fixture.topic());
+  return { ...fixture.defaults, ...(await example(fixture)) };
 }
 
 /** Returns the fields of an Envelope that forwards an encoded request as the super user. */
@@ -186,27 +194,27 @@ export function envelope(parts: readonly unknown[]): Values & { readonly request
 }
 
 /** For the APIs in which `partitions` is an array of partition indexes. */
-function onPartitions(values: Values): Values {
+function withPartitionIndexes(values: Values): Values {
   return { ...values, partitions: 0 };
 }
 
-async function created(scene: Scene, apiName: string, values: Values): Promise<Values> {
-  await scene.send(apiName, values);
+async function sendAndReturn(fixture: ClusterFixture, apiName: string, values: Values): Promise<Values> {
+  await fixture.send(apiName, values);
   return values;
 }
 
-async function consumer(scene: Scene): Promise<Values> {
+async function consumerMember(fixture: ClusterFixture): Promise<Values> {
   const member = { memberId: 'member', topicPartitions: [] };
-  return { ...(await scene.topic()), '#groupId': scene.newName('group'), ...member };
+  return { ...(await fixture.topic()), '#groupId': fixture.newName('group'), ...member };
 }
 
-async function topicConfig(scene: Scene): Promise<Values> {
-  const resourceName = (await scene.topic())['#topicName'];
+async function topicConfig(fixture: ClusterFixture): Promise<Values> {
+  const resourceName = (await fixture.topic())['#topicName'];
   return { resourceType: TOPIC_CONFIG, resourceName, name: 'retention.ms', value: '3600000' };
 }
 
-function acl(scene: Scene): Values {
-  const [type, name, literal, allow] = [ResourceType.TOPIC, scene.newName('resource'), 3, 3];
+function acl(fixture: ClusterFixture): Values {
+  const [type, name, literal, allow] = [ResourceType.TOPIC, fixture.newName('resource'), 3, 3];
   return {
     resourceType: type,
     resourceName: name,
@@ -222,23 +230,23 @@ function acl(scene: Scene): Values {
   };
 }
 
-function quota(scene: Scene): Values {
-  const name = scene.newName('user');
+function quota(fixture: ClusterFixture): Values {
+  const name = fixture.newName('user');
   return { entityType: 'user', entityName: name, match: name, key: 'producer_byte_rate', value: 1e6 };
 }
 
-function credential(scene: Scene): Values {
-  return { ...SCRAM, name: scene.newName('user'), deletions: [] };
+function credential(fixture: ClusterFixture): Values {
+  return { ...SCRAM, name: fixture.newName('user'), deletions: [] };
 }
 
-function tokenOwner(scene: Scene): Values {
-  const renewer = { principalType: 'User', principalName: scene.newName('user') };
+function tokenOwner(fixture: ClusterFixture): Values {
+  const renewer = { principalType: 'User', principalName: fixture.newName('user') };
   return { ...renewer, ownerPrincipalType: null, ownerPrincipalName: null };
 }
 
-async function token(scene: Scene): Promise<Values> {
-  const owner = tokenOwner(scene);
-  const [hmac] = valuesIn(await scene.send('CreateDelegationToken', owner), /^hmac$/);
+async function createToken(fixture: ClusterFixture): Promise<Values> {
+  const owner = tokenOwner(fixture);
+  const [hmac] = valuesIn(await fixture.send('CreateDelegationToken', owner), /^hmac$/);
   return { ...owner, hmac };
 }
 
@@ -255,7 +263,7 @@ function registration(): Values {
   return { ...controllerEndpoint(), brokerId: 9, incarnationId: CLUSTER_ID, logDirs: CLUSTER_ID, features };
 }
 
-function asBroker({ cluster, nodeId }: Scene): Values {
+function asBroker({ cluster, nodeId }: ClusterFixture): Values {
   return { '#brokerId': nodeId, brokerEpoch: cluster.image().cluster.broker(nodeId)?.epoch };
 }
 

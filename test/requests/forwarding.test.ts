@@ -12,7 +12,7 @@ import { DeleteTopics, SaslHandshake } from '../broker/apis.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { envelope } from './examples.ts';
 import {
-  apiNamed,
+  apiByName,
   BROKER_NODE,
   CLUSTER_ID,
   CONTROLLER_NODE,
@@ -131,7 +131,7 @@ test('a controller without any SASL listener responds to SaslHandshake with ILLE
 
 test('a forwarded request is counted once on each node that receives it', async () => {
   const cluster = await VirtualCluster.start();
-  const { key } = apiNamed('CreateTopics');
+  const { key } = apiByName('CreateTopics');
   const requests = (): number[] => NODES.map((id) => cluster.broker(id).counters.api(key).requests);
   const create = async (nodeId: number, name: string): Promise<void> => {
     const topics = [{ name, numPartitions: 1, replicationFactor: 1 }];

@@ -8,7 +8,7 @@ import type { TestClient } from '../broker/test-client.ts';
 import { rounds, SEED } from '../harness/rounds.ts';
 import { exampleValues } from './examples.ts';
 import { Mutator } from './mutator.ts';
-import { Scene, type ServedApi } from './scene.ts';
+import { ClusterFixture, type AdvertisedApi } from './scene.ts';
 import { toJson } from './schema-values.ts';
 import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './virtual-cluster.ts';
 
@@ -21,7 +21,7 @@ const TIMERS_MS = 15_000;
 const CLUSTER_STATE =
   /^(Register|Feature|ClientQuota|AccessControl|ConfigRecord \{"resourceType":4)|^Partition __|^ConfigRecord.*"__/;
 
-interface Target extends ServedApi {
+interface Target extends AdvertisedApi {
   readonly listener: ListenerName;
 }
 
@@ -30,94 +30,103 @@ for (let round = 0; round < rounds(3); round++) {
 
   test(`a principal without ACLs changes nothing (seed ${seed})`, async () => {
     const random = new Random(seed);
-    const scene = await Scene.open(seed, random.pick(NODES));
+    const fixture = await ClusterFixture.open(seed, random.pick(NODES));
     // Create resources that exist throughout the sweep.
-    await scene.stableMember();
-    await scene.transaction();
-    for (const target of await targetsOf(scene)) {
-      const changes = await sendMutations(scene, target, 'nobody', random);
+    await fixture.stableMember();
+    await fixture.transaction();
+    for (const target of await targetsOf(fixture)) {
+      const changes = await sendMutations(fixture, target, 'nobody', random);
       // Any authenticated user may create tokens for itself.
       const forbidden = changes.filter(
-        (fact) => !fact.startsWith('DelegationTokenRecord {"owner":"User:nobody"'),
+        (entry) => !entry.startsWith('DelegationTokenRecord {"owner":"User:nobody"'),
       );
       assert.deepEqual(forbidden, [], `${target.api.name} on ${target.listener}`);
     }
-    await scene.cluster.stop();
-    assert.deepEqual(scene.cluster.errors, []);
+    await fixture.cluster.stop();
+    assert.deepEqual(fixture.cluster.errors, []);
   });
 
   test(`no request from a super user breaks a node (seed ${seed})`, async () => {
     const random = new Random(seed);
-    let scene = await Scene.open(seed, random.pick(NODES));
-    for (const target of await targetsOf(scene)) {
+    let fixture = await ClusterFixture.open(seed, random.pick(NODES));
+    for (const target of await targetsOf(fixture)) {
       // The same handlers are reached through the broker.
       if (target.listener === 'ADMIN' && target.api.listeners.includes('broker')) continue;
-      const changes = await sendMutations(scene, target, 'admin', random);
+      const changes = await sendMutations(fixture, target, 'admin', random);
       // A marker in an internal topic makes its coordinator reload.
-      if (target.api.name !== 'WriteTxnMarkers' && !changes.some((fact) => CLUSTER_STATE.test(fact)))
+      if (target.api.name !== 'WriteTxnMarkers' && !changes.some((entry) => CLUSTER_STATE.test(entry)))
         continue;
-      await restartAndStop(scene);
-      scene = await Scene.open(seed, random.pick(NODES));
+      await restartAndStop(fixture);
+      fixture = await ClusterFixture.open(seed, random.pick(NODES));
     }
-    await restartAndStop(scene);
+    await restartAndStop(fixture);
   });
 }
 
-async function targetsOf(scene: Scene): Promise<Target[]> {
+async function targetsOf(fixture: ClusterFixture): Promise<Target[]> {
   const targets: Target[] = [];
   for (const listener of ['CLIENT', 'ADMIN'] as const) {
-    const served = await scene.servedApis(await connect(scene, 'admin', listener));
-    targets.push(...served.map((api) => ({ ...api, listener })));
+    const advertised = await fixture.advertisedApis(await connect(fixture, 'admin', listener));
+    targets.push(...advertised.map((api) => ({ ...api, listener })));
   }
   return targets;
 }
 
-function connect({ cluster, nodeId }: Scene, user: User, listener: ListenerName): Promise<TestClient> {
+function connect(
+  { cluster, nodeId }: ClusterFixture,
+  user: User,
+  listener: ListenerName,
+): Promise<TestClient> {
   return cluster.connect(listener === 'ADMIN' ? CONTROLLER_NODE : nodeId, user, listener);
 }
 
 /** Sends mutations of one API's example and returns the state entries that they added or removed. */
-async function sendMutations(scene: Scene, target: Target, user: User, random: Random): Promise<string[]> {
-  const { cluster } = scene;
+async function sendMutations(
+  fixture: ClusterFixture,
+  target: Target,
+  user: User,
+  random: Random,
+): Promise<string[]> {
+  const { cluster } = fixture;
   const { api, versions, listener } = target;
-  const values = await exampleValues(scene, api.name);
+  const values = await exampleValues(fixture, api.name);
   const topics = [...cluster.image().topics.all()];
   const existing = {
     names: [...topics.map(({ name }) => name), ...Object.values(values).filter((v) => typeof v === 'string')],
     topicIds: topics.map(({ id }) => id),
   };
-  await cluster.pass(SETTLE_MS);
-  const before = await scene.state();
-  let client = await connect(scene, user, listener);
+  await cluster.advance(SETTLE_MS);
+  const before = await fixture.state();
+  let client = await connect(fixture, user, listener);
   for (let i = 0; i < REQUESTS_PER_API; i++) {
     const version = random.pick(random.chance(0.5) ? versions.slice(-1) : versions);
     const request = new Mutator(random, version, values, existing).request(api.request.fields());
-    let isAnswered = false;
+    let hasResponse = false;
     client.call(api, version, request).then(
-      () => (isAnswered = true),
+      () => (hasResponse = true),
       (error: Error) => assert.match(error.message, /^connection closed/),
     );
-    await cluster.clock.driveUntilTrue(() => isAnswered || client.closed !== null, RESPONSE_WAIT_MS);
+    await cluster.clock.driveUntilTrue(() => hasResponse || client.closeReason !== null, RESPONSE_WAIT_MS);
     if (cluster.errors.length > 0)
       assert.fail(`${api.name} v${version} ${abbreviate(toJson(request))} logged ${toJson(cluster.errors)}`);
-    if (isAnswered && client.closed === null) continue;
+    if (hasResponse && client.closeReason === null) continue;
     client.close();
-    client = await connect(scene, user, listener);
+    client = await connect(fixture, user, listener);
   }
   client.close();
-  await cluster.pass(SETTLE_MS);
-  const changes = await scene.changesSince(before);
+  await cluster.advance(SETTLE_MS);
+  const changes = await fixture.changesSince(before);
   for (const nodeId of NODES) cluster.broker(nodeId).checkInvariants();
   assert.deepEqual(cluster.errors, [], api.name);
   return changes;
 }
 
 /** Lets pending timers fire, then checks that both nodes can restart from the data that was written. */
-async function restartAndStop({ cluster }: Scene): Promise<void> {
-  await cluster.pass(TIMERS_MS);
+async function restartAndStop({ cluster }: ClusterFixture): Promise<void> {
+  await cluster.advance(TIMERS_MS);
   await cluster.stop();
   for (const nodeId of NODES) await cluster.startNode(nodeId);
-  await cluster.pass(SETTLE_MS);
+  await cluster.advance(SETTLE_MS);
   await cluster.stop();
   assert.deepEqual(cluster.errors, []);
 }

@@ -39,7 +39,7 @@ const INTEGER_BITS: Readonly<Partial<Record<PrimitiveName, number>>> = { int8: 8
 const BATCH_HEADER_FIELDS: readonly number[] = [0, 8, 21, 43, 51, 57];
 
 /** Names and IDs of resources that exist in the cluster. */
-export interface Existing {
+export interface ExistingResources {
   readonly names: readonly string[];
   readonly topicIds: readonly string[];
 }
@@ -49,10 +49,10 @@ export class Mutator {
   readonly #random: Random;
   readonly #version: number;
   readonly #values: Values;
-  readonly #existing: Existing;
+  readonly #existing: ExistingResources;
 
   /** @param values the field values of the valid request; see `fill` */
-  constructor(random: Random, version: number, values: Values, existing: Existing) {
+  constructor(random: Random, version: number, values: Values, existing: ExistingResources) {
     this.#random = random;
     this.#version = version;
     this.#values = values;
@@ -62,12 +62,13 @@ export class Mutator {
   /** Returns the valid request with a few mutations applied. */
   request(fields: Fields): UntypedMessage {
     let request = fill(fields, this.#version, this.#values);
-    for (let i = this.#random.pick([1, 1, 1, 2, 3, 8]); i > 0; i--) request = this.#struct(fields, request);
+    for (let i = this.#random.pick([1, 1, 1, 2, 3, 8]); i > 0; i--)
+      request = this.#mutateStruct(fields, request);
     return request;
   }
 
   /** Returns a copy with one field mutated. Prefers arrays and structs, because they hold the entries. */
-  #struct(fields: Fields, struct: UntypedMessage): UntypedMessage {
+  #mutateStruct(fields: Fields, struct: UntypedMessage): UntypedMessage {
     const all = fieldsIn(fields, this.#version);
     if (all.length === 0) return struct;
     const compound = all.filter(([, { element }]) => element !== null);
@@ -75,16 +76,18 @@ export class Mutator {
     if (isNullable(field, this.#version) && this.#random.chance(0.2)) return { ...struct, [name]: null };
     const value = struct[name];
     const changed =
-      field.type === 'array' ? this.#array(field, (value ?? []) as unknown[]) : this.#single(field, value);
+      field.type === 'array'
+        ? this.#mutateArray(field, (value ?? []) as unknown[])
+        : this.#mutateValue(field, value);
     return { ...struct, [name]: changed };
   }
 
-  #array(field: FieldSpec, items: readonly unknown[]): unknown[] {
+  #mutateArray(field: FieldSpec, items: readonly unknown[]): unknown[] {
     const random = this.#random;
-    if (items.length === 0) return [this.#single(field, null)];
+    if (items.length === 0) return [this.#mutateValue(field, null)];
     const index = random.below(items.length);
     const item = items[index];
-    const variant = () => this.#single(field, item);
+    const variant = () => this.#mutateValue(field, item);
     const changes = [
       () => [],
       () => [...items, item],
@@ -97,16 +100,16 @@ export class Mutator {
     return random.pick(changes)();
   }
 
-  #single(field: FieldSpec, value: unknown): unknown {
+  #mutateValue(field: FieldSpec, value: unknown): unknown {
     const nested = nestedFields(field);
-    if (nested === null) return this.#primitive(primitiveOf(field), value);
-    return this.#struct(
+    if (nested === null) return this.#mutatePrimitive(primitiveOf(field), value);
+    return this.#mutateStruct(
       nested,
       (value as UntypedMessage | null) ?? fill(nested, this.#version, this.#values),
     );
   }
 
-  #primitive(type: PrimitiveName, value: unknown): unknown {
+  #mutatePrimitive(type: PrimitiveName, value: unknown): unknown {
     const random = this.#random;
     const bits = INTEGER_BITS[type];
     if (bits !== undefined) {
@@ -134,12 +137,12 @@ export class Mutator {
       case 'bytes':
         return random.bytes(random.pick([0, 1, 20]));
       default:
-        return this.#records();
+        return this.#randomBatch();
     }
   }
 
   /** Returns a batch that may have a producer ID and may have random bytes in a header field. */
-  #records(): Buffer {
+  #randomBatch(): Buffer {
     const random = this.#random;
     const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: random.chance(0.7) };
     const batch = batchOf(['x'], random.chance(0.3) ? {} : producer);

@@ -6,7 +6,7 @@ import {
   AlterClientQuotasResponse,
 } from '../../src/protocol/messages/alter-client-quotas.ts';
 import { Fetch } from '../broker/apis.ts';
-import { batchOf, Bench } from '../broker/records.ts';
+import { batchOf, BrokerHarness } from '../broker/records.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { NODES, VirtualCluster } from './virtual-cluster.ts';
 
@@ -18,21 +18,21 @@ function quota(entityType: string, entityName: string, key: string, value: numbe
 
 test('a fetch response holds at most one quota window of records, but at least one batch', async () => {
   const world = virtualWorld();
-  const bench = await Bench.open(world);
-  await bench.createTopic('t', 1);
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t', 1);
   const batch = batchOf(['x'.repeat(930)]);
-  for (let i = 0; i < 30; i++) await bench.produce('t', batch);
+  for (let i = 0; i < 30; i++) await harness.produce('t', batch);
   const entries = [
     quota('client-id', 'slow', 'consumer_byte_rate', batch.length),
     quota('client-id', 'slowest', 'consumer_byte_rate', 1),
   ];
-  await world.wait(bench.client.call(AlterClientQuotas, 1, { entries, validateOnly: false }));
+  await world.wait(harness.client.call(AlterClientQuotas, 1, { entries, validateOnly: false }));
   const fetchedBatches = async (clientId: string): Promise<number> => {
     const topics = [
       { topic: 't', partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 20 }] },
     ];
     const request = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, topics };
-    const { responses } = await world.wait(bench.client.call(Fetch, 12, request, clientId));
+    const { responses } = await world.wait(harness.client.call(Fetch, 12, request, clientId));
     return Math.floor((responses[0]?.partitions[0]?.records?.length ?? 0) / batch.length);
   };
   assert.equal(await fetchedBatches('unlimited'), 30);

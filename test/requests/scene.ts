@@ -2,24 +2,24 @@ import assert from 'node:assert/strict';
 import { isReservedDirectory } from '../../src/metadata/directory-id.ts';
 import { type ApiDescription, apiByKey } from '../../src/protocol/api-keys.ts';
 import type { UntypedMessage } from '../../src/protocol/schema.ts';
-import { spokenVersions } from '../../src/protocol/versions.ts';
+import { stableVersions } from '../../src/protocol/versions.ts';
 import { batchOf } from '../broker/records.ts';
 import type { TestClient } from '../broker/test-client.ts';
 import { errorsIn, fill, toJson, type Values, valuesIn } from './schema-values.ts';
-import { apiNamed, CLUSTER_ID, NODES, VirtualCluster } from './virtual-cluster.ts';
+import { apiByName, CLUSTER_ID, NODES, VirtualCluster } from './virtual-cluster.ts';
 
 /** Longer than any sweep, so that no session or transaction expires during one. */
-const LONG_MS = 900_000;
+const LONG_TIMEOUT_MS = 900_000;
 const COORDINATOR_LOAD_MS = 200;
 
 /** An API with the versions that a listener advertises for it. */
-export interface ServedApi {
+export interface AdvertisedApi {
   readonly api: ApiDescription;
   readonly versions: readonly number[];
 }
 
 /** A cluster in which one node leads all partitions and coordinates all groups and transactions. */
-export class Scene {
+export class ClusterFixture {
   readonly cluster: VirtualCluster;
   readonly nodeId: number;
   readonly admin: TestClient;
@@ -33,14 +33,14 @@ export class Scene {
   }
 
   /** Starts a cluster and loads the coordinators on the node. */
-  static async open(seed: number, nodeId: number): Promise<Scene> {
+  static async open(seed: number, nodeId: number): Promise<ClusterFixture> {
     const cluster = await VirtualCluster.start(seed);
-    const scene = new Scene(cluster, nodeId, await cluster.connect(nodeId, 'admin'));
+    const fixture = new ClusterFixture(cluster, nodeId, await cluster.connect(nodeId, 'admin'));
     const configs = [{ name: 'cleanup.policy', value: 'compact' }];
     for (const name of ['__consumer_offsets', '__transaction_state'])
-      await scene.send('CreateTopics', { name, configs, numPartitions: -1, replicationFactor: -1 });
-    await cluster.pass(COORDINATOR_LOAD_MS);
-    return scene;
+      await fixture.send('CreateTopics', { name, configs, numPartitions: -1, replicationFactor: -1 });
+    await cluster.advance(COORDINATOR_LOAD_MS);
+    return fixture;
   }
 
   /** The node that leads no partitions. */
@@ -51,31 +51,34 @@ export class Scene {
   /** Default field values for a valid request. */
   get defaults(): Values {
     const timeouts = {
-      sessionTimeoutMs: LONG_MS,
-      rebalanceTimeoutMs: LONG_MS,
-      transactionTimeoutMs: LONG_MS,
+      sessionTimeoutMs: LONG_TIMEOUT_MS,
+      rebalanceTimeoutMs: LONG_TIMEOUT_MS,
+      transactionTimeoutMs: LONG_TIMEOUT_MS,
     };
     const partitions = { partitionIndexes: 0 };
     return { ...timeouts, ...partitions, timeoutMs: 5_000, clusterId: CLUSTER_ID, brokerIds: this.nodeId };
   }
 
   /** Returns the APIs that the connection's listener advertises. */
-  async servedApis(client: TestClient): Promise<ServedApi[]> {
+  async advertisedApis(client: TestClient): Promise<AdvertisedApi[]> {
     const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
     const { apiKeys } = await this.cluster.call(client, 'ApiVersions', 3, software);
-    return (apiKeys as { apiKey: number; minVersion: number; maxVersion: number }[]).map((served) => {
-      const api = apiByKey(served.apiKey);
+    return (apiKeys as { apiKey: number; minVersion: number; maxVersion: number }[]).map((advertised) => {
+      const api = apiByKey(advertised.apiKey);
       assert.ok(api !== null);
       // Produce advertises versions that no longer have a schema.
-      const first = Math.max(served.minVersion, spokenVersions(api.request).minVersion);
-      return { api, versions: Array.from({ length: served.maxVersion - first + 1 }, (_, i) => first + i) };
+      const first = Math.max(advertised.minVersion, stableVersions(api.request).minVersion);
+      return {
+        api,
+        versions: Array.from({ length: advertised.maxVersion - first + 1 }, (_, i) => first + i),
+      };
     });
   }
 
   /** Sends a request as the super user, in the latest version by default, and asserts that it succeeds. */
   async send(name: string, values: Values, version?: number, client = this.admin): Promise<UntypedMessage> {
-    const { request } = apiNamed(name);
-    const sentVersion = version ?? spokenVersions(request).maxVersion;
+    const { request } = apiByName(name);
+    const sentVersion = version ?? stableVersions(request).maxVersion;
     const body = fill(request.fields(), sentVersion, { ...this.defaults, ...values });
     const response = await this.cluster.call(client, name, sentVersion, body);
     assert.deepEqual(errorsIn(response), [], `${name} failed during setup`);
@@ -158,27 +161,28 @@ export class Scene {
     const { cluster } = this;
     // Brokers report the directories of new replicas in the background.
     await cluster.clock.driveUntilTrue(() => !this.#hasUnassignedReplica(), 5_000);
-    const facts = new Set(
+    const entries = new Set(
       Array.from(cluster.image().toRecords(false), ({ type, value }) => `${type} ${toJson(value)}`),
     );
     for (const { name, id, partitions } of cluster.image().topics.all()) {
       for (const [index, partition] of partitions) {
-        facts.add(`Partition ${name}-${index} ${id} ${toJson(partition)}`);
+        entries.add(`Partition ${name}-${index} ${id} ${toJson(partition)}`);
         const log = cluster.broker(this.nodeId).partition(name, index)?.log;
-        if (log) facts.add(`Log ${name}-${index} ${log.logStartOffset}..${log.logEndOffset}`);
+        if (log) entries.add(`Log ${name}-${index} ${log.logStartOffset}..${log.logEndOffset}`);
       }
     }
     const { groups } = await this.send('ListGroups', {});
     const { transactionStates } = await this.send('ListTransactions', { producerIdFilters: [] });
-    for (const group of groups as unknown[]) facts.add(`Group ${toJson(group)}`);
-    for (const transaction of transactionStates as unknown[]) facts.add(`Transaction ${toJson(transaction)}`);
-    return facts;
+    for (const group of groups as unknown[]) entries.add(`Group ${toJson(group)}`);
+    for (const transaction of transactionStates as unknown[])
+      entries.add(`Transaction ${toJson(transaction)}`);
+    return entries;
   }
 
   /** Returns the entries that were added or removed since an earlier `state` snapshot. */
   async changesSince(before: ReadonlySet<string>): Promise<string[]> {
     const after = await this.state();
-    return [...before, ...after].filter((fact) => before.has(fact) !== after.has(fact));
+    return [...before, ...after].filter((entry) => before.has(entry) !== after.has(entry));
   }
 
   #hasUnassignedReplica(): boolean {

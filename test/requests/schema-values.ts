@@ -42,9 +42,9 @@ export function isNullable({ options }: FieldSpec, version: number): boolean {
 /** Builds a message from `values`, with one entry in each array of structs and defaults elsewhere. */
 export function fill(fields: Fields, version: number, values: Values): UntypedMessage {
   const entries = fieldsIn(fields, version).map(([name, field]) => {
-    const given = name in values ? values[name] : values[`#${field.options.entityType}`];
+    const value = name in values ? values[name] : values[`#${field.options.entityType}`];
     const isArray = field.type === 'array';
-    if (given !== undefined) return [name, isArray && given !== null ? [given].flat() : given];
+    if (value !== undefined) return [name, isArray && value !== null ? [value].flat() : value];
     const nested = nestedFields(field);
     if (nested !== null)
       return [name, isArray ? [fill(nested, version, values)] : fill(nested, version, values)];

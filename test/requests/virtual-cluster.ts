@@ -56,7 +56,7 @@ export interface LogLine {
 }
 
 /** Looks up an API by name, such as `CreateTopics`. */
-export function apiNamed(name: string): ApiDescription {
+export function apiByName(name: string): ApiDescription {
   const api = API_KEYS.find((candidate) => candidate.name === name);
   assert.ok(api !== undefined, `unknown API ${name}`);
   return api;
@@ -94,8 +94,8 @@ export class VirtualCluster {
   async startNode(nodeId: number): Promise<void> {
     const ports = this.#ports(nodeId);
     const network = this.#internet.host(`n${nodeId}`);
-    const resolve = network.addressOf.bind(network);
-    network.addressOf = (host, done) =>
+    const resolve = network.resolveHost.bind(network);
+    network.resolveHost = (host, done) =>
       resolve(host, (address) => done(host.endsWith('.invalid') ? null : address));
     const logger = createLogger({
       sink: (line) => {
@@ -132,7 +132,7 @@ export class VirtualCluster {
   }
 
   /** Abruptly isolates a node from the network. */
-  silence(nodeId: number): void {
+  isolate(nodeId: number): void {
     this.#internet.freeze(`n${nodeId}`);
   }
 
@@ -177,7 +177,7 @@ export class VirtualCluster {
 
   /** Sends a request and advances time until the response arrives. */
   call(client: TestClient, api: string, version: number, body: UntypedMessage): Promise<UntypedMessage> {
-    return this.wait(client.call(apiNamed(api), version, body));
+    return this.wait(client.call(apiByName(api), version, body));
   }
 
   /** Advances time until the promise settles. */
@@ -185,7 +185,7 @@ export class VirtualCluster {
     return this.clock.drive(promise, WAIT_LIMIT_MS);
   }
 
-  async pass(durationMs: number): Promise<void> {
+  async advance(durationMs: number): Promise<void> {
     const endMs = this.clock.monotonicMs() + durationMs;
     await this.clock.driveUntilTrue(() => false, durationMs);
     this.clock.runUntil(endMs);

@@ -9,11 +9,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import type { Secrets } from '../../src/io/secrets.ts';
 import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
 import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
-import { CONSUMER_GROUP_CURRENT } from '../../src/coordinator/group/consumer/consumer-records.ts';
+import { CONSUMER_GROUP_CURRENT_ASSIGNMENT } from '../../src/coordinator/group/consumer/consumer-records.ts';
 import {
   coordinatorRecord,
   encodeCoordinatorRecord,
@@ -42,7 +42,7 @@ import {
   SaslAuthenticate,
   SaslHandshake,
 } from '../broker/apis.ts';
-import { batchOf, Bench, compute } from '../broker/records.ts';
+import { batchOf, BrokerHarness, compute } from '../broker/records.ts';
 import { TestClient } from '../broker/test-client.ts';
 import { virtualWorld } from '../broker/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
@@ -53,14 +53,14 @@ const TOPIC = 2;
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 
 test('a dynamic config cannot make the broker read a file, fetch a URL or load code', async () => {
-  const bench = await Bench.open(virtualWorld(), {
+  const harness = await BrokerHarness.open(virtualWorld(), {
     'ssl.keystore.location': '/etc/odradek/node.pem',
     'ssl.truststore.location': '/etc/odradek/ca.pem',
   });
-  await bench.createTopic('spools');
+  await harness.createTopic('spools');
   const listener = 'listener.name.plaintext';
   const jndiModule = 'com.sun.security.auth.module.JndiLoginModule required user.provider.url="ldap://h/x";';
-  const refused: readonly (readonly [type: number, resource: string, name: string, value: string])[] = [
+  const forbidden: readonly (readonly [type: number, resource: string, name: string, value: string])[] = [
     [BROKER, '1', `${listener}.ssl.keystore.location`, '/etc/shadow'],
     [BROKER, '1', `${listener}.ssl.truststore.location`, '/etc/odradek/../passwd'],
     [BROKER, '1', 'ssl.truststore.location', '/etc/odradek/next.pem'],
@@ -77,14 +77,14 @@ test('a dynamic config cannot make the broker read a file, fetch a URL or load c
     [BROKER, '', 'log.retention.ms', '${file:/etc/passwd:root}'],
     [TOPIC, 'spools', 'retention.ms', '${env:HOME}'],
   ];
-  for (const [resourceType, resourceName, name, value] of refused) {
+  for (const [resourceType, resourceName, name, value] of forbidden) {
     const configs = [{ name, configOperation: 0, value }];
     const resources = [{ resourceType, resourceName, configs }];
-    const call = bench.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
-    const [answer] = (await bench.world.wait(call)).responses;
-    assert.notEqual(answer?.errorCode, ErrorCode.NONE, `${name}=${value}`);
+    const call = harness.client.call(IncrementalAlterConfigs, 1, { resources, validateOnly: false });
+    const [response] = (await harness.world.wait(call)).responses;
+    assert.notEqual(response?.errorCode, ErrorCode.NONE, `${name}=${value}`);
   }
-  await bench.world.end();
+  await harness.world.end();
 });
 
 test('passwords and SCRAM proofs are compared in constant time', () => {
@@ -113,7 +113,7 @@ test('passwords and SCRAM proofs are compared in constant time', () => {
 });
 
 test('super user names must match exactly', () => {
-  const config = { superUsers: new Set(['User:root']), allowsWithoutAcl: false };
+  const config = { superUsers: new Set(['User:root']), allowEveryoneIfNoAcl: false };
   const authorizer = new StandardAuthorizer(config, { image: MetadataImage.EMPTY });
   const mayAlter = (principal: string) => {
     const connection = { principal, peerHost: '127.0.0.1', listener: 'PLAINTEXT' };
@@ -121,8 +121,8 @@ test('super user names must match exactly', () => {
   };
   assert.ok(mayAlter('User:root'));
   // Lookalikes: a Cyrillic o, a full-width letter, a combining accent, a zero-width space, and so on.
-  const alike = ['r\u043eot', '\uff52oot', 'root\u0301', '\u200broot', 'Root', 'root ', 'CN=root', '*'];
-  for (const name of alike) assert.ok(!mayAlter(`User:${name}`), JSON.stringify(name));
+  const lookalikes = ['r\u043eot', '\uff52oot', 'root\u0301', '\u200broot', 'Root', 'root ', 'CN=root', '*'];
+  for (const name of lookalikes) assert.ok(!mayAlter(`User:${name}`), JSON.stringify(name));
 });
 
 test('a token-authenticated client cannot create a token through a forwarded request', async () => {
@@ -142,10 +142,10 @@ test('a token-authenticated client cannot create a token through a forwarded req
   );
   assert.equal(authenticated.errorCode, ErrorCode.NONE);
 
-  const create = callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
+  const create = defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse);
   const body = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 };
   const requestData = Buffer.concat(create.encode(3, 1, 'anna', body) as Buffer[]).subarray(4);
-  const codeFor = async (isTokenAuthenticated: boolean): Promise<number | undefined> => {
+  const errorCodeFor = async (isTokenAuthenticated: boolean): Promise<number | undefined> => {
     const requestPrincipal = encodePrincipal('User:anna', isTokenAuthenticated);
     const envelope = { requestData, requestPrincipal, clientHostAddress: encodeAddress('10.0.0.1') };
     const { responseData } = await world.wait(node.call(Envelope, 0, envelope));
@@ -153,28 +153,28 @@ test('a token-authenticated client cannot create a token through a forwarded req
       ? undefined
       : create.decode(3, responseData, 0, responseData.length).errorCode;
   };
-  assert.equal(await codeFor(false), ErrorCode.NONE);
-  assert.equal(await codeFor(true), ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+  assert.equal(await errorCodeFor(false), ErrorCode.NONE);
+  assert.equal(await errorCodeFor(true), ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
   await world.end();
 });
 
 test('an out-of-range producer ID is rejected without crashing the broker', async () => {
-  const bench = await Bench.open(virtualWorld());
-  await bench.createTopic('spools');
+  const harness = await BrokerHarness.open(virtualWorld());
+  await harness.createTopic('spools');
   const init = { transactionalId: 'tx', transactionTimeoutMs: 60_000, producerId: -1, producerEpoch: -1 };
-  await bench.world.wait(bench.client.call(FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] }));
-  await bench.world.wait(bench.client.call(InitProducerId, 4, init));
+  await harness.world.wait(harness.client.call(FindCoordinator, 4, { keyType: 1, coordinatorKeys: ['tx'] }));
+  await harness.world.wait(harness.client.call(InitProducerId, 4, init));
   // After a restart, the broker must first connect to the coordinator.
-  await bench.restart();
+  await harness.restart();
   const records = batchOf(['one'], { producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true });
   records.writeBigInt64BE(2n ** 60n, 43);
   const topicData = [{ name: 'spools', partitionData: [{ index: 0, records }] }];
   for (const version of [11, 12]) {
     const body = { transactionalId: 'tx', acks: -1, timeoutMs: 5_000, topicData };
-    const { responses } = await bench.world.wait(bench.client.call(Produce, version, body));
+    const { responses } = await harness.world.wait(harness.client.call(Produce, version, body));
     assert.notEqual(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE);
   }
-  await bench.world.end();
+  await harness.world.end();
 });
 
 test('only administrators can write an unloadable coordinator record, and it does not crash the broker', async () => {
@@ -186,17 +186,17 @@ test('only administrators can write an unloadable coordinator record, and it doe
     'offsets.topic.num.partitions': '1',
   };
   const broker = await world.start(settings);
-  const clientOf = async (host: string, { addresses }: Broker): Promise<TestClient> => {
+  const connectFrom = async (host: string, { addresses }: Broker): Promise<TestClient> => {
     const port = addresses[0]?.port ?? 0;
     const client = new TestClient(world.internet.host(host), { host: 'broker', port });
     await world.wait(client.open());
     return client;
   };
-  const office = await clientOf('office', broker);
-  const street = await clientOf('street', broker);
-  const find = { keyType: 0, coordinatorKeys: ['readers'] };
-  await world.wait(office.call(FindCoordinator, 4, find));
-  const right = {
+  const trusted = await connectFrom('office', broker);
+  const untrusted = await connectFrom('street', broker);
+  const findRequest = { keyType: 0, coordinatorKeys: ['readers'] };
+  await world.wait(trusted.call(FindCoordinator, 4, findRequest));
+  const acl = {
     resourceType: ResourceType.CLUSTER,
     resourceName: 'kafka-cluster',
     resourcePatternType: 3,
@@ -204,14 +204,14 @@ test('only administrators can write an unloadable coordinator record, and it doe
     operation: AclOperation.ALL,
     permissionType: 3,
   };
-  const creations = ['office', 'broker'].map((host) => ({ ...right, host }));
+  const creations = ['office', 'broker'].map((host) => ({ ...acl, host }));
   await world.wait(
-    office.call({ request: CreateAclsRequest, response: CreateAclsResponse }, 3, { creations }),
+    trusted.call({ request: CreateAclsRequest, response: CreateAclsResponse }, 3, { creations }),
   );
 
   const topicPartitions = [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions: [-2_000_000_000] }];
   const record = coordinatorRecord(
-    CONSUMER_GROUP_CURRENT,
+    CONSUMER_GROUP_CURRENT_ASSIGNMENT,
     { groupId: 'readers', memberId: 'm' },
     {
       memberEpoch: 1,
@@ -226,18 +226,18 @@ test('only administrators can write an unloadable coordinator record, and it doe
     compute,
   );
   const topicData = [{ name: '__consumer_offsets', partitionData: [{ index: 0, records }] }];
-  const codeFor = async (client: TestClient): Promise<number | undefined> => {
+  const errorCodeFor = async (client: TestClient): Promise<number | undefined> => {
     const body = { acks: -1, timeoutMs: 5_000, topicData };
     const { responses } = await world.wait(client.call(Produce, 12, body, '__admin_client'));
     return responses[0]?.partitionResponses[0]?.errorCode;
   };
-  assert.equal(await codeFor(street), ErrorCode.INVALID_TOPIC_EXCEPTION);
-  assert.equal(await codeFor(office), ErrorCode.NONE);
+  assert.equal(await errorCodeFor(untrusted), ErrorCode.INVALID_TOPIC_EXCEPTION);
+  assert.equal(await errorCodeFor(trusted), ErrorCode.NONE);
   await world.wait(broker.close());
-  const again = await clientOf('alley', await world.start(settings));
-  await world.pass(1_000);
+  const reconnected = await connectFrom('alley', await world.start(settings));
+  await world.advance(1_000);
   assert.ok(world.lines.some(isEvent('coordinator.load_failed')));
-  const { topics } = await world.wait(again.call(Metadata, 12, { topics: null }));
+  const { topics } = await world.wait(reconnected.call(Metadata, 12, { topics: null }));
   assert.equal(topics.length, 1, 'the broker still serves requests');
   await world.end();
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Admin } from '../../src/client/admin.ts';
-import { callOf } from '../../src/client/apis.ts';
+import { defineCall } from '../../src/client/apis.ts';
 import { unregisterBroker } from '../../src/client/quorum-admin.ts';
 import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
 import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
@@ -34,9 +34,9 @@ async function withTopic(replicas: number[], minInsyncReplicas: number, features
   await cluster.wait(send());
   const isLost = (id: number): boolean => directoryOf(cluster.partition('t'), id) === LOST_DIRECTORY;
   const isr = (): number[] => cluster.partition('t').isr.toSorted((a, b) => a - b);
-  const healed = (): Promise<void> =>
+  const waitForRecovery = (): Promise<void> =>
     cluster.until('all replicas are back', () => isr().length === replicas.length && !replicas.some(isLost));
-  return { cluster, send, isLost, isr, healed };
+  return { cluster, send, isLost, isr, healed: waitForRecovery };
 }
 
 function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () => void {
@@ -46,21 +46,21 @@ function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () =>
 }
 
 test('a leader whose partition directory is removed gives up leadership and loses no record', async () => {
-  const { cluster, send, isr, healed } = await withTopic([1, 2, 3], 1);
+  const { cluster, send, isr, healed: waitForRecovery } = await withTopic([1, 2, 3], 1);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
   await cluster.until('another replica leads', () => cluster.partition('t').leader === 2, 10_000);
-  await cluster.pass(50_000);
+  await cluster.runFor(50_000);
   assert.deepEqual(isr(), [2, 3]);
   assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 2);
   await cluster.stopNode(1);
   await cluster.startNode(1);
-  await healed();
+  await waitForRecovery();
   for (const id of [1, 2, 3]) assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 3);
 });
 
 test('a replica whose log went offline is not an eligible leader after a graceful restart', async () => {
-  const { cluster, send, isLost, healed } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
   await cluster.until('the replica is lost', () => isLost(1), 10_000);
@@ -68,19 +68,21 @@ test('a replica whose log went offline is not an eligible leader after a gracefu
   await cluster.stopNode(2);
   await cluster.stopNode(1);
   await cluster.startNode(1);
-  await cluster.pass(3000);
+  await cluster.runFor(3000);
   assert.equal(cluster.partition('t').leader, NO_LEADER);
   await cluster.startNode(2);
-  await healed();
+  await waitForRecovery();
   assert.equal((await cluster.wait(send())).offset, 2);
 });
 
 test('a sole replica whose log went offline becomes leader again after a restart', async () => {
   const { cluster, send } = await withTopic([1], 1);
-  const lift = cluster.disk(1).faults.add({ operation: ['append', 'cut'], pathPrefix: `${LOG_DIR}/t-0` });
+  const clearFault = cluster
+    .disk(1)
+    .faults.add({ operation: ['append', 'cut'], pathPrefix: `${LOG_DIR}/t-0` });
   const sending = send();
   await cluster.until('the partition is offline', () => cluster.partition('t').leader === NO_LEADER, 2000);
-  lift();
+  clearFault();
   await cluster.stopNode(1);
   await cluster.startNode(1);
   assert.equal((await cluster.wait(sending)).offset, 1);
@@ -101,64 +103,64 @@ for (const code of ['ENOSPC', 'EIO'])
     ['follower', 3],
   ] as const)
     test(`a ${role} whose writes fail with ${code} leaves the ISR and rejoins automatically`, async () => {
-      const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
-      const lift = failWrites(cluster, id, code);
+      const { cluster, send, isr, isLost, healed: waitForRecovery } = await withTopic([1, 2, 3], 2);
+      const clearFault = failWrites(cluster, id, code);
       assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 1);
       const { partitionEpoch } = cluster.partition('t');
-      await cluster.pass(5000);
+      await cluster.runFor(5000);
       assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 2);
       assert.ok(isLost(id) && !isr().includes(id));
       assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
-      lift();
-      await healed();
+      clearFault();
+      await waitForRecovery();
       assert.equal(cluster.broker(id).partition('t', 0)?.log?.logEndOffset, 3);
     });
 
 test('a follower that cannot write does not rejoin the ISR while the high watermark is stalled', async () => {
-  const { cluster, send, isr, healed } = await withTopic([1, 2], 2);
-  const lift = failWrites(cluster, 2);
+  const { cluster, send, isr, healed: waitForRecovery } = await withTopic([1, 2], 2);
+  const clearFault = failWrites(cluster, 2);
   const sending = send();
   await cluster.until('the follower has left the ISR', () => isr().length === 1, FAILOVER_MS);
   const { partitionEpoch } = cluster.partition('t');
-  await cluster.pass(10_000);
+  await cluster.runFor(10_000);
   assert.equal(cluster.partition('t').partitionEpoch, partitionEpoch);
-  lift();
-  await healed();
+  clearFault();
+  await waitForRecovery();
   assert.equal((await cluster.wait(sending)).offset, 1);
 });
 
 test('when every disk is full, one replica stays leader until the first replica with space takes over', async () => {
   const { cluster, send, isr } = await withTopic([1, 2, 3], 1);
-  const lifts = new Map([1, 2, 3].map((id) => [id, failWrites(cluster, id)]));
+  const clearFaults = new Map([1, 2, 3].map((id) => [id, failWrites(cluster, id)]));
   const sending = send();
-  await cluster.pass(3000);
+  await cluster.runFor(3000);
   const { leader } = cluster.partition('t');
   assert.deepEqual(isr(), [1, 2, 3]);
   assert.equal(cluster.broker(leader).partition('t', 0)?.highWatermark, 1);
   const other = leader === 1 ? 2 : 1;
-  lifts.get(other)?.();
+  clearFaults.get(other)?.();
   assert.equal((await cluster.wait(sending)).offset, 1);
   assert.deepEqual(isr(), [other]);
 });
 
 test('an in-sync replica is not eligible for leadership until its disk has free space', async () => {
-  const { cluster, send, isr, isLost, healed } = await withTopic([1, 2, 3], 2);
+  const { cluster, send, isr, isLost, healed: waitForRecovery } = await withTopic([1, 2, 3], 2);
   const disk = cluster.disk(1);
   disk.faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   disk.freeBytes = () => 1024 * 1024;
   await cluster.wait(send(), FAILOVER_MS);
-  await cluster.pass(10_000);
+  await cluster.runFor(10_000);
   assert.ok(isLost(1) && isr().includes(1));
   disk.freeBytes = () => 1024 ** 3;
-  await healed();
+  await waitForRecovery();
 });
 
 test('a new partition is led by a broker that has space to create it', async () => {
   const cluster = await VirtualBrokers.start();
-  const lift = failWrites(cluster, 1);
+  const clearFault = failWrites(cluster, 1);
   await cluster.createTopic('t', [[1, 2, 3]]);
   await cluster.wait(cluster.producer().send({ topic: 't', partition: 0, value: 'value' }), FAILOVER_MS);
-  lift();
+  clearFault();
   await cluster.until(
     'the replica is back',
     () => !cluster.partition('t').directories.includes(LOST_DIRECTORY),
@@ -173,7 +175,7 @@ test('deleting a topic whose partition directory is gone leaves the log director
   await cluster.wait(send());
   await cluster.until('the replica is lost', () => isLost(1), 10_000);
   await cluster.wait(cluster.admin.deleteTopics(['t']));
-  await cluster.pass(1000);
+  await cluster.runFor(1000);
   assert.equal(directory.offline, false);
 });
 
@@ -190,18 +192,18 @@ test('a follower that cannot write still deletes the records that its leader has
 });
 
 test('a leader that runs out of file descriptors while loading its log gives up leadership', async () => {
-  const { cluster, isLost, healed } = await withTopic([1, 2], 2);
+  const { cluster, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
   await cluster.stopNode(2);
   await cluster.stopNode(1);
-  const lift = cluster
+  const clearFault = cluster
     .disk(1)
     .faults.add({ operation: 'open', pathPrefix: `${LOG_DIR}/t-0`, code: 'EMFILE' });
   await cluster.startNode(1);
   await cluster.startNode(2);
   await cluster.until('the other replica leads', () => cluster.partition('t').leader === 2, 5000);
   assert.ok(isLost(1));
-  lift();
-  await healed();
+  clearFault();
+  await waitForRecovery();
 });
 
 for (const topic of ['__transaction_state', '__consumer_offsets'])
@@ -235,7 +237,7 @@ for (const topic of ['__transaction_state', '__consumer_offsets'])
   });
 
 test('a replica that gave up leadership and is deleted while its broker is down is not an eligible leader', async () => {
-  const { cluster, send, isLost, healed } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
   cluster.disk(1).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   await cluster.wait(send());
   await cluster.stopNode(1);
@@ -247,10 +249,10 @@ test('a replica that gave up leadership and is deleted while its broker is down 
   for (const name of ['recovery-point', 'replication'])
     cluster.disk(1).remove(`${LOG_DIR}/${name}-offset-checkpoint`);
   await cluster.startNode(1);
-  await cluster.pass(3000);
+  await cluster.runFor(3000);
   assert.equal(cluster.partition('t').leader, NO_LEADER);
   await cluster.startNode(2);
-  await healed();
+  await waitForRecovery();
   assert.equal((await cluster.wait(send())).offset, 2);
 });
 
@@ -261,8 +263,11 @@ test('a replica that gave up leadership and is deleted while its broker is down 
 async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
   const [controller] = cluster.image.cluster.controllers.values();
   const { id, incarnationId, endpoints, features } = controller ?? assert.fail('no controller');
-  const admin = new Admin(cluster.clientPorts, { bootstrap: [`n${id}:9093`], ofControllers: true });
-  const call = callOf(ControllerRegistrationRequest, ControllerRegistrationResponse);
+  const admin = new Admin(cluster.clientPorts, {
+    bootstrap: [`n${id}:9093`],
+    bootstrapsFromControllers: true,
+  });
+  const call = defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse);
   const request = {
     controllerId: id,
     zkMigrationReady: false,
@@ -271,7 +276,7 @@ async function registerAsKafka(cluster: VirtualBrokers): Promise<void> {
     features: features.filter(({ name }) => name !== PRODUCT_MARKER.name).toReversed(),
   };
   assert.equal((await cluster.wait(admin.request(call, () => request))).errorCode, 0);
-  await cluster.pass(1000);
+  await cluster.runFor(1000);
 }
 
 test('with an Apache Kafka controller, a lost replica waits for registered eligible leaders', async () => {
@@ -280,7 +285,7 @@ test('with an Apache Kafka controller, a lost replica waits for registered eligi
   failWrites(cluster, 1);
   await cluster.wait(send(), FAILOVER_MS);
   await cluster.stopNode(2);
-  await cluster.pass(5000);
+  await cluster.runFor(5000);
   assert.ok(isLost(1));
   await cluster.wait(unregisterBroker(cluster.admin, 2));
   await cluster.until('an unclean election is possible', () => !isLost(1), 5000);

@@ -7,7 +7,7 @@ import { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
 import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
 import { encodeRecord, type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
-import { batchesIn } from '../../src/quorum/raft-records.ts';
+import { parseBatches } from '../../src/quorum/raft-records.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
@@ -36,7 +36,7 @@ async function commitAsKafka(cluster: VirtualBrokers, records: readonly Metadata
   const path = `${METADATA_DIR}/${segment?.name}`;
   const compute = new VirtualCompute(cluster.clock);
   const content = disk.readFile(path);
-  const last = batchesIn(content, compute).at(-1) ?? assert.fail('the metadata log is empty');
+  const last = parseBatches(content, compute).at(-1) ?? assert.fail('the metadata log is empty');
   const timestampMs = cluster.clock.wallMs();
   const batch = buildBatch(
     {

@@ -43,7 +43,7 @@ test('a follower that catches up on many partitions causes no extra reads on the
   );
   const sizeBytes = logs.reduce((sum, log) => sum + log.sizeBytes, 0);
   assert.equal(readBytes, sizeBytes, 'each byte is read only once, when it is sent');
-  assert.equal(cluster.broker(1).counters.damagedReplicas, 0);
+  assert.equal(cluster.broker(1).counters.corruptReplicas, 0);
 });
 
 test('a leader with an unreadable segment gives up leadership and is repaired from another replica', async () => {
@@ -53,10 +53,12 @@ test('a leader with an unreadable segment gives up leadership and is repaired fr
   const producer = cluster.producer();
   for (let i = 0; i < 3; i++) await cluster.wait(producer.send({ topic: 't', value: 'value' }));
   const log = cluster.broker(1).partition('t', 0)?.log ?? assert.fail('no log');
-  const lift = cluster.disk(1).faults.add({ operation: 'read', pathPrefix: `${log.path}/${FIRST_SEGMENT}` });
+  const clearFault = cluster
+    .disk(1)
+    .faults.add({ operation: 'read', pathPrefix: `${log.path}/${FIRST_SEGMENT}` });
   await cluster.startNode(3);
-  await cluster.until('the segment is replaced', () => log.damage.repairs === 1, 10_000);
-  lift();
+  await cluster.until('the segment is replaced', () => log.corruption.repairCount === 1, 10_000);
+  clearFault();
   assert.equal(cluster.partition('t').leader, 2);
   await cluster.until('all replicas are back in sync', () => {
     const { isr, directories } = cluster.partition('t');
@@ -78,7 +80,7 @@ test('an unreadable segment that cannot be repaired does not stall the other par
   const producer = cluster.producer();
   for (const partition of [0, 1])
     await cluster.wait(producer.send({ topic: 't', partition, value: 'value' }));
-  const lift = cluster
+  const clearFault = cluster
     .disk(1)
     .faults.add({ operation: 'read', pathPrefix: `${LOG_DIR}/t-0/${FIRST_SEGMENT}` });
   await cluster.startNode(2);
@@ -87,8 +89,8 @@ test('an unreadable segment that cannot be repaired does not stall the other par
     () => cluster.partition('t', 1).isr.length === 2,
     10_000,
   );
-  assert.equal(cluster.broker(1).counters.damagedReplicas, 1);
-  lift();
+  assert.equal(cluster.broker(1).counters.corruptReplicas, 1);
+  clearFault();
   await cluster.until(
     'the other partition is in sync',
     () => cluster.broker(2).partition('t', 0)?.log?.logEndOffset === 1,
@@ -106,7 +108,7 @@ async function withGroupCoordinator(replicas: number) {
     'the topic exists',
     () => cluster.image.topics.byName('__consumer_offsets') !== undefined,
   );
-  await cluster.pass(500);
+  await cluster.runFor(500);
   const leader = (): number => cluster.partition('__consumer_offsets').leader;
   const fetchOffsets = async (): Promise<number | undefined> => {
     await cluster.wait(cluster.admin.describeTopics(['__consumer_offsets']));
@@ -148,8 +150,8 @@ test('a coordinator load that hits a read error succeeds once the log is readabl
     return file;
   };
   await cluster.startNode(id);
-  await cluster.pass(5000);
-  assert.equal(cluster.broker(id).counters.damagedReplicas, 1);
+  await cluster.runFor(5000);
+  assert.equal(cluster.broker(id).counters.corruptReplicas, 1);
   assert.equal(await fetchOffsets(), ErrorCode.NONE);
 });
 
@@ -159,7 +161,7 @@ test('a valid batch that no coordinator can decode is not treated as disk corrup
   await append(truncatedKey);
   await cluster.stopNode(leader());
   const { leaderEpoch } = cluster.partition('__consumer_offsets');
-  await cluster.pass(5000);
+  await cluster.runFor(5000);
   assert.ok(cluster.lines.some(isEvent('coordinator.load_failed')));
   assert.equal(cluster.partition('__consumer_offsets').leaderEpoch, leaderEpoch);
 });

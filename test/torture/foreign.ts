@@ -4,14 +4,14 @@ import { KafkaTools } from '../harness/kafka-tools.ts';
 import { MIXED, MOSTLY_SMALL, type SizeMix } from '../harness/sized-records.ts';
 import { LineProducer } from './line-producer.ts';
 import { verify } from './verify.ts';
-import type { Victim } from './victim.ts';
+import type { CrashingBroker } from './victim.ts';
 
 /** Fifty kills cover a million records. */
-const KCAT_RECORDS_A_KILL = 20_000;
+const KCAT_RECORDS_PER_KILL = 20_000;
 /** Enough that kcat is still sending when the broker is killed. */
-const MORE_THAN_FITS = 100_000;
+const INTERRUPTED_RECORDS = 100_000;
 /** Records sent to each producer before a kill, and again while the broker is down. */
-const JAVA_RECORDS_A_KILL = 300;
+const JAVA_RECORDS_PER_KILL = 300;
 /** `batch.size` of each Java producer. */
 const JAVA_BATCH_BYTES = [1_000, 16_384, 262_144, 1_000_000];
 /** Overrides that let batches fill up and keep the producer retrying while the broker is down. */
@@ -38,17 +38,17 @@ class NumberedLog {
    * @param minEndOffset the number of records known to be acknowledged.
    * @throws Error describing the first violation.
    */
-  async verify(bootstrap: string, leastEnd = 0): Promise<void> {
+  async verify(bootstrap: string, minEndOffset = 0): Promise<void> {
     const expectation = {
       topic: this.topic,
       partition: 0,
       mix: this.mix,
-      wanted: (offset: number) => offset,
+      expectedNumber: (offset: number) => offset,
     };
     this.verifiedEnd = await verify(expectation, bootstrap, this.verifiedEnd);
-    if (this.verifiedEnd < leastEnd)
+    if (this.verifiedEnd < minEndOffset)
       throw new Error(
-        `${this.topic} ends at offset ${this.verifiedEnd}, but ${leastEnd} records were acknowledged`,
+        `${this.topic} ends at offset ${this.verifiedEnd}, but ${minEndOffset} records were acknowledged`,
       );
   }
 
@@ -64,34 +64,34 @@ class NumberedLog {
  * In each round, one kcat with default settings runs to completion, so all its records are acknowledged. The
  * broker is then killed while a second kcat is producing. Returns a summary.
  */
-export async function killUnderKcat(victim: Victim, kills: number, random: Random): Promise<string> {
+export async function killUnderKcat(broker: CrashingBroker, kills: number, random: Random): Promise<string> {
   const kcat = findTool('kcat');
   if (kcat === null) throw new Error('kcat is not installed');
-  const { bootstrap } = victim.process;
+  const { bootstrap } = broker.process;
   const writeTo = ({ topic, mix, verifiedEnd }: NumberedLog): LineProducer =>
     new LineProducer(kcat, ['-b', bootstrap, '-P', '-t', topic, '-p', '0'], mix, {
       firstNumber: verifiedEnd,
     });
-  const whole = new NumberedLog('whole', MOSTLY_SMALL);
+  const completed = new NumberedLog('whole', MOSTLY_SMALL);
   const interrupted = new NumberedLog('interrupted', MOSTLY_SMALL);
   for (let kill = 1; kill <= kills; kill++) {
-    const producer = writeTo(whole);
-    await producer.feed(KCAT_RECORDS_A_KILL);
+    const producer = writeTo(completed);
+    await producer.feed(KCAT_RECORDS_PER_KILL);
     await producer.finish();
-    const other = writeTo(interrupted);
+    const interruptedProducer = writeTo(interrupted);
     // kcat exits mid-stream when it loses the broker.
-    const fed = other.feed(MORE_THAN_FITS).catch(() => undefined);
-    await victim.killAfter(random.between(20, 300));
-    other.dispose();
+    const fed = interruptedProducer.feed(INTERRUPTED_RECORDS).catch(() => undefined);
+    await broker.killAfter(random.between(20, 300));
+    interruptedProducer.dispose();
     await fed;
-    await whole.verify(bootstrap, producer.count);
+    await completed.verify(bootstrap, producer.count);
     await interrupted.verify(bootstrap);
-    if (kill % 10 === 0) console.log(`${kill} kills, ${whole.verifiedEnd} records verified`);
+    if (kill % 10 === 0) console.log(`${kill} kills, ${completed.verifiedEnd} records verified`);
   }
-  await whole.verifyAll(bootstrap, kills * KCAT_RECORDS_A_KILL);
+  await completed.verifyAll(bootstrap, kills * KCAT_RECORDS_PER_KILL);
   await interrupted.verifyAll(bootstrap, interrupted.verifiedEnd);
   return (
-    `verified ${whole.verifiedEnd} records from completed kcat runs and ${interrupted.verifiedEnd} from ` +
+    `verified ${completed.verifiedEnd} records from completed kcat runs and ${interrupted.verifiedEnd} from ` +
     'interrupted runs, in order and without duplicates'
   );
 }
@@ -100,13 +100,13 @@ export async function killUnderKcat(victim: Victim, kills: number, random: Rando
  * Kills the broker while Java producers write continuously with batch sizes from 1 KB to 1 MB. Returns a
  * summary.
  */
-export async function killUnderJava(victim: Victim, kills: number, random: Random): Promise<string> {
+export async function killUnderJava(broker: CrashingBroker, kills: number, random: Random): Promise<string> {
   const tools = await KafkaTools.provide();
-  const { bootstrap } = victim.process;
+  const { bootstrap } = broker.process;
   const producers = JAVA_BATCH_BYTES.map((batchBytes) => {
     const log = new NumberedLog(`java-${batchBytes}`, MIXED);
     const properties = { ...JAVA_PROPERTIES, 'batch.size': batchBytes };
-    const given = Object.entries(properties).flatMap(([name, value]) => [
+    const propertyArgs = Object.entries(properties).flatMap(([name, value]) => [
       '--command-property',
       `${name}=${value}`,
     ]);
@@ -115,18 +115,18 @@ export async function killUnderJava(victim: Victim, kills: number, random: Rando
       bootstrap,
       '--topic',
       log.topic,
-      ...given,
+      ...propertyArgs,
     ]);
     return { log, lines: new LineProducer(tools.java, args, MIXED) };
   });
   try {
     for (let kill = 1; kill <= kills; kill++) {
       const feedAll = (): Promise<void[]> =>
-        Promise.all(producers.map(({ lines }) => lines.feed(JAVA_RECORDS_A_KILL)));
+        Promise.all(producers.map(({ lines }) => lines.feed(JAVA_RECORDS_PER_KILL)));
       await feedAll();
       let fed: Promise<unknown> = Promise.resolve();
       // Records that accumulate while the broker is down produce the largest batches.
-      await victim.killAfter(random.below(random.pick([30, 300, 1000])), () => void (fed = feedAll()));
+      await broker.killAfter(random.below(random.pick([30, 300, 1000])), () => void (fed = feedAll()));
       await fed;
       for (const { log } of producers) await log.verify(bootstrap);
       if (kill % 10 === 0)

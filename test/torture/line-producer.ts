@@ -4,10 +4,10 @@ import process from 'node:process';
 import { type SizeMix, sizedValue } from '../harness/sized-records.ts';
 
 /** Approximate size of each write to the program's stdin. */
-const PIECE_BYTES = 256 * 1024;
-const KEPT_OUTPUT = 4_000;
+const CHUNK_BYTES = 256 * 1024;
+const MAX_OUTPUT_CHARS = 4_000;
 /** kcat and Kafka's console producer print this when they give up on a record, but still exit with code 0. */
-const GAVE_UP = /Delivery failed|Error when sending message/;
+const DELIVERY_FAILURE = /Delivery failed|Error when sending message/;
 
 /**
  * Drives a third-party producer process that sends each input line as a record. The values come from
@@ -19,9 +19,9 @@ export class LineProducer {
   readonly #mix: SizeMix;
   readonly #exit: Promise<number | null>;
   readonly #keyOf: ((number: number) => string) | null;
-  #next: number;
+  #nextNumber: number;
   #output = '';
-  #hasGivenUp = false;
+  #hasDeliveryFailure = false;
 
   /**
    * @param options `firstNumber` is the number of the first record (default 0). `keyOf` returns the text that
@@ -35,15 +35,15 @@ export class LineProducer {
   ) {
     this.#command = [command, ...args.slice(-6)].join(' ');
     this.#mix = mix;
-    this.#next = options.firstNumber ?? 0;
+    this.#nextNumber = options.firstNumber ?? 0;
     this.#keyOf = options.keyOf ?? null;
     const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
     this.#child = child;
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text: Buffer) => {
         this.#output += text.toString();
-        this.#hasGivenUp ||= GAVE_UP.test(this.#output);
-        this.#output = this.#output.slice(-KEPT_OUTPUT);
+        this.#hasDeliveryFailure ||= DELIVERY_FAILURE.test(this.#output);
+        this.#output = this.#output.slice(-MAX_OUTPUT_CHARS);
       });
     // Ignore EPIPE; the exit code reports an early exit.
     child.stdin.on('error', () => undefined);
@@ -59,12 +59,12 @@ export class LineProducer {
 
   /** The number of the next record, which includes the `firstNumber` offset. */
   get count(): number {
-    return this.#next;
+    return this.#nextNumber;
   }
 
   /** Whether the process has exited or failed to deliver a record. */
   get hasFailed(): boolean {
-    return this.#hasGivenUp || this.#child.exitCode !== null || this.#child.signalCode !== null;
+    return this.#hasDeliveryFailure || this.#child.exitCode !== null || this.#child.signalCode !== null;
   }
 
   /**
@@ -72,17 +72,17 @@ export class LineProducer {
    * @throws Error if the process has exited.
    */
   async feed(count: number): Promise<void> {
-    const end = this.#next + count;
-    while (this.#next < end) {
+    const end = this.#nextNumber + count;
+    while (this.#nextNumber < end) {
       const lines: Buffer[] = [];
-      for (let bytes = 0; bytes < PIECE_BYTES && this.#next < end; this.#next++) {
-        const value = sizedValue(this.#next, this.#mix);
-        if (this.#keyOf !== null) lines.push(Buffer.from(this.#keyOf(this.#next)));
+      for (let bytes = 0; bytes < CHUNK_BYTES && this.#nextNumber < end; this.#nextNumber++) {
+        const value = sizedValue(this.#nextNumber, this.#mix);
+        if (this.#keyOf !== null) lines.push(Buffer.from(this.#keyOf(this.#nextNumber)));
         lines.push(value, NEWLINE);
         bytes += value.length;
       }
       const input = this.#child.stdin;
-      if (input === null || this.#child.exitCode !== null) throw this.#failed('exited early');
+      if (input === null || this.#child.exitCode !== null) throw this.#error('exited early');
       if (!input.write(Buffer.concat(lines))) await Promise.race([once(input, 'drain'), this.#exit]);
     }
   }
@@ -93,7 +93,7 @@ export class LineProducer {
    */
   async finish(): Promise<void> {
     this.#child.stdin?.end();
-    if ((await this.#exit) !== 0 || this.#hasGivenUp) throw this.#failed('failed');
+    if ((await this.#exit) !== 0 || this.#hasDeliveryFailure) throw this.#error('failed');
   }
 
   /** Kills the process. */
@@ -101,8 +101,8 @@ export class LineProducer {
     this.#child.kill('SIGKILL');
   }
 
-  #failed(what: string): Error {
-    return new Error(`${this.#command} ${what} (code ${this.#child.exitCode}):\n${this.#output}`);
+  #error(problem: string): Error {
+    return new Error(`${this.#command} ${problem} (code ${this.#child.exitCode}):\n${this.#output}`);
   }
 }
 

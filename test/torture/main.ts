@@ -10,8 +10,8 @@ import { Random } from '../../src/base/random.ts';
 import { prepareOdradek } from '../harness/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { killUnderJava, killUnderKcat } from './foreign.ts';
-import { killUnderOwnClient } from './own.ts';
-import { Victim } from './victim.ts';
+import { killUnderBuiltInClient } from './own.ts';
+import { CrashingBroker } from './victim.ts';
 
 /** Frequent snapshots and checkpoints, and unlimited retention so that every record can be verified. */
 const BROKER_SETTINGS = {
@@ -25,7 +25,7 @@ const BROKER_SETTINGS = {
 
 /** The scenario and segment size for each value of `--client`. */
 const CLIENTS = {
-  own: { kill: killUnderOwnClient, segmentBytes: 4_000_000 },
+  own: { kill: killUnderBuiltInClient, segmentBytes: 4_000_000 },
   kcat: { kill: killUnderKcat, segmentBytes: 16_000_000 },
   java: { kill: killUnderJava, segmentBytes: 4_000_000 },
 } as const;
@@ -40,11 +40,11 @@ async function torture(client: ClientName, kills: number, random: Random): Promi
   const startedMs = performance.now();
   try {
     await broker.process.start();
-    const victim = new Victim(broker.process, random.fork());
-    const result = await kill(victim, kills, random);
+    const crashingBroker = new CrashingBroker(broker.process, random.fork());
+    const result = await kill(crashingBroker, kills, random);
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(0);
     console.log(
-      `${kills} kills under load and ${victim.killedStarts} during startup in ${seconds} s, with ` +
+      `${kills} kills under load and ${crashingBroker.startupKills} during startup in ${seconds} s, with ` +
         `successful log recovery each time: ${result}`,
     );
   } finally {

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import { createTopics, withClient } from '../harness/node-content.ts';
-import type { Victim } from './victim.ts';
+import type { CrashingBroker } from './victim.ts';
 import { Writer, type WriterPlan } from './writer.ts';
 
 /** Topic configs by topic name. */
@@ -39,8 +39,12 @@ const PLANS: readonly WriterPlan[] = [
  * Kills the broker while built-in producers write continuously and track each acknowledgement. Returns a
  * summary.
  */
-export async function killUnderOwnClient(victim: Victim, kills: number, random: Random): Promise<string> {
-  const { port, bootstrap } = victim.process;
+export async function killUnderBuiltInClient(
+  broker: CrashingBroker,
+  kills: number,
+  random: Random,
+): Promise<string> {
+  const { port, bootstrap } = broker.process;
   for (const [topic, configs] of Object.entries(TOPICS))
     await withClient(port, (client) => createTopics(client, [topic], configs));
   const writers = PLANS.map((plan) => new Writer(plan, bootstrap));
@@ -55,7 +59,7 @@ export async function killUnderOwnClient(victim: Victim, kills: number, random: 
   const total = (): number => writers.reduce((sum, { acknowledgedCount }) => sum + acknowledgedCount, 0);
   for (const writer of writers) writer.start();
   for (let kill = 1; kill <= kills; kill++) {
-    await victim.killAfter(random.between(20, random.pick([100, 400, 1500])));
+    await broker.killAfter(random.between(20, random.pick([100, 400, 1500])));
     await verifyAll();
     if (kill % 20 === 0) console.log(`${kill} kills, ${total()} acknowledged records verified`);
   }

@@ -1,12 +1,12 @@
 import { Consumer } from '../../src/client/consumer.ts';
 import { realPorts } from '../harness/own-client.ts';
-import { numberOfSized, type SizeMix } from '../harness/sized-records.ts';
-import { PATIENCE } from '../harness/wait.ts';
+import { parseSizedValue, type SizeMix } from '../harness/sized-records.ts';
+import { TIMEOUT_FACTOR } from '../harness/wait.ts';
 
 /** Maximum time without progress. */
 const TIMEOUT_MS = 60_000;
 /** Number of verified records that are read again, to check that a crash did not change them. */
-const OVERLAP = 50;
+const OVERLAP_RECORDS = 50;
 
 /** The expected content of a partition. */
 export interface Expectation {
@@ -14,7 +14,7 @@ export interface Expectation {
   readonly partition: number;
   readonly mix: SizeMix;
   /** Returns the record number expected at `offset`, given that `found` was read there. */
-  readonly wanted: (offset: number, found: number) => number;
+  readonly expectedNumber: (offset: number, found: number) => number;
 }
 
 /**
@@ -24,28 +24,28 @@ export interface Expectation {
  * @throws Error describing the first violation.
  */
 export async function verify(
-  { topic, partition, mix, wanted }: Expectation,
+  { topic, partition, mix, expectedNumber }: Expectation,
   bootstrap: string,
   verifiedEnd: number,
 ): Promise<number> {
   const name = `${topic}-${partition}`;
   const { ports, close } = realPorts();
   const consumer = new Consumer(ports, { bootstrap: [bootstrap] });
-  let next = Math.max(verifiedEnd - OVERLAP, 0);
+  let next = Math.max(verifiedEnd - OVERLAP_RECORDS, 0);
   consumer.assign([{ topic, partition, offset: next }]);
-  let deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
+  let deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
   try {
     for (let end = -1; end < 0 || next < end; ) {
       if (performance.now() > deadlineMs) throw new Error(`${name}: timed out reading at offset ${next}`);
       for (const { records } of await consumer.fetch(500)) {
-        if (records.length > 0) deadlineMs = performance.now() + TIMEOUT_MS * PATIENCE;
+        if (records.length > 0) deadlineMs = performance.now() + TIMEOUT_MS * TIMEOUT_FACTOR;
         for (const { offset, value } of records) {
           if (offset !== next) throw new Error(`${name}: expected offset ${next}, got ${offset}`);
-          const number = numberOfSized(value, mix);
+          const number = parseSizedValue(value, mix);
           if (number === null) throw new Error(`${name}: the record at offset ${offset} is corrupt`);
-          const due = wanted(offset, number);
-          if (number !== due)
-            throw new Error(`${name}: expected record ${due} at offset ${offset}, got record ${number}`);
+          const expected = expectedNumber(offset, number);
+          if (number !== expected)
+            throw new Error(`${name}: expected record ${expected} at offset ${offset}, got record ${number}`);
           next++;
         }
       }

@@ -2,14 +2,14 @@ import type { Random } from '../../src/base/random.ts';
 import type { BrokerProcess } from '../harness/broker-process.ts';
 
 /** Fraction of restarts that are killed during startup. */
-const KILLED_STARTS = 0.15;
+const STARTUP_KILL_RATIO = 0.15;
 
 /** Kills a broker with SIGKILL and restarts it. */
-export class Victim {
+export class CrashingBroker {
   readonly process: BrokerProcess;
   readonly #random: Random;
   /** Number of kills during startup so far. */
-  killedStarts = 0;
+  startupKills = 0;
 
   constructor(process: BrokerProcess, random: Random) {
     this.process = process;
@@ -24,8 +24,8 @@ export class Victim {
     await pause(delayMs);
     await this.process.kill();
     whileDown();
-    if (this.#random.chance(KILLED_STARTS)) {
-      this.killedStarts++;
+    if (this.#random.chance(STARTUP_KILL_RATIO)) {
+      this.startupKills++;
       this.process.launch();
       await pause(this.#random.below(250));
       await this.process.kill();

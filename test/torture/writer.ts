@@ -27,8 +27,8 @@ export class Writer {
   failure: Error | null = null;
   readonly #ports = realPorts();
   readonly #producer: Producer;
-  #next = 0;
-  #underWay = 0;
+  #nextNumber = 0;
+  #inFlight = 0;
   #stopped = false;
   #drained: (() => void) | null = null;
 
@@ -43,22 +43,22 @@ export class Writer {
       lingerMs: 2,
       requestTimeoutMs: 5_000,
       deliveryTimeoutMs: 600_000,
-      createTopics: false,
+      allowAutoCreateTopics: false,
     });
   }
 
   /** Starts producing until `stop` is called. */
   start(): void {
-    this.#give();
+    this.#fillWindow();
   }
 
-  #give(): void {
+  #fillWindow(): void {
     const { topic, partition, window } = this.plan;
-    while (!this.#stopped && this.failure === null && this.#underWay < window) {
-      const number = this.#next++;
-      this.#underWay++;
+    while (!this.#stopped && this.failure === null && this.#inFlight < window) {
+      const number = this.#nextNumber++;
+      this.#inFlight++;
       this.#producer.produce({ topic, partition, value: sizedValue(number, MIXED) }, (error, offset) => {
-        this.#underWay--;
+        this.#inFlight--;
         if (error !== null) {
           this.failure ??= error;
         } else {
@@ -66,8 +66,8 @@ export class Writer {
           // A duplicate of a batch that the broker no longer caches is acknowledged without an offset.
           if (offset >= 0) this.acknowledged.set(offset, number);
         }
-        if (this.#underWay === 0) this.#drained?.();
-        this.#give();
+        if (this.#inFlight === 0) this.#drained?.();
+        this.#fillWindow();
       });
     }
   }
@@ -75,7 +75,7 @@ export class Writer {
   /** Stops producing and waits for all in-flight records. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    if (this.#underWay > 0) await new Promise<void>((resolve) => (this.#drained = resolve));
+    if (this.#inFlight > 0) await new Promise<void>((resolve) => (this.#drained = resolve));
     this.#producer.close();
     await this.#ports.close();
   }
@@ -89,15 +89,15 @@ export class Writer {
    */
   async verify(bootstrap: string, verifiedEnd: number): Promise<number> {
     const { topic, partition, idempotent } = this.plan;
-    const due = new Map(this.acknowledged);
-    const wanted = (offset: number, found: number): number => {
-      const number = idempotent ? offset : (due.get(offset) ?? found);
-      due.delete(offset);
+    const unverified = new Map(this.acknowledged);
+    const expectedNumber = (offset: number, found: number): number => {
+      const number = idempotent ? offset : (unverified.get(offset) ?? found);
+      unverified.delete(offset);
       this.acknowledged.delete(offset);
       return number;
     };
-    const end = await verify({ topic, partition, mix: MIXED, wanted }, bootstrap, verifiedEnd);
-    for (const [offset, number] of due)
+    const end = await verify({ topic, partition, mix: MIXED, expectedNumber }, bootstrap, verifiedEnd);
+    for (const [offset, number] of unverified)
       throw new Error(
         `${topic}-${partition}: record ${number}, acknowledged at offset ${offset}, was lost (end ` +
           `offset ${end})`,

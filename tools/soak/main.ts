@@ -42,7 +42,7 @@ function commandOf({ args, env = {} }: Stage): string {
   return [...Object.entries(env).map(([name, value]) => `${name}=${value}`), 'node', ...args].join(' ');
 }
 
-function passes(stage: Stage): boolean {
+function runStage(stage: Stage): boolean {
   console.log(`\n=== ${stage.name}: ${commandOf(stage)}`);
   const startedMs = performance.now();
   const { status } = spawnSync(process.execPath, stage.args, {
@@ -80,7 +80,7 @@ function main(): number {
   }
   saveProgress(PROGRESS_FILE, progress);
   for (const stage of stages) {
-    if (hasPassed(stage) || !passes(stage)) continue;
+    if (hasPassed(stage) || !runStage(stage)) continue;
     progress = { ...progress, passed: [...progress.passed, stage.name] };
     saveProgress(PROGRESS_FILE, progress);
   }

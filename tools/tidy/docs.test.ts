@@ -10,7 +10,7 @@ import {
   readCode,
   readPages,
 } from './docs.ts';
-import { ROOMS } from './rooms.ts';
+import { MODULES } from './rooms.ts';
 
 const pages = readPages();
 
@@ -58,7 +58,7 @@ test('the documentation rules detect violations', () => {
     0,
   );
   assert.equal(linkViolations(adr('`src/no-such-folder/` and `src/log/`')).length, 1);
-  assert.equal(folderTableViolations([]).length, Object.keys(ROOMS).length);
+  assert.equal(folderTableViolations([]).length, Object.keys(MODULES).length);
   const formats = [{ path: 'docs/formats.md', text: '## 9. Nine\n\n## 29. Twenty-nine\n' }];
   const comment = (text: string) => [{ path: 'src/log/x.ts', text: `/** ${text} */` }];
   assert.equal(formatsViolations(comment(`See formats.md ${'§9, §29'}.`), formats).length, 0);

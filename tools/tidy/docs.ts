@@ -1,8 +1,8 @@
 /** Documentation rules: ADR and line lengths, links, paths, and code references to docs/formats.md. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import { ROOMS } from './rooms.ts';
-import { list, ROOT } from './source.ts';
+import { MODULES } from './rooms.ts';
+import { listFiles, ROOT } from './source.ts';
 
 /** A documentation page or source file. */
 export interface Page {
@@ -30,71 +30,71 @@ export function readCode(): Page[] {
 }
 
 function read(...patterns: string[]): Page[] {
-  return list(...patterns).map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }));
+  return listFiles(...patterns).map((path) => ({ path, text: readFileSync(join(ROOT, path), 'utf8') }));
 }
 
 /** Reports ADRs and lines that exceed their length limits. */
 export function lengthViolations(pages: readonly Page[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const page of pages) {
     const lines = page.text.trimEnd().split('\n');
     if (page.path.startsWith('docs/adr/') && lines.length > MAX_ADR_LINES)
-      found.push(`${page.path} has ${lines.length} lines (limit: ${MAX_ADR_LINES})`);
+      violations.push(`${page.path} has ${lines.length} lines (limit: ${MAX_ADR_LINES})`);
     if (page.path === GENERATED_PAGE) continue;
     for (const { line, text } of proseOf(page)) {
       if (text.length > MAX_DOC_COLUMNS)
-        found.push(`${page.path}:${line} is longer than ${MAX_DOC_COLUMNS} columns`);
+        violations.push(`${page.path}:${line} is longer than ${MAX_DOC_COLUMNS} columns`);
     }
   }
-  return found;
+  return violations;
 }
 
 /** Reports comment lines that are too long. Indented blocks, table rows and single long words are exempt. */
 export function commentViolations(code: readonly Page[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const { path, text } of code) {
     for (const [i, line] of text.split('\n').entries()) {
       if (line.length <= MAX_DOC_COLUMNS || !/^\s*(\/\/|\/\*|\*) ?(?!\s{3}|\s*\||\s*\S+$)/.test(line))
         continue;
-      found.push(`${path}:${i + 1}: a comment is longer than ${MAX_DOC_COLUMNS} columns`);
+      violations.push(`${path}:${i + 1}: a comment is longer than ${MAX_DOC_COLUMNS} columns`);
     }
   }
-  return found;
+  return violations;
 }
 
 /** Reports links and backticked repository paths that point to missing files. */
 export function linkViolations(pages: readonly Page[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const { path, text } of pages) {
     const withoutCode = text.replaceAll(/`[^`\n]*`/g, '');
     for (const [, target = ''] of withoutCode.matchAll(/\]\(([^)\s]+)\)/g)) {
       if (/^[a-z]+:/.test(target) || target.startsWith('#')) continue;
       const file = posix.join(dirname(path), target.replace(/#.*$/, ''));
-      if (!existsSync(join(ROOT, file))) found.push(`${path} links to ${target}: no such file`);
+      if (!existsSync(join(ROOT, file))) violations.push(`${path} links to ${target}: no such file`);
     }
     for (const [, target = ''] of text.matchAll(
       /`((?:src|sim|test|tools|bench|native|testdata|docs|examples)\/[\w./-]*)`/g,
     )) {
-      if (!existsSync(join(ROOT, target))) found.push(`${path} refers to ${target}: no such file`);
+      if (!existsSync(join(ROOT, target))) violations.push(`${path} refers to ${target}: no such file`);
     }
   }
-  return found;
+  return violations;
 }
 
 /** Reports references such as `formats.md §9, §29` to sections that do not exist in docs/formats.md. */
 export function formatsViolations(code: readonly Page[], pages: readonly Page[]): string[] {
   const text = pages.find(({ path }) => path === FORMATS_PAGE)?.text ?? '';
   const sections = new Set([...text.matchAll(/^## (\d+)\. /gm)].map(([, number]) => number));
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const source of code) {
     for (const match of source.text.matchAll(/formats(?:\.md)? (§\d+(?:(?:,| and) §\d+)*)/g)) {
       for (const [, number = ''] of (match[1] ?? '').matchAll(/§(\d+)/g)) {
         if (!sections.has(number))
-          found.push(`${source.path} refers to formats §${number}: ${FORMATS_PAGE} has no such section`);
+          violations.push(`${source.path} refers to formats §${number}: ${FORMATS_PAGE} has no such section`);
       }
     }
   }
-  return found;
+  return violations;
 }
 
 /** Reports folders whose row in ARCHITECTURE.md is missing or differs from the table in `modules.ts`. */
@@ -106,7 +106,7 @@ export function folderTableViolations(pages: readonly Page[]): string[] {
       imports === '–' ? '' : imports,
     ]),
   );
-  return Object.entries(ROOMS)
+  return Object.entries(MODULES)
     .filter(([folder, imports]) => rows.get(folder) !== imports.join(', '))
     .map(([folder, imports]) => `${ARCHITECTURE_PAGE}: ${folder}/ may import ${imports.join(', ') || '–'}`);
 }
@@ -115,12 +115,12 @@ export function folderTableViolations(pages: readonly Page[]): string[] {
 function proseOf(page: Page): { readonly line: number; readonly text: string }[] {
   const prose: { readonly line: number; readonly text: string }[] = [];
   let isCode = false;
-  let isWritten = false;
+  let isGenerated = false;
   for (const [i, text] of page.text.split('\n').entries()) {
     if (text.startsWith('```')) isCode = !isCode;
-    else if (/^<!-- bench \w+ -->$/.test(text)) isWritten = true;
-    else if (/^<!-- \/bench \w+ -->$/.test(text)) isWritten = false;
-    else if (!isCode && !isWritten && !text.startsWith('|')) prose.push({ line: i + 1, text });
+    else if (/^<!-- bench \w+ -->$/.test(text)) isGenerated = true;
+    else if (/^<!-- \/bench \w+ -->$/.test(text)) isGenerated = false;
+    else if (!isCode && !isGenerated && !text.startsWith('|')) prose.push({ line: i + 1, text });
   }
   return prose;
 }

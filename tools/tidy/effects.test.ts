@@ -5,15 +5,15 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { brokerConfigByName, brokerConfigNames } from '../../src/config/broker-configs.ts';
-import { type ConfigKind, FIXED_WHILE_RUNNING, whyIneffective } from '../../src/config/effects.ts';
+import { type ConfigKind, RESTART_REQUIRED_CONFIGS, ignoredReason } from '../../src/config/effects.ts';
 import { dynamicGroupConfigs } from '../../src/config/tables/group.ts';
 import { topicConfigs } from '../../src/config/tables/topic.ts';
-import { configInForce } from '../../src/metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../src/metadata/config-in-force.ts';
 
 const ROOT = join(import.meta.dirname, '../../src');
 
 /** Files that mention settings without using them: definitions, defaults and cross-setting validation. */
-const NO_READERS = [
+const NON_READERS = [
   'src/config/tables/',
   'src/config/config-synonyms.ts',
   'src/config/development.ts',
@@ -31,32 +31,32 @@ const READ_WITH: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Settings that are validated alongside others but have no effect. */
-const ONLY_CHECKED: ReadonlySet<string> = new Set(['group.share.assignors']);
+const VALIDATED_ONLY: ReadonlySet<string> = new Set(['group.share.assignors']);
 
 const sources = globSync('**/*.ts', { cwd: ROOT })
   .filter(
-    (file) => !file.endsWith('.test.ts') && !NO_READERS.some((prefix) => `src/${file}`.startsWith(prefix)),
+    (file) => !file.endsWith('.test.ts') && !NON_READERS.some((prefix) => `src/${file}`.startsWith(prefix)),
   )
   .map((file) => readFileSync(join(ROOT, file), 'utf8'))
   .join('\n');
 
 /** Broker settings that supply the default or a bound for an effective topic or group config. */
-const readByOthers = new Set<string | null>([
+const readIndirectly = new Set<string | null>([
   ...Object.entries(topicConfigs)
-    .filter(([name]) => whyIneffective('topic', name) === null)
+    .filter(([name]) => ignoredReason('topic', name) === null)
     .flatMap(([, { serverDefaults }]) => serverDefaults as readonly string[]),
   ...Object.entries(dynamicGroupConfigs)
-    .filter(([name]) => whyIneffective('group', name) === null)
+    .filter(([name]) => ignoredReason('group', name) === null)
     .flatMap(([, { serverDefault, serverMin, serverMax }]) => [serverDefault, serverMin, serverMax]),
 ]);
 
 function isRead(name: string): boolean {
-  if (ONLY_CHECKED.has(name)) return false;
-  return sources.includes(`'${READ_WITH.get(name) ?? name}'`) || readByOthers.has(name);
+  if (VALIDATED_ONLY.has(name)) return false;
+  return sources.includes(`'${READ_WITH.get(name) ?? name}'`) || readIndirectly.has(name);
 }
 
 test('a setting is read in the sources if and only if it is not listed as having no effect', () => {
-  const wrong: string[] = [];
+  const violations: string[] = [];
   const kinds: readonly (readonly [ConfigKind, Iterable<string>])[] = [
     ['broker', brokerConfigNames()],
     ['topic', Object.keys(topicConfigs)],
@@ -64,27 +64,28 @@ test('a setting is read in the sources if and only if it is not listed as having
   ];
   for (const [kind, names] of kinds) {
     for (const name of names) {
-      const acts = whyIneffective(kind, name) === null;
-      if (acts && !isRead(name))
-        wrong.push(`${kind} config ${name} is never read: add it to src/config/effects.ts`);
-      if (!acts && isRead(name))
-        wrong.push(`${kind} config ${name} is read: remove it from src/config/effects.ts`);
+      const hasEffect = ignoredReason(kind, name) === null;
+      if (hasEffect && !isRead(name))
+        violations.push(`${kind} config ${name} is never read: add it to src/config/effects.ts`);
+      if (!hasEffect && isRead(name))
+        violations.push(`${kind} config ${name} is read: remove it from src/config/effects.ts`);
     }
   }
-  assert.deepEqual(wrong, [], 'after fixing these, run node tools/generate-config-docs.ts');
+  assert.deepEqual(violations, [], 'after fixing these, run node tools/generate-config-docs.ts');
 });
 
 test('a dynamic config is read from the effective configuration', () => {
-  const wrong: string[] = [];
+  const violations: string[] = [];
   for (const file of globSync('**/*.ts', { cwd: ROOT })) {
     if (file.endsWith('.test.ts') || file.startsWith('config/')) continue;
     const text = readFileSync(join(ROOT, file), 'utf8');
-    if (text.includes(`${configInForce.name}(`)) continue;
+    if (text.includes(`${effectiveBrokerConfig.name}(`)) continue;
     for (const [, name = ''] of text.matchAll(/config\.get(?:ForListener)?\((?:\w+, )?'([\w.]+)'\)/g)) {
       const isDynamic =
-        brokerConfigByName(name)?.updateMode !== 'read-only' && !FIXED_WHILE_RUNNING.has(name);
-      if (isDynamic) wrong.push(`${file} reads ${name} only at startup: use ${configInForce.name}`);
+        brokerConfigByName(name)?.updateMode !== 'read-only' && !RESTART_REQUIRED_CONFIGS.has(name);
+      if (isDynamic)
+        violations.push(`${file} reads ${name} only at startup: use ${effectiveBrokerConfig.name}`);
     }
   }
-  assert.deepEqual(wrong, []);
+  assert.deepEqual(violations, []);
 });

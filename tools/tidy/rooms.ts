@@ -4,7 +4,7 @@
  * The modules that each module may import in addition to `base`. A module is a folder directly under `src/`,
  * except that each subfolder of `broker/` is a separate module.
  */
-export const ROOMS: Readonly<Record<string, readonly string[]>> = {
+export const MODULES: Readonly<Record<string, readonly string[]>> = {
   base: [],
   config: [],
   io: [],
@@ -100,16 +100,16 @@ export const ROOMS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Modules that must not use async, clocks or I/O. */
-export const PURE_ROOMS: readonly string[] = ['raft', 'controller', 'coordinator'];
+export const PURE_MODULES: readonly string[] = ['raft', 'controller', 'coordinator'];
 
 /** The only folder that may call operating system APIs. */
 export const SYSTEM_FOLDER = 'src/io/node/';
 
 /** The entry point modules, which select the port implementations. */
-export const PORT_CHOOSERS: ReadonlySet<string> = new Set(['cli', 'embedded']);
+export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set(['cli', 'embedded']);
 
 /** Node modules that only `SYSTEM_FOLDER` may import. */
-export const BANNED_MODULES: ReadonlySet<string> = new Set(
+export const BANNED_NODE_MODULES: ReadonlySet<string> = new Set(
   [
     'child_process',
     'cluster',

@@ -3,20 +3,20 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   BANNED_GLOBALS,
-  BANNED_MODULES,
+  BANNED_NODE_MODULES,
   LONG_FILES,
   LONG_FUNCTIONS,
   MAX_FILE_LINES,
   MAX_FUNCTION_LINES,
-  PORT_CHOOSERS,
-  PURE_ROOMS,
-  ROOMS,
+  COMPOSITION_ROOTS,
+  PURE_MODULES,
+  MODULES,
   SYSTEM_FOLDER,
 } from './rooms.ts';
 import { isNode, isTestPath, type Node, ROOT, resolveImport, type Source, walk } from './source.ts';
 
 /** Returns the module of a path under `src/`, or null for the package entry point and any other path. */
-function roomOf(path: string): string | null {
+function moduleOf(path: string): string | null {
   return /^src\/(broker\/[^/]+|[^/]+)\//.exec(path)?.[1] ?? null;
 }
 
@@ -34,37 +34,40 @@ function isDeterministic(source: Source): boolean {
  * Checks that a module imports only what `MODULES` allows, that nothing in `src/` imports from outside it,
  * and that only the composition roots import `io/node`.
  */
-export function roomViolations(sources: readonly Source[]): string[] {
-  const found: string[] = [];
+export function moduleViolations(sources: readonly Source[]): string[] {
+  const violations: string[] = [];
   for (const source of sources) {
-    const room = roomOf(source.path);
-    if (room === null || source.isTest) continue;
-    const allowed = ROOMS[room];
+    const moduleName = moduleOf(source.path);
+    if (moduleName === null || source.isTest) continue;
+    const allowed = MODULES[moduleName];
     if (allowed === undefined) {
-      found.push(`${source.path}: module ${room} is missing from MODULES`);
+      violations.push(`${source.path}: module ${moduleName} is missing from MODULES`);
       continue;
     }
     for (const specifier of source.imports.filter((name) => name.startsWith('.'))) {
       const target = resolveImport(source.path, specifier);
-      const other = roomOf(target);
-      if (other === null || !(other === room || other === 'base' || allowed.includes(other))) {
-        found.push(
-          `${source.path} imports ${target}: module ${room} may import only ` +
+      const targetModule = moduleOf(target);
+      if (
+        targetModule === null ||
+        !(targetModule === moduleName || targetModule === 'base' || allowed.includes(targetModule))
+      ) {
+        violations.push(
+          `${source.path} imports ${target}: module ${moduleName} may import only ` +
             `${['base', ...allowed].join(', ')}`,
         );
       } else if (
         target.startsWith(SYSTEM_FOLDER) &&
         !source.path.startsWith(SYSTEM_FOLDER) &&
-        !PORT_CHOOSERS.has(room)
+        !COMPOSITION_ROOTS.has(moduleName)
       ) {
-        found.push(
-          `${source.path} imports ${target}: only ${[...PORT_CHOOSERS].join(' and ')} may import port ` +
+        violations.push(
+          `${source.path} imports ${target}: only ${[...COMPOSITION_ROOTS].join(' and ')} may import port ` +
             'implementations',
         );
       }
     }
   }
-  return found;
+  return violations;
 }
 
 /**
@@ -84,16 +87,16 @@ export function testImportViolations(sources: readonly Source[]): string[] {
 
 /** Checks that every relative import has a file extension and refers to an existing file. */
 export function importPathViolations(sources: readonly Source[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const source of sources) {
     for (const specifier of source.imports.filter((name) => name.startsWith('.'))) {
       const target = resolveImport(source.path, specifier);
       if (target.startsWith('dist/') || target.startsWith('.build/')) continue;
       if (!/\.(ts|mjs|json)$/.test(specifier) || !existsSync(join(ROOT, target)))
-        found.push(`${source.path} imports ${specifier}: no such file`);
+        violations.push(`${source.path} imports ${specifier}: no such file`);
     }
   }
-  return found;
+  return violations;
 }
 
 /** Reports each import cycle as a chain of files. */
@@ -105,49 +108,50 @@ export function importCycles(sources: readonly Source[]): string[] {
       source.imports.filter((name) => name.startsWith('.')).map((name) => resolveImport(source.path, name)),
     );
   }
-  const found: string[] = [];
+  const violations: string[] = [];
   const state = new Map<string, 'open' | 'done'>();
   const stack: string[] = [];
   const visit = (path: string): void => {
     state.set(path, 'open');
     stack.push(path);
     for (const next of edges.get(path) ?? []) {
-      if (state.get(next) === 'open') found.push([...stack.slice(stack.indexOf(next)), next].join(' → '));
+      if (state.get(next) === 'open')
+        violations.push([...stack.slice(stack.indexOf(next)), next].join(' → '));
       else if (!state.has(next) && edges.has(next)) visit(next);
     }
     stack.pop();
     state.set(path, 'done');
   };
   for (const path of edges.keys()) if (!state.has(path)) visit(path);
-  return found;
+  return violations;
 }
 
 /** Reports clocks, randomness, timers and I/O outside `io/node`, and `async` in pure modules. */
 export function determinismViolations(sources: readonly Source[]): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const source of sources.filter(isDeterministic)) {
     for (const name of source.imports)
-      if (BANNED_MODULES.has(name))
-        found.push(`${source.path} imports ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
-    const pure = PURE_ROOMS.includes(roomOf(source.path) ?? '');
+      if (BANNED_NODE_MODULES.has(name))
+        violations.push(`${source.path} imports ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
+    const pure = PURE_MODULES.includes(moduleOf(source.path) ?? '');
     walk(source.program, (node, parent) => {
       const name = globalName(node, parent);
-      const at = `${source.path}:${source.lineOf(node.start)}`;
+      const location = `${source.path}:${source.lineOf(node.start)}`;
       if (name !== null && BANNED_GLOBALS.has(name))
-        found.push(`${at} uses ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
+        violations.push(`${location} uses ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
       if (
         node.type === 'NewExpression' &&
         identifier(node['callee']) === 'Date' &&
         (node['arguments'] as Node[]).length === 0
       ) {
-        found.push(`${at} uses new Date(), which is allowed only in ${SYSTEM_FOLDER}`);
+        violations.push(`${location} uses new Date(), which is allowed only in ${SYSTEM_FOLDER}`);
       }
       if (pure && (node['async'] === true || node.type === 'AwaitExpression'))
-        found.push(`${at} is async, but module ${roomOf(source.path)} must be pure`);
+        violations.push(`${location} is async, but module ${moduleOf(source.path)} must be pure`);
       return undefined;
     });
   }
-  return found;
+  return violations;
 }
 
 /** Returns the global that a node may refer to, such as `Date.now` or `setTimeout`, or null. */
@@ -180,29 +184,30 @@ function identifier(node: unknown): string | null {
  * @param files line count by path
  */
 export function sizeViolations(sources: readonly Source[], files: ReadonlyMap<string, number>): string[] {
-  const found: string[] = [];
+  const violations: string[] = [];
   for (const [path, lines] of files) {
-    const most = LONG_FILES[path] ?? MAX_FILE_LINES;
-    if (lines > most) found.push(`${path} has ${lines} lines (limit: ${most})`);
+    const limit = LONG_FILES[path] ?? MAX_FILE_LINES;
+    if (lines > limit) violations.push(`${path} has ${lines} lines (limit: ${limit})`);
     if (path in LONG_FILES && lines <= MAX_FILE_LINES)
-      found.push(`${path} is within the limit: remove it from LONG_FILES`);
+      violations.push(`${path} is within the limit: remove it from LONG_FILES`);
   }
   for (const path of Object.keys(LONG_FILES))
-    if (!files.has(path)) found.push(`${path} no longer exists: remove it from LONG_FILES`);
+    if (!files.has(path)) violations.push(`${path} no longer exists: remove it from LONG_FILES`);
   const seen = new Set<string>();
   for (const source of sources) {
     for (const { name, lines, line } of functionSizes(source)) {
       const key = `${source.path}#${name}`;
       if (lines <= MAX_FUNCTION_LINES) continue;
       seen.add(key);
-      const most = LONG_FUNCTIONS[key] ?? MAX_FUNCTION_LINES;
-      if (lines > most) found.push(`${source.path}:${line} ${name} has ${lines} lines (limit: ${most})`);
+      const limit = LONG_FUNCTIONS[key] ?? MAX_FUNCTION_LINES;
+      if (lines > limit)
+        violations.push(`${source.path}:${line} ${name} has ${lines} lines (limit: ${limit})`);
     }
   }
   for (const key of Object.keys(LONG_FUNCTIONS))
     if (!seen.has(key))
-      found.push(`${key} is within the limit or no longer exists: remove it from LONG_FUNCTIONS`);
-  return found;
+      violations.push(`${key} is within the limit or no longer exists: remove it from LONG_FUNCTIONS`);
+  return violations;
 }
 
 /**
@@ -229,9 +234,9 @@ function functionSizes(source: Source): { name: string; lines: number; line: num
 }
 
 /** Returns the number of lines in a function that belong to `t.test` calls. */
-function subtestLines(source: Source, within: Node): number {
+function subtestLines(source: Source, fn: Node): number {
   let lines = 0;
-  walk(within, (node) => {
+  walk(fn, (node) => {
     if (node.type !== 'CallExpression' || !isNode(node['callee'])) return undefined;
     const { callee } = node as { callee?: Node };
     if (

@@ -24,7 +24,7 @@ export interface Source {
   /** Every module specifier that is imported or re-exported, as written. */
   readonly imports: readonly string[];
   /** Returns the 1-based line number of a character position. */
-  lineOf(at: number): number;
+  lineOf(position: number): number;
 }
 
 /** Whether a path is a test file or a helper in a `testing/` folder under `src/`. */
@@ -33,7 +33,7 @@ export function isTestPath(path: string): boolean {
 }
 
 /** Returns the sorted paths that match the glob patterns, relative to the repository root. */
-export function list(...patterns: string[]): string[] {
+export function listFiles(...patterns: string[]): string[] {
   return globSync(patterns, { cwd: ROOT })
     .map((path) => path.replaceAll('\\', '/'))
     .sort();
@@ -44,7 +44,7 @@ export function list(...patterns: string[]): string[] {
  * @throws Error on a syntax error
  */
 export function readSources(): Source[] {
-  return list('{src,sim,bench,test,tools,examples}/**/*.ts')
+  return listFiles('{src,sim,bench,test,tools,examples}/**/*.ts')
     .filter((path) => !path.includes('testdata/'))
     .map((path) => readSource(path));
 }
@@ -62,12 +62,12 @@ export function readSource(path: string, text: string = readFileSync(join(ROOT, 
     program,
     isTest: isTestPath(path),
     imports: collectImports(program),
-    lineOf: (at) => {
+    lineOf: (position) => {
       let low = 0;
       let high = lineStarts.length;
       while (high - low > 1) {
         const middle = (low + high) >> 1;
-        if ((lineStarts[middle] ?? 0) <= at) low = middle;
+        if ((lineStarts[middle] ?? 0) <= position) low = middle;
         else high = middle;
       }
       return low + 1;
@@ -102,13 +102,13 @@ export function isNode(value: unknown): value is Node {
 }
 
 function collectImports(program: Node): string[] {
-  const found: string[] = [];
+  const specifiers: string[] = [];
   walk(program, (node) => {
     const source = node['source'];
     if (/^(Import|ExportNamed|ExportAll)(Declaration|Expression)$/.test(node.type) && isNode(source)) {
-      if (typeof source['value'] === 'string') found.push(source['value']);
+      if (typeof source['value'] === 'string') specifiers.push(source['value']);
     }
     return undefined;
   });
-  return found;
+  return specifiers;
 }

@@ -1,17 +1,17 @@
 import type { SimNode } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /** All controllers and brokers publish the same image at a given offset. */
 export class ImagesAreEqual implements Invariant {
   readonly invariant = 'all nodes have the same image at the same offset';
-  readonly #facts: Facts;
+  readonly #cluster: ClusterState;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
   published(node: SimNode, offset: number, image: number): void {
-    const state = this.#facts.committed.at(offset);
+    const state = this.#cluster.committed.at(offset);
     if (state?.image === image) return;
     throw new RaftViolation(
       this,

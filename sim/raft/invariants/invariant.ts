@@ -1,12 +1,12 @@
 import type { Uuid } from '../../../src/base/uuid.ts';
 import { Violation } from '../../checkers/checker.ts';
-import type { Committed } from '../committed.ts';
+import type { CommittedLog } from '../committed.ts';
 import type { Disk } from '../disk.ts';
 import type { Hooks, SimNode } from '../node.ts';
 
 /** Cluster-wide state that invariants can inspect in addition to the node that an event concerns. */
-export interface Facts {
-  readonly committed: Committed;
+export interface ClusterState {
+  readonly committed: CommittedLog;
   /** All nodes by ID, including stopped ones. */
   readonly nodes: ReadonlyMap<number, SimNode>;
   /** Every directory that has ever existed. A lost directory keeps the state it had when it was lost. */

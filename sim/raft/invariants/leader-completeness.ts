@@ -1,28 +1,28 @@
 import { describeBatch } from '../batch.ts';
 import type { SimNode } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /** Leader completeness (Raft, section 5.4). */
 export class LeaderCompleteness implements Invariant {
   readonly invariant = "committed records are in every later leader's log";
-  readonly #facts: Facts;
+  readonly #cluster: ClusterState;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
-  leads(node: SimNode, epoch: number): void {
+  becameLeader(node: SimNode, epoch: number): void {
     const view = node.member?.view;
     if (view === undefined) return;
-    const { committed } = this.#facts;
+    const { committed } = this.#cluster;
     const { log } = committed;
     for (const batch of log.batches.slice(log.indexAfter(view.startOffset))) {
-      const own = view.batchAt(batch.baseOffset);
+      const leaderBatch = view.batchAt(batch.baseOffset);
       // The voters that elected this leader need not have seen entries committed in a later epoch.
-      if (own === batch || (committed.at(batch.endOffset)?.committedIn ?? 0) >= epoch) continue;
+      if (leaderBatch === batch || (committed.at(batch.endOffset)?.commitEpoch ?? 0) >= epoch) continue;
       throw new RaftViolation(
         this,
-        `node ${node.id} became leader of epoch ${epoch} with ${describeBatch(own)} in place of ` +
+        `node ${node.id} became leader of epoch ${epoch} with ${describeBatch(leaderBatch)} in place of ` +
           `committed batch ${describeBatch(batch)}`,
         [node.id],
       );

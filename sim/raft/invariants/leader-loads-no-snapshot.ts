@@ -3,10 +3,10 @@ import type { SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
 /** Only a follower may replace its log with a snapshot. */
-export class LeaderLoadsNoSnapshot implements Invariant {
+export class LeaderNeverLoadsSnapshot implements Invariant {
   readonly invariant = 'a leader never loads a snapshot';
 
-  installs(node: SimNode, { id }: Snapshot): void {
+  installingSnapshot(node: SimNode, { id }: Snapshot): void {
     const { member } = node;
     if (member === null) return;
     const { role } = member.machine;

@@ -1,6 +1,6 @@
 import { type Batch, describeBatch } from '../batch.ts';
 import type { SimNode, SimProcess } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
  * Log matching and state machine safety: all nodes agree on every committed batch. This invariant builds the
@@ -8,11 +8,11 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
  */
 export class LogsMatch implements Invariant {
   readonly invariant = 'logs match up to the smaller high watermark';
-  readonly #facts: Facts;
-  readonly #checked = new WeakMap<SimProcess, number>();
+  readonly #cluster: ClusterState;
+  readonly #verifiedOffsets = new WeakMap<SimProcess, number>();
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
   started(node: SimNode): void {
@@ -34,35 +34,36 @@ export class LogsMatch implements Invariant {
 
   /** A follower drops committed records that it could not write. They are checked again when refetched. */
   writeFailed({ member }: SimNode, endOffset: number): void {
-    if (member !== null) this.#checked.set(member, Math.min(this.#checked.get(member) ?? 0, endOffset));
+    if (member !== null)
+      this.#verifiedOffsets.set(member, Math.min(this.#verifiedOffsets.get(member) ?? 0, endOffset));
   }
 
-  truncates(node: SimNode, endOffset: number): void {
+  truncating(node: SimNode, endOffset: number): void {
     const { member } = node;
-    const checked = (member && this.#checked.get(member)) ?? 0;
-    if (endOffset >= checked) return;
+    const verifiedOffset = (member && this.#verifiedOffsets.get(member)) ?? 0;
+    if (endOffset >= verifiedOffset) return;
     throw new RaftViolation(
       this,
-      `node ${node.id} truncated to ${endOffset}, below its committed offset ${checked}`,
+      `node ${node.id} truncated to ${endOffset}, below its committed offset ${verifiedOffset}`,
       [node.id],
     );
   }
 
   #check(node: SimNode, member: SimProcess, offset: number): void {
     const { view } = member;
-    const { committed } = this.#facts;
-    const from = Math.max(this.#checked.get(member) ?? 0, view.startOffset);
+    const { committed } = this.#cluster;
+    const from = Math.max(this.#verifiedOffsets.get(member) ?? 0, view.startOffset);
     for (let i = view.indexAfter(from); i < view.batches.length; i++) {
       const batch = view.batches[i] as Batch;
       if (batch.endOffset > offset) break;
       if (batch.baseOffset === committed.endOffset) committed.add(batch, member.machine.epoch);
-      const known = committed.log.batchAt(batch.baseOffset);
-      if (known === batch) continue;
+      const expected = committed.log.batchAt(batch.baseOffset);
+      if (expected === batch) continue;
       const detail =
         `node ${node.id} considers ${describeBatch(batch)} committed, but the committed batch is ` +
-        `${describeBatch(known)}`;
+        `${describeBatch(expected)}`;
       throw new RaftViolation(this, detail, [node.id]);
     }
-    this.#checked.set(member, Math.max(offset, from));
+    this.#verifiedOffsets.set(member, Math.max(offset, from));
   }
 }

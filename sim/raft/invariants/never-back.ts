@@ -6,23 +6,25 @@ import { type Invariant, RaftViolation } from './invariant.ts';
  * The epoch and high watermark of a process never decrease, and an epoch sent to another node survives
  * restarts and power failures.
  */
-export class NeverBack implements Invariant {
+export class MonotonicProgress implements Invariant {
   readonly invariant = 'epoch and high watermark never decrease';
   readonly #last = new WeakMap<SimProcess, { epoch: number; highWatermark: number }>();
-  readonly #told = new Map<Uuid, number>();
+  readonly #sentEpochs = new Map<Uuid, number>();
 
   started(node: SimNode): void {
-    const told = this.#told.get(node.disk.directoryId) ?? 0;
+    const sentEpoch = this.#sentEpochs.get(node.disk.directoryId) ?? 0;
     const epoch = node.member?.machine.epoch ?? 0;
-    if (epoch < told)
-      throw new RaftViolation(this, `node ${node.id} sent epoch ${told} but restarted in epoch ${epoch}`, [
-        node.id,
-      ]);
+    if (epoch < sentEpoch)
+      throw new RaftViolation(
+        this,
+        `node ${node.id} sent epoch ${sentEpoch} but restarted in epoch ${epoch}`,
+        [node.id],
+      );
   }
 
-  told(node: SimNode, epoch: number): void {
+  epochSent(node: SimNode, epoch: number): void {
     const { directoryId } = node.disk;
-    if (epoch > (this.#told.get(directoryId) ?? 0)) this.#told.set(directoryId, epoch);
+    if (epoch > (this.#sentEpochs.get(directoryId) ?? 0)) this.#sentEpochs.set(directoryId, epoch);
   }
 
   /**
@@ -34,7 +36,7 @@ export class NeverBack implements Invariant {
       last.highWatermark = Math.min(last.highWatermark, endOffset);
   }
 
-  after(node: SimNode): void {
+  afterEvent(node: SimNode): void {
     const { member } = node;
     if (member === null) return;
     const { epoch, highWatermark } = member.machine;

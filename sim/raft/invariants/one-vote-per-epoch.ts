@@ -24,11 +24,11 @@ export class OneVotePerEpoch implements Invariant {
     const last = this.#last.get(node.disk.directoryId);
     const { election } = node.disk;
     if (last === undefined) return;
-    const isKept =
+    const isPersisted =
       election !== null &&
       (election.epoch > last.epoch ||
         (election.epoch === last.epoch && election.votedId === last.candidateId));
-    if (isKept) return;
+    if (isPersisted) return;
     const detail =
       `node ${node.id} voted for ${last.candidateId} in epoch ${last.epoch}, but its disk records a vote ` +
       `for ${election?.votedId} in epoch ${election?.epoch}`;

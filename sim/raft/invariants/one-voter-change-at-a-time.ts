@@ -1,7 +1,7 @@
 import { VoterSet } from '../../../src/raft/voter-set.ts';
 import type { Batch } from '../batch.ts';
 import type { SimNode } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
  * Each voter set differs from the previous one by at most one voter, and is appended only after the previous
@@ -9,10 +9,10 @@ import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
  */
 export class OneVoterChangeAtATime implements Invariant {
   readonly invariant = 'the voter set changes by one voter at a time';
-  readonly #facts: Facts;
+  readonly #cluster: ClusterState;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
   appended(node: SimNode, batch: Batch): void {
@@ -20,10 +20,10 @@ export class OneVoterChangeAtATime implements Invariant {
     const entry = batch.controlRecords.find(({ record }) => record.type === 'KRAFT_VOTERS');
     if (member === null || entry?.record.type !== 'KRAFT_VOTERS') return;
     const next = new VoterSet(entry.record.voters);
-    const { voters, baseOffset } = this.#before(member.view.batches, batch);
+    const { voters, baseOffset } = this.#previousVoterSet(member.view.batches, batch);
     if (voters === null || sameMembers(voters, next)) return;
     const change = `${voters.toString()} to ${next.toString()}`;
-    if (!voters.overlaps(next))
+    if (!voters.hasOverlappingMajority(next))
       throw new RaftViolation(this, `node ${node.id} changed the voter set from ${change}`, [node.id]);
     // Read the high watermark from the machine, because a commit in this same event has not been reported
     // yet.
@@ -37,16 +37,21 @@ export class OneVoterChangeAtATime implements Invariant {
     );
   }
 
-  #before(batches: readonly Batch[], batch: Batch): { voters: VoterSet | null; baseOffset: number } {
+  #previousVoterSet(
+    batches: readonly Batch[],
+    batch: Batch,
+  ): { voters: VoterSet | null; baseOffset: number } {
     for (let i = batches.length - 1; i >= 0; i--) {
-      const one = batches[i] as Batch;
-      if (one === batch) continue;
-      const record = one.controlRecords.findLast((entry) => entry.record.type === 'KRAFT_VOTERS')?.record;
+      const candidate = batches[i] as Batch;
+      if (candidate === batch) continue;
+      const record = candidate.controlRecords.findLast(
+        (entry) => entry.record.type === 'KRAFT_VOTERS',
+      )?.record;
       if (record?.type === 'KRAFT_VOTERS')
-        return { voters: new VoterSet(record.voters), baseOffset: one.baseOffset };
+        return { voters: new VoterSet(record.voters), baseOffset: candidate.baseOffset };
     }
     const start = batches[0]?.baseOffset ?? 0;
-    return { voters: this.#facts.committed.at(start)?.facts.voters ?? null, baseOffset: -1 };
+    return { voters: this.#cluster.committed.at(start)?.facts.voters ?? null, baseOffset: -1 };
   }
 }
 

@@ -1,29 +1,29 @@
 import type { CastVote, SimNode } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
  * Neither a leader nor a follower that has heard from its leader within the fetch timeout grants a pre-vote
  * (KIP-996).
  */
-export class PreVoteSparesTheLeader implements Invariant {
+export class NoPreVoteWithLiveLeader implements Invariant {
   readonly invariant = 'no pre-vote is granted while the leader is alive';
-  readonly #facts: Facts;
+  readonly #cluster: ClusterState;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
   voted(node: SimNode, vote: CastVote): void {
     const { member } = node;
     if (!vote.preVote || member === null) return;
     const { role, epoch, leaderId } = member.machine;
-    const leader = this.#facts.nodes.get(leaderId)?.member;
-    const isNear =
+    const leader = this.#cluster.nodes.get(leaderId)?.member;
+    const hasLiveLeader =
       leader?.isLeading === true &&
       leader.machine.epoch === epoch &&
-      member.heard.epoch === epoch &&
-      member.localMs - member.heard.atMs < member.options.timeouts.fetchTimeoutMs;
-    if (role !== 'leader' && !(role === 'follower' && isNear)) return;
+      member.leaderContact.epoch === epoch &&
+      member.localMs - member.leaderContact.atMs < member.options.timeouts.fetchTimeoutMs;
+    if (role !== 'leader' && !(role === 'follower' && hasLiveLeader)) return;
     throw new RaftViolation(
       this,
       `node ${node.id} granted a pre-vote to ${vote.candidateId} as ${role} in epoch ${epoch}`,

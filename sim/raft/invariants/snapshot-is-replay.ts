@@ -1,39 +1,39 @@
 import type { Snapshot } from '../batch.ts';
 import type { SimNode } from '../node.ts';
-import { type Facts, type Invariant, RaftViolation } from './invariant.ts';
+import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
  * A snapshot ends at a committed batch boundary, and its epoch, image and quorum state match a replay of the
  * log up to that offset.
  */
-export class SnapshotIsReplay implements Invariant {
+export class SnapshotMatchesReplay implements Invariant {
   readonly invariant = 'a snapshot ends at a committed offset and matches a replay of the log';
-  readonly #facts: Facts;
+  readonly #cluster: ClusterState;
 
-  constructor(facts: Facts) {
-    this.#facts = facts;
+  constructor(cluster: ClusterState) {
+    this.#cluster = cluster;
   }
 
-  snapshotted(node: SimNode, snapshot: Snapshot): void {
+  snapshotWritten(node: SimNode, snapshot: Snapshot): void {
     this.#check(node, snapshot);
   }
 
-  installs(node: SimNode, snapshot: Snapshot): void {
+  installingSnapshot(node: SimNode, snapshot: Snapshot): void {
     this.#check(node, snapshot);
   }
 
-  #check(node: SimNode, { id, facts, image }: Snapshot): void {
+  #check(node: SimNode, { id, facts: quorum, image }: Snapshot): void {
     const name = `snapshot ${id.endOffset}-${id.epoch} of node ${node.id}`;
-    const state = this.#facts.committed.at(id.endOffset);
-    const fail = (what: string): never => {
-      throw new RaftViolation(this, `${name} ${what}`, [node.id]);
+    const state = this.#cluster.committed.at(id.endOffset);
+    const fail = (problem: string): never => {
+      throw new RaftViolation(this, `${name} ${problem}`, [node.id]);
     };
     if (state === null) return fail('does not end at a committed batch boundary');
     if (state.epoch !== id.epoch) fail(`does not match the committed epoch ${state.epoch}`);
     if (state.image !== image) fail('does not match a replay of the log');
-    if (state.facts.kraftVersion !== facts.kraftVersion) fail(`has kraft.version ${facts.kraftVersion}`);
+    if (state.facts.kraftVersion !== quorum.kraftVersion) fail(`has kraft.version ${quorum.kraftVersion}`);
     const expected = state.facts.voters;
-    const isSame = expected === null ? facts.voters === null : facts.voters?.equals(expected) === true;
-    if (!isSame) fail(`has voters ${facts.voters?.toString()}; expected ${expected?.toString()}`);
+    const votersMatch = expected === null ? quorum.voters === null : quorum.voters?.equals(expected) === true;
+    if (!votersMatch) fail(`has voters ${quorum.voters?.toString()}; expected ${expected?.toString()}`);
   }
 }

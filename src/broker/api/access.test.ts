@@ -10,10 +10,10 @@ import { virtualWorld } from '../../../test/broker/worlds.ts';
 import {
   ACL_CASES,
   type AclRequest,
-  accessRights,
-  type CaseNames,
-  comparableAnswer,
-  OPEN_APIS,
+  createAclsRequest,
+  type ResourceNames,
+  normalizeResponse,
+  PRE_AUTH_APIS,
 } from '../../../test/interop/acl-cases.ts';
 
 const SETTINGS = {
@@ -23,7 +23,7 @@ const SETTINGS = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
 };
-const MISSING: CaseNames = {
+const MISSING: ResourceNames = {
   topic: 'missing',
   topicId: 'AAAAAAAAAAAAAAAAAAA7AA',
   group: 'nobody',
@@ -32,7 +32,7 @@ const MISSING: CaseNames = {
 /** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
 const BY_ID = /by id$/;
 /** Cases that need no permission, filter their results, or do not fail with a plain authorization error. */
-const REFUSED_SILENTLY: ReadonlySet<string> = new Set([
+const NO_AUTHORIZATION_ERROR: ReadonlySet<string> = new Set([
   'DescribeCluster',
   'ListGroups',
   'ListTransactions',
@@ -47,45 +47,50 @@ const REFUSED_SILENTLY: ReadonlySet<string> = new Set([
 ]);
 
 /** Starts a broker with one topic and three clients whose permissions are set by host-based ACLs. */
-async function open() {
+async function setUp() {
   const world = virtualWorld();
   const broker = await world.start(SETTINGS);
   const port = portOf(broker);
-  const clientOf = async (host: string): Promise<TestClient> => {
+  const connectFrom = async (host: string): Promise<TestClient> => {
     const client = new TestClient(world.internet.host(host), { host: 'broker', port });
     await world.wait(client.open());
     return client;
   };
-  const ask = async (client: TestClient, [apiKey, version, body]: AclRequest): Promise<object> => {
+  const send = async (client: TestClient, [apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
     return await world.wait(client.call(api, version, body));
   };
-  const [allowed, viewer, stranger] = [
-    await clientOf('office'),
-    await clientOf('viewer'),
-    await clientOf('street'),
+  const [allowed, viewer, unauthorized] = [
+    await connectFrom('office'),
+    await connectFrom('viewer'),
+    await connectFrom('street'),
   ];
-  const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-  const created = (await ask(allowed, [
+  const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const created = (await send(allowed, [
     ApiKey.CREATE_TOPICS,
     7,
-    { topics: [{ name: 'topic-a', ...shape }], timeoutMs: 1_000 },
+    { topics: [{ name: 'topic-a', ...topicDefaults }], timeoutMs: 1_000 },
   ])) as {
     topics: { topicId: string }[];
   };
   for (const keyType of [0, 1])
-    await ask(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
+    await send(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
   // The broker sends transaction requests to itself, so its own host needs ACLs too.
-  for (const host of ['office', 'broker']) await ask(allowed, accessRights(host, 'viewer'));
+  for (const host of ['office', 'broker']) await send(allowed, createAclsRequest(host, 'viewer'));
   const topicId = created.topics[0]?.topicId ?? '';
-  const there: CaseNames = { topic: 'topic-a', topicId, group: 'group-a', transaction: 'transaction-a' };
-  return { world, broker, ask, allowed, viewer, stranger, there };
+  const existing: ResourceNames = {
+    topic: 'topic-a',
+    topicId,
+    group: 'group-a',
+    transaction: 'transaction-a',
+  };
+  return { world, broker, ask: send, allowed, viewer, stranger: unauthorized, there: existing };
 }
 
 test('every API denies unauthorized clients without revealing which resources exist', async () => {
-  const { world, ask, allowed, viewer, stranger, there } = await open();
-  const { apiKeys } = (await ask(allowed, [
+  const { world, ask: send, allowed, viewer, stranger: unauthorized, there: existing } = await setUp();
+  const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
     3,
     { clientSoftwareName: 'x', clientSoftwareVersion: '1' },
@@ -93,58 +98,58 @@ test('every API denies unauthorized clients without revealing which resources ex
     apiKeys: { apiKey: number }[];
   };
   const served = new Set(apiKeys.map(({ apiKey }) => apiKey));
-  const cases = Object.entries(ACL_CASES).filter(([, request]) => served.has(request(there)[0]));
-  const covered = new Set([...OPEN_APIS, ...cases.map(([, request]) => request(there)[0])]);
+  const cases = Object.entries(ACL_CASES).filter(([, request]) => served.has(request(existing)[0]));
+  const covered = new Set([...PRE_AUTH_APIS, ...cases.map(([, request]) => request(existing)[0])]);
   assert.deepEqual(
     [...served].filter((apiKey) => !covered.has(apiKey)),
     [],
     'APIs without a test case',
   );
   for (const [name, request] of cases) {
-    const toStranger = comparableAnswer(await ask(stranger, request(there)), there);
-    const aboutNothing = comparableAnswer(await ask(stranger, request(MISSING)), MISSING);
-    if (!REFUSED_SILENTLY.has(name)) assert.match(toStranger, /AUTHORIZATION_FAILED/, name);
-    if (!BY_ID.test(name)) assert.equal(toStranger, aboutNothing, name);
-    const toViewer = comparableAnswer(await ask(viewer, request(there)), there);
+    const unauthorizedResponse = normalizeResponse(await send(unauthorized, request(existing)), existing);
+    const missingResourceResponse = normalizeResponse(await send(unauthorized, request(MISSING)), MISSING);
+    if (!NO_AUTHORIZATION_ERROR.has(name)) assert.match(unauthorizedResponse, /AUTHORIZATION_FAILED/, name);
+    if (!BY_ID.test(name)) assert.equal(unauthorizedResponse, missingResourceResponse, name);
+    const viewerResponse = normalizeResponse(await send(viewer, request(existing)), existing);
     if (
       /^(Describe(?!Configs|Producers|ClientQuotas)|List(?!Config)|FindCoordinator|OffsetFetch|Metadata)/.test(
         name,
       )
     )
-      assert.doesNotMatch(toViewer, /AUTHORIZATION_FAILED/, name);
+      assert.doesNotMatch(viewerResponse, /AUTHORIZATION_FAILED/, name);
     // The other requests need the topic.
     if (name.startsWith('DeleteTopics')) continue;
-    const toAllowed = comparableAnswer(await ask(allowed, request(there)), there);
-    assert.doesNotMatch(toAllowed, /AUTHORIZATION_FAILED/, name);
+    const allowedResponse = normalizeResponse(await send(allowed, request(existing)), existing);
+    assert.doesNotMatch(allowedResponse, /AUTHORIZATION_FAILED/, name);
   }
   await world.end();
 });
 
 test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
-  const { world, ask, stranger, allowed, there } = await open();
-  const answer = JSON.stringify(await ask(stranger, request('Fetch by a follower', there)));
-  assert.match(answer, /"errorCode":29/);
+  const { world, ask: send, stranger: unauthorized, allowed, there: existing } = await setUp();
+  const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
+  assert.match(response, /"errorCode":29/);
   const init: AclRequest = [
     ApiKey.INIT_PRODUCER_ID,
     4,
-    { transactionalId: there.transaction, transactionTimeoutMs: 60_000 },
+    { transactionalId: existing.transaction, transactionTimeoutMs: 60_000 },
   ];
-  await ask(allowed, init);
-  await ask(stranger, request('Produce in a transaction', there));
-  const described = JSON.stringify(await ask(allowed, request('DescribeTransactions', there)));
+  await send(allowed, init);
+  await send(unauthorized, request('Produce in a transaction', existing));
+  const described = JSON.stringify(await send(allowed, request('DescribeTransactions', existing)));
   assert.match(described, /"topics":\[\]/);
   await world.end();
 });
 
 test('a restarted broker loads its ACLs before serving the first client', async () => {
-  const { world, broker, stranger, ask, there } = await open();
-  const refused = await ask(stranger, request('ListOffsets', there));
-  assert.match(comparableAnswer(refused, there), /TOPIC_AUTHORIZATION_FAILED/);
+  const { world, broker, stranger: unauthorized, ask: send, there: existing } = await setUp();
+  const deniedResponse = await send(unauthorized, request('ListOffsets', existing));
+  assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
   await world.wait(broker.close());
-  const again = await world.start(SETTINGS);
-  const client = new TestClient(world.internet.host('alley'), { host: 'broker', port: portOf(again) });
+  const restarted = await world.start(SETTINGS);
+  const client = new TestClient(world.internet.host('alley'), { host: 'broker', port: portOf(restarted) });
   await world.wait(client.open());
-  assert.deepEqual(await ask(client, request('ListOffsets', there)), refused);
+  assert.deepEqual(await send(client, request('ListOffsets', existing)), deniedResponse);
   await world.end();
 });
 
@@ -152,21 +157,21 @@ test('the audit log records topic creation and deletion authorized at the cluste
   const world = virtualWorld();
   const broker = await world.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
   const client = await world.connect(broker);
-  const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-  const ask = async ([apiKey, version, body]: AclRequest): Promise<object> => {
+  const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const send = async ([apiKey, version, body]: AclRequest): Promise<object> => {
     const api = apiByKey(apiKey);
     assert.ok(api !== null);
     return await world.wait(client.call(api, version, body));
   };
-  await ask([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...shape }], timeoutMs: 1_000 }]);
-  await ask([
+  await send([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...topicDefaults }], timeoutMs: 1_000 }]);
+  await send([
     ApiKey.DELETE_TOPICS,
     6,
     { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 },
   ]);
-  const told = world.lines.filter(isEvent('acl.decision'));
+  const decisions = world.lines.filter(isEvent('acl.decision'));
   assert.deepEqual(
-    told.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),
+    decisions.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),
     [
       ['CreateTopics', 'allowed', 'User:ANONYMOUS'],
       ['DeleteTopics', 'allowed', 'User:ANONYMOUS'],
@@ -179,8 +184,8 @@ function portOf({ addresses }: { readonly addresses: readonly { readonly port: n
   return addresses[0]?.port ?? 0;
 }
 
-function request(name: string, names: CaseNames): AclRequest {
-  const make = ACL_CASES[name];
-  assert.ok(make !== undefined, name);
-  return make(names);
+function request(name: string, names: ResourceNames): AclRequest {
+  const buildRequest = ACL_CASES[name];
+  assert.ok(buildRequest !== undefined, name);
+  return buildRequest(names);
 }

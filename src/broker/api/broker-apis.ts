@@ -16,7 +16,7 @@ import { securityApis } from '../../server/api/security-apis.ts';
 import { unregisterBrokerApi } from '../../server/api/unregister-broker.ts';
 import { updateFeaturesApi } from '../../server/api/update-features.ts';
 import type { ApiHandler, DispatchTable } from '../../server/dispatch.ts';
-import type { ProducerIds } from '../cluster/producer-ids.ts';
+import type { ProducerIdManager } from '../cluster/producer-ids.ts';
 import type { GroupCoordinator } from '../coordinators/group-coordinator.ts';
 import { offsetsTopicSettings } from '../coordinators/state-topics.ts';
 import type { TransactionCoordinator } from '../coordinators/transaction-coordinator.ts';
@@ -39,7 +39,7 @@ import { offsetDeleteApi } from './groups/offset-delete.ts';
 import { offsetFetchApi } from './groups/offset-fetch.ts';
 import { syncGroupApi } from './groups/sync-group.ts';
 import { deleteRecordsApi } from './records/delete-records.ts';
-import type { FetchWaiters } from './records/fetch-waiters.ts';
+import type { DelayedFetches } from './records/fetch-waiters.ts';
 import { fetchApi } from './records/fetch.ts';
 import { listOffsetsApi } from './records/list-offsets.ts';
 import { offsetForLeaderEpochApi } from './records/offset-for-leader-epoch.ts';
@@ -66,11 +66,11 @@ export interface BrokerApisOptions {
   readonly logs: LogManager;
   readonly moves: ReplicaMoves;
   readonly quorum: QuorumChannel;
-  readonly waiters: FetchWaiters;
+  readonly delayedFetches: DelayedFetches;
   readonly coordinators: {
     readonly groups: GroupCoordinator;
     readonly transactions: TransactionCoordinator;
-    readonly producerIds: ProducerIds;
+    readonly producerIds: ProducerIdManager;
     readonly verification: ProduceVerification;
   };
   /** The handlers that ApiVersions advertises, including those the server adds itself. */
@@ -88,10 +88,10 @@ export function brokerApis(services: Services, options: BrokerApisOptions): ApiH
   ];
 }
 
-function recordApis(services: Services, { coordinators, waiters }: BrokerApisOptions): ApiHandler[] {
+function recordApis(services: Services, { coordinators, delayedFetches }: BrokerApisOptions): ApiHandler[] {
   return [
     produceApi(services, coordinators.verification),
-    fetchApi(services, waiters),
+    fetchApi(services, delayedFetches),
     listOffsetsApi(services),
     deleteRecordsApi(services),
     offsetForLeaderEpochApi(services),

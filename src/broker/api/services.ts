@@ -5,8 +5,8 @@ import type { Network } from '../../io/network.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { Counters } from '../../server/counters.ts';
-import type { FetchSessions } from './records/fetch-session.ts';
-import type { ReadReplicas } from './records/read-replicas.ts';
+import type { FetchSessionCache } from './records/fetch-session.ts';
+import type { ReadReplicaSelector } from './records/read-replicas.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
 import type { Quotas } from '../../security/quotas.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
@@ -15,7 +15,7 @@ import type { Partitions } from '../replicas/partitions.ts';
 import type { WakeQueue } from '../replicas/wake-queue.ts';
 
 /** Config values used by the handlers. */
-export interface ServingLimits {
+export interface HandlerLimits {
   /** `fetch.max.bytes`. */
   readonly fetchMaxBytes: number;
   /** `auto.create.topics.enable`. */
@@ -23,24 +23,24 @@ export interface ServingLimits {
   /** `delete.topic.enable`. */
   readonly deleteTopics: boolean;
   /** `max.request.partition.size.limit`. */
-  readonly maxPartitionsPerAnswer: number;
+  readonly maxPartitionsPerResponse: number;
 }
 
 /** Dependencies shared by the request handlers. */
 export interface Services {
   readonly nodeId: number;
   readonly clusterId: string;
-  readonly limits: ServingLimits;
+  readonly limits: HandlerLimits;
   readonly clock: Clock;
-  readonly network: Pick<Network, 'addressOf'>;
+  readonly network: Pick<Network, 'resolveHost'>;
   readonly securityPorts: SecurityPorts;
   readonly wheel: TimerWheel;
   readonly wakes: WakeQueue;
   readonly view: MetadataCache;
   readonly partitions: Partitions;
-  readonly sessions: FetchSessions;
+  readonly sessions: FetchSessionCache;
   /** Null if fetching from followers is disabled. */
-  readonly readReplicas: ReadReplicas | null;
+  readonly replicaSelector: ReadReplicaSelector | null;
   readonly channel: ControllerChannel;
   readonly authorizer: Authorizer;
   readonly quotas: Quotas;

@@ -26,13 +26,13 @@ const RETRY_MS = 100;
  * For this many heartbeat intervals after a successful heartbeat, no controller will move this broker's
  * partitions because of missed heartbeats (ADR 33).
  */
-const TOUCH_INTERVALS = 1.5;
+const RECENT_HEARTBEAT_INTERVALS = 1.5;
 /** Maximum duration of a controlled shutdown while the controller is responsive, as in Apache Kafka. */
 const MAX_SHUTDOWN_MS = 300_000;
 /** Minimum time a controlled shutdown waits for an unresponsive controller, long enough for an election. */
 const MIN_SHUTDOWN_MS = 5000;
 
-export interface LifecycleOptions {
+export interface BrokerLifecycleOptions {
   readonly brokerId: number;
   readonly clusterId: string;
   readonly incarnationId: Uuid;
@@ -61,28 +61,28 @@ export interface LifecycleOptions {
 /** See the transition table at the top of the file. */
 export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'gone';
 
-export class Lifecycle implements MetadataPublisher {
-  readonly #options: LifecycleOptions;
+export class BrokerLifecycle implements MetadataPublisher {
+  readonly #options: BrokerLifecycleOptions;
   readonly #timer: CallbackTimer;
   #state: LifecycleState = 'starting';
   #brokerEpoch = -1;
-  #toldOffline: readonly Uuid[] = [];
-  #deadlineMs = 0;
-  #leavingSinceMs = 0;
-  #inFlight = false;
+  #reportedOfflineDirs: readonly Uuid[] = [];
+  #registrationDeadlineMs = 0;
+  #shutdownStartMs = 0;
+  #heartbeatInFlight = false;
   /** Whether there is an update that the in-flight heartbeat does not carry. */
-  #isHurried = false;
+  #hasPendingUpdate = false;
   /** Monotonic send time of the last successful heartbeat. */
-  #heardMs = Number.NEGATIVE_INFINITY;
+  #lastHeartbeatMs = Number.NEGATIVE_INFINITY;
   /** After heartbeats resume, the local metadata is considered stale until this time. */
   #catchingUpUntilMs = Number.NEGATIVE_INFINITY;
   #isRefreshing = false;
   /** Error from the last registration or heartbeat. */
-  #refusal: ErrorCode = ErrorCode.NONE;
+  #lastError: ErrorCode = ErrorCode.NONE;
   #onActive: ((error: BrokerError | null) => void) | null = null;
-  #onGone: ((isComplete: boolean) => void) | null = null;
+  #onShutdown: ((isComplete: boolean) => void) | null = null;
 
-  constructor(options: LifecycleOptions) {
+  constructor(options: BrokerLifecycleOptions) {
     this.#options = options;
     this.#timer = new CallbackTimer(() => this.#tick());
   }
@@ -97,24 +97,24 @@ export class Lifecycle implements MetadataPublisher {
   }
 
   /** False while the controller may have fenced this broker without the broker knowing. */
-  get isInTouch(): boolean {
+  get isSessionCurrent(): boolean {
     return this.#hasRecentHeartbeat && this.#options.monotonicMs() >= this.#catchingUpUntilMs;
   }
 
   get #hasRecentHeartbeat(): boolean {
     const { monotonicMs, heartbeatIntervalMs } = this.#options;
-    return monotonicMs() - this.#heardMs < TOUCH_INTERVALS * heartbeatIntervalMs;
+    return monotonicMs() - this.#lastHeartbeatMs < RECENT_HEARTBEAT_INTERVALS * heartbeatIntervalMs;
   }
 
   /** The last error if no heartbeat has succeeded within the session timeout, otherwise null. */
-  get heartbeatProblem(): string | null {
+  get heartbeatError(): string | null {
     const { monotonicMs, sessionTimeoutMs } = this.#options;
-    if (monotonicMs() - this.#heardMs < sessionTimeoutMs) return null;
-    return errorName(this.#refusal === ErrorCode.NONE ? ErrorCode.REQUEST_TIMED_OUT : this.#refusal);
+    if (monotonicMs() - this.#lastHeartbeatMs < sessionTimeoutMs) return null;
+    return errorName(this.#lastError === ErrorCode.NONE ? ErrorCode.REQUEST_TIMED_OUT : this.#lastError);
   }
 
   /** Whether the local metadata includes this broker's registration. */
-  get isKnown(): boolean {
+  get hasRegistrationInMetadata(): boolean {
     return this.#brokerEpoch >= 0 && this.#options.metadataOffset() >= this.#brokerEpoch;
   }
 
@@ -124,7 +124,7 @@ export class Lifecycle implements MetadataPublisher {
    */
   start(done: (error: BrokerError | null) => void): void {
     this.#onActive = done;
-    this.#deadlineMs = this.#options.monotonicMs() + this.#options.registrationTimeoutMs;
+    this.#registrationDeadlineMs = this.#options.monotonicMs() + this.#options.registrationTimeoutMs;
     this.#register();
   }
 
@@ -132,26 +132,26 @@ export class Lifecycle implements MetadataPublisher {
    * Asks the controller to move leadership off this broker. The broker keeps serving until `done` is called;
    * its argument is false if the shutdown ended without the controller's approval.
    */
-  leave(done: (isComplete: boolean) => void): void {
+  beginControlledShutdown(done: (isComplete: boolean) => void): void {
     if (this.#state === 'starting' || this.#state === 'gone') {
       this.stop();
       done(false);
       return;
     }
     this.#state = 'shutting-down';
-    this.#onGone = done;
-    this.#leavingSinceMs = this.#options.monotonicMs();
+    this.#onShutdown = done;
+    this.#shutdownStartMs = this.#options.monotonicMs();
     this.#options.wheel.cancel(this.#timer);
     this.#tick();
   }
 
   /** Whether a successful heartbeat has reported the log directory as offline. */
-  hasToldOffline(directoryId: Uuid): boolean {
-    return this.#toldOffline.includes(directoryId);
+  hasReportedOffline(directoryId: Uuid): boolean {
+    return this.#reportedOfflineDirs.includes(directoryId);
   }
 
   /** Sends the next heartbeat immediately instead of waiting for the interval. */
-  hurry(): void {
+  heartbeatNow(): void {
     if (this.#state !== 'registered' && this.#state !== 'active') return;
     this.#options.wheel.cancel(this.#timer);
     this.#heartbeat();
@@ -165,8 +165,8 @@ export class Lifecycle implements MetadataPublisher {
   #end(isComplete: boolean): void {
     this.#state = 'gone';
     this.#options.wheel.cancel(this.#timer);
-    const done = this.#onGone;
-    this.#onGone = null;
+    const done = this.#onShutdown;
+    this.#onShutdown = null;
     done?.(isComplete);
   }
 
@@ -175,7 +175,7 @@ export class Lifecycle implements MetadataPublisher {
     // Another broker's controlled shutdown completes only after all brokers report that they have seen the
     // new leaders.
     for (const { inControlledShutdown, fenced } of image.cluster.brokers.values()) {
-      if (inControlledShutdown && !fenced) return this.hurry();
+      if (inControlledShutdown && !fenced) return this.heartbeatNow();
     }
   }
 
@@ -187,8 +187,13 @@ export class Lifecycle implements MetadataPublisher {
   #refreshRegistration(image: MetadataImage): void {
     const { brokerId, incarnationId, channel, logger } = this.#options;
     if (this.#isRefreshing || (this.#state !== 'registered' && this.#state !== 'active')) return;
-    const own = image.cluster.broker(brokerId);
-    if (own === undefined || own.incarnationId !== incarnationId || own.logDirs.length > 0) return;
+    const registration = image.cluster.broker(brokerId);
+    if (
+      registration === undefined ||
+      registration.incarnationId !== incarnationId ||
+      registration.logDirs.length > 0
+    )
+      return;
     if (!hasDirectoryAssignment(image.features.metadataVersion)) return;
     this.#isRefreshing = true;
     channel.register(this.#registration(), (errorCode, response) => {
@@ -230,30 +235,30 @@ export class Lifecycle implements MetadataPublisher {
         this.#state = 'registered';
         this.#heartbeat();
       } else {
-        this.#registrationRefused(code);
+        this.#onRegistrationFailed(code);
       }
     });
   }
 
-  #registrationRefused(code: ErrorCode): void {
+  #onRegistrationFailed(code: ErrorCode): void {
     const { wheel, monotonicMs, logger } = this.#options;
     const nowMs = monotonicMs();
     // These errors are transient: a previous incarnation's session may expire, or a controller may become
     // available.
-    const mayPass =
+    const isRetriable =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION ||
       code === ErrorCode.NOT_CONTROLLER ||
       code === ErrorCode.KAFKA_STORAGE_ERROR ||
       code === ErrorCode.REQUEST_TIMED_OUT;
-    if (mayPass && nowMs + RETRY_MS < this.#deadlineMs) {
+    if (isRetriable && nowMs + RETRY_MS < this.#registrationDeadlineMs) {
       const why =
         code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
           ? `another broker with node.id ${this.#options.brokerId} is running, or its session has not expired yet`
           : errorName(code);
       // Retries are frequent, so log only when the error changes.
-      if (code !== this.#refusal)
+      if (code !== this.#lastError)
         logger.warn('Broker registration failed; retrying', { event: 'broker.registration_failed', why });
-      this.#refusal = code;
+      this.#lastError = code;
       wheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
     }
@@ -264,17 +269,17 @@ export class Lifecycle implements MetadataPublisher {
           'unique node.id'
         : '';
     const message = `the controller rejected this broker's registration: ${errorName(code)}${advice}`;
-    this.#becameActive(new BrokerError('REGISTRATION_FAILED', message));
+    this.#completeStartup(new BrokerError('REGISTRATION_FAILED', message));
   }
 
   #tick(): void {
     if (this.#state === 'starting') this.#register();
-    else if (this.#state === 'shutting-down') this.#continueLeaving();
+    else if (this.#state === 'shutting-down') this.#continueShutdown();
     else if (this.#state !== 'gone') this.#heartbeat();
   }
 
-  #continueLeaving(): void {
-    const why = this.#whyStopWaiting();
+  #continueShutdown(): void {
+    const why = this.#shutdownAbortReason();
     if (why === null) return this.#heartbeat();
     this.#options.logger.warn('Controlled shutdown did not complete; shutting down anyway', {
       event: 'broker.controlled_shutdown_failed',
@@ -283,28 +288,28 @@ export class Lifecycle implements MetadataPublisher {
     return this.stop();
   }
 
-  #whyStopWaiting(): string | null {
+  #shutdownAbortReason(): string | null {
     const { monotonicMs, sessionTimeoutMs, isQuorumDown } = this.#options;
     const nowMs = monotonicMs();
-    const waitedMs = nowMs - this.#leavingSinceMs;
-    if (this.#refusal === ErrorCode.STALE_BROKER_EPOCH) return 'this broker is no longer registered';
+    const waitedMs = nowMs - this.#shutdownStartMs;
+    if (this.#lastError === ErrorCode.STALE_BROKER_EPOCH) return 'this broker is no longer registered';
     if (isQuorumDown()) return 'a majority of the controllers is down';
     if (waitedMs >= MAX_SHUTDOWN_MS) return `timed out after ${MAX_SHUTDOWN_MS} ms`;
     // After a session timeout, a running controller will have fenced this broker and moved its leaderships.
-    const isSilent = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#heardMs >= sessionTimeoutMs;
-    return isSilent ? 'no controller is responding' : null;
+    const isUnresponsive = waitedMs >= MIN_SHUTDOWN_MS && nowMs - this.#lastHeartbeatMs >= sessionTimeoutMs;
+    return isUnresponsive ? 'no controller is responding' : null;
   }
 
   #heartbeat(): void {
-    if (this.#inFlight) {
-      this.#isHurried = true;
-      this.#again(RETRY_MS);
+    if (this.#heartbeatInFlight) {
+      this.#hasPendingUpdate = true;
+      this.#scheduleTick(RETRY_MS);
       return;
     }
-    this.#inFlight = true;
-    this.#isHurried = false;
+    this.#heartbeatInFlight = true;
+    this.#hasPendingUpdate = false;
     // Keep the timer running so that the shutdown deadline is checked even if no response arrives.
-    if (this.#state === 'shutting-down') this.#again(RETRY_MS);
+    if (this.#state === 'shutting-down') this.#scheduleTick(RETRY_MS);
     const request = {
       brokerId: this.#options.brokerId,
       brokerEpoch: this.#brokerEpoch,
@@ -315,56 +320,56 @@ export class Lifecycle implements MetadataPublisher {
     };
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {
-      this.#inFlight = false;
+      this.#heartbeatInFlight = false;
       if (this.#state === 'gone') return;
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE || response === null) {
-        if (code !== this.#refusal)
+        if (code !== this.#lastError)
           this.#options.logger.warn('Heartbeat to the controller failed', {
             event: 'broker.heartbeat_failed',
             error: errorName(code),
           });
-        this.#refusal = code;
-        this.#again(code === ErrorCode.REQUEST_TIMED_OUT ? 0 : RETRY_MS);
+        this.#lastError = code;
+        this.#scheduleTick(code === ErrorCode.REQUEST_TIMED_OUT ? 0 : RETRY_MS);
         return;
       }
-      this.#refusal = ErrorCode.NONE;
+      this.#lastError = ErrorCode.NONE;
       if (this.#onActive === null && !this.#hasRecentHeartbeat)
         this.#catchingUpUntilMs = this.#options.monotonicMs() + this.#options.heartbeatIntervalMs;
-      this.#heardMs = sentMs;
-      this.#toldOffline = request.offlineLogDirs;
+      this.#lastHeartbeatMs = sentMs;
+      this.#reportedOfflineDirs = request.offlineLogDirs;
       if (this.#state === 'shutting-down') {
         if (response.shouldShutDown) this.#end(true);
-        else this.#again(RETRY_MS);
+        else this.#scheduleTick(RETRY_MS);
       } else {
-        this.#followFencing(response.isFenced ?? true);
+        this.#updateFencedState(response.isFenced ?? true);
       }
     });
   }
 
-  #followFencing(isFenced: boolean): void {
+  #updateFencedState(isFenced: boolean): void {
     const { heartbeatIntervalMs, logger } = this.#options;
     if (isFenced) {
       if (this.#state === 'active')
         logger.warn('The controller fenced this broker', { event: 'broker.fenced' });
       this.#state = 'registered';
-      this.#again(Math.min(RETRY_MS, heartbeatIntervalMs));
+      this.#scheduleTick(Math.min(RETRY_MS, heartbeatIntervalMs));
       return;
     }
     this.#state = 'active';
     // Measured from the send time so that slow responses do not stretch the interval.
-    const delayMs = this.#isHurried ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
-    this.#options.wheel.schedule(this.#timer, this.#heardMs + delayMs);
-    this.#becameActive(null);
+    const delayMs = this.#hasPendingUpdate ? Math.min(RETRY_MS, heartbeatIntervalMs) : heartbeatIntervalMs;
+    this.#options.wheel.schedule(this.#timer, this.#lastHeartbeatMs + delayMs);
+    this.#completeStartup(null);
   }
 
-  #becameActive(error: BrokerError | null): void {
+  #completeStartup(error: BrokerError | null): void {
     const done = this.#onActive;
     this.#onActive = null;
     done?.(error);
   }
 
-  #again(delayMs: number): void {
+  #scheduleTick(delayMs: number): void {
     this.#options.wheel.schedule(this.#timer, this.#options.monotonicMs() + delayMs);
   }
 }

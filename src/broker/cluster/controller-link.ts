@@ -1,12 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
-import { callOf } from '../../client/apis.ts';
+import { defineCall } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type ControllerApiKey, type ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { ControllerAnswer, ControllerChannel } from '../../metadata/channel/controller-channel.ts';
-import type { QuorumAnswer } from '../../metadata/channel/quorum-channel.ts';
+import type { ControllerCallback, ControllerChannel } from '../../metadata/channel/controller-channel.ts';
+import type { QuorumCallback } from '../../metadata/channel/quorum-channel.ts';
 import { type ControllerCall, RequestChannel } from '../../metadata/channel/request-channel.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import {
@@ -75,46 +75,49 @@ import {
   UnregisterBrokerResponse,
 } from '../../protocol/messages/unregister-broker.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
-import { enveloped } from './enveloped.ts';
-import type { LeaderPlace, LeaderRequests } from './leader-requests.ts';
+import { wrapInEnvelope } from './enveloped.ts';
+import type { ControllerLocation, ControllerRequestSender } from './leader-requests.ts';
 import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
 /** Request and response codecs for each controller API. */
 const CALLS: Readonly<Record<ControllerApiKey, Call<object, object>>> = {
-  [ApiKey.CREATE_TOPICS]: callOf(CreateTopicsRequest, CreateTopicsResponse),
-  [ApiKey.DELETE_TOPICS]: callOf(DeleteTopicsRequest, DeleteTopicsResponse),
-  [ApiKey.CREATE_ACLS]: callOf(CreateAclsRequest, CreateAclsResponse),
-  [ApiKey.DELETE_ACLS]: callOf(DeleteAclsRequest, DeleteAclsResponse),
-  [ApiKey.ALTER_CONFIGS]: callOf(AlterConfigsRequest, AlterConfigsResponse),
-  [ApiKey.CREATE_PARTITIONS]: callOf(CreatePartitionsRequest, CreatePartitionsResponse),
-  [ApiKey.CREATE_DELEGATION_TOKEN]: callOf(CreateDelegationTokenRequest, CreateDelegationTokenResponse),
-  [ApiKey.RENEW_DELEGATION_TOKEN]: callOf(RenewDelegationTokenRequest, RenewDelegationTokenResponse),
-  [ApiKey.EXPIRE_DELEGATION_TOKEN]: callOf(ExpireDelegationTokenRequest, ExpireDelegationTokenResponse),
-  [ApiKey.ELECT_LEADERS]: callOf(ElectLeadersRequest, ElectLeadersResponse),
-  [ApiKey.INCREMENTAL_ALTER_CONFIGS]: callOf(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse),
-  [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: callOf(
+  [ApiKey.CREATE_TOPICS]: defineCall(CreateTopicsRequest, CreateTopicsResponse),
+  [ApiKey.DELETE_TOPICS]: defineCall(DeleteTopicsRequest, DeleteTopicsResponse),
+  [ApiKey.CREATE_ACLS]: defineCall(CreateAclsRequest, CreateAclsResponse),
+  [ApiKey.DELETE_ACLS]: defineCall(DeleteAclsRequest, DeleteAclsResponse),
+  [ApiKey.ALTER_CONFIGS]: defineCall(AlterConfigsRequest, AlterConfigsResponse),
+  [ApiKey.CREATE_PARTITIONS]: defineCall(CreatePartitionsRequest, CreatePartitionsResponse),
+  [ApiKey.CREATE_DELEGATION_TOKEN]: defineCall(CreateDelegationTokenRequest, CreateDelegationTokenResponse),
+  [ApiKey.RENEW_DELEGATION_TOKEN]: defineCall(RenewDelegationTokenRequest, RenewDelegationTokenResponse),
+  [ApiKey.EXPIRE_DELEGATION_TOKEN]: defineCall(ExpireDelegationTokenRequest, ExpireDelegationTokenResponse),
+  [ApiKey.ELECT_LEADERS]: defineCall(ElectLeadersRequest, ElectLeadersResponse),
+  [ApiKey.INCREMENTAL_ALTER_CONFIGS]: defineCall(
+    IncrementalAlterConfigsRequest,
+    IncrementalAlterConfigsResponse,
+  ),
+  [ApiKey.ALTER_PARTITION_REASSIGNMENTS]: defineCall(
     AlterPartitionReassignmentsRequest,
     AlterPartitionReassignmentsResponse,
   ),
-  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: callOf(
+  [ApiKey.LIST_PARTITION_REASSIGNMENTS]: defineCall(
     ListPartitionReassignmentsRequest,
     ListPartitionReassignmentsResponse,
   ),
-  [ApiKey.ALTER_CLIENT_QUOTAS]: callOf(AlterClientQuotasRequest, AlterClientQuotasResponse),
-  [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: callOf(
+  [ApiKey.ALTER_CLIENT_QUOTAS]: defineCall(AlterClientQuotasRequest, AlterClientQuotasResponse),
+  [ApiKey.ALTER_USER_SCRAM_CREDENTIALS]: defineCall(
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,
   ),
-  [ApiKey.ALTER_PARTITION]: callOf(AlterPartitionRequest, AlterPartitionResponse),
-  [ApiKey.UPDATE_FEATURES]: callOf(UpdateFeaturesRequest, UpdateFeaturesResponse),
-  [ApiKey.BROKER_REGISTRATION]: callOf(BrokerRegistrationRequest, BrokerRegistrationResponse),
-  [ApiKey.BROKER_HEARTBEAT]: callOf(BrokerHeartbeatRequest, BrokerHeartbeatResponse),
-  [ApiKey.UNREGISTER_BROKER]: callOf(UnregisterBrokerRequest, UnregisterBrokerResponse),
-  [ApiKey.ALLOCATE_PRODUCER_IDS]: callOf(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
-  [ApiKey.CONTROLLER_REGISTRATION]: callOf(ControllerRegistrationRequest, ControllerRegistrationResponse),
-  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: callOf(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
+  [ApiKey.ALTER_PARTITION]: defineCall(AlterPartitionRequest, AlterPartitionResponse),
+  [ApiKey.UPDATE_FEATURES]: defineCall(UpdateFeaturesRequest, UpdateFeaturesResponse),
+  [ApiKey.BROKER_REGISTRATION]: defineCall(BrokerRegistrationRequest, BrokerRegistrationResponse),
+  [ApiKey.BROKER_HEARTBEAT]: defineCall(BrokerHeartbeatRequest, BrokerHeartbeatResponse),
+  [ApiKey.UNREGISTER_BROKER]: defineCall(UnregisterBrokerRequest, UnregisterBrokerResponse),
+  [ApiKey.ALLOCATE_PRODUCER_IDS]: defineCall(AllocateProducerIdsRequest, AllocateProducerIdsResponse),
+  [ApiKey.CONTROLLER_REGISTRATION]: defineCall(ControllerRegistrationRequest, ControllerRegistrationResponse),
+  [ApiKey.ASSIGN_REPLICAS_TO_DIRS]: defineCall(AssignReplicasToDirsRequest, AssignReplicasToDirsResponse),
 };
-const DESCRIBE_QUORUM = callOf(DescribeQuorumRequest, DescribeQuorumResponse);
+const DESCRIBE_QUORUM = defineCall(DescribeQuorumRequest, DescribeQuorumResponse);
 const METADATA_LOG = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
 
 /** These requests are never retried; the broker sends a new one with its current state instead. */
@@ -129,15 +132,15 @@ const CATCH_UP_RETRY_MS = 50;
 /** Separate connections to the controller, one per kind of traffic. */
 export interface ControllerLanes {
   /** Broker registration and heartbeats. */
-  readonly heartbeats: LeaderRequests;
+  readonly heartbeats: ControllerRequestSender;
   /** AlterPartition and the other requests that a node sends on its own behalf. */
-  readonly own: LeaderRequests;
+  readonly internal: ControllerRequestSender;
   /** Requests forwarded on behalf of clients. */
-  readonly forwarding: LeaderRequests;
+  readonly forwarding: ControllerRequestSender;
 }
 
 export interface ControllerLinkOptions {
-  readonly lanes: ControllerLanes;
+  readonly connections: ControllerLanes;
   /** The controller in this process, or null on a broker-only node. */
   readonly local: ControllerChannel | null;
   /** The local controller's request handlers, or null on a broker-only node. */
@@ -146,7 +149,7 @@ export interface ControllerLinkOptions {
   readonly describeLocalQuorum: (
     apiVersion: number,
     body: DescribeQuorumRequest,
-    done: QuorumAnswer<typeof ApiKey.DESCRIBE_QUORUM>,
+    done: QuorumCallback<typeof ApiKey.DESCRIBE_QUORUM>,
   ) => void;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -154,7 +157,7 @@ export interface ControllerLinkOptions {
    * Calls `callback` once the local metadata includes every record below `endOffset`. Null on a node that
    * serves no clients.
    */
-  readonly whenPublished: ((endOffset: number, act: () => void) => void) | null;
+  readonly whenPublished: ((endOffset: number, callback: () => void) => void) | null;
 }
 
 /** A channel to the active controller, whether it is in this process or remote. */
@@ -168,35 +171,39 @@ export class ControllerLink extends RequestChannel {
 
   protected submit<K extends ControllerApiKey>(
     { apiKey, apiVersion, body, context }: ControllerCall<K>,
-    done: ControllerAnswer<K>,
+    done: ControllerCallback<K>,
   ): void {
-    const { lanes, local, handlers, clock, logger } = this.#options;
+    const { connections, local, handlers, clock, logger } = this.#options;
     const isSession = SESSION_APIS.has(apiKey);
-    const requests = isSession ? lanes.heartbeats : context === null ? lanes.own : lanes.forwarding;
+    const requests = isSession
+      ? connections.heartbeats
+      : context === null
+        ? connections.internal
+        : connections.forwarding;
     type Response = ControllerApis[K]['response'];
     const call = CALLS[apiKey] as Call<ControllerApis[K]['request'], Response>;
     requests.send<ControllerApis[K]['request'], Response>(
       {
-        call: context === null ? call : (enveloped(call, apiVersion, context) as typeof call),
+        call: context === null ? call : (wrapInEnvelope(call, apiVersion, context) as typeof call),
         apiVersion,
         body,
-        locally: (answer) => {
+        sendLocally: (respond) => {
           assert(
             local !== null && handlers !== null,
             'a node without a controller cannot be the quorum leader',
           );
           if (context === null)
-            local.forward(apiKey, apiVersion, body, { principal: '', clientHost: '' }, answer);
+            local.forward(apiKey, apiVersion, body, { principal: '', clientHost: '' }, respond);
           else
-            forwardLocally({ handlers, clock, logger }, { call, apiVersion, body, client: context }, answer);
+            forwardLocally({ handlers, clock, logger }, { call, apiVersion, body, client: context }, respond);
         },
-        isRepeated: !isSession,
+        isRetriable: !isSession,
         deadlineMs: context?.deadlineMs,
       },
-      (errorCode, response, from) => {
-        const isFollowedUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
-        if (!isFollowedUp || response === null) done(errorCode, response);
-        else this.#catchUp(requests, from, () => done(errorCode, response));
+      (errorCode, response, source) => {
+        const needsCatchUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
+        if (!needsCatchUp || response === null) done(errorCode, response);
+        else this.#catchUp(requests, source, () => done(errorCode, response));
       },
     );
   }
@@ -206,9 +213,9 @@ export class ControllerLink extends RequestChannel {
    * use it immediately. The response carries no offset, so this waits for the quorum's high watermark, which
    * is past the change.
    */
-  #catchUp(requests: LeaderRequests, from: LeaderPlace, done: () => void): void {
+  #catchUp(requests: ControllerRequestSender, source: ControllerLocation, done: () => void): void {
     const { clock, whenPublished } = this.#options;
-    if (whenPublished === null || from === null || from === 'local') return done();
+    if (whenPublished === null || source === null || source === 'local') return done();
     let isDone = false;
     const finish = (): void => {
       if (isDone) return;
@@ -217,32 +224,35 @@ export class ControllerLink extends RequestChannel {
       done();
     };
     const timer = clock.schedule(clock.monotonicMs() + CATCH_UP_MS, finish);
-    const ask = (): void => {
+    const poll = (): void => {
       if (isDone) return;
       this.#describeQuorum(requests, (response) => {
         const partition = response?.topics[0]?.partitions[0];
         if (isDone || partition?.errorCode !== ErrorCode.NONE) finish();
         else if (partition.highWatermark >= 0) whenPublished(partition.highWatermark, finish);
         // A new leader has no high watermark until it has committed a record in its own epoch.
-        else clock.schedule(clock.monotonicMs() + CATCH_UP_RETRY_MS, ask);
+        else clock.schedule(clock.monotonicMs() + CATCH_UP_RETRY_MS, poll);
       });
     };
-    return ask();
+    return poll();
   }
 
   /** Queries the current quorum leader, which may be this node. Any leader has all committed records. */
-  #describeQuorum(requests: LeaderRequests, done: (response: DescribeQuorumResponse | null) => void): void {
+  #describeQuorum(
+    requests: ControllerRequestSender,
+    done: (response: DescribeQuorumResponse | null) => void,
+  ): void {
     const apiVersion = DESCRIBE_QUORUM.maxVersion;
     requests.send(
       {
         call: DESCRIBE_QUORUM,
         apiVersion,
         body: METADATA_LOG,
-        locally: (answer) =>
+        sendLocally: (respond) =>
           this.#options.describeLocalQuorum(apiVersion, METADATA_LOG, (errorCode, response) =>
-            answer(errorCode, response as DescribeQuorumResponse | null),
+            respond(errorCode, response as DescribeQuorumResponse | null),
           ),
-        isRepeated: true,
+        isRetriable: true,
       },
       (_errorCode, response) => done(response),
     );

@@ -1,15 +1,15 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { callOf } from '../../client/apis.ts';
+import { defineCall } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import type { ForwardContext } from '../../metadata/channel/controller-channel.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../../protocol/messages/envelope.ts';
 import { encodeAddress, encodePrincipal } from '../../protocol/principal-bytes.ts';
 
-const ENVELOPE = callOf(EnvelopeRequest, EnvelopeResponse);
+const ENVELOPE = defineCall(EnvelopeRequest, EnvelopeResponse);
 const SIZE_PREFIX_BYTES = 4;
 
 /** The controller rejected the Envelope without processing the embedded request. */
-export class EnvelopeRefusal {
+export class EnvelopeRejection {
   readonly errorCode: ErrorCode;
 
   constructor(errorCode: ErrorCode) {
@@ -21,11 +21,11 @@ export class EnvelopeRefusal {
  * Wraps a call in an Envelope to forward it on behalf of a client, using the client's API version. The result
  * is the embedded response or an `EnvelopeRejection`.
  */
-export function enveloped<Request, Response>(
+export function wrapInEnvelope<Request, Response>(
   call: Call<Request, Response>,
   apiVersion: number,
   { principal, clientHost, isTokenAuthenticated }: ForwardContext,
-): Call<Request, Response | EnvelopeRefusal> {
+): Call<Request, Response | EnvelopeRejection> {
   return {
     ...ENVELOPE,
     encode(version, correlationId, clientId, request) {
@@ -39,7 +39,7 @@ export function enveloped<Request, Response>(
     decode(version, buffer, start, end) {
       const { errorCode, responseData } = ENVELOPE.decode(version, buffer, start, end);
       if (errorCode !== ErrorCode.NONE || responseData === null)
-        return new EnvelopeRefusal(errorCode as ErrorCode);
+        return new EnvelopeRejection(errorCode as ErrorCode);
       return call.decode(apiVersion, responseData, 0, responseData.length);
     },
   };

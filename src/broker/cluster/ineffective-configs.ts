@@ -1,6 +1,6 @@
 import type { Logger } from '../../base/logger.ts';
 import { brokerConfigDefinition } from '../../config/config-synonyms.ts';
-import { FIXED_WHILE_RUNNING, whyIneffective } from '../../config/effects.ts';
+import { RESTART_REQUIRED_CONFIGS, ignoredReason } from '../../config/effects.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -13,11 +13,11 @@ const LISTENER_PREFIX = /^listener\.name\.[^.]+\./;
  * Warns once about each dynamic broker config that has no effect in Odradek. Such configs can be set by
  * clients or inherited from an Apache Kafka log directory. Values are not logged because they may be secret.
  */
-export class IneffectiveConfigs implements MetadataPublisher {
+export class IneffectiveConfigWarner implements MetadataPublisher {
   readonly #nodeId: number;
   readonly #logger: Logger;
   /** Configs already logged. Bounded by the number of configs and listeners. */
-  readonly #told = new Set<string>();
+  readonly #warned = new Set<string>();
 
   constructor(nodeId: number, logger: Logger) {
     this.#nodeId = nodeId;
@@ -27,19 +27,19 @@ export class IneffectiveConfigs implements MetadataPublisher {
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs === null) return;
     for (const resource of ['', String(this.#nodeId)])
-      for (const name of image.configs.of(ConfigResourceType.BROKER, resource).keys()) this.#look(name);
+      for (const name of image.configs.of(ConfigResourceType.BROKER, resource).keys()) this.#check(name);
   }
 
-  #look(name: string): void {
-    if (this.#told.has(name)) return;
+  #check(name: string): void {
+    if (this.#warned.has(name)) return;
     const base = name.replace(LISTENER_PREFIX, '');
     const isStatic =
-      FIXED_WHILE_RUNNING.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
+      RESTART_REQUIRED_CONFIGS.has(base) || brokerConfigDefinition(name)?.updateMode === 'read-only';
     const why = isStatic
       ? "it is read only from this node's static configuration"
-      : whyIneffective('broker', base);
+      : ignoredReason('broker', base);
     if (why === null) return;
-    this.#told.add(name);
+    this.#warned.add(name);
     this.#logger.warn('Dynamic configuration in the cluster metadata has no effect', {
       event: 'config.dynamic_ignored',
       setting: name,

@@ -16,10 +16,10 @@ const CLUSTER_REPLICATION_FACTOR = 3;
  * available. Such a topic was created when the cluster was smaller and may not survive the loss of a node.
  * Only the leader of its first partition logs the warning.
  */
-export class InternalTopicReplicas implements MetadataPublisher {
+export class InternalTopicReplicationWarner implements MetadataPublisher {
   readonly #config: BrokerConfig;
   readonly #logger: Logger;
-  readonly #told = new Set<string>();
+  readonly #warned = new Set<string>();
 
   constructor(config: BrokerConfig, logger: Logger) {
     this.#config = config;
@@ -28,18 +28,18 @@ export class InternalTopicReplicas implements MetadataPublisher {
 
   onMetadata({ topics, cluster }: MetadataDelta, image: MetadataImage): void {
     if (topics === null && cluster === null) return;
-    for (const [topic, setting] of INTERNAL_REPLICATION_FACTORS) this.#look(topic, setting, image);
+    for (const [topic, setting] of INTERNAL_REPLICATION_FACTORS) this.#check(topic, setting, image);
   }
 
-  #look(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
+  #check(topic: string, setting: InternalReplicationFactor, image: MetadataImage): void {
     const first = image.topics.byName(topic)?.partition(0);
-    if (first?.leader !== this.#config.nodeId || this.#told.has(topic)) return;
+    if (first?.leader !== this.#config.nodeId || this.#warned.has(topic)) return;
     // A sole controller cannot know at startup whether more brokers will join.
     const isSingleNodeDefault = this.#config.isFromProfile(setting) && this.#config.get(setting) === 1;
     const configured = isSingleNodeDefault ? CLUSTER_REPLICATION_FACTOR : this.#config.get(setting);
     const replicas = first.replicas.length;
     if (replicas >= configured || replicas >= image.cluster.brokers.size) return;
-    this.#told.add(topic);
+    this.#warned.add(topic);
     if (isSingleNodeDefault) {
       this.#logger.warn('Internal topic uses the single-node replication factor in a multi-node cluster', {
         event: 'topic.internal_single_node_default',

@@ -2,10 +2,10 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { Call } from '../../client/call.ts';
 import { ClientError, type ClientErrorReason } from '../../client/client-error.ts';
-import { isSameAddress, type PeerAddress, type PeerLinks } from '../../client/peer-links.ts';
+import { isSameAddress, type PeerAddress, type PeerConnections } from '../../client/peer-links.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
-import { isMisdirected } from '../../protocol/misdirected.ts';
-import { EnvelopeRefusal } from './enveloped.ts';
+import { isNotControllerResponse } from '../../protocol/misdirected.ts';
+import { EnvelopeRejection } from './enveloped.ts';
 
 /** Backoff between attempts to reach the active controller. */
 const RETRY_MS = 50;
@@ -18,15 +18,15 @@ const PERMANENT_FAILURES: Readonly<Partial<Record<ClientErrorReason, ErrorCode>>
 };
 
 /** The location of the active controller: this process, a remote address, or null if unknown. */
-export type LeaderPlace = 'local' | PeerAddress | null;
+export type ControllerLocation = 'local' | PeerAddress | null;
 
-export interface LeaderRequestsOptions {
-  readonly leader: () => LeaderPlace;
+export interface ControllerRequestSenderOptions {
+  readonly leader: () => ControllerLocation;
   /**
    * Must not be shared. The links' request timeout bounds a single attempt and closes the connection on
    * expiry.
    */
-  readonly links: PeerLinks;
+  readonly links: PeerConnections;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Total timeout across all attempts for a request that has no deadline. */
@@ -34,27 +34,27 @@ export interface LeaderRequestsOptions {
 }
 
 /** Called exactly once, asynchronously, with the response or an error. */
-export type LeaderAnswer<Response> = (
+export type ControllerResponseCallback<Response> = (
   errorCode: ErrorCode,
   response: Response | null,
-  from: LeaderPlace,
+  location: ControllerLocation,
 ) => void;
 
 /** A request to the active controller. */
-export interface LeaderRequest<Request, Response> {
+export interface OutboundControllerRequest<Request, Response> {
   readonly call: Call<Request, Response>;
   /** Highest version that the caller supports. */
   readonly apiVersion: number;
   readonly body: Request;
   /** Executes the request on the controller in this process. */
-  readonly locally: (done: (errorCode: ErrorCode, response: Response | null) => void) => void;
+  readonly sendLocally: (done: (errorCode: ErrorCode, response: Response | null) => void) => void;
   /** False for requests that become stale when the controller changes. */
-  readonly isRepeated: boolean;
+  readonly isRetriable: boolean;
   /** Monotonic time at which the request fails with REQUEST_TIMED_OUT. */
   readonly deadlineMs?: number | undefined;
 }
 
-interface Pending {
+interface PendingRequest {
   /** Completes the request with an error. */
   readonly fail: (errorCode: ErrorCode) => void;
   retry: TimerHandle | null;
@@ -65,30 +65,33 @@ interface Pending {
  * one that has lost leadership, is retried until its deadline. As in Apache Kafka, a retried request may be
  * executed twice.
  */
-export class LeaderRequests {
-  readonly #options: LeaderRequestsOptions;
-  readonly #pending = new Set<Pending>();
+export class ControllerRequestSender {
+  readonly #options: ControllerRequestSenderOptions;
+  readonly #pending = new Set<PendingRequest>();
   /** Destination of the last remote request. */
   #target: PeerAddress | null = null;
   #closed = false;
 
-  constructor(options: LeaderRequestsOptions) {
+  constructor(options: ControllerRequestSenderOptions) {
     this.#options = options;
   }
 
-  send<Request, Response>(request: LeaderRequest<Request, Response>, done: LeaderAnswer<Response>): void {
+  send<Request, Response>(
+    request: OutboundControllerRequest<Request, Response>,
+    done: ControllerResponseCallback<Response>,
+  ): void {
     const { clock, timeoutMs } = this.#options;
     if (this.#closed) return clock.defer(() => done(ErrorCode.NOT_CONTROLLER, null, null));
-    const complete: LeaderAnswer<Response> = (errorCode, response, from) => {
+    const complete: ControllerResponseCallback<Response> = (errorCode, response, location) => {
       if (!this.#pending.delete(pending)) return;
       clock.cancel(timer);
       if (pending.retry !== null) clock.cancel(pending.retry);
-      done(errorCode, response, from);
+      done(errorCode, response, location);
     };
-    const pending: Pending = { fail: (errorCode) => complete(errorCode, null, null), retry: null };
+    const pending: PendingRequest = { fail: (errorCode) => complete(errorCode, null, null), retry: null };
     const timer = clock.schedule(request.deadlineMs ?? clock.monotonicMs() + timeoutMs, () => {
       // Disconnect so that the next request does not queue behind this one.
-      if (!request.isRepeated) this.#disconnect();
+      if (!request.isRetriable) this.#disconnect();
       pending.fail(ErrorCode.REQUEST_TIMED_OUT);
     });
     this.#pending.add(pending);
@@ -96,7 +99,7 @@ export class LeaderRequests {
   }
 
   /** Abandons in-flight requests if the leader has changed. They are retried or fail with NOT_CONTROLLER. */
-  followLeader(): void {
+  checkLeaderChange(): void {
     const leader = this.#options.leader();
     const isRemote = leader !== null && leader !== 'local';
     if (!isRemote || this.#target === null || !isSameAddress(leader, this.#target)) this.#disconnect();
@@ -116,29 +119,29 @@ export class LeaderRequests {
   }
 
   #attempt<Request, Response>(
-    request: LeaderRequest<Request, Response>,
-    pending: Pending,
-    complete: LeaderAnswer<Response>,
+    request: OutboundControllerRequest<Request, Response>,
+    pending: PendingRequest,
+    complete: ControllerResponseCallback<Response>,
   ): void {
     const { clock, leader, links } = this.#options;
-    const from = leader();
+    const location = leader();
     const settle = (errorCode: ErrorCode, response: Response | null): void => {
       if (!this.#pending.has(pending)) return;
-      const isMisled = errorCode === ErrorCode.NOT_CONTROLLER || isMisdirected(response);
-      if (!isMisled || !request.isRepeated || this.#closed) complete(errorCode, response, from);
+      const isNotController = errorCode === ErrorCode.NOT_CONTROLLER || isNotControllerResponse(response);
+      if (!isNotController || !request.isRetriable || this.#closed) complete(errorCode, response, location);
       else {
         const nextMs = clock.monotonicMs() + RETRY_MS;
         pending.retry = clock.schedule(nextMs, () => this.#attempt(request, pending, complete));
       }
     };
     pending.retry = null;
-    this.followLeader();
-    if (from === null) return clock.defer(() => settle(ErrorCode.NOT_CONTROLLER, null));
-    if (from === 'local') return request.locally(settle);
-    this.#target = from;
-    return links.send(from, request.call, request.body, { maxVersion: request.apiVersion }, (outcome) => {
+    this.checkLeaderChange();
+    if (location === null) return clock.defer(() => settle(ErrorCode.NOT_CONTROLLER, null));
+    if (location === 'local') return request.sendLocally(settle);
+    this.#target = location;
+    return links.send(location, request.call, request.body, { maxVersion: request.apiVersion }, (outcome) => {
       if (outcome instanceof ClientError) settle(this.#errorCodeOf(outcome, request.call.name), null);
-      else if (outcome instanceof EnvelopeRefusal) settle(outcome.errorCode, null);
+      else if (outcome instanceof EnvelopeRejection) settle(outcome.errorCode, null);
       else settle(ErrorCode.NONE, outcome);
     });
   }

@@ -39,10 +39,10 @@ export class MetadataCache implements MetadataPublisher {
   }
 
   /** Calls `callback` once this node has applied all metadata below `endOffset`. */
-  whenPublished(endOffset: number, act: () => void): void {
+  whenPublished(endOffset: number, callback: () => void): void {
     this.wait(() => {
       if (this.#image.provenance.offset + 1 < endOffset) return false;
-      act();
+      callback();
       return true;
     });
   }
@@ -51,12 +51,12 @@ export class MetadataCache implements MetadataPublisher {
    * Re-evaluates the waiters. Called after all publishers have processed an image, and when a partition
    * becomes active.
    */
-  changed(): void {
+  notifyWaiters(): void {
     if (this.#waiters.length === 0) return;
     const waiters = this.#waiters;
     this.#waiters = [];
-    const still = waiters.filter((waiter) => !waiter());
-    this.#waiters = still.concat(this.#waiters);
+    const remaining = waiters.filter((waiter) => !waiter());
+    this.#waiters = remaining.concat(this.#waiters);
   }
 
   hasPartition(topic: string, partition: number): boolean {

@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { brokerConfigDefinition, synonymsOf } from '../../config/config-synonyms.ts';
-import { readText } from '../../config/definition.ts';
+import { parseConfigValue } from '../../config/definition.ts';
 import { topicConfigValue } from '../../config/topic-config.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
@@ -16,7 +16,7 @@ const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
  * stores `min.insync.replicas` automatically, so a later edit of the config file would otherwise be silently
  * ignored.
  */
-export class OverriddenConfigs implements MetadataPublisher {
+export class OverriddenConfigWarner implements MetadataPublisher {
   readonly #config: BrokerConfig;
   readonly #logger: Logger;
   readonly #warned = new Set<string>();
@@ -33,10 +33,10 @@ export class OverriddenConfigs implements MetadataPublisher {
 
   #checkBrokerConfigs({ configs }: MetadataImage): void {
     const id = String(this.#config.nodeId);
-    const own = configs.of(ConfigResourceType.BROKER, id);
-    for (const [name, text] of own) this.#checkBrokerConfig(name, text, id);
+    const perBroker = configs.of(ConfigResourceType.BROKER, id);
+    for (const [name, text] of perBroker) this.#checkBrokerConfig(name, text, id);
     for (const [name, text] of configs.of(ConfigResourceType.BROKER, ''))
-      if (!own.has(name)) this.#checkBrokerConfig(name, text, 'default');
+      if (!perBroker.has(name)) this.#checkBrokerConfig(name, text, 'default');
   }
 
   #checkBrokerConfig(name: string, stored: string, resource: string): void {
@@ -44,8 +44,8 @@ export class OverriddenConfigs implements MetadataPublisher {
     const setting = synonymsOf(name).find((synonym) => this.#config.settingText(synonym) !== undefined);
     if (definition === undefined || setting === undefined) return;
     // All passwords render as the same placeholder, so they are never compared or logged.
-    const effective = readText(definition, stored).typed?.text;
-    const configured = readText(definition, this.#config.settingText(setting) ?? '').typed?.text;
+    const effective = parseConfigValue(definition, stored).typed?.text;
+    const configured = parseConfigValue(definition, this.#config.settingText(setting) ?? '').typed?.text;
     if (effective === undefined || effective === configured) return;
     this.#warn(setting, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
   }

@@ -13,16 +13,16 @@ export type ProducerIdCallback = (errorCode: ErrorCode, producerId: number) => v
  * Allocates producer ids from blocks that the controller assigns to this broker. Ids are unique across
  * brokers and restarts.
  */
-export class ProducerIds {
+export class ProducerIdManager {
   readonly #brokerId: number;
   readonly #brokerEpoch: () => number;
   readonly #channel: Pick<ControllerChannel, 'allocateProducerIds'>;
   readonly #waiting: ProducerIdCallback[] = [];
-  #next = 0;
-  #end = 0;
+  #nextId = 0;
+  #blockEnd = 0;
   #prefetchAt = 0;
-  #following: { readonly start: number; readonly length: number } | null = null;
-  #asking = false;
+  #nextBlock: { readonly start: number; readonly length: number } | null = null;
+  #requestInFlight = false;
 
   constructor(
     brokerId: number,
@@ -36,10 +36,10 @@ export class ProducerIds {
 
   /** Allocates an id, either synchronously or once the controller has assigned a new block. */
   allocate(done: ProducerIdCallback): void {
-    if (this.#next >= this.#end && this.#following !== null) this.#open(this.#following);
-    if (this.#next < this.#end) {
-      done(ErrorCode.NONE, this.#next++);
-      if (this.#next >= this.#prefetchAt && this.#following === null) this.#ask();
+    if (this.#nextId >= this.#blockEnd && this.#nextBlock !== null) this.#startBlock(this.#nextBlock);
+    if (this.#nextId < this.#blockEnd) {
+      done(ErrorCode.NONE, this.#nextId++);
+      if (this.#nextId >= this.#prefetchAt && this.#nextBlock === null) this.#requestBlock();
       return;
     }
     if (this.#waiting.length >= MAX_WAITING) {
@@ -47,25 +47,25 @@ export class ProducerIds {
       return;
     }
     this.#waiting.push(done);
-    this.#ask();
+    this.#requestBlock();
   }
 
-  #open(block: { readonly start: number; readonly length: number }): void {
-    this.#following = null;
-    this.#next = block.start;
-    this.#end = block.start + block.length;
+  #startBlock(block: { readonly start: number; readonly length: number }): void {
+    this.#nextBlock = null;
+    this.#nextId = block.start;
+    this.#blockEnd = block.start + block.length;
     this.#prefetchAt = block.start + Math.floor(block.length * PREFETCH_FRACTION);
   }
 
-  #ask(): void {
-    if (this.#asking) return;
-    this.#asking = true;
+  #requestBlock(): void {
+    if (this.#requestInFlight) return;
+    this.#requestInFlight = true;
     const request = { brokerId: this.#brokerId, brokerEpoch: this.#brokerEpoch() };
     this.#channel.allocateProducerIds(request, (errorCode, response) => {
-      this.#asking = false;
+      this.#requestInFlight = false;
       const code = response?.errorCode ?? errorCode;
       if (code === ErrorCode.NONE && response !== null) {
-        this.#following = { start: response.producerIdStart, length: response.producerIdLen };
+        this.#nextBlock = { start: response.producerIdStart, length: response.producerIdLen };
       }
       this.#serveWaiting();
     });
@@ -73,7 +73,7 @@ export class ProducerIds {
 
   #serveWaiting(): void {
     for (const done of this.#waiting.splice(0)) {
-      if (this.#next >= this.#end && this.#following === null)
+      if (this.#nextId >= this.#blockEnd && this.#nextBlock === null)
         done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, -1);
       else this.allocate(done);
     }

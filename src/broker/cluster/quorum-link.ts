@@ -1,10 +1,10 @@
-import { callOf } from '../../client/apis.ts';
+import { defineCall } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import type { ForwardContext } from '../../metadata/channel/controller-channel.ts';
 import type {
   ClientQuorumApiKey,
   ClientQuorumApis,
-  QuorumAnswer,
+  QuorumCallback,
   QuorumChannel,
 } from '../../metadata/channel/quorum-channel.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -14,22 +14,22 @@ import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
-import { enveloped } from './enveloped.ts';
-import type { LeaderRequests } from './leader-requests.ts';
+import { wrapInEnvelope } from './enveloped.ts';
+import type { ControllerRequestSender } from './leader-requests.ts';
 
 const CALLS: Readonly<Record<ClientQuorumApiKey, Call<object, object>>> = {
-  [ApiKey.DESCRIBE_QUORUM]: callOf(DescribeQuorumRequest, DescribeQuorumResponse),
-  [ApiKey.ADD_RAFT_VOTER]: callOf(AddRaftVoterRequest, AddRaftVoterResponse),
-  [ApiKey.REMOVE_RAFT_VOTER]: callOf(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
+  [ApiKey.DESCRIBE_QUORUM]: defineCall(DescribeQuorumRequest, DescribeQuorumResponse),
+  [ApiKey.ADD_RAFT_VOTER]: defineCall(AddRaftVoterRequest, AddRaftVoterResponse),
+  [ApiKey.REMOVE_RAFT_VOTER]: defineCall(RemoveRaftVoterRequest, RemoveRaftVoterResponse),
 };
 
 /** A broker's channel to the quorum. Client requests are forwarded to the quorum leader in an Envelope. */
 export class QuorumLink implements QuorumChannel {
-  readonly #requests: LeaderRequests;
+  readonly #requests: ControllerRequestSender;
   readonly #local: QuorumChannel;
 
   /** @param local the quorum member in this process. */
-  constructor(requests: LeaderRequests, local: QuorumChannel) {
+  constructor(requests: ControllerRequestSender, local: QuorumChannel) {
     this.#requests = requests;
     this.#local = local;
   }
@@ -42,21 +42,21 @@ export class QuorumLink implements QuorumChannel {
     return this.#local.leaderId;
   }
 
-  ask<K extends ClientQuorumApiKey>(
+  send<K extends ClientQuorumApiKey>(
     apiKey: K,
     apiVersion: number,
     body: ClientQuorumApis[K]['request'],
-    done: QuorumAnswer<K>,
+    done: QuorumCallback<K>,
     client: ForwardContext,
   ): void {
     const call = CALLS[apiKey] as Call<ClientQuorumApis[K]['request'], ClientQuorumApis[K]['response']>;
     this.#requests.send(
       {
-        call: enveloped(call, apiVersion, client) as typeof call,
+        call: wrapInEnvelope(call, apiVersion, client) as typeof call,
         apiVersion,
         body,
-        locally: (answer) => this.#local.ask(apiKey, apiVersion, body, answer, client),
-        isRepeated: true,
+        sendLocally: (respond) => this.#local.send(apiKey, apiVersion, body, respond, client),
+        isRetriable: true,
         deadlineMs: client.deadlineMs,
       },
       (errorCode, response) => done(errorCode, response),

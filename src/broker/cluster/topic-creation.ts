@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
-import type { ControllerAnswer } from '../../metadata/channel/controller-channel.ts';
+import type { ControllerCallback } from '../../metadata/channel/controller-channel.ts';
 import type { Logger } from '../../base/logger.ts';
 import { forward, type ForwardServices } from '../../server/forward.ts';
 import type { Counters } from '../../server/counters.ts';
@@ -8,11 +8,11 @@ import { ApiKey } from '../../protocol/api-keys.ts';
 
 const TIMEOUT_MS = 30_000;
 /** Version of the CreateTopics requests that this broker sends. */
-const CREATION_VERSION = 7;
+const CREATE_TOPICS_VERSION = 7;
 /** Selects the broker's `num.partitions` or `default.replication.factor`. */
-const DEFAULT = -1;
+const USE_BROKER_DEFAULT = -1;
 /** Errors that are returned to the client unchanged. All others are mapped to a retriable error. */
-const TOLD: ReadonlySet<ErrorCode> = new Set([
+const PASS_THROUGH_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.INVALID_TOPIC_EXCEPTION,
   ErrorCode.INVALID_REPLICATION_FACTOR,
   ErrorCode.POLICY_VIOLATION,
@@ -34,10 +34,10 @@ export interface NewTopicSettings {
 
 /** Returns settings that create the topic with the broker's defaults. */
 export function defaultTopic(name: string): NewTopicSettings {
-  return { name, partitionCount: DEFAULT, replicationFactor: DEFAULT, configs: {} };
+  return { name, partitionCount: USE_BROKER_DEFAULT, replicationFactor: USE_BROKER_DEFAULT, configs: {} };
 }
 
-function creationOf(topics: readonly NewTopicSettings[]) {
+function buildCreateTopicsRequest(topics: readonly NewTopicSettings[]) {
   return {
     topics: topics.map(({ name, partitionCount, replicationFactor, configs }) => ({
       name,
@@ -61,26 +61,26 @@ export function createMissingTopics(
   topics: readonly NewTopicSettings[],
   done: (errors: ReadonlyMap<string, ErrorCode>) => void,
 ): void {
-  const request = creationOf(topics);
-  const answer: ControllerAnswer<typeof ApiKey.CREATE_TOPICS> = (errorCode, response) => {
+  const request = buildCreateTopicsRequest(topics);
+  const onResponse: ControllerCallback<typeof ApiKey.CREATE_TOPICS> = (errorCode, response) => {
     const errors = new Map<string, ErrorCode>();
     if (response === null) {
-      const told =
+      const topicError =
         errorCode === ErrorCode.NONE ? ErrorCode.UNKNOWN_SERVER_ERROR : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-      for (const { name } of topics) errors.set(name, told);
+      for (const { name } of topics) errors.set(name, topicError);
     }
     for (const topic of response?.topics ?? []) {
       if (topic.errorCode === ErrorCode.NONE) services.counters.topicsAutoCreated++;
       else if (topic.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
         errors.set(
           topic.name,
-          TOLD.has(topic.errorCode) ? topic.errorCode : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+          PASS_THROUGH_ERRORS.has(topic.errorCode) ? topic.errorCode : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
         );
       }
     }
     done(errors);
   };
-  forward(services, ApiKey.CREATE_TOPICS, context, request, answer, CREATION_VERSION);
+  forward(services, ApiKey.CREATE_TOPICS, context, request, onResponse, CREATE_TOPICS_VERSION);
 }
 
 /**
@@ -93,8 +93,8 @@ export function createInternalTopic(
   settings: NewTopicSettings,
   done: () => void,
 ): void {
-  const request = creationOf([settings]);
-  const answer: ControllerAnswer<typeof ApiKey.CREATE_TOPICS> = (_errorCode, response) => {
+  const request = buildCreateTopicsRequest([settings]);
+  const onResponse: ControllerCallback<typeof ApiKey.CREATE_TOPICS> = (_errorCode, response) => {
     const failure = response?.topics.find(
       ({ errorCode }) => errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS,
     );
@@ -109,5 +109,5 @@ export function createInternalTopic(
     }
     partitions.whenSettled(done);
   };
-  channel.createTopics(request, answer);
+  channel.createTopics(request, onResponse);
 }

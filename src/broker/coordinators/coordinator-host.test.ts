@@ -5,13 +5,13 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { TimelineMap } from '../../base/timeline.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
 import { GROUP_RECORD_TYPES, offsetCommitRecord } from '../../coordinator/group/group-records.ts';
-import { appendErrorToAnswer } from '../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
 import type { Coordinator, ShardContext } from '../../coordinator/runtime/coordinator.ts';
 import {
   type CoordinatorRecord,
   encodeCoordinatorRecord,
 } from '../../coordinator/runtime/coordinator-record.ts';
-import { written } from '../../coordinator/runtime/coordinator-result.ts';
+import { writeResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { TOPIC_ID } from '../../log/log-harness.test.ts';
 import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
@@ -38,7 +38,7 @@ class Offsets implements Coordinator {
   checkInvariants(): void {}
 }
 
-function offsetOf(topic: string, offset: number): CoordinatorRecord {
+function offsetRecord(topic: string, offset: number): CoordinatorRecord {
   const value = { committedOffset: offset, leaderEpoch: -1, metadata: '', commitTimestampMs: 0 };
   return offsetCommitRecord(
     { groupId: 'g', topic, partition: 0 },
@@ -47,7 +47,7 @@ function offsetOf(topic: string, offset: number): CoordinatorRecord {
 }
 
 /** Hosts an `Offsets` coordinator on the internal partition. */
-class Bench extends InternalPartition {
+class HostFixture extends InternalPartition {
   readonly host: CoordinatorHost<Offsets>;
   readonly outcomes: string[] = [];
 
@@ -66,109 +66,114 @@ class Bench extends InternalPartition {
       compute,
       random,
     });
-    this.publish();
+    this.publishTopic();
   }
 
-  run(forMs = 100): void {
-    this.harness.clock.runFor(forMs);
+  run(durationMs = 100): void {
+    this.harness.clock.runFor(durationMs);
     this.host.checkInvariants();
   }
 
   commit(topic: string, offset: number): void {
     this.host.write(
       0,
-      () => written([offsetOf(topic, offset)], offset),
+      () => writeResult([offsetRecord(topic, offset)], offset),
       (errorCode, response) => this.outcomes.push(`${topic}: ${response ?? errorName(errorCode)}`),
     );
   }
 
   /** Returns the committed offsets as clients see them, or the error name. */
   read(): unknown {
-    let told: unknown = null;
+    let result: unknown = null;
     this.host.read(
       0,
       ({ context, values }) => Object.fromEntries(context.committed(values)),
-      (errorCode, found) => {
-        told = found ?? errorName(errorCode);
+      (errorCode, offsets) => {
+        result = offsets ?? errorName(errorCode);
       },
     );
-    return told;
+    return result;
   }
 }
 
 test('a write that is unreplicated when leadership is lost is not acknowledged, but survives re-election', () => {
-  const bench = new Bench();
-  bench.lead(1);
-  bench.run();
-  bench.commit('a', 1);
-  bench.run();
-  bench.copied();
-  bench.run();
-  assert.deepEqual(bench.outcomes, ['a: 1']);
-  bench.commit('a', 2);
-  bench.run();
-  assert.equal(bench.partition.log?.logEndOffset, 2, 'the record is in the log');
-  assert.deepEqual(bench.read(), { a: 1 });
-  bench.lead(2);
-  bench.run();
-  assert.deepEqual(bench.outcomes.splice(0), ['a: 1', 'a: NOT_COORDINATOR']);
-  assert.equal(bench.read(), 'NOT_COORDINATOR');
+  const fixture = new HostFixture();
+  fixture.electLeader(1);
+  fixture.run();
+  fixture.commit('a', 1);
+  fixture.run();
+  fixture.catchUpFollower();
+  fixture.run();
+  assert.deepEqual(fixture.outcomes, ['a: 1']);
+  fixture.commit('a', 2);
+  fixture.run();
+  assert.equal(fixture.partition.log?.logEndOffset, 2, 'the record is in the log');
+  assert.deepEqual(fixture.read(), { a: 1 });
+  fixture.electLeader(2);
+  fixture.run();
+  assert.deepEqual(fixture.outcomes.splice(0), ['a: 1', 'a: NOT_COORDINATOR']);
+  assert.equal(fixture.read(), 'NOT_COORDINATOR');
 
   // The new leader's log may contain writes that clients have seen, so it must not serve older state.
-  bench.lead(1);
-  bench.run();
-  assert.equal(bench.read(), 'COORDINATOR_LOAD_IN_PROGRESS');
-  bench.commit('b', 3);
-  bench.run();
-  assert.deepEqual(bench.outcomes, []);
-  bench.copied();
-  bench.run();
-  assert.deepEqual(bench.outcomes, ['b: 3']);
-  assert.deepEqual(bench.read(), { a: 2, b: 3 });
+  fixture.electLeader(1);
+  fixture.run();
+  assert.equal(fixture.read(), 'COORDINATOR_LOAD_IN_PROGRESS');
+  fixture.commit('b', 3);
+  fixture.run();
+  assert.deepEqual(fixture.outcomes, []);
+  fixture.catchUpFollower();
+  fixture.run();
+  assert.deepEqual(fixture.outcomes, ['b: 3']);
+  assert.deepEqual(fixture.read(), { a: 2, b: 3 });
 });
 
 test('a coordinator is loaded when leadership starts later than the metadata change', () => {
-  const bench = new Bench();
-  bench.lead(2);
-  const [follower] = bench.rules.followers;
+  const fixture = new HostFixture();
+  fixture.electLeader(2);
+  const [follower] = fixture.rules.followers;
   assert.ok(follower);
-  const records = bench.harness.batch([{ ...encodeCoordinatorRecord(offsetOf('a', 1)), timestampMs: 0 }]);
+  const records = fixture.harness.batch([
+    { ...encodeCoordinatorRecord(offsetRecord('a', 1)), timestampMs: 0 },
+  ]);
   const fetched = { highWatermark: 1, logStartOffset: 0, divergingEpoch: null, records };
-  follower.take(fetched, 0, () => undefined);
-  bench.lead(1);
-  assert.equal(bench.partition.isLeader, false, 'the follower append is still in flight');
-  assert.equal(bench.read(), 'NOT_COORDINATOR');
-  bench.run();
-  assert.equal(bench.partition.isLeader, true);
-  bench.copied();
-  bench.run();
-  assert.deepEqual(bench.read(), { a: 1 });
+  follower.processResponse(fetched, 0, () => undefined);
+  fixture.electLeader(1);
+  assert.equal(fixture.partition.isLeader, false, 'the follower append is still in flight');
+  assert.equal(fixture.read(), 'NOT_COORDINATOR');
+  fixture.run();
+  assert.equal(fixture.partition.isLeader, true);
+  fixture.catchUpFollower();
+  fixture.run();
+  assert.deepEqual(fixture.read(), { a: 1 });
 });
 
 test('writes are rejected while the ISR is smaller than min.insync.replicas', () => {
-  const bench = new Bench();
-  bench.lead(1, [1]);
-  bench.run();
-  bench.commit('a', 1);
-  bench.run();
-  assert.deepEqual(bench.outcomes, ['a: NOT_ENOUGH_REPLICAS']);
-  assert.equal(appendErrorToAnswer(ErrorCode.NOT_ENOUGH_REPLICAS), ErrorCode.COORDINATOR_NOT_AVAILABLE);
-  assert.deepEqual(bench.read(), {}, 'the rejected write is rolled back');
+  const fixture = new HostFixture();
+  fixture.electLeader(1, [1]);
+  fixture.run();
+  fixture.commit('a', 1);
+  fixture.run();
+  assert.deepEqual(fixture.outcomes, ['a: NOT_ENOUGH_REPLICAS']);
+  assert.equal(
+    appendErrorToResponseError(ErrorCode.NOT_ENOUGH_REPLICAS),
+    ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  );
+  assert.deepEqual(fixture.read(), {}, 'the rejected write is rolled back');
 });
 
 test('a coordinator whose timer throws is reloaded from its log', () => {
   expectErrors('coordinator.failed');
-  const bench = new Bench();
-  bench.lead(1);
-  bench.run();
-  bench.commit('a', 1);
-  bench.run();
-  bench.copied();
-  bench.run();
-  for (const { context } of bench.host.active())
+  const fixture = new HostFixture();
+  fixture.electLeader(1);
+  fixture.run();
+  fixture.commit('a', 1);
+  fixture.run();
+  fixture.catchUpFollower();
+  fixture.run();
+  for (const { context } of fixture.host.active())
     context.schedule(new CallbackTimer(() => assert.fail('injected bug')), 10);
-  bench.run();
-  assert.equal(bench.read(), 'NOT_COORDINATOR');
-  bench.run(2_000);
-  assert.deepEqual(bench.read(), { a: 1 });
+  fixture.run();
+  assert.equal(fixture.read(), 'NOT_COORDINATOR');
+  fixture.run(2_000);
+  assert.deepEqual(fixture.read(), { a: 1 });
 });

@@ -3,7 +3,7 @@ import type { Coordinator } from '../../coordinator/runtime/coordinator.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { FixedPartitionCount } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
-import type { TransactionEnd } from '../../coordinator/runtime/shard-batch.ts';
+import type { TransactionMarker } from '../../coordinator/runtime/shard-batch.ts';
 import type { Partition } from '../../replication/partition.ts';
 import { ProgressLink, type ProgressWatcher } from '../../replication/progress.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
@@ -25,9 +25,9 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   readonly #options: CoordinatorHostOptions<C>;
   readonly #shards = new Map<number, HostedShard<C>>();
   /** Partitions that this broker is about to lead, by partition index. */
-  readonly #awaited = new Map<number, ProgressLink>();
+  readonly #awaitingLeadership = new Map<number, ProgressLink>();
   /** Shards load sequentially, so that an event loop iteration runs the load steps of at most one shard. */
-  #toLoad: HostedShard<C>[] = [];
+  #loadQueue: HostedShard<C>[] = [];
   #loading = false;
   #closed = false;
   readonly #partitionCount = new FixedPartitionCount();
@@ -35,7 +35,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
     options.view.wait(() => {
-      if (!this.#closed) this.#follow();
+      if (!this.#closed) this.#syncWithMetadata();
       return this.#closed;
     });
   }
@@ -53,7 +53,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   }
 
   /** Returns the indexes of the partitions that this broker leads, in ascending order. */
-  led(): number[] {
+  ledPartitions(): number[] {
     return [...this.#shards.keys()].sort((a, b) => a - b);
   }
 
@@ -74,17 +74,17 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   }
 
   /** See `Shard.endTransaction`. */
-  endTransaction(partition: number, end: TransactionEnd, done: OperationCallback<null>): void {
+  endTransaction(partition: number, end: TransactionMarker, done: OperationCallback<null>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
     return hosted.shard.endTransaction(end, hosted.now(), done);
   }
 
   /** Reads committed state; see `Shard.read`. */
-  read<R>(partition: number, look: (coordinator: C) => R, done: OperationCallback<R>): void {
+  read<R>(partition: number, query: (coordinator: C) => R, done: OperationCallback<R>): void {
     const hosted = this.#shards.get(partition);
     if (hosted === undefined) return done(ErrorCode.NOT_COORDINATOR, null);
-    return hosted.shard.read(look, hosted.now(), done);
+    return hosted.shard.read(query, hosted.now(), done);
   }
 
   /** Unloads all shards and stops following the metadata. */
@@ -92,15 +92,15 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     this.#closed = true;
     for (const hosted of this.#shards.values()) hosted.close();
     this.#shards.clear();
-    for (const link of this.#awaited.values()) link.unlink();
-    this.#awaited.clear();
+    for (const link of this.#awaitingLeadership.values()) link.unlink();
+    this.#awaitingLeadership.clear();
   }
 
   checkInvariants(): void {
     for (const { shard } of this.#shards.values()) shard.checkInvariants();
   }
 
-  #follow(): void {
+  #syncWithMetadata(): void {
     const { partitions, topic } = this.#options;
     const count = this.partitionCount;
     for (const [index, hosted] of this.#shards) {
@@ -116,9 +116,9 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
   /** Retries loading a partition that this broker is about to lead. */
   onProgress(link: ProgressLink): void {
     this.#options.clock.defer(() => {
-      if (this.#awaited.get(link.index) !== link) return;
+      if (this.#awaitingLeadership.get(link.index) !== link) return;
       link.unlink();
-      this.#awaited.delete(link.index);
+      this.#awaitingLeadership.delete(link.index);
       if (!this.#shards.has(link.index)) this.#load(link.index);
     });
   }
@@ -127,10 +127,10 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
    * A follower becomes the leader only after its in-flight appends complete, which may be later than the
    * metadata change.
    */
-  #awaitLead(index: number, partition: Partition): void {
-    if (partition.leaderId !== partition.localId || this.#awaited.has(index)) return;
+  #awaitLeadership(index: number, partition: Partition): void {
+    if (partition.leaderId !== partition.localId || this.#awaitingLeadership.has(index)) return;
     const link = new ProgressLink(this, index);
-    this.#awaited.set(index, link);
+    this.#awaitingLeadership.set(index, link);
     partition.watch(link);
   }
 
@@ -138,7 +138,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     const partition = this.#options.partitions.find(this.#options.topic, index);
     if (partition === null || partition.log === null) return;
     if (!partition.isLeader) {
-      this.#awaitLead(index, partition);
+      this.#awaitLeadership(index, partition);
       return;
     }
     const hosted: HostedShard<C> = new HostedShard(this.#options, partition, () => {
@@ -147,13 +147,13 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       this.#load(index);
     });
     this.#shards.set(index, hosted);
-    this.#toLoad.push(hosted);
+    this.#loadQueue.push(hosted);
     this.#loadNext();
   }
 
   #loadNext(): void {
     while (!this.#loading) {
-      const hosted = this.#toLoad.shift();
+      const hosted = this.#loadQueue.shift();
       if (hosted === undefined) return;
       if (hosted.shard.state === 'closed') continue;
       this.#loading = true;

@@ -1,13 +1,13 @@
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 
 /** Maximum time a request waits for the previous transaction to complete. */
-const PATIENCE_MS = 50;
+const MAX_WAIT_MS = 50;
 
 /**
  * Holds requests that arrive while their producer's previous transaction is completing, which usually takes a
  * few milliseconds.
  */
-export class EndingTransactions {
+export class TransactionCompletionWaiters {
   readonly #clock: Clock;
   /** Waiters by transactional id. */
   readonly #waiting = new Map<string, Set<() => void>>();
@@ -17,22 +17,22 @@ export class EndingTransactions {
   }
 
   /** Calls `callback` once, when the transaction completes or after `MAX_WAIT_MS`. */
-  wait(transactionalId: string, then: () => void): void {
+  wait(transactionalId: string, callback: () => void): void {
     const waiting = this.#waiting.get(transactionalId) ?? new Set();
     this.#waiting.set(transactionalId, waiting);
-    const go = (): void => {
+    const resume = (): void => {
       this.#clock.cancel(timer);
-      waiting.delete(go);
+      waiting.delete(resume);
       if (waiting.size === 0 && this.#waiting.get(transactionalId) === waiting)
         this.#waiting.delete(transactionalId);
-      then();
+      callback();
     };
-    const timer: TimerHandle = this.#clock.schedule(this.#clock.monotonicMs() + PATIENCE_MS, go);
-    waiting.add(go);
+    const timer: TimerHandle = this.#clock.schedule(this.#clock.monotonicMs() + MAX_WAIT_MS, resume);
+    waiting.add(resume);
   }
 
   /** Resumes the requests that are waiting for the transaction. */
-  ended(transactionalId: string): void {
-    for (const go of this.#waiting.get(transactionalId) ?? []) go();
+  notifyCompleted(transactionalId: string): void {
+    for (const resume of this.#waiting.get(transactionalId) ?? []) resume();
   }
 }

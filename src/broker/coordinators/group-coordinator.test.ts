@@ -7,31 +7,31 @@ import { GroupCoordinator } from './group-coordinator.ts';
 import { InternalPartition } from './internal-partition.test.ts';
 
 test('without a recent heartbeat, a coordinator confirms its leadership by replicating a record', () => {
-  const bench = new InternalPartition();
-  const { clock, compute, random } = bench.harness;
-  let isInTouch = true;
-  const groups = new GroupCoordinator(bench.services, {
+  const fixture = new InternalPartition();
+  const { clock, compute, random } = fixture.harness;
+  let hasRecentHeartbeat = true;
+  const groups = new GroupCoordinator(fixture.services, {
     config: new BrokerConfig(developmentSettings(new Map()), { hostName: 'h', workingDirectory: '/' }),
     compute,
     random,
-    isInTouch: () => isInTouch,
+    hasRecentHeartbeat: () => hasRecentHeartbeat,
     assignmentWork: undefined,
   });
-  bench.publish();
-  bench.lead(1);
+  fixture.publishTopic();
+  fixture.electLeader(1);
   clock.runFor(100);
   const outcomes: string[] = [];
-  const confirm = () => groups.confirm('g', (errorCode) => outcomes.push(errorName(errorCode)));
+  const confirm = () => groups.confirmLeadership('g', (errorCode) => outcomes.push(errorName(errorCode)));
 
   confirm();
   assert.deepEqual(outcomes.splice(0), ['NONE'], 'confirmed synchronously');
-  assert.equal(bench.partition.log?.logEndOffset, 0);
+  assert.equal(fixture.partition.log?.logEndOffset, 0);
 
-  isInTouch = false;
+  hasRecentHeartbeat = false;
   confirm();
   clock.runFor(100);
   assert.deepEqual(outcomes, []);
-  bench.copied();
+  fixture.catchUpFollower();
   clock.runFor(100);
   assert.deepEqual(outcomes.splice(0), ['NONE']);
 

@@ -8,7 +8,7 @@ import { GroupShard } from '../../coordinator/group/group-shard.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
-import type { TransactionEnd } from '../../coordinator/runtime/shard-batch.ts';
+import type { TransactionMarker } from '../../coordinator/runtime/shard-batch.ts';
 import type { CompressionCodec, Compute } from '../../io/compute.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -32,7 +32,7 @@ export interface GroupCoordinatorOptions {
   readonly compute: Compute;
   readonly random: Random;
   /** Returns false once leadership may have moved to another broker without this broker knowing. */
-  readonly isInTouch: () => boolean;
+  readonly hasRecentHeartbeat: () => boolean;
   /** See `ConsumerGroupConfig`. */
   readonly assignmentWork: number | undefined;
 }
@@ -43,18 +43,20 @@ export class GroupCoordinator implements MetadataPublisher {
   /** Names of the assignors that consumer groups may choose from. */
   readonly assignors: readonly string[];
   readonly #view: MetadataCache;
-  readonly #isConsumerProtocolServed: boolean;
-  readonly #isInTouch: () => boolean;
+  readonly #isConsumerProtocolConfigured: boolean;
+  readonly #hasRecentHeartbeat: () => boolean;
 
   constructor(
     services: GroupCoordinatorServices,
-    { config, compute, random, isInTouch, assignmentWork }: GroupCoordinatorOptions,
+    { config, compute, random, hasRecentHeartbeat, assignmentWork }: GroupCoordinatorOptions,
   ) {
     const groupConfig = groupConfigOf(config, assignmentWork);
     this.assignors = groupConfig.consumer.assignors;
     this.#view = services.view;
-    this.#isInTouch = isInTouch;
-    this.#isConsumerProtocolServed = config.get('group.coordinator.rebalance.protocols').includes('consumer');
+    this.#hasRecentHeartbeat = hasRecentHeartbeat;
+    this.#isConsumerProtocolConfigured = config
+      .get('group.coordinator.rebalance.protocols')
+      .includes('consumer');
     this.#host = new CoordinatorHost<GroupShard>({
       ...services,
       topic: GROUP_METADATA_TOPIC,
@@ -71,7 +73,7 @@ export class GroupCoordinator implements MetadataPublisher {
 
   /** Whether both `group.version` and `group.coordinator.rebalance.protocols` allow consumer groups. */
   get isConsumerProtocolEnabled(): boolean {
-    return this.#isConsumerProtocolServed && this.#view.image.features.level('group.version') >= 1;
+    return this.#isConsumerProtocolConfigured && this.#view.image.features.level('group.version') >= 1;
   }
 
   /** Returns the `__consumer_offsets` partition that owns a group, or -1 if the topic does not exist yet. */
@@ -96,26 +98,26 @@ export class GroupCoordinator implements MetadataPublisher {
   }
 
   /** Ends a transaction that committed offsets; see `Shard.endTransaction`. */
-  endTransaction(partition: number, end: TransactionEnd, done: OperationCallback<null>): void {
+  endTransaction(partition: number, end: TransactionMarker, done: OperationCallback<null>): void {
     this.#host.endTransaction(partition, end, done);
   }
 
   /** Reads the committed state of a group's shard. */
-  read<R>(groupId: string, look: (shard: GroupShard) => R, done: OperationCallback<R>): void {
-    this.#host.read(this.partitionFor(groupId), look, done);
+  read<R>(groupId: string, query: (shard: GroupShard) => R, done: OperationCallback<R>): void {
+    this.#host.read(this.partitionFor(groupId), query, done);
   }
 
   /**
    * Calls `done` with `NONE` once this broker is certain to be the group's coordinator, so that its state is
    * not stale. Without a recent controller heartbeat, it first replicates a no-op record to the ISR.
    */
-  confirm(groupId: string, done: (errorCode: ErrorCode) => void): void {
-    if (this.#isInTouch()) return done(ErrorCode.NONE);
-    return this.write(groupId, (shard) => shard.writeNothing(), done);
+  confirmLeadership(groupId: string, done: (errorCode: ErrorCode) => void): void {
+    if (this.#hasRecentHeartbeat()) return done(ErrorCode.NONE);
+    return this.write(groupId, (shard) => shard.writeNoOp(), done);
   }
 
   /** Like `write`, but addresses the shard by partition index. */
-  writeTo<R>(
+  writeToPartition<R>(
     partition: number,
     operation: (shard: GroupShard) => CoordinatorResult<R>,
     done: OperationCallback<R>,
@@ -127,27 +129,28 @@ export class GroupCoordinator implements MetadataPublisher {
    * Reads the committed state of every shard on this broker. Returns the results and the first error other
    * than `NOT_COORDINATOR`.
    */
-  readAll<R>(look: (shard: GroupShard) => R): { readonly errorCode: ErrorCode; readonly found: R[] } {
-    let failed: ErrorCode = ErrorCode.NONE;
-    const found: R[] = [];
-    for (const partition of this.#host.led()) {
-      this.#host.read(partition, look, (errorCode, result) => {
-        if (result !== null) found.push(result);
-        else if (failed === ErrorCode.NONE && errorCode !== ErrorCode.NOT_COORDINATOR) failed = errorCode;
+  readAll<R>(query: (shard: GroupShard) => R): { readonly errorCode: ErrorCode; readonly results: R[] } {
+    let firstError: ErrorCode = ErrorCode.NONE;
+    const results: R[] = [];
+    for (const partition of this.#host.ledPartitions()) {
+      this.#host.read(partition, query, (errorCode, result) => {
+        if (result !== null) results.push(result);
+        else if (firstError === ErrorCode.NONE && errorCode !== ErrorCode.NOT_COORDINATOR)
+          firstError = errorCode;
       });
     }
-    return { errorCode: failed, found };
+    return { errorCode: firstError, results };
   }
 
   /** Propagates topic changes to the shards and removes the offsets of deleted topics. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    this.#followTopics(delta, image);
+    this.#notifyTopicChanges(delta, image);
     const deleted = [...(delta.topics?.deletedTopics.values() ?? [])].map(({ name }) => name);
     if (deleted.length === 0) return;
-    for (const partition of this.#host.led()) {
+    for (const partition of this.#host.ledPartitions()) {
       this.#host.write(
         partition,
-        (shard) => shard.topicsDeleted(deleted),
+        (shard) => shard.onTopicsDeleted(deleted),
         () => {},
       );
     }
@@ -156,11 +159,11 @@ export class GroupCoordinator implements MetadataPublisher {
   /**
    * Makes consumer groups refresh their topic metadata. A shard that is still loading refreshes it anyway.
    */
-  #followTopics(delta: MetadataDelta, image: MetadataImage): void {
+  #notifyTopicChanges(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.topics === null) return;
-    const isNew = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
-    const version = isNew ? image.provenance.offset : null;
-    for (const shard of this.#host.active()) shard.topicsChanged(version);
+    const hasNewTopic = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
+    const version = hasNewTopic ? image.provenance.offset : null;
+    for (const shard of this.#host.active()) shard.onTopicsChanged(version);
   }
 
   /** Returns totals for the metrics. */
@@ -201,12 +204,12 @@ function groupConfigOf(config: BrokerConfig, assignmentWork: number | undefined)
 
 function consumerConfigOf(config: BrokerConfig): ConsumerGroupConfig {
   const policy = config.get('group.consumer.migration.policy').toLowerCase();
-  const known = SERVER_ASSIGNORS['group.consumer.assignors'];
+  const assignorNames = SERVER_ASSIGNORS['group.consumer.assignors'];
   return {
     sessionTimeoutMs: config.get('group.consumer.session.timeout.ms'),
     heartbeatIntervalMs: config.get('group.consumer.heartbeat.interval.ms'),
     maxSize: config.get('group.consumer.max.size'),
-    assignors: config.get('group.consumer.assignors').map((name) => known.get(name) ?? name),
+    assignors: config.get('group.consumer.assignors').map((name) => assignorNames.get(name) ?? name),
     mayUpgrade: policy === 'upgrade' || policy === 'bidirectional',
     mayDowngrade: policy === 'downgrade' || policy === 'bidirectional',
     regexRefreshIntervalMs: config.get('group.consumer.regex.refresh.interval.ms'),

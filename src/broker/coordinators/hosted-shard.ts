@@ -9,7 +9,7 @@ import { type Now, Shard } from '../../coordinator/runtime/shard.ts';
 import type { ShardBatch } from '../../coordinator/runtime/shard-batch.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { CompressionCodec, Compute } from '../../io/compute.ts';
-import type { AppendOutcome } from '../../log/append-request.ts';
+import type { AppendResult } from '../../log/append-request.ts';
 import { runSteps } from '../../base/steps.ts';
 import { buildCompressedBatch } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
@@ -35,7 +35,7 @@ export interface ShardHostOptions<C extends Coordinator> {
   readonly logger: Logger;
 }
 
-const KEEP_ATTRIBUTES = null;
+const DEFAULT_COMPRESSION_LEVEL = null;
 /** Backoff before a shard is reloaded after an internal error. */
 const RELOAD_BACKOFF_MS = 1_000;
 /** Backoff before a load is retried after a read error. */
@@ -55,13 +55,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
   readonly #link = new ProgressLink(this, 0);
   readonly #timer = new CallbackTimer(() => this.#guard(() => this.#tick()));
   /** Called when the shard has to be reloaded, because its state may differ from its log. */
-  readonly #onLost: () => void;
+  readonly #reload: () => void;
 
-  constructor(options: ShardHostOptions<C>, partition: Partition, onLost: () => void) {
+  constructor(options: ShardHostOptions<C>, partition: Partition, reload: () => void) {
     this.#options = options;
     this.partition = partition;
     this.leaderEpoch = partition.leaderEpoch;
-    this.#onLost = onLost;
+    this.#reload = reload;
     this.shard = new Shard<C>(
       {
         create: (context) => options.create(context, partition),
@@ -127,7 +127,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         ...this.#errorFields(error),
       });
       this.close();
-      clock.schedule(clock.monotonicMs() + RELOAD_BACKOFF_MS, this.#onLost);
+      clock.schedule(clock.monotonicMs() + RELOAD_BACKOFF_MS, this.#reload);
     }
   }
 
@@ -162,7 +162,7 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
           error,
         });
         this.close();
-        if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#onLost);
+        if (!log.offline) clock.schedule(clock.monotonicMs() + READ_RETRY_BACKOFF_MS, this.#reload);
         return done();
       }
       if (error !== null || endOffset === undefined) {
@@ -196,26 +196,30 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
 
   #append(batch: ShardBatch): void {
     const { compute, compression } = this.#options;
-    const { timestampMs, end, producer } = batch;
-    if (end !== null) {
-      const type = end.isCommitted ? 'COMMIT' : 'ABORT';
-      const records = [{ type, coordinatorEpoch: end.coordinatorEpoch } as const];
+    const { timestampMs, marker, producer } = batch;
+    if (marker !== null) {
+      const type = marker.isCommitted ? 'COMMIT' : 'ABORT';
+      const records = [{ type, coordinatorEpoch: marker.coordinatorEpoch } as const];
       this.#appendBuffer(
-        buildControlBatch({ ...end, records, timestampMs }, compute),
+        buildControlBatch({ ...marker, records, timestampMs }, compute),
         timestampMs,
-        end.version,
+        marker.version,
       );
       return;
     }
     const records = batch.records.map(({ key, value }) => ({ key, value, timestampMs }));
     const transaction = producer === null ? {} : { ...producer, baseSequence: 0, transactional: true };
     const input = { records, baseOffset: batch.baseOffset, ...transaction };
-    buildCompressedBatch(input, { codec: compression, level: KEEP_ATTRIBUTES }, compute, (error, buffer) =>
-      this.#guard(() => {
-        if (buffer === null)
-          this.#failed(ErrorCode.UNKNOWN_SERVER_ERROR, error?.message ?? 'compression failed');
-        else this.#appendBuffer(buffer, timestampMs);
-      }),
+    buildCompressedBatch(
+      input,
+      { codec: compression, level: DEFAULT_COMPRESSION_LEVEL },
+      compute,
+      (error, buffer) =>
+        this.#guard(() => {
+          if (buffer === null)
+            this.#onAppendFailed(ErrorCode.UNKNOWN_SERVER_ERROR, error?.message ?? 'compression failed');
+          else this.#appendBuffer(buffer, timestampMs);
+        }),
     );
   }
 
@@ -233,14 +237,14 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
       produceVersion: 0,
     } as const;
     const errorCode = this.partition.append({ ...append, nowMs, transactionVersion, acks: -1 }, (outcome) =>
-      this.#guard(() => this.#appended(outcome)),
+      this.#guard(() => this.#onAppended(outcome)),
     );
-    if (errorCode !== ErrorCode.NONE) this.#failed(errorCode, null);
+    if (errorCode !== ErrorCode.NONE) this.#onAppendFailed(errorCode, null);
   }
 
-  #appended({ errorCode, errorMessage, baseOffset }: AppendOutcome): void {
+  #onAppended({ errorCode, errorMessage, baseOffset }: AppendResult): void {
     if (errorCode !== ErrorCode.NONE) {
-      this.#failed(errorCode, errorMessage);
+      this.#onAppendFailed(errorCode, errorMessage);
       return;
     }
     if (!this.shard.appended(baseOffset)) {
@@ -250,13 +254,13 @@ export class HostedShard<C extends Coordinator> implements DelayedOperation, Pro
         topic,
         partition,
       });
-      this.#onLost();
+      this.#reload();
       return;
     }
     this.#options.wakes.wake(this);
   }
 
-  #failed(errorCode: ErrorCode, why: string | null): void {
+  #onAppendFailed(errorCode: ErrorCode, why: string | null): void {
     const { topic, partition } = this.partition;
     this.#options.logger.warn('Failed to write to coordinator partition', {
       event: 'coordinator.write_failed',

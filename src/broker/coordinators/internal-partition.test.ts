@@ -10,22 +10,27 @@ import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
 import { Partition } from '../../replication/partition.ts';
 import type { PartitionRead } from '../../replication/partition-read.ts';
-import { TestRules } from '../../replication/replica-harness.test.ts';
+import { FakeReplicaHost } from '../../replication/replica-harness.test.ts';
 import { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import { WakeQueue } from '../replicas/wake-queue.ts';
 import type { GroupCoordinatorServices } from './group-coordinator.ts';
 
 /** Makes every write complete asynchronously. */
-const SLOW: DiskLatency = { appendMs: [1, 2], flushMs: [1, 5], flushDirectoryMs: [1, 2], inlineAppends: 0 };
+const ASYNC_LATENCY: DiskLatency = {
+  appendMs: [1, 2],
+  flushMs: [1, 5],
+  flushDirectoryMs: [1, 2],
+  inlineAppends: 0,
+};
 
 /**
  * Test fixture: broker 1's replica of the only `__consumer_offsets` partition. Broker 2 has the other
  * replica.
  */
 export class InternalPartition {
-  readonly harness = new LogHarness({ disk: { latency: SLOW } }).open();
-  readonly rules = new TestRules();
+  readonly harness = new LogHarness({ disk: { latency: ASYNC_LATENCY } }).open();
+  readonly rules = new FakeReplicaHost();
   readonly partition: Partition;
   readonly services: GroupCoordinatorServices;
   readonly #view = new MetadataCache();
@@ -45,7 +50,7 @@ export class InternalPartition {
     const wakes: WakeQueue = new WakeQueue(
       () =>
         clock.defer(() => {
-          wakes.turn();
+          wakes.startIteration();
           wakes.run();
         }),
       () => false,
@@ -62,15 +67,15 @@ export class InternalPartition {
   }
 
   /** Makes `leaderId` the leader in a new epoch. */
-  lead(leaderId: number, isr = [1, 2]): void {
+  electLeader(leaderId: number, isr = [1, 2]): void {
     this.#epoch++;
     const epochs = { leaderEpoch: this.#epoch, partitionEpoch: this.#epoch };
     this.partition.assign({ leaderId, ...epochs, replicas: [1, 2], isr });
-    this.#view.changed();
+    this.#view.notifyWaiters();
   }
 
   /** Simulates a fetch from broker 2 at the log end offset. */
-  copied(): void {
+  catchUpFollower(): void {
     const fetchOffset = this.partition.log?.logEndOffset ?? 0;
     const follower = { replicaId: 2, brokerEpoch: 12, fetchOffset, logStartOffset: 0 };
     const options = { maxBytes: 0, minOneBatch: false, currentLeaderEpoch: -1, lastFetchedEpoch: -1 };
@@ -80,7 +85,7 @@ export class InternalPartition {
   }
 
   /** Adds the topic to the metadata. */
-  publish(): void {
+  publishTopic(): void {
     const delta = new MetadataDelta(MetadataImage.EMPTY);
     delta.replay(metadataRecord('TopicRecord', { name: GROUP_METADATA_TOPIC, topicId: TOPIC_ID }));
     const partition = {

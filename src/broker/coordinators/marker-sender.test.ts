@@ -4,14 +4,14 @@ import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
-import { PeerLinks } from '../../client/peer-links.ts';
+import { PeerConnections } from '../../client/peer-links.ts';
 import { UNSECURED } from '../../security/peer-security.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
 import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
 import { InternalPartition } from './internal-partition.test.ts';
 import { MarkerSender } from './marker-sender.ts';
 
-function ended(producerId: number): EndedTransaction {
+function endedTransaction(producerId: number): EndedTransaction {
   const partitions = new Map([[GROUP_METADATA_TOPIC, new Set([0])]]);
   return {
     transactionalId: `t${producerId}`,
@@ -25,7 +25,7 @@ function ended(producerId: number): EndedTransaction {
 
 test('a marker is sent even when queued after more than a full request of cancelled markers', () => {
   const metadata = new InternalPartition();
-  metadata.publish();
+  metadata.publishTopic();
   const clock = new VirtualClock();
   const network = new VirtualInternet({ clock, random: new Random(1) }).host('coordinator');
   const contacted = new Set<number>();
@@ -35,14 +35,20 @@ test('a marker is sent even when queued after more than a full request of cancel
       contacted.add(brokerId);
       return { host: 'leader', port: 9092 };
     },
-    links: new PeerLinks({ network, clock, clientId: 'test', requestTimeoutMs: 1_000, security: UNSECURED }),
+    links: new PeerConnections({
+      network,
+      clock,
+      clientId: 'test',
+      requestTimeoutMs: 1_000,
+      security: UNSECURED,
+    }),
     clock,
     logger: nullLogger,
     onWritten: () => {},
   });
-  for (let producerId = 0; producerId < 10_000; producerId++) sender.send(0, 0, ended(producerId));
-  sender.send(1, 0, ended(10_000));
-  sender.forget(0);
+  for (let producerId = 0; producerId < 10_000; producerId++) sender.send(0, 0, endedTransaction(producerId));
+  sender.send(1, 0, endedTransaction(10_000));
+  sender.cancelPartition(0);
   clock.runUntil(clock.monotonicMs() + 10);
   assert.deepEqual([...contacted], [2]);
 });

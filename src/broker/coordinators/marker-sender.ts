@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { isSameAddress, type PeerAddress, type PeerLinks } from '../../client/peer-links.ts';
+import { isSameAddress, type PeerAddress, type PeerConnections } from '../../client/peer-links.ts';
 import { WRITE_TXN_MARKERS } from '../../client/transaction-apis.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -13,13 +13,13 @@ import type { InputOf, MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
 /** Maximum number of partitions per request. */
-const MAX_MARKERS = 10_000;
-const RETRY_MS = 50;
+const MAX_MARKERS_PER_REQUEST = 10_000;
+const RETRY_BACKOFF_MS = 50;
 /**
  * The producer has started a later transaction or another coordinator has taken over, so the remaining
  * markers are obsolete.
  */
-const FINAL: ReadonlySet<number> = new Set([
+const FENCING_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.INVALID_PRODUCER_EPOCH,
   ErrorCode.TRANSACTION_COORDINATOR_FENCED,
 ]);
@@ -28,7 +28,7 @@ const FINAL: ReadonlySet<number> = new Set([
  * Errors expected after a leader change or with a lagging follower. Other errors are also retried, but
  * logged.
  */
-const RETRIABLE: ReadonlySet<number> = new Set([
+const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -37,41 +37,41 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
-type Marker = InputOf<typeof WriteTxnMarkersRequest>['markers'][number];
-type Answer = MessageOf<typeof WriteTxnMarkersResponse>;
+type MarkerEntry = InputOf<typeof WriteTxnMarkersRequest>['markers'][number];
+type MarkersResponse = MessageOf<typeof WriteTxnMarkersResponse>;
 
 /** A transaction whose markers have not all been written yet. */
-interface Ending {
+interface PendingTransaction {
   readonly statePartition: number;
   readonly coordinatorEpoch: number;
   readonly ended: EndedTransaction;
-  missing: number;
+  remainingMarkers: number;
   cancelled: boolean;
   hasWarned: boolean;
 }
 
-interface Due {
-  readonly ending: Ending;
+interface PendingMarker {
+  readonly transaction: PendingTransaction;
   readonly topic: string;
   readonly partition: number;
 }
 
 /** An in-flight request and the markers that still depend on its response. */
-interface Request {
+interface InFlightRequest {
   readonly address: PeerAddress;
-  due: readonly Due[];
+  pending: readonly PendingMarker[];
 }
 
-interface Queue {
-  due: Due[];
-  inFlight: Request | null;
+interface BrokerQueue {
+  pending: PendingMarker[];
+  inFlight: InFlightRequest | null;
 }
 
 export interface MarkerSenderOptions {
   readonly view: MetadataCache;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   /** Dedicated connections. Their request timeout bounds each WriteTxnMarkers request. */
-  readonly links: PeerLinks;
+  readonly links: PeerConnections;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called when all markers of a transaction have been written. */
@@ -84,103 +84,108 @@ export interface MarkerSenderOptions {
  */
 export class MarkerSender {
   readonly #options: MarkerSenderOptions;
-  readonly #queues = new Map<number, Queue>();
-  readonly #endings = new Set<Ending>();
+  readonly #queues = new Map<number, BrokerQueue>();
+  readonly #transactions = new Set<PendingTransaction>();
   #closed = false;
 
   constructor(options: MarkerSenderOptions) {
     this.#options = options;
     options.view.wait(() => {
-      this.#followLeaders();
+      this.#rerouteMovedMarkers();
       return this.#closed;
     });
   }
 
   /** Number of transactions with unwritten markers. */
   get size(): number {
-    return this.#endings.size;
+    return this.#transactions.size;
   }
 
   /** Writes the markers of a transaction that the coordinator of `statePartition` has ended. */
   send(statePartition: number, coordinatorEpoch: number, ended: EndedTransaction): void {
-    const ending: Ending = {
+    const transaction: PendingTransaction = {
       statePartition,
       coordinatorEpoch,
       ended,
-      missing: 1,
+      remainingMarkers: 1,
       cancelled: false,
       hasWarned: false,
     };
-    this.#endings.add(ending);
+    this.#transactions.add(transaction);
     for (const [topic, partitions] of ended.partitions)
       for (const partition of partitions) {
-        ending.missing++;
-        this.#route({ ending, topic, partition });
+        transaction.remainingMarkers++;
+        this.#route({ transaction, topic, partition });
       }
-    this.#written(ending);
+    this.#onMarkerWritten(transaction);
   }
 
   /**
    * Cancels the markers of a `__transaction_state` partition that has moved. The new coordinator resends
    * them.
    */
-  forget(statePartition: number): void {
-    for (const ending of this.#endings) if (ending.statePartition === statePartition) this.#cancel(ending);
+  cancelPartition(statePartition: number): void {
+    for (const transaction of this.#transactions)
+      if (transaction.statePartition === statePartition) this.#cancel(transaction);
   }
 
   close(): void {
     this.#closed = true;
-    for (const ending of this.#endings) this.#cancel(ending);
+    for (const transaction of this.#transactions) this.#cancel(transaction);
   }
 
-  #cancel(ending: Ending): void {
-    ending.cancelled = true;
-    this.#endings.delete(ending);
+  #cancel(transaction: PendingTransaction): void {
+    transaction.cancelled = true;
+    this.#transactions.delete(transaction);
   }
 
-  #written(ending: Ending): void {
-    if (--ending.missing > 0 || ending.cancelled) return;
-    this.#endings.delete(ending);
+  #onMarkerWritten(transaction: PendingTransaction): void {
+    if (--transaction.remainingMarkers > 0 || transaction.cancelled) return;
+    this.#transactions.delete(transaction);
     this.#options.clock.defer(() => {
-      if (!ending.cancelled) this.#options.onWritten(ending.statePartition, ending.ended);
+      if (!transaction.cancelled) this.#options.onWritten(transaction.statePartition, transaction.ended);
     });
   }
 
-  #route(due: Due): void {
+  #route(pending: PendingMarker): void {
     const { view, clock } = this.#options;
-    if (due.ending.cancelled || this.#closed) return undefined;
+    if (pending.transaction.cancelled || this.#closed) return undefined;
     // A partition can join a transaction only if the coordinator's metadata has it, so an unknown partition
     // has been deleted.
-    if (!view.hasPartition(due.topic, due.partition)) return this.#written(due.ending);
-    const { leaderId } = view.leader(due.topic, due.partition);
-    if (leaderId < 0) return this.#retry([due]);
-    const queue = this.#queues.get(leaderId) ?? { due: [], inFlight: null };
+    if (!view.hasPartition(pending.topic, pending.partition))
+      return this.#onMarkerWritten(pending.transaction);
+    const { leaderId } = view.leader(pending.topic, pending.partition);
+    if (leaderId < 0) return this.#retry([pending]);
+    const queue = this.#queues.get(leaderId) ?? { pending: [], inFlight: null };
     this.#queues.set(leaderId, queue);
-    if (queue.due.push(due) === 1 && queue.inFlight === null) clock.defer(() => this.#ask(leaderId, queue));
+    if (queue.pending.push(pending) === 1 && queue.inFlight === null)
+      clock.defer(() => this.#sendNext(leaderId, queue));
     return undefined;
   }
 
-  #retry(due: readonly Due[]): void {
+  #retry(pending: readonly PendingMarker[]): void {
     const { clock } = this.#options;
-    if (due.length > 0)
-      clock.schedule(clock.monotonicMs() + RETRY_MS, () => due.forEach((one) => this.#route(one)));
+    if (pending.length > 0)
+      clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, () =>
+        pending.forEach((marker) => this.#route(marker)),
+      );
   }
 
-  #ask(brokerId: number, queue: Queue): void {
+  #sendNext(brokerId: number, queue: BrokerQueue): void {
     if (queue.inFlight !== null || this.#closed) return undefined;
-    queue.due = queue.due.filter(({ ending }) => !ending.cancelled);
-    if (queue.due.length === 0) return undefined;
+    queue.pending = queue.pending.filter(({ transaction }) => !transaction.cancelled);
+    if (queue.pending.length === 0) return undefined;
     const address = this.#options.addressOf(brokerId);
-    if (address === null) return this.#retry(queue.due.splice(0));
-    const request: Request = { address, due: queue.due.splice(0, MAX_MARKERS) };
+    if (address === null) return this.#retry(queue.pending.splice(0));
+    const request: InFlightRequest = { address, pending: queue.pending.splice(0, MAX_MARKERS_PER_REQUEST) };
     queue.inFlight = request;
-    const markers = markersOf(request.due);
+    const markers = toMarkerEntries(request.pending);
     return this.#options.links.send(address, WRITE_TXN_MARKERS, { markers }, {}, (outcome) => {
       if (queue.inFlight !== request) return;
       queue.inFlight = null;
-      if (outcome instanceof ClientError) this.#retry(request.due);
-      else this.#answered(request.due, outcome);
-      this.#ask(brokerId, queue);
+      if (outcome instanceof ClientError) this.#retry(request.pending);
+      else this.#onResponse(request.pending, outcome);
+      this.#sendNext(brokerId, queue);
     });
   }
 
@@ -188,84 +193,84 @@ export class MarkerSender {
    * Reroutes the markers of partitions whose leader has changed, since the previous leader may never respond.
    * Other markers stay in flight, because a duplicate marker could end the producer's next transaction.
    */
-  #followLeaders(): void {
+  #rerouteMovedMarkers(): void {
     const { view, addressOf, links } = this.#options;
-    const moved: Due[] = [];
+    const moved: PendingMarker[] = [];
     for (const [brokerId, queue] of this.#queues) {
       const request = queue.inFlight;
       if (request === null) continue;
       const isReachable = isSameAddress(request.address, addressOf(brokerId));
-      const keep = (due: readonly Due[]): Due[] =>
-        due.filter((one) => {
-          const stays = isReachable && view.leader(one.topic, one.partition).leaderId === brokerId;
-          if (!stays) moved.push(one);
-          return stays;
+      const retainUnmoved = (pending: readonly PendingMarker[]): PendingMarker[] =>
+        pending.filter((marker) => {
+          const isUnmoved = isReachable && view.leader(marker.topic, marker.partition).leaderId === brokerId;
+          if (!isUnmoved) moved.push(marker);
+          return isUnmoved;
         });
-      request.due = keep(request.due);
-      queue.due = keep(queue.due);
-      if (request.due.length > 0) continue;
+      request.pending = retainUnmoved(request.pending);
+      queue.pending = retainUnmoved(queue.pending);
+      if (request.pending.length > 0) continue;
       queue.inFlight = null;
       links.disconnect(request.address);
-      this.#ask(brokerId, queue);
+      this.#sendNext(brokerId, queue);
     }
-    for (const due of moved) this.#route(due);
+    for (const pending of moved) this.#route(pending);
   }
 
-  #answered(due: readonly Due[], answer: Answer): void {
+  #onResponse(pending: readonly PendingMarker[], response: MarkersResponse): void {
     const codes = new Map<string, number>();
-    for (const { producerId, topics } of answer.markers)
+    for (const { producerId, topics } of response.markers)
       for (const { name, partitions } of topics)
         for (const { partitionIndex, errorCode } of partitions)
           codes.set(`${producerId}:${name}-${partitionIndex}`, errorCode);
-    const again: Due[] = [];
-    for (const one of due) {
-      const { ending, topic, partition } = one;
+    const toRetry: PendingMarker[] = [];
+    for (const marker of pending) {
+      const { transaction, topic, partition } = marker;
       const code =
-        codes.get(`${ending.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
-      if (code === ErrorCode.NONE) this.#written(ending);
-      else if (FINAL.has(code)) this.#fenced(ending, code);
+        codes.get(`${transaction.ended.producerId}:${topic}-${partition}`) ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+      if (code === ErrorCode.NONE) this.#onMarkerWritten(transaction);
+      else if (FENCING_ERRORS.has(code)) this.#onFenced(transaction, code);
       else {
-        if (!RETRIABLE.has(code)) this.#warn(one, code);
-        again.push(one);
+        if (!RETRIABLE_ERRORS.has(code)) this.#warn(marker, code);
+        toRetry.push(marker);
       }
     }
-    this.#retry(again);
+    this.#retry(toRetry);
   }
 
-  #warn({ ending, topic, partition }: Due, errorCode: number): void {
-    if (ending.hasWarned) return;
-    ending.hasWarned = true;
+  #warn({ transaction, topic, partition }: PendingMarker, errorCode: number): void {
+    if (transaction.hasWarned) return;
+    transaction.hasWarned = true;
     this.#options.logger.warn('Failed to write transaction marker; retrying', {
       event: 'transaction.marker_write_failed',
-      transactionalId: ending.ended.transactionalId,
+      transactionalId: transaction.ended.transactionalId,
       topic,
       partition,
       error: errorName(errorCode),
     });
   }
 
-  #fenced(ending: Ending, errorCode: number): void {
-    if (ending.cancelled) return;
-    const { transactionalId } = ending.ended;
+  #onFenced(transaction: PendingTransaction, errorCode: number): void {
+    if (transaction.cancelled) return;
+    const { transactionalId } = transaction.ended;
     this.#options.logger.info(
       'Transaction marker was fenced by a newer epoch; cancelling the remaining markers',
       { event: 'transaction.marker_fenced', transactionalId, error: errorName(errorCode) },
     );
-    this.#cancel(ending);
+    this.#cancel(transaction);
   }
 }
 
 /** Builds one request entry per transaction, listing all of its partitions. */
-function markersOf(due: readonly Due[]): Marker[] {
-  const byEnding = new Map<Ending, Map<string, number[]>>();
-  for (const { ending, topic, partition } of due) {
-    const topics = byEnding.get(ending) ?? new Map<string, number[]>();
-    byEnding.set(ending, topics);
+function toMarkerEntries(pending: readonly PendingMarker[]): MarkerEntry[] {
+  const byTransaction = new Map<PendingTransaction, Map<string, number[]>>();
+  for (const { transaction, topic, partition } of pending) {
+    const topics = byTransaction.get(transaction) ?? new Map<string, number[]>();
+    byTransaction.set(transaction, topics);
     const partitions = topics.get(topic);
     if (partitions === undefined) topics.set(topic, [partition]);
     else partitions.push(partition);
   }
-  return [...byEnding].map(([{ ended, coordinatorEpoch }, topics]) => ({
+  return [...byTransaction].map(([{ ended, coordinatorEpoch }, topics]) => ({
     producerId: ended.producerId,
     producerEpoch: ended.producerEpoch,
     transactionResult: ended.isCommitted,

@@ -14,12 +14,12 @@ import {
   RecordFormatError,
   type RecordView,
 } from '../../records/reader.ts';
-import { damagedLog, ShardLogReader } from './shard-log-reader.ts';
+import { corruptLogError, ShardLogReader } from './shard-log-reader.ts';
 
 /** Number of records replayed before yielding to the event loop. */
-const RECORDS_A_STEP = 128;
+const RECORDS_PER_STEP = 128;
 
-export interface ShardLoad<C extends Coordinator> {
+export interface ShardLoadOptions<C extends Coordinator> {
   readonly shard: Shard<C>;
   readonly log: PartitionLog;
   readonly types: RecordTypes;
@@ -39,36 +39,39 @@ export interface LoadProgress {
  * closed.
  * @throws BrokerError if the log cannot be read or contains a record that this version cannot apply
  */
-export function* loadShard<C extends Coordinator>(load: ShardLoad<C>, progress: LoadProgress): Steps<number> {
-  const { shard, log, compute, readBytes } = load;
+export function* loadShard<C extends Coordinator>(
+  options: ShardLoadOptions<C>,
+  progress: LoadProgress,
+): Steps<number> {
+  const { shard, log, compute, readBytes } = options;
   const reader = new ShardLogReader(log, compute, readBytes);
   while (shard.state === 'loading' && reader.next()) {
-    yield* loadBatch(load, progress, reader);
+    yield* loadBatch(options, progress, reader);
     yield;
   }
   return reader.offset;
 }
 
 function* loadBatch<C extends Coordinator>(
-  { shard, types, compute }: ShardLoad<C>,
+  { shard, types, compute }: ShardLoadOptions<C>,
   progress: LoadProgress,
   { buffer, position, file }: ShardLogReader,
 ): Steps<void> {
   const view = new BatchView().at(buffer, position);
-  const block = yield* open(file, compute, buffer, position);
+  const block = yield* openRecordBlock(file, compute, buffer, position);
   const producerId = view.isTransactional ? view.producerId : -1;
   let count = 0;
-  for (const record of attempt(file, () => readBlock(view, block.buffer, block.start, block.end))) {
+  for (const record of decodeOrThrow(file, () => readBlock(view, block.buffer, block.start, block.end))) {
     if (shard.state !== 'loading') return;
     progress.records++;
     if (view.isControl) replayMarker(shard, file, view.producerId, record);
     else if (record.key !== null) {
       const { key, value, offset } = record;
-      const decoded = attempt(file, () => types.decode(key, value));
+      const decoded = decodeOrThrow(file, () => types.decode(key, value));
       if (decoded === null) progress.unknownRecords++;
-      else replay(file, () => shard.replay(decoded, offset, producerId));
+      else replayOrThrow(file, () => shard.replay(decoded, offset, producerId));
     }
-    if (++count % RECORDS_A_STEP === 0) yield;
+    if (++count % RECORDS_PER_STEP === 0) yield;
   }
 }
 
@@ -76,11 +79,11 @@ function* loadBatch<C extends Coordinator>(
  * Treats a record that the coordinator cannot apply as corruption. No coordinator writes such a record, but
  * an administrator can produce to the topic.
  */
-function replay(file: string, run: () => void): void {
+function replayOrThrow(file: string, run: () => void): void {
   try {
     run();
   } catch (cause) {
-    throw damagedLog(file, cause as Error);
+    throw corruptLogError(file, cause as Error);
   }
 }
 
@@ -90,29 +93,35 @@ function replayMarker<C extends Coordinator>(
   producerId: number,
   { key, value }: RecordView,
 ): void {
-  const { type } = attempt(file, () => decodeControlRecord(key, value));
+  const { type } = decodeOrThrow(file, () => decodeControlRecord(key, value));
   if (type === 'COMMIT' || type === 'ABORT') shard.replayTransactionEnd(producerId, type === 'COMMIT');
 }
 
-function* open(file: string, compute: Compute, buffer: Buffer, at: number): Steps<RecordBlock> {
-  let problem: Error | null = null;
+function* openRecordBlock(
+  file: string,
+  compute: Compute,
+  buffer: Buffer,
+  position: number,
+): Steps<RecordBlock> {
+  let failure: Error | null = null;
   let opened: RecordBlock | null = null;
   yield (resume) =>
-    openBlock(buffer, at, compute, (error, block) => {
-      problem = error;
+    openBlock(buffer, position, compute, (error, block) => {
+      failure = error;
       opened = block;
       resume();
     });
-  if (opened === null) throw damagedLog(file, problem);
+  if (opened === null) throw corruptLogError(file, failure);
   return opened;
 }
 
 /** Converts decoding errors into log corruption errors. */
-function attempt<T>(file: string, read: () => T): T {
+function decodeOrThrow<T>(file: string, read: () => T): T {
   try {
     return read();
   } catch (cause) {
-    if (cause instanceof RecordFormatError || cause instanceof ProtocolError) throw damagedLog(file, cause);
+    if (cause instanceof RecordFormatError || cause instanceof ProtocolError)
+      throw corruptLogError(file, cause);
     throw cause;
   }
 }

@@ -23,10 +23,10 @@ export class ShardLogReader {
   readonly #compute: Compute;
   readonly #readBytes: number;
   readonly #view = new BatchView();
-  #following = 0;
+  #nextPosition = 0;
   #segment: Segment | null = null;
   /** Position in the segment at which `buffer` starts. */
-  #start = 0;
+  #bufferPosition = 0;
 
   /** @param readBytes bytes per read */
   constructor(log: PartitionLog, compute: Compute, readBytes: number) {
@@ -44,28 +44,31 @@ export class ShardLogReader {
     const log = this.#log;
     if (this.offset >= log.logEndOffset) return false;
     const view = this.#view;
-    const isFirst = !this.#hasWhole();
-    if (isFirst && !this.#read(Math.max(this.offset, log.logStartOffset))) {
+    const isFirstInBuffer = !this.#hasCompleteBatch();
+    if (isFirstInBuffer && !this.#read(Math.max(this.offset, log.logStartOffset))) {
       this.offset = log.logEndOffset;
       return false;
     }
-    this.position = this.#following;
-    if (!this.#hasWhole() || view.sizeBytes < BATCH_HEADER_BYTES) throw this.#damaged('is incomplete');
+    this.position = this.#nextPosition;
+    if (!this.#hasCompleteBatch() || view.sizeBytes < BATCH_HEADER_BYTES)
+      throw this.#invalidBatch('is incomplete');
     const { baseOffset, endOffset, sizeBytes } = view;
-    const isNext = endOffset > this.offset && endOffset <= log.logEndOffset;
-    if (!isNext || (!isFirst && baseOffset < this.offset)) throw this.#damaged('has an invalid offset');
+    const isInRange = endOffset > this.offset && endOffset <= log.logEndOffset;
+    if (!isInRange || (!isFirstInBuffer && baseOffset < this.offset))
+      throw this.#invalidBatch('has an invalid offset');
     if (!isCrcValid(this.#compute, this.buffer, this.position, sizeBytes))
-      throw this.#damaged('has an invalid CRC');
-    this.#following = this.position + sizeBytes;
+      throw this.#invalidBatch('has an invalid CRC');
+    this.#nextPosition = this.position + sizeBytes;
     this.offset = endOffset;
     return true;
   }
 
   /** Whether the buffer contains the entire next batch. Also moves `#view` to its header. */
-  #hasWhole(): boolean {
-    const leftBytes = this.buffer.length - this.#following;
+  #hasCompleteBatch(): boolean {
+    const remainingBytes = this.buffer.length - this.#nextPosition;
     return (
-      leftBytes >= BATCH_HEADER_BYTES && this.#view.at(this.buffer, this.#following).sizeBytes <= leftBytes
+      remainingBytes >= BATCH_HEADER_BYTES &&
+      this.#view.at(this.buffer, this.#nextPosition).sizeBytes <= remainingBytes
     );
   }
 
@@ -80,21 +83,21 @@ export class ShardLogReader {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    const what = `Cannot read ${log.path} at offset ${offset}`;
-    if (errorCode !== ErrorCode.NONE) throw new BrokerError('COORDINATOR_LOG_UNREADABLE', what);
+    const reason = `Cannot read ${log.path} at offset ${offset}`;
+    if (errorCode !== ErrorCode.NONE) throw new BrokerError('COORDINATOR_LOG_UNREADABLE', reason);
     if (range === null) return this.#checkEnd(offset);
     try {
       this.#checkNothingSkipped(range.path, range.position);
       this.buffer = Buffer.allocUnsafe(lengthBytes);
       range.read(this.buffer, 0, 0, lengthBytes);
       this.file = range.path;
-      this.#start = range.position;
-      this.#following = 0;
+      this.#bufferPosition = range.position;
+      this.#nextPosition = 0;
       return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      log.damage.readFailed(offset, error);
-      throw new BrokerError('COORDINATOR_LOG_UNREADABLE', `${what}: ${error.message}`, { cause: error });
+      log.corruption.onReadFailed(offset, error);
+      throw new BrokerError('COORDINATOR_LOG_UNREADABLE', `${reason}: ${error.message}`, { cause: error });
     } finally {
       range.release();
     }
@@ -107,12 +110,14 @@ export class ShardLogReader {
    */
   #checkEnd(offset: number): false {
     const { segments } = this.#log;
-    const sizeBytes = (segment: Segment): number =>
-      segment === this.#segment ? segment.sizeBytes - this.#start - this.#following : segment.sizeBytes;
-    const from = this.#segment === null ? 0 : Math.max(segments.indexOf(this.#segment), 0);
-    const unread = segments.slice(from).find((segment) => sizeBytes(segment) > 0);
+    const unreadBytes = (segment: Segment): number =>
+      segment === this.#segment
+        ? segment.sizeBytes - this.#bufferPosition - this.#nextPosition
+        : segment.sizeBytes;
+    const firstIndex = this.#segment === null ? 0 : Math.max(segments.indexOf(this.#segment), 0);
+    const unread = segments.slice(firstIndex).find((segment) => unreadBytes(segment) > 0);
     if (unread === undefined) return false;
-    throw this.#corrupt(unread.file.path, `there is no batch at offset ${offset}`);
+    throw this.#reportCorruption(unread.file.path, `there is no batch at offset ${offset}`);
   }
 
   /**
@@ -121,34 +126,36 @@ export class ShardLogReader {
    */
   #checkNothingSkipped(path: string, position: number): void {
     const { segments } = this.#log;
-    const before = this.#segment;
-    const endPosition = this.#start + this.#following;
+    const previous = this.#segment;
+    const endPosition = this.#bufferPosition + this.#nextPosition;
     this.#segment = segments.find(({ file }) => file.path === path) ?? null;
-    if (before === null || !segments.includes(before)) return;
+    if (previous === null || !segments.includes(previous)) return;
     // It is legal to skip the empty batch header at the end of a cleaned segment.
     const isSkipped =
-      before === this.#segment ? position > endPosition : endPosition + BATCH_HEADER_BYTES < before.sizeBytes;
+      previous === this.#segment
+        ? position > endPosition
+        : endPosition + BATCH_HEADER_BYTES < previous.sizeBytes;
     if (isSkipped)
-      throw this.#corrupt(before.file.path, `there is no valid batch at position ${endPosition}`);
+      throw this.#reportCorruption(previous.file.path, `there is no valid batch at position ${endPosition}`);
   }
 
-  #damaged(what: string): BrokerError {
-    const position = this.#start + this.position;
-    return this.#corrupt(this.file, `the batch at position ${position} ${what}`);
+  #invalidBatch(reason: string): BrokerError {
+    const position = this.#bufferPosition + this.position;
+    return this.#reportCorruption(this.file, `the batch at position ${position} ${reason}`);
   }
 
   /**
    * Reports on-disk corruption so that another replica takes over. A valid batch that cannot be replayed is
    * not reported, because every replica has the same batch.
    */
-  #corrupt(file: string, what: string): BrokerError {
-    const error = damagedLog(file, new Error(what));
-    this.#log.damage.report(this.#log.logStartOffset, error.message);
+  #reportCorruption(file: string, reason: string): BrokerError {
+    const error = corruptLogError(file, new Error(reason));
+    this.#log.corruption.report(this.#log.logStartOffset, error.message);
     return error;
   }
 }
 
-export function damagedLog(file: string, cause: Error | null): BrokerError {
+export function corruptLogError(file: string, cause: Error | null): BrokerError {
   return new BrokerError(
     'COORDINATOR_LOG_DAMAGED',
     `${file} is corrupt: ${cause?.message ?? 'no records'}; restore the file, or stop the broker and ` +

@@ -1,8 +1,8 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
-import type { PeerAddress, PeerLinks } from '../../client/peer-links.ts';
+import type { PeerAddress, PeerConnections } from '../../client/peer-links.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { appendErrorToAnswer } from '../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
 import { partitionFor } from '../../coordinator/runtime/partition-for.ts';
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
@@ -10,7 +10,7 @@ import type { Transaction, TransactionPartitions } from '../../coordinator/trans
 import { TRANSACTION_RECORD_TYPES } from '../../coordinator/transaction/transaction-records.ts';
 import {
   type EndedTransaction,
-  type ProducerAnswer,
+  type ProducerIdResult,
   type ProducerIdentity,
   TransactionShard,
 } from '../../coordinator/transaction/transaction-shard.ts';
@@ -18,9 +18,9 @@ import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
 import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
-import type { ProducerIds } from '../cluster/producer-ids.ts';
+import type { ProducerIdManager } from '../cluster/producer-ids.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
-import { EndingTransactions } from './ending-transactions.ts';
+import { TransactionCompletionWaiters } from './ending-transactions.ts';
 import { MarkerSender } from './marker-sender.ts';
 
 /** Backoff before retrying the write that completes a transaction. */
@@ -36,9 +36,9 @@ export interface TransactionCoordinatorOptions {
   readonly config: BrokerConfig;
   readonly compute: Compute;
   readonly random: Random;
-  readonly producerIds: ProducerIds;
+  readonly producerIds: ProducerIdManager;
   /** Dedicated connections for markers, whose responses wait for replication. */
-  readonly links: PeerLinks;
+  readonly links: PeerConnections;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
 }
 
@@ -57,16 +57,16 @@ export class TransactionCoordinator {
   readonly #host: CoordinatorHost<TransactionShard>;
   readonly #view: MetadataCache;
   readonly #clock: Clock;
-  readonly #producerIds: ProducerIds;
+  readonly #producerIds: ProducerIdManager;
   readonly #markers: MarkerSender;
-  readonly #ending: EndingTransactions;
+  readonly #completionWaiters: TransactionCompletionWaiters;
 
   constructor(services: TransactionCoordinatorServices, options: TransactionCoordinatorOptions) {
     const { config, compute, random, producerIds } = options;
     this.#view = services.view;
     this.#clock = services.clock;
     this.#producerIds = producerIds;
-    this.#ending = new EndingTransactions(services.clock);
+    this.#completionWaiters = new TransactionCompletionWaiters(services.clock);
     this.#markers = new MarkerSender({
       ...services,
       links: options.links,
@@ -87,7 +87,7 @@ export class TransactionCoordinator {
           version: () => this.version,
           hasOtherReplicas: () => this.#hasOtherReplicas(partition),
           writeMarkers: (ended) => this.#markers.send(partition, leaderEpoch, ended),
-          stopMarkers: () => this.#markers.forget(partition),
+          stopMarkers: () => this.#markers.cancelPartition(partition),
         }),
       lingerMs: -1,
       writeTimeoutMs: config.get('request.timeout.ms'),
@@ -104,9 +104,9 @@ export class TransactionCoordinator {
   #complete(statePartition: number, ended: EndedTransaction): void {
     this.#host.write(
       statePartition,
-      (shard) => shard.markersWritten(ended),
+      (shard) => shard.onMarkersWritten(ended),
       (errorCode) => {
-        this.#ending.ended(ended.transactionalId);
+        this.#completionWaiters.notifyCompleted(ended.transactionalId);
         // After NOT_COORDINATOR, the new coordinator resends the markers.
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.NOT_COORDINATOR) return;
         const atMs = this.#clock.monotonicMs() + COMPLETION_RETRY_MS;
@@ -136,7 +136,7 @@ export class TransactionCoordinator {
     done: OperationCallback<R>,
   ): void {
     this.#host.write(this.partitionFor(transactionalId), operation, (errorCode, response) =>
-      done(appendErrorToAnswer(errorCode), response),
+      done(appendErrorToResponseError(errorCode), response),
     );
   }
 
@@ -155,29 +155,30 @@ export class TransactionCoordinator {
     partitions: TransactionPartitions,
     done: OperationCallback<ErrorCode>,
   ): void {
-    const add = (then: OperationCallback<ErrorCode>): void =>
+    const add = (callback: OperationCallback<ErrorCode>): void =>
       this.write(
         transactionalId,
         (shard) => shard.addPartitions(transactionalId, producer, partitions, 0),
-        then,
+        callback,
       );
-    add((errorCode, added) => {
-      if (added === ErrorCode.CONCURRENT_TRANSACTIONS) this.#ending.wait(transactionalId, () => add(done));
-      else done(errorCode, added);
+    add((errorCode, result) => {
+      if (result === ErrorCode.CONCURRENT_TRANSACTIONS)
+        this.#completionWaiters.wait(transactionalId, () => add(done));
+      else done(errorCode, result);
     });
   }
 
   /** Like `write`, but allocates a producer id and retries if the operation returns `NEEDS_PRODUCER_ID`. */
-  writeWithId(
+  writeWithProducerId(
     transactionalId: string,
-    operation: (shard: TransactionShard, newProducerId: number | null) => CoordinatorResult<ProducerAnswer>,
-    done: OperationCallback<ProducerAnswer>,
+    operation: (shard: TransactionShard, newProducerId: number | null) => CoordinatorResult<ProducerIdResult>,
+    done: OperationCallback<ProducerIdResult>,
   ): void {
     this.write(
       transactionalId,
       (shard) => operation(shard, null),
-      (errorCode, answer) => {
-        if (answer?.errorCode !== ErrorCode.UNKNOWN_PRODUCER_ID) return done(errorCode, answer);
+      (errorCode, response) => {
+        if (response?.errorCode !== ErrorCode.UNKNOWN_PRODUCER_ID) return done(errorCode, response);
         return this.#producerIds.allocate((idError, producerId) => {
           if (idError !== ErrorCode.NONE) return done(idError, null);
           return this.write(transactionalId, (shard) => operation(shard, producerId), done);
@@ -189,23 +190,24 @@ export class TransactionCoordinator {
   /** Reads the committed state of a transactional id, or null if the id is unknown. */
   read(transactionalId: string, done: OperationCallback<Transaction | null>): void {
     const partition = this.partitionFor(transactionalId);
-    this.#host.read(partition, (shard) => shard.committedOf(transactionalId) ?? null, done);
+    this.#host.read(partition, (shard) => shard.committedTransaction(transactionalId) ?? null, done);
   }
 
   /** Returns the committed transactions of each shard and the first error other than `NOT_COORDINATOR`. */
-  readAll(): { readonly errorCode: ErrorCode; readonly found: Iterable<readonly [string, Transaction]>[] } {
-    let failed: ErrorCode = ErrorCode.NONE;
-    const found: Iterable<readonly [string, Transaction]>[] = [];
-    for (const partition of this.#host.led())
+  readAll(): { readonly errorCode: ErrorCode; readonly results: Iterable<readonly [string, Transaction]>[] } {
+    let firstError: ErrorCode = ErrorCode.NONE;
+    const results: Iterable<readonly [string, Transaction]>[] = [];
+    for (const partition of this.#host.ledPartitions())
       this.#host.read(
         partition,
-        (shard) => shard.committed(),
-        (errorCode, all) => {
-          if (all !== null) found.push(all);
-          else if (failed === ErrorCode.NONE && errorCode !== ErrorCode.NOT_COORDINATOR) failed = errorCode;
+        (shard) => shard.committedTransactions(),
+        (errorCode, transactions) => {
+          if (transactions !== null) results.push(transactions);
+          else if (firstError === ErrorCode.NONE && errorCode !== ErrorCode.NOT_COORDINATOR)
+            firstError = errorCode;
         },
       );
-    return { errorCode: failed, found };
+    return { errorCode: firstError, results };
   }
 
   counts(): TransactionCounts {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { isSameAddress, type PeerAddress, type PeerLinks } from '../../client/peer-links.ts';
+import { isSameAddress, type PeerAddress, type PeerConnections } from '../../client/peer-links.ts';
 import { ADD_PARTITIONS_TO_TXN } from '../../client/transaction-apis.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -9,16 +9,16 @@ import type { AddPartitionsToTxnResponse } from '../../protocol/messages/add-par
 import type { MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
-const FIRST_VERSION_OF_BROKERS = 4;
+const MIN_INTER_BROKER_VERSION = 4;
 /**
  * Initial retry backoff, doubled after each attempt. It is short because the markers of the previous
  * transaction are usually written within a few milliseconds.
  */
-const FIRST_PAUSE_MS = 1;
+const INITIAL_BACKOFF_MS = 1;
 /** The timeout is short because a verification blocks its producer's connection and is safe to repeat. */
 const MAX_TIMEOUT_MS = 5_000;
 /** Errors that leave the state of the transaction unknown, so the client should retry. */
-const UNDECIDED: ReadonlySet<number> = new Set([
+const INCONCLUSIVE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
   ErrorCode.NOT_COORDINATOR,
   // The coordinator's metadata lacks this partition or another partition in the request.
@@ -32,12 +32,12 @@ const UNDECIDED: ReadonlySet<number> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
-export interface Verification {
+export interface VerificationRequest {
   readonly transactionalId: string;
   readonly producer: ProducerIdentity;
   readonly topics: ReadonlyMap<string, readonly number[]>;
   /** True to add the partitions to the transaction, false to only verify that they are in it. */
-  readonly adds: boolean;
+  readonly addsPartitions: boolean;
 }
 
 export interface TransactionVerifierOptions {
@@ -46,7 +46,7 @@ export interface TransactionVerifierOptions {
   readonly partitionFor: (transactionalId: string) => number;
   readonly addressOf: (brokerId: number) => PeerAddress | null;
   /** Dedicated connections. */
-  readonly links: PeerLinks;
+  readonly links: PeerConnections;
   /** `request.timeout.ms`. */
   readonly requestTimeoutMs: number;
   readonly clock: Clock;
@@ -69,15 +69,15 @@ type Response = MessageOf<typeof AddPartitionsToTxnResponse>;
 const UNAVAILABLE: VerificationCodes = () => ErrorCode.COORDINATOR_NOT_AVAILABLE;
 
 /** Backoff and deadline for retries while the producer's previous transaction is still completing. */
-interface Patience {
-  readonly pauseMs: number;
+interface RetryState {
+  readonly backoffMs: number;
   readonly deadlineMs: number;
 }
 
 /** An in-flight request to a coordinator. */
 interface Attempt {
-  readonly verification: Verification;
-  readonly patience: Patience;
+  readonly verification: VerificationRequest;
+  readonly retry: RetryState;
   readonly done: (codes: VerificationCodes) => void;
   readonly address: PeerAddress;
 }
@@ -93,32 +93,36 @@ export class TransactionVerifier {
   constructor(options: TransactionVerifierOptions) {
     this.#options = options;
     options.view.wait(() => {
-      this.#abandonMoved();
+      this.#resendToNewCoordinators();
       return false;
     });
   }
 
   /** `done` is called once, in a later event loop iteration. */
-  verify(verification: Verification, done: (codes: VerificationCodes) => void): void {
+  verify(verification: VerificationRequest, done: (codes: VerificationCodes) => void): void {
     const { clock, maxRetryMs } = this.#options;
-    this.#send(verification, { pauseMs: FIRST_PAUSE_MS, deadlineMs: clock.monotonicMs() + maxRetryMs }, done);
+    this.#send(
+      verification,
+      { backoffMs: INITIAL_BACKOFF_MS, deadlineMs: clock.monotonicMs() + maxRetryMs },
+      done,
+    );
   }
 
-  #coordinatorOf({ transactionalId }: Verification): PeerAddress | null {
+  #coordinatorOf({ transactionalId }: VerificationRequest): PeerAddress | null {
     const { view, partitionFor, addressOf } = this.#options;
     const { leaderId } = view.leader(TRANSACTION_STATE_TOPIC, partitionFor(transactionalId));
     return leaderId < 0 ? null : addressOf(leaderId);
   }
 
-  #send(verification: Verification, patience: Patience, done: Attempt['done']): void {
+  #send(verification: VerificationRequest, retry: RetryState, done: Attempt['done']): void {
     const { links, clock, requestTimeoutMs } = this.#options;
-    const { transactionalId, producer, topics, adds } = verification;
+    const { transactionalId, producer, topics, addsPartitions } = verification;
     const address = this.#coordinatorOf(verification);
     if (address === null) return clock.defer(() => done(UNAVAILABLE));
     const transaction = {
       transactionalId,
       ...producer,
-      verifyOnly: !adds,
+      verifyOnly: !addsPartitions,
       topics: [...topics].map(([name, partitions]) => ({ name, partitions: [...partitions] })),
     };
     const request = {
@@ -128,11 +132,11 @@ export class TransactionVerifier {
       v3AndBelowProducerEpoch: 0,
       v3AndBelowTopics: [],
     };
-    const attempt: Attempt = { verification, patience, done, address };
+    const attempt: Attempt = { verification, retry, done, address };
     this.#inFlight.add(attempt);
     return links.send(
       address,
-      { ...ADD_PARTITIONS_TO_TXN, minVersion: FIRST_VERSION_OF_BROKERS },
+      { ...ADD_PARTITIONS_TO_TXN, minVersion: MIN_INTER_BROKER_VERSION },
       request,
       { timeoutMs: Math.min(requestTimeoutMs, MAX_TIMEOUT_MS) },
       (outcome) => {
@@ -143,44 +147,44 @@ export class TransactionVerifier {
     );
   }
 
-  #onResponse({ verification, patience, done }: Attempt, response: Response): void {
+  #onResponse({ verification, retry, done }: Attempt, response: Response): void {
     const { clock, retryMs } = this.#options;
-    const codes = codesOf(response);
-    const { pauseMs, deadlineMs } = patience;
-    const nextMs = clock.monotonicMs() + Math.min(pauseMs, retryMs);
+    const codes = errorCodesByPartition(response);
+    const { backoffMs, deadlineMs } = retry;
+    const nextMs = clock.monotonicMs() + Math.min(backoffMs, retryMs);
     // The markers of the previous transaction are still being written.
     if (nextMs < deadlineMs && [...codes.values()].includes(ErrorCode.CONCURRENT_TRANSACTIONS)) {
-      clock.schedule(nextMs, () => this.#send(verification, { pauseMs: pauseMs * 2, deadlineMs }, done));
+      clock.schedule(nextMs, () => this.#send(verification, { backoffMs: backoffMs * 2, deadlineMs }, done));
       return;
     }
-    const missing =
+    const defaultCode =
       response.errorCode === ErrorCode.NONE ? ErrorCode.COORDINATOR_NOT_AVAILABLE : response.errorCode;
-    done((topic, partition) => clientCode(codes.get(`${topic}-${partition}`) ?? missing));
+    done((topic, partition) => toClientError(codes.get(`${topic}-${partition}`) ?? defaultCode));
   }
 
   /** Resends the requests whose coordinator has changed, since the previous coordinator may never respond. */
-  #abandonMoved(): void {
+  #resendToNewCoordinators(): void {
     const stale = [...this.#inFlight]
       .filter(({ verification, address }) => !isSameAddress(address, this.#coordinatorOf(verification)))
       .map(({ address }) => address);
     // Responses arrive in order, so every request on the same connection would wait for the abandoned one.
     const moved = [...this.#inFlight].filter(({ address }) =>
-      stale.some((one) => isSameAddress(one, address)),
+      stale.some((staleAddress) => isSameAddress(staleAddress, address)),
     );
     for (const attempt of moved) this.#inFlight.delete(attempt);
     for (const address of stale) this.#options.links.disconnect(address);
-    for (const { verification, patience, done } of moved) this.#send(verification, patience, done);
+    for (const { verification, retry, done } of moved) this.#send(verification, retry, done);
   }
 }
 
-function clientCode(code: number): ErrorCode {
+function toClientError(code: number): ErrorCode {
   if (code === ErrorCode.PRODUCER_FENCED) return ErrorCode.INVALID_PRODUCER_EPOCH;
   // The authorization failure concerns this broker, not the client.
   if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return ErrorCode.INVALID_TXN_STATE;
-  return UNDECIDED.has(code) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : (code as ErrorCode);
+  return INCONCLUSIVE_ERRORS.has(code) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : (code as ErrorCode);
 }
 
-function codesOf({ resultsByTransaction }: Response): Map<string, number> {
+function errorCodesByPartition({ resultsByTransaction }: Response): Map<string, number> {
   const codes = new Map<string, number>();
   for (const { topicResults } of resultsByTransaction)
     for (const { name, resultsByPartition } of topicResults)

@@ -6,11 +6,11 @@ import type { AssignReplicasToDirsRequest } from '../../protocol/messages/assign
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
 /** Same limit as in Kafka. */
-const MAX_REPLICAS_A_REQUEST = 2250;
-const RETRY_MS = 1000;
+const MAX_REPLICAS_PER_REQUEST = 2250;
+const RETRY_BACKOFF_MS = 1000;
 
 /** The log directory that holds a local replica. */
-export interface ReplicaPlace {
+export interface DirectoryAssignment {
   readonly topicId: Uuid;
   readonly partition: number;
   readonly directoryId: Uuid;
@@ -32,10 +32,10 @@ export interface DirectoryAssignmentsOptions {
 export class DirectoryAssignments {
   readonly #options: DirectoryAssignmentsOptions;
   /** The latest assignment of each replica, by topic id and partition. */
-  readonly #pending = new Map<string, ReplicaPlace>();
+  readonly #pending = new Map<string, DirectoryAssignment>();
   #scheduled = false;
   #inFlight = false;
-  #retry: TimerHandle | null = null;
+  #retryTimer: TimerHandle | null = null;
   #closed = false;
 
   constructor(options: DirectoryAssignmentsOptions) {
@@ -48,8 +48,8 @@ export class DirectoryAssignments {
   }
 
   /** Queues an assignment, replacing any pending assignment of the same replica. */
-  assign(place: ReplicaPlace): void {
-    this.#pending.set(keyOf(place), place);
+  assign(assignment: DirectoryAssignment): void {
+    this.#pending.set(keyOf(assignment), assignment);
     this.flush();
   }
 
@@ -66,53 +66,55 @@ export class DirectoryAssignments {
   close(): void {
     this.#closed = true;
     this.#pending.clear();
-    if (this.#retry !== null) this.#options.clock.cancel(this.#retry);
+    if (this.#retryTimer !== null) this.#options.clock.cancel(this.#retryTimer);
   }
 
   #send(): void {
     const { brokerId, channel } = this.#options;
     const brokerEpoch = this.#options.brokerEpoch();
-    if (this.#closed || this.#inFlight || this.#retry !== null || brokerEpoch < 0) return;
-    const places = [...this.#pending.values()].slice(0, MAX_REPLICAS_A_REQUEST);
-    if (places.length === 0) return;
+    if (this.#closed || this.#inFlight || this.#retryTimer !== null || brokerEpoch < 0) return;
+    const assignments = [...this.#pending.values()].slice(0, MAX_REPLICAS_PER_REQUEST);
+    if (assignments.length === 0) return;
     this.#inFlight = true;
     channel.assignReplicasToDirs(
-      { brokerId, brokerEpoch, directories: grouped(places) },
+      { brokerId, brokerEpoch, directories: groupByDirectory(assignments) },
       (code, response) => {
         this.#inFlight = false;
         if (this.#closed) return;
         const errorCode = response?.errorCode ?? code;
-        if (errorCode !== ErrorCode.NONE) return this.#failed(errorCode);
+        if (errorCode !== ErrorCode.NONE) return this.#onError(errorCode);
         // Per-partition errors concern deleted topics. They are ignored because a metadata update will
         // follow.
-        for (const place of places)
-          if (this.#pending.get(keyOf(place)) === place) this.#pending.delete(keyOf(place));
+        for (const assignment of assignments)
+          if (this.#pending.get(keyOf(assignment)) === assignment) this.#pending.delete(keyOf(assignment));
         return this.flush();
       },
     );
   }
 
-  #failed(errorCode: number): void {
+  #onError(errorCode: number): void {
     const { clock, logger } = this.#options;
     if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return this.#pending.clear();
     logger.warn('Failed to report replica directory assignments to the controller; retrying', {
       event: 'replica.directory_assignment_failed',
       error: errorName(errorCode),
     });
-    this.#retry = clock.schedule(clock.monotonicMs() + RETRY_MS, () => {
-      this.#retry = null;
+    this.#retryTimer = clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, () => {
+      this.#retryTimer = null;
       this.#send();
     });
   }
 }
 
-function keyOf({ topicId, partition }: ReplicaPlace): string {
+function keyOf({ topicId, partition }: DirectoryAssignment): string {
   return `${topicId}:${partition}`;
 }
 
-function grouped(places: readonly ReplicaPlace[]): AssignReplicasToDirsRequest['directories'] {
+function groupByDirectory(
+  assignments: readonly DirectoryAssignment[],
+): AssignReplicasToDirsRequest['directories'] {
   const directories = new Map<Uuid, Map<Uuid, number[]>>();
-  for (const { topicId, partition, directoryId } of places) {
+  for (const { topicId, partition, directoryId } of assignments) {
     const topics = directories.get(directoryId) ?? new Map<Uuid, number[]>();
     directories.set(directoryId, topics);
     const partitions = topics.get(topicId);

@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import type { CleanerSettings } from '../../log/cleaner/log-cleaner.ts';
 import type { LogManager } from '../../log/log-manager.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import type { ConfigurationsImage } from '../../metadata/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -26,7 +26,7 @@ export function logManagerConfigs(
   dynamic: DynamicBrokerConfigs,
   configs: ConfigurationsImage,
 ): LogManagerConfigs {
-  const config = configInForce(dynamic, configs);
+  const config = effectiveBrokerConfig(dynamic, configs);
   return {
     recoveryThreads: config.get('num.recovery.threads.per.data.dir'),
     producerIdExpirationMs: config.get('producer.id.expiration.ms'),
@@ -50,7 +50,7 @@ export class DynamicLogConfigs implements MetadataPublisher {
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs === null) return;
     const { cleaner, producerIdExpirationMs } = logManagerConfigs(this.#configs, image.configs);
-    this.#logs.expireProducersAfter(producerIdExpirationMs);
+    this.#logs.setProducerIdExpiration(producerIdExpirationMs);
     if (cleaner !== undefined) this.#logs.cleaner?.reconfigure(cleaner);
   }
 }

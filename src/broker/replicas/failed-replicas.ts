@@ -29,11 +29,11 @@ import { directoryOf, NO_LEADER, type PartitionRegistration } from '../../metada
 import { ELR_FEATURE } from '../../metadata/supported-features.ts';
 import { isLost } from '../../replication/damaged-replica.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { ReplicaPlace } from './directory-assignments.ts';
+import type { DirectoryAssignment } from './directory-assignments.ts';
 
 const CHECK_INTERVAL_MS = 1000;
 /** Time without a failed write before a replica is electable again. Doubles with each withdrawal. */
-const FIRST_BACKOFF_MS = 2000;
+const INITIAL_BACKOFF_MS = 2000;
 const MAX_BACKOFF_MS = 30_000;
 /** The backoff is reset after this long without a failed write. */
 const BACKOFF_RESET_MS = 300_000;
@@ -42,7 +42,7 @@ const BACKOFF_RESET_MS = 300_000;
  * disk.
  */
 const MIN_FREE_BYTES = 64 * 1024 * 1024;
-const MIN_FREE_SHARE = 0.05;
+const MIN_FREE_FRACTION = 0.05;
 
 export interface FailedReplicasOptions {
   readonly brokerId: number;
@@ -51,7 +51,7 @@ export interface FailedReplicasOptions {
   /** Returns the id of the active controller, or -1 if it is unknown. */
   readonly controllerId: () => number;
   /** Reports a replica's directory to the controller. */
-  readonly assign: (place: ReplicaPlace) => void;
+  readonly assign: (assignment: DirectoryAssignment) => void;
   /** Whether a replica is corrupt. A corrupt replica returns to service only after it is repaired. */
   readonly isCorrupt: (partition: Partition) => boolean;
   readonly clock: Clock;
@@ -69,7 +69,7 @@ interface FailureHistory {
 export class FailedReplicas {
   readonly #options: FailedReplicasOptions;
   /** Replicas that are LOST or about to be reported as LOST, and that can return without a restart. */
-  readonly #steppedAside = new Set<Partition>();
+  readonly #withdrawn = new Set<Partition>();
   readonly #histories = new WeakMap<Partition, FailureHistory>();
   /** Caches the free space check per directory until the next periodic check. */
   readonly #hasSpace = new Map<LogDirectory, boolean>();
@@ -82,13 +82,13 @@ export class FailedReplicas {
 
   /** Whether the replica has failed, in which case only this class may report its directory. */
   has(partition: Partition): boolean {
-    return this.#steppedAside.has(partition) || partition.log?.offline === true;
+    return this.#withdrawn.has(partition) || partition.log?.offline === true;
   }
 
   /** Called when the replica's log goes offline or cannot be created, loaded or written. */
-  failed(partition: Partition, error: Error): void {
+  onFailure(partition: Partition, error: Error): void {
     const { log } = partition;
-    if (log?.offline !== true) return this.#writeFailed(partition, error);
+    if (log?.offline !== true) return this.#onWriteFailed(partition, error);
     return this.#options.clock.defer(() => {
       const registration = this.#registration(partition);
       if (registration === undefined || partition.log !== log) return;
@@ -104,7 +104,7 @@ export class FailedReplicas {
    * Handles a change in a replica's metadata. Returns false if the replica has not failed and the caller
    * should report its directory.
    */
-  assigned(partition: Partition, registration: PartitionRegistration): boolean {
+  onAssignment(partition: Partition, registration: PartitionRegistration): boolean {
     const { log } = partition;
     if (log === null) return false;
     if (log.offline) {
@@ -113,14 +113,14 @@ export class FailedReplicas {
     }
     // Covers a replica that was already LOST at startup.
     if (this.#isLost(registration)) this.#track(partition);
-    if (this.#steppedAside.has(partition)) this.#tryToReturn(partition, log, registration);
-    return this.#steppedAside.has(partition);
+    if (this.#withdrawn.has(partition)) this.#maybeRestore(partition, log, registration);
+    return this.#withdrawn.has(partition);
   }
 
   /** Stops the periodic check. */
   close(): void {
     this.#closed = true;
-    this.#steppedAside.clear();
+    this.#withdrawn.clear();
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
   }
 
@@ -131,7 +131,7 @@ export class FailedReplicas {
       this.#report(partition, registration, LOST_DIRECTORY);
   }
 
-  #writeFailed(partition: Partition, error: Error): void {
+  #onWriteFailed(partition: Partition, error: Error): void {
     const registration = this.#registration(partition);
     if (registration === undefined || !this.#canReport) return;
     const { brokerId, clock, logger } = this.#options;
@@ -146,8 +146,8 @@ export class FailedReplicas {
     const hasSuccessor = successors.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
     if (!isr.includes(brokerId) || !hasSuccessor) return;
     if (registration.leader !== brokerId && !this.#isLost(registration) && this.#reportClearsElr) return;
-    if (!this.#steppedAside.has(partition)) {
-      history.backoffMs = Math.min(Math.max(2 * history.backoffMs, FIRST_BACKOFF_MS), MAX_BACKOFF_MS);
+    if (!this.#withdrawn.has(partition)) {
+      history.backoffMs = Math.min(Math.max(2 * history.backoffMs, INITIAL_BACKOFF_MS), MAX_BACKOFF_MS);
       const { topic, partition: index } = partition;
       logger.warn('Replica cannot write and is leaving the ISR; check the disk', {
         event: 'replica.failed',
@@ -160,7 +160,7 @@ export class FailedReplicas {
     this.#report(partition, registration, LOST_DIRECTORY);
   }
 
-  #tryToReturn(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
+  #maybeRestore(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const { brokerId, clock, logger } = this.#options;
     if (registration.leader === NO_LEADER) {
       // Report even if the replica is no longer LOST: Apache Kafka's controller elects it only on the second
@@ -171,7 +171,7 @@ export class FailedReplicas {
     const { failedAtMs, backoffMs } = this.#history(partition);
     if (clock.monotonicMs() < failedAtMs + backoffMs) return;
     if (directoryOf(registration, brokerId) === log.directoryId) {
-      this.#steppedAside.delete(partition);
+      this.#withdrawn.delete(partition);
       logger.info('Replica is back in service', {
         event: 'replica.restored',
         topic: partition.topic,
@@ -195,12 +195,12 @@ export class FailedReplicas {
   }
 
   #track(partition: Partition): void {
-    this.#steppedAside.add(partition);
+    this.#withdrawn.add(partition);
     this.#scheduleCheck();
   }
 
   #scheduleCheck(): void {
-    if (this.#closed || this.#steppedAside.size === 0) return;
+    if (this.#closed || this.#withdrawn.size === 0) return;
     const { clock } = this.#options;
     this.#timer ??= clock.schedule(clock.monotonicMs() + CHECK_INTERVAL_MS, () => {
       this.#timer = null;
@@ -210,12 +210,12 @@ export class FailedReplicas {
   }
 
   #check(): void {
-    for (const partition of this.#steppedAside) {
+    for (const partition of this.#withdrawn) {
       const { log } = partition;
       const registration = this.#registration(partition);
-      if (registration === undefined || log?.offline === true) this.#steppedAside.delete(partition);
+      if (registration === undefined || log?.offline === true) this.#withdrawn.delete(partition);
       else if (log !== null && !this.#options.isCorrupt(partition))
-        this.#tryToReturn(partition, log, registration);
+        this.#maybeRestore(partition, log, registration);
     }
     this.#hasSpace.clear();
   }
@@ -224,8 +224,8 @@ export class FailedReplicas {
     let hasSpace = this.#hasSpace.get(directory);
     if (hasSpace !== undefined) return hasSpace;
     try {
-      const { totalBytes, usableBytes } = this.#options.logs.roomIn(directory);
-      hasSpace = usableBytes >= Math.min(MIN_FREE_BYTES, totalBytes * MIN_FREE_SHARE);
+      const { totalBytes, usableBytes } = this.#options.logs.diskSpace(directory);
+      hasSpace = usableBytes >= Math.min(MIN_FREE_BYTES, totalBytes * MIN_FREE_FRACTION);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       hasSpace = false;

@@ -5,13 +5,13 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { Counters } from '../../server/counters.ts';
-import { IsrChanges } from './isr-changes.ts';
+import { AlterPartitionSender } from './isr-changes.ts';
 
 for (const failure of [ErrorCode.NOT_CONTROLLER, ErrorCode.UNKNOWN_SERVER_ERROR])
   test(`an ISR change that fails with ${errorName(failure)} is retried after a backoff`, () => {
     const clock = new VirtualClock();
     const sentAtMs: number[] = [];
-    const changes = new IsrChanges({
+    const sender = new AlterPartitionSender({
       brokerId: 1,
       brokerEpoch: () => 1,
       channel: {
@@ -27,13 +27,13 @@ for (const failure of [ErrorCode.NOT_CONTROLLER, ErrorCode.UNKNOWN_SERVER_ERROR]
       logger: nullLogger,
     });
     const results: string[] = [];
-    changes.propose({
+    sender.propose({
       topicId: ZERO_UUID,
       partition: 0,
       leaderEpoch: 0,
       partitionEpoch: 0,
       isr: [{ brokerId: 1, brokerEpoch: 1 }],
-      settle: ({ kind }) => results.push(kind),
+      onResult: ({ kind }) => results.push(kind),
     });
     clock.runFor(1000);
     assert.deepEqual(

@@ -8,23 +8,26 @@ import type { IsrProposal } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 
-const MAX_PARTITIONS_A_REQUEST = 4096;
-const RETRY_MS = 50;
+const MAX_PARTITIONS_PER_REQUEST = 4096;
+const RETRY_BACKOFF_MS = 50;
 /** Errors that mean the controller rejected the proposal and left the partition unchanged. */
-const REFUSALS: ReadonlySet<number> = new Set([
+const REJECTION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.INELIGIBLE_REPLICA,
   ErrorCode.OPERATION_NOT_ATTEMPTED,
   ErrorCode.INVALID_REQUEST,
 ]);
 
 /** The controller's metadata is older than this broker's, or the outcome is unknown. */
-const RETRIABLE: ReadonlySet<number> = new Set([ErrorCode.NOT_CONTROLLER, ErrorCode.UNKNOWN_SERVER_ERROR]);
+const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_CONTROLLER,
+  ErrorCode.UNKNOWN_SERVER_ERROR,
+]);
 
 type Request = ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'];
 type Response = ControllerApis[typeof ApiKey.ALTER_PARTITION]['response'];
-type PartitionAnswer = Response['topics'][number]['partitions'][number];
+type PartitionResult = Response['topics'][number]['partitions'][number];
 
-export interface IsrChangesOptions {
+export interface AlterPartitionSenderOptions {
   readonly brokerId: number;
   /** Returns -1 while the broker is unregistered, in which case nothing is sent. */
   readonly brokerEpoch: () => number;
@@ -38,16 +41,16 @@ export interface IsrChangesOptions {
  * Sends the ISR changes proposed by this broker's leaders to the controller (AlterPartition). Proposals are
  * batched, with one request in flight at a time, and retried until the controller responds.
  */
-export class IsrChanges {
-  readonly #options: IsrChangesOptions;
+export class AlterPartitionSender {
+  readonly #options: AlterPartitionSenderOptions;
   /** The latest proposal for each partition, by topic id and partition. */
   readonly #pending = new Map<string, IsrProposal>();
   #scheduled = false;
   #inFlight = false;
-  #retry: TimerHandle | null = null;
+  #retryTimer: TimerHandle | null = null;
   #closed = false;
 
-  constructor(options: IsrChangesOptions) {
+  constructor(options: AlterPartitionSenderOptions) {
     this.#options = options;
   }
 
@@ -60,7 +63,7 @@ export class IsrChanges {
   close(): void {
     this.#closed = true;
     this.#pending.clear();
-    if (this.#retry !== null) this.#options.clock.cancel(this.#retry);
+    if (this.#retryTimer !== null) this.#options.clock.cancel(this.#retryTimer);
   }
 
   #flush(): void {
@@ -75,44 +78,47 @@ export class IsrChanges {
   #send(): void {
     const { brokerId, channel } = this.#options;
     const brokerEpoch = this.#options.brokerEpoch();
-    if (this.#closed || this.#inFlight || this.#retry !== null || this.#pending.size === 0) return;
+    if (this.#closed || this.#inFlight || this.#retryTimer !== null || this.#pending.size === 0) return;
     if (brokerEpoch < 0) return this.#retryLater();
-    const proposals = [...this.#pending.values()].slice(0, MAX_PARTITIONS_A_REQUEST);
+    const proposals = [...this.#pending.values()].slice(0, MAX_PARTITIONS_PER_REQUEST);
     this.#inFlight = true;
-    return channel.alterPartition({ brokerId, brokerEpoch, topics: grouped(proposals) }, (code, response) => {
-      this.#inFlight = false;
-      if (this.#closed) return;
-      const errorCode = response?.errorCode ?? code;
-      if (errorCode !== ErrorCode.NONE || response === null) return this.#failed(errorCode);
-      return this.#settle(proposals, response) ? this.#flush() : this.#retryLater();
-    });
+    return channel.alterPartition(
+      { brokerId, brokerEpoch, topics: groupByTopic(proposals) },
+      (code, response) => {
+        this.#inFlight = false;
+        if (this.#closed) return;
+        const errorCode = response?.errorCode ?? code;
+        if (errorCode !== ErrorCode.NONE || response === null) return this.#onError(errorCode);
+        return this.#completeProposals(proposals, response) ? this.#flush() : this.#retryLater();
+      },
+    );
   }
 
   /** Completes the proposals from the response. Returns false if any of them must be resent. */
-  #settle(proposals: readonly IsrProposal[], response: Response): boolean {
-    let isSettled = true;
-    const answers = new Map<string, PartitionAnswer>();
+  #completeProposals(proposals: readonly IsrProposal[], response: Response): boolean {
+    let isComplete = true;
+    const results = new Map<string, PartitionResult>();
     for (const { topicId, partitions } of response.topics)
-      for (const answer of partitions) answers.set(keyOf(topicId ?? '', answer.partitionIndex), answer);
+      for (const result of partitions) results.set(keyOf(topicId ?? '', result.partitionIndex), result);
     for (const proposal of proposals) {
       const key = keyOf(proposal.topicId, proposal.partition);
-      const answer = answers.get(key);
-      if (answer === undefined || RETRIABLE.has(answer.errorCode)) {
-        isSettled = false;
+      const result = results.get(key);
+      if (result === undefined || RETRIABLE_ERRORS.has(result.errorCode)) {
+        isComplete = false;
         continue;
       }
       if (this.#pending.get(key) === proposal) this.#pending.delete(key);
-      if (answer.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
-      if (REFUSALS.has(answer.errorCode)) proposal.settle({ kind: 'refused' });
+      if (result.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
+      if (REJECTION_ERRORS.has(result.errorCode)) proposal.onResult({ kind: 'refused' });
       // A new leader epoch or any other error means that the metadata has changed. The metadata update
       // supersedes the proposal.
-      else if (answer.errorCode === ErrorCode.NONE && answer.leaderEpoch === proposal.leaderEpoch)
-        proposal.settle({ kind: 'changed', isr: answer.isr ?? [], partitionEpoch: answer.partitionEpoch });
+      else if (result.errorCode === ErrorCode.NONE && result.leaderEpoch === proposal.leaderEpoch)
+        proposal.onResult({ kind: 'changed', isr: result.isr ?? [], partitionEpoch: result.partitionEpoch });
     }
-    return isSettled;
+    return isComplete;
   }
 
-  #failed(errorCode: number): void {
+  #onError(errorCode: number): void {
     this.#options.logger.debug('AlterPartition request failed; retrying', {
       event: 'replica.alter_partition_failed',
       error: errorName(errorCode),
@@ -122,8 +128,8 @@ export class IsrChanges {
 
   #retryLater(): void {
     const { clock } = this.#options;
-    this.#retry = clock.schedule(clock.monotonicMs() + RETRY_MS, () => {
-      this.#retry = null;
+    this.#retryTimer = clock.schedule(clock.monotonicMs() + RETRY_BACKOFF_MS, () => {
+      this.#retryTimer = null;
       this.#send();
     });
   }
@@ -133,7 +139,7 @@ function keyOf(topicId: Uuid, partition: number): string {
   return `${topicId}:${partition}`;
 }
 
-function grouped(proposals: readonly IsrProposal[]): Request['topics'] {
+function groupByTopic(proposals: readonly IsrProposal[]): Request['topics'] {
   const topics = new Map<Uuid, Request['topics'][number]['partitions'][number][]>();
   for (const { topicId, partition, leaderEpoch, partitionEpoch, isr } of proposals) {
     const partitions = topics.get(topicId) ?? [];

@@ -1,7 +1,7 @@
 import type { Uuid } from '../../base/uuid.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
-import type { WantedLog } from './replica-logs.ts';
+import type { ReplicaLogSpec } from './replica-logs.ts';
 
 /** This broker's replicas of one topic. */
 export interface TopicPartitions {
@@ -18,11 +18,11 @@ export interface Assignment {
   /** The latest registration. It replaces any earlier registration that has not been applied yet. */
   registration: PartitionRegistration;
   /** Whether the topic existed before this broker started. */
-  readonly atStart: boolean;
+  readonly existedAtStartup: boolean;
   /** Whether an earlier attempt to create the log ran out of disk space or file descriptors. */
   readonly isRetry?: boolean;
   /** Whether a request for the partition has already triggered loading of its lazy log. */
-  isUrgent?: boolean;
+  isExpedited?: boolean;
 }
 
 /** A unit of disk work that results from a metadata change. */
@@ -48,7 +48,7 @@ export type Work =
     };
 
 /** Makes the replica a leader or a follower according to its registration. */
-export function giveRole({ partition, registration }: Pick<Assignment, 'partition' | 'registration'>): void {
+export function applyRole({ partition, registration }: Pick<Assignment, 'partition' | 'registration'>): void {
   partition.assign({
     leaderId: registration.leader,
     leaderEpoch: registration.leaderEpoch,
@@ -59,6 +59,12 @@ export function giveRole({ partition, registration }: Pick<Assignment, 'partitio
 }
 
 /** Describes the log that an assignment needs. */
-export function wantedBy({ topic, partition, registration, atStart }: Assignment): WantedLog {
-  return { topic: topic.name, topicId: topic.id, partition: partition.partition, registration, atStart };
+export function logSpecOf({ topic, partition, registration, existedAtStartup }: Assignment): ReplicaLogSpec {
+  return {
+    topic: topic.name,
+    topicId: topic.id,
+    partition: partition.partition,
+    registration,
+    existedAtStartup,
+  };
 }

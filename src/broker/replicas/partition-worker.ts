@@ -5,10 +5,10 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';
-import { isShortage } from '../../log/shortage.ts';
+import { isResourceExhausted } from '../../log/shortage.ts';
 import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { type Assignment, giveRole, wantedBy, type Work } from './partition-work.ts';
+import { type Assignment, applyRole, logSpecOf, type Work } from './partition-work.ts';
 import type { PartitionWorkQueue } from './partition-work-queue.ts';
 import { ReplicaLogs } from './replica-logs.ts';
 
@@ -89,22 +89,22 @@ export class PartitionWorker {
   /** See `WorkHandler.prepare`. */
   prepare(work: Assignment, done: () => void): void {
     if (work.partition.stopped || work.partition.log !== null) done();
-    else this.#replicaLogs.prepare(wantedBy(work), done);
+    else this.#replicaLogs.prepare(logSpecOf(work), done);
   }
 
   execute(work: Work): void {
-    if (work.kind === 'role') return work.partition.stopped ? undefined : giveRole(work);
+    if (work.kind === 'role') return work.partition.stopped ? undefined : applyRole(work);
     if (!this.#loadLog(work)) return;
     if (work.kind === 'assign') return this.#assign(work);
     const { topic, partition } = work;
     if (work.kind === 'delete') return this.#replicaLogs.delete(topic, partition, work.topicId);
     const { logs } = this.#options;
     const log = logs.get(topic, partition);
-    if (log !== null) logs.setAside(log);
+    if (log !== null) logs.markStray(log);
   }
 
   notifyAssigned(partition: Partition, registration: PartitionRegistration): void {
-    const directoryId = this.#replicaLogs.unknownPlace(partition.log, registration);
+    const directoryId = this.#replicaLogs.directoryToReport(partition.log, registration);
     this.#options.onAssigned(partition, registration, directoryId);
   }
 
@@ -124,10 +124,10 @@ export class PartitionWorker {
     // Only assignments become obsolete. The log of a removed partition must be loaded to be deleted.
     const isObsolete =
       work.kind === 'assign' && (work.partition.stopped || this.#pending.get(work.partition) !== work);
-    if (isObsolete || !logs.isSleeping(topic, partition)) return true;
+    if (isObsolete || !logs.isLazy(topic, partition)) return true;
     let isLoaded = false;
     let isAsync = false;
-    logs.wake(topic, partition, () => {
+    logs.load(topic, partition, () => {
       isLoaded = true;
       if (!isAsync) return;
       this.#queue.add(work);
@@ -142,9 +142,9 @@ export class PartitionWorker {
     // Already expedited, or canceled.
     if (this.#pending.get(partition) !== work) return;
     this.#pending.delete(partition);
-    if (partition.stopped) return this.#options.logs.maker.forget(topic.name, partition.partition);
+    if (partition.stopped) return this.#options.logs.factory.cancelPrepare(topic.name, partition.partition);
     if (partition.log === null && !this.#attachLog(work)) return;
-    if (this.#deferredRoles === null) giveRole(work);
+    if (this.#deferredRoles === null) applyRole(work);
     else {
       this.#deferredRoles.set(partition, work);
       partition.log?.flush(() => undefined);
@@ -154,12 +154,12 @@ export class PartitionWorker {
 
   #assignOutOfOrder(partition: Partition): void {
     const work = this.#pending.get(partition);
-    if (work?.atStart !== true || !this.#queue.isStarted) return;
+    if (work?.existedAtStartup !== true || !this.#queue.isStarted) return;
     const { logs } = this.#options;
     const { topic, partition: index } = partition;
-    if (logs.isSleeping(topic, index)) {
-      if (work.isUrgent !== true) logs.wake(topic, index, () => this.#assignOutOfOrder(partition));
-      work.isUrgent = true;
+    if (logs.isLazy(topic, index)) {
+      if (work.isExpedited !== true) logs.load(topic, index, () => this.#assignOutOfOrder(partition));
+      work.isExpedited = true;
     } else if (partition.log !== null || logs.get(topic, index) !== null) {
       this.#assign(work);
     }
@@ -170,11 +170,11 @@ export class PartitionWorker {
     const { topic, partition } = work;
     const { logger } = this.#options;
     try {
-      partition.attach(this.#replicaLogs.take(wantedBy(work), this.#logConfigOf(topic.name)));
+      partition.attach(this.#replicaLogs.getOrCreate(logSpecOf(work), this.#logConfigOf(topic.name)));
       return true;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const isRetriable = error.cause instanceof DiskError && isShortage(error.cause);
+      const isRetriable = error.cause instanceof DiskError && isResourceExhausted(error.cause);
       if (work.isRetry !== true) {
         const { partition: index } = partition;
         logger.error('Failed to open or create the log; partition is offline', {

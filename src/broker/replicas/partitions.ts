@@ -36,7 +36,7 @@ export class Partitions implements MetadataPublisher {
     this.#queue = new PartitionWorkQueue(options.clock, {
       prepare: (work, done) => this.#worker.prepare(work, done),
       execute: (work) => this.#worker.execute(work),
-      onPause: () => options.view.changed(),
+      onPause: () => options.view.notifyWaiters(),
     });
     this.#worker = new PartitionWorker(
       options,
@@ -62,7 +62,7 @@ export class Partitions implements MetadataPublisher {
   }
 
   /** Returns the error code for a partition that `find` did not return. */
-  whyMissing(topic: string, partition: number): ErrorCode {
+  missingPartitionError(topic: string, partition: number): ErrorCode {
     return this.#options.view.hasPartition(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
@@ -79,9 +79,9 @@ export class Partitions implements MetadataPublisher {
     for (const partition of this.all()) {
       partitions++;
       const pending = this.#worker.pendingAssignment(partition);
-      const leads =
+      const isLeader =
         pending === undefined ? partition.isLeader : pending.registration.leader === this.#options.localId;
-      if (leads) leaders++;
+      if (isLeader) leaders++;
     }
     return { partitions, leaders };
   }
@@ -92,16 +92,16 @@ export class Partitions implements MetadataPublisher {
   }
 
   /** Calls `callback` once `settled` is true, synchronously if it already is. */
-  whenSettled(act: () => void): void {
+  whenSettled(callback: () => void): void {
     this.#options.view.wait(() => {
       if (!this.settled) return false;
-      act();
+      callback();
       return true;
     });
   }
 
   /** Whether all metadata deltas have been applied. Disk work may still be pending. */
-  get hasFollowed(): boolean {
+  get hasAppliedDeltas(): boolean {
     return !this.#queue.hasPendingDeltas;
   }
 
@@ -110,11 +110,11 @@ export class Partitions implements MetadataPublisher {
    * and before any new topic can be created. Logs that belong to none of them are set aside as stray: their
    * topics were deleted or reassigned. Idempotent.
    */
-  begin(): void {
+  start(): void {
     if (this.#queue.isStarted) return;
     const { logs } = this.#options;
-    for (const found of [logs.all(), logs.sleeping()]) {
-      for (const { topic, partition } of found) {
+    for (const localLogs of [logs.all(), logs.lazyLogs()]) {
+      for (const { topic, partition } of localLogs) {
         if (this.#registry.topicByName(topic)?.partitions.has(partition) !== true)
           this.#queue.add({ kind: 'stray', topic, partition });
       }
@@ -127,7 +127,7 @@ export class Partitions implements MetadataPublisher {
    * incarnation's registration, because older metadata may name this broker as the leader of partitions that
    * have since moved.
    */
-  takeRoles(): void {
+  enableRoles(): void {
     this.#worker.enableRoles();
   }
 
@@ -143,7 +143,7 @@ export class Partitions implements MetadataPublisher {
    * Marks the partitions of a failed directory offline until the broker restarts, and fails their pending
    * requests.
    */
-  directoryFailed(directory: LogDirectory): void {
+  onDirectoryFailed(directory: LogDirectory): void {
     for (const partition of this.all()) {
       if (partition.log?.directory === directory) partition.markOffline();
     }
@@ -153,18 +153,18 @@ export class Partitions implements MetadataPublisher {
    * Stops every replica and fails its pending requests. Calls `done` once no follower append is in flight.
    */
   stopAll(done: () => void): void {
-    let open = 1;
-    const stopped = (): void => {
-      if (--open === 0) done();
+    let remaining = 1;
+    const onStopped = (): void => {
+      if (--remaining === 0) done();
     };
     for (const partition of this.all()) {
-      open++;
-      partition.stop(stopped);
+      remaining++;
+      partition.stop(onStopped);
     }
     this.#registry.clear();
     this.#queue.stop();
     this.#worker.stop();
-    stopped();
+    onStopped();
   }
 
   /** A partition that existed at startup is served on first use, even if the queue has not reached it. */

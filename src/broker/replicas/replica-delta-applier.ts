@@ -49,9 +49,9 @@ export class ReplicaDeltaApplier {
 
   /** Records `image` as the latest one immediately, and returns the steps that apply `delta`. */
   accept(delta: MetadataDelta, image: MetadataImage): Steps<void> {
-    const atStart = this.#latestImage === null;
+    const existedAtStartup = this.#latestImage === null;
     this.#latestImage = image;
-    return this.#apply(delta, image, atStart);
+    return this.#apply(delta, image, existedAtStartup);
   }
 
   /** Uses the latest image, which may be newer than the delta being applied. */
@@ -59,42 +59,48 @@ export class ReplicaDeltaApplier {
     return this.#options.settingsOf(topic, this.#latestImage as MetadataImage);
   }
 
-  *#apply(delta: MetadataDelta, image: MetadataImage, atStart: boolean): Steps<void> {
+  *#apply(delta: MetadataDelta, image: MetadataImage, existedAtStartup: boolean): Steps<void> {
     if (delta.topics !== null) {
       for (const topicId of delta.topics.deletedTopics.keys()) {
         this.#removeTopic(topicId);
         yield;
       }
       for (const [topicId, topic] of delta.topics.changedTopics) {
-        yield* this.#applyTopic(topic.name, topicId, topic.changedPartitions, atStart);
+        yield* this.#applyTopic(topic.name, topicId, topic.changedPartitions, existedAtStartup);
       }
     }
     if (delta.configs !== null) yield* this.#applyConfigs(delta.configs.changedResources, image);
   }
 
-  *#applyTopic(name: string, id: Uuid, changed: ChangedPartitions, atStart: boolean): Steps<void> {
+  *#applyTopic(name: string, id: Uuid, changed: ChangedPartitions, existedAtStartup: boolean): Steps<void> {
     const { localId, logs } = this.#options;
     const { minInsyncReplicas, isTiered } = this.latestSettings(name);
     let count = 0;
     for (const [index, registration] of placementOrder(changed, localId, logs)) {
       if (++count % PARTITIONS_PER_STEP === 0) yield;
-      const known = this.#registry.topicById(id)?.partitions.get(index);
+      const existing = this.#registry.topicById(id)?.partitions.get(index);
       if (!registration.replicas.includes(localId)) {
-        if (known !== undefined) this.#remove(this.#registry.topicById(id) as TopicPartitions, known);
+        if (existing !== undefined) this.#remove(this.#registry.topicById(id) as TopicPartitions, existing);
         continue;
       }
       const topic = this.#registry.getOrAddTopic(name, id);
-      const partition = known ?? this.#add(topic, index, minInsyncReplicas);
+      const partition = existing ?? this.#add(topic, index, minInsyncReplicas);
       if (isTiered) {
         this.#rejectTiered(topic, partition, registration);
         continue;
       }
       const pending = this.#worker.pendingAssignment(partition);
       // A partition whose log could not be opened is still in its startup state.
-      const isOld = atStart || known?.log === null;
+      const isStartupPartition = existedAtStartup || existing?.log === null;
       if (pending !== undefined) pending.registration = registration;
       else
-        this.#worker.scheduleAssignment({ kind: 'assign', topic, partition, registration, atStart: isOld });
+        this.#worker.scheduleAssignment({
+          kind: 'assign',
+          topic,
+          partition,
+          registration,
+          existedAtStartup: isStartupPartition,
+        });
     }
     yield;
   }
@@ -122,7 +128,7 @@ export class ReplicaDeltaApplier {
     const { log, partition: index } = partition;
     partition.stop();
     this.#registry.remove(topic, index);
-    if (log !== null || this.#options.logs.isSleeping(topic.name, index))
+    if (log !== null || this.#options.logs.isLazy(topic.name, index))
       this.#worker.scheduleDeletion(partition);
   }
 

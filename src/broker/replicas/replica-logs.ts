@@ -10,13 +10,13 @@ import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
 import { directoryOf, type PartitionRegistration } from '../../metadata/partition-registration.ts';
 
 /** Identifies the log that a replica needs, with the registration that assigns its directory. */
-export interface WantedLog {
+export interface ReplicaLogSpec {
   readonly topic: string;
   readonly topicId: Uuid;
   readonly partition: number;
   readonly registration: PartitionRegistration;
   /** Whether the topic existed before this broker started. */
-  readonly atStart: boolean;
+  readonly existedAtStartup: boolean;
 }
 
 /**
@@ -43,7 +43,7 @@ export function cleanShutdownEpoch(logs: LogManager, { topics }: MetadataImage, 
       if (!registration.directories.includes(LOST_DIRECTORY)) continue;
       const isEligible = registration.isr.includes(localId) || registration.elr.includes(localId);
       if (!isEligible || directoryOf(registration, localId) !== LOST_DIRECTORY) continue;
-      if (logs.get(name, index) === null && !logs.isSleeping(name, index)) return -1;
+      if (logs.get(name, index) === null && !logs.isLazy(name, index)) return -1;
     }
   return logs.previousBrokerEpoch;
 }
@@ -66,24 +66,24 @@ export class ReplicaLogs {
    * Creates the directory of a new log on a worker thread. Always calls `done`, even if there is nothing to
    * create.
    */
-  prepare(wanted: WantedLog, done: () => void): void {
-    const { topic, partition, registration, atStart } = wanted;
-    const exists = this.#logs.get(topic, partition) !== null || this.#logs.isSleeping(topic, partition);
-    const home = exists ? null : this.#homeOf(registration, atStart);
-    if (home === null) return done();
-    return this.#logs.maker.prepare(topic, partition, home.directoryId, done);
+  prepare(spec: ReplicaLogSpec, done: () => void): void {
+    const { topic, partition, registration, existedAtStartup } = spec;
+    const exists = this.#logs.get(topic, partition) !== null || this.#logs.isLazy(topic, partition);
+    const placement = exists ? null : this.#placementFor(registration, existedAtStartup);
+    if (placement === null) return done();
+    return this.#logs.factory.prepare(topic, partition, placement.directoryId, done);
   }
 
   /**
    * Returns the replica's log, creating it if necessary. A lazy log must have been loaded first.
    * @throws BrokerError if the log cannot be created
    */
-  take(wanted: WantedLog, config: LogConfig): PartitionLog {
-    const { topic, topicId, partition, atStart } = wanted;
+  getOrCreate(spec: ReplicaLogSpec, config: LogConfig): PartitionLog {
+    const { topic, topicId, partition, existedAtStartup } = spec;
     const log = this.#logs.get(topic, partition);
     // Only a topic that predates startup may adopt a log without a topic id. For a newer topic, the log is a
     // leftover of a deleted topic with the same name.
-    if (atStart && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);
+    if (existedAtStartup && log?.topicId === ZERO_UUID) log.adoptTopicId(topicId);
     if (log !== null && log.topicId === topicId) {
       log.updateConfig(config);
       return log;
@@ -95,7 +95,7 @@ export class ReplicaLogs {
       });
       this.#logs.delete(topic, partition);
     }
-    return this.#make(wanted, config);
+    return this.#create(spec, config);
   }
 
   /** Deletes the log of a removed replica, if it still exists. A lazy log must have been loaded first. */
@@ -118,12 +118,12 @@ export class ReplicaLogs {
    * Returns the directory to report to the controller, or null if the metadata is already correct. A replica
    * without a log is reported as LOST if the metadata places it in an online directory.
    */
-  unknownPlace(log: PartitionLog | null, registration: PartitionRegistration): Uuid | null {
-    const known = directoryOf(registration, this.#localId);
-    if (log !== null) return log.directoryId === known ? null : log.directoryId;
+  directoryToReport(log: PartitionLog | null, registration: PartitionRegistration): Uuid | null {
+    const assigned = directoryOf(registration, this.#localId);
+    if (log !== null) return log.directoryId === assigned ? null : log.directoryId;
     const online = this.#logs.directories.filter(({ offline }) => !offline);
     return isOnlineDirectory(
-      known,
+      assigned,
       online.map(({ directoryId }) => directoryId),
     )
       ? LOST_DIRECTORY
@@ -131,13 +131,16 @@ export class ReplicaLogs {
   }
 
   /** @throws BrokerError if the log cannot be created */
-  #make({ topic, topicId, partition, registration, atStart }: WantedLog, config: LogConfig): PartitionLog {
-    const home = this.#homeOf(registration, atStart);
-    if (home !== null) return this.#logs.create(topic, partition, topicId, { config, ...home });
-    const failed = this.#logs.directories.filter(({ offline }) => offline).map(({ path }) => path);
+  #create(
+    { topic, topicId, partition, registration, existedAtStartup }: ReplicaLogSpec,
+    config: LogConfig,
+  ): PartitionLog {
+    const placement = this.#placementFor(registration, existedAtStartup);
+    if (placement !== null) return this.#logs.create(topic, partition, topicId, { config, ...placement });
+    const offlinePaths = this.#logs.directories.filter(({ offline }) => offline).map(({ path }) => path);
     throw new BrokerError(
       'LOG_DIRECTORY_OFFLINE',
-      `The log may be in an offline directory (${failed.join(', ')}): restore the directory and ` +
+      `The log may be in an offline directory (${offlinePaths.join(', ')}): restore the directory and ` +
         'restart the broker, or remove it from log.dirs if it is lost',
     );
   }
@@ -148,10 +151,13 @@ export class ReplicaLogs {
    * leader and lose acknowledged records. At startup that applies to every offline directory, because the
    * controller may have missed a move.
    */
-  #homeOf(registration: PartitionRegistration, atStart: boolean): { readonly directoryId?: Uuid } | null {
+  #placementFor(
+    registration: PartitionRegistration,
+    existedAtStartup: boolean,
+  ): { readonly directoryId?: Uuid } | null {
     const { directories } = this.#logs;
     const online = directories.filter(({ offline }) => !offline);
-    if (atStart && online.length < directories.length) return null;
+    if (existedAtStartup && online.length < directories.length) return null;
     const assigned = directoryOf(registration, this.#localId);
     if (online.some(({ directoryId }) => directoryId === assigned)) return { directoryId: assigned };
     return assigned === UNASSIGNED_DIRECTORY || online.length === directories.length ? {} : null;

@@ -10,21 +10,21 @@ import type { FollowerCallback } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
 import { Partition } from '../../replication/partition.ts';
 import { ReplicationQuota } from '../../replication/replication-quota.ts';
-import { TestRules } from '../../replication/replica-harness.test.ts';
+import { FakeReplicaHost } from '../../replication/replica-harness.test.ts';
 import { ReplicaMoves } from './replica-moves.ts';
 
 /** An empty fetch response. */
-const NOTHING = { highWatermark: 0, logStartOffset: 0, divergingEpoch: null, records: Buffer.alloc(0) };
+const EMPTY_FETCH = { highWatermark: 0, logStartOffset: 0, divergingEpoch: null, records: Buffer.alloc(0) };
 
 /** A follower of broker 2 on a broker with the log directories `/a` and `/b`. */
-class MovedFollower {
+class FollowerFixture {
   readonly harness: LogHarness;
   readonly partition: Partition;
   readonly moves: ReplicaMoves;
   readonly random: Random;
-  readonly #host = new TestRules();
+  readonly #host = new FakeReplicaHost();
   #epoch = 1;
-  cuts = 0;
+  truncations = 0;
   /** The records that the log should contain. */
   expected: ReadRecord[] = [];
 
@@ -67,33 +67,35 @@ class MovedFollower {
     const { logEndOffset } = this.log;
     records.writeBigInt64BE(BigInt(logEndOffset), 0);
     records.writeInt32BE(this.#epoch, 12);
-    if (this.#take((follower, done) => follower.take({ ...NOTHING, records }, 0, done)))
+    if (
+      this.#withFollower((follower, done) => follower.processResponse({ ...EMPTY_FETCH, records }, 0, done))
+    )
       this.expected.push(...readAll(this.log, logEndOffset));
   }
 
   /** Simulates a new leader that lacks the last records, or whose log starts after all of them. */
-  cut(): void {
+  truncate(): void {
     const { logStartOffset, logEndOffset } = this.log;
     const endOffset = logStartOffset + this.random.below(logEndOffset - logStartOffset + 1);
     const isRestart = this.random.chance(0.2);
     const startOffset = logEndOffset + 10;
     const divergingEpoch = { epoch: this.#epoch, endOffset };
-    const isTaken = this.#take((follower, done) => {
-      if (isRestart) follower.restart({ startOffset, endOffset: startOffset }, done);
-      else follower.take({ ...NOTHING, divergingEpoch }, 0, done);
+    const isApplied = this.#withFollower((follower, done) => {
+      if (isRestart) follower.handleOffsetOutOfRange({ startOffset, endOffset: startOffset }, done);
+      else follower.processResponse({ ...EMPTY_FETCH, divergingEpoch }, 0, done);
     });
-    if (!isTaken) return;
+    if (!isApplied) return;
     this.#epoch++;
-    this.cuts++;
+    this.truncations++;
     this.expected = this.expected.filter(({ offset }) => !isRestart && offset < endOffset);
   }
 
   /** Returns false if the partition has no active follower because its log is being replaced. */
-  #take(act: (follower: Follower, done: FollowerCallback) => void): boolean {
+  #withFollower(action: (follower: Follower, done: FollowerCallback) => void): boolean {
     const follower = this.#host.followers.at(-1);
     if (follower === undefined || follower.ended) return false;
     let outcome: ErrorCode | null = null;
-    act(follower, (errorCode) => {
+    action(follower, (errorCode) => {
       outcome = errorCode;
     });
     assert.ok(this.harness.clock.runUntilTrue(() => outcome !== null));
@@ -103,9 +105,9 @@ class MovedFollower {
 }
 
 test('a follower that is truncated during a move has the same records in its new directory', () => {
-  let cuts = 0;
+  let truncations = 0;
   for (let seed = 1; seed <= 30; seed++) {
-    const replica = new MovedFollower(seed);
+    const replica = new FollowerFixture(seed);
     const { harness, moves, random } = replica;
     const from = replica.log.directory.path;
     const to = from === '/a' ? '/b' : '/a';
@@ -114,19 +116,19 @@ test('a follower that is truncated during a move has the same records in its new
     assert.equal(moves.move('t', 0, to), ErrorCode.NONE);
     while (!hasMoved()) {
       harness.clock.runFor(random.below(10) / 10);
-      if (replica.cuts < 5 && random.chance(0.7)) replica.cut();
+      if (replica.truncations < 5 && random.chance(0.7)) replica.truncate();
       else if (random.chance(0.5)) replica.append();
     }
-    cuts += replica.cuts;
+    truncations += replica.truncations;
     replica.append();
     replica.log.checkInvariants();
     assert.deepEqual(readAll(replica.log), replica.expected, `seed ${seed}`);
   }
-  assert.ok(cuts > 30, `only ${cuts} truncations`);
+  assert.ok(truncations > 30, `only ${truncations} truncations`);
 });
 
 test('a move preserves a log start offset below the offset of the first batch', () => {
-  const replica = new MovedFollower(1);
+  const replica = new FollowerFixture(1);
   const { harness, moves } = replica;
   // As after compaction, or with a compressed legacy wrapper, whose offset is that of its last message.
   harness.produce(replica.log, harness.batch(1, { baseOffset: 5 }), { origin: 'replica' });

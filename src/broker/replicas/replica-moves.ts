@@ -14,7 +14,7 @@ import type { ReplicationQuota } from '../../replication/replication-quota.ts';
 const STEP_BYTES = 256 * 1024;
 /** Once the future log is at most this far behind, appends are paused and the rest is copied. */
 const FINISH_BYTES = STEP_BYTES;
-const MAX_RUNNING = 2;
+const MAX_CONCURRENT_MOVES = 2;
 /** File system limit on the length of a directory name. */
 const MAX_NAME_LENGTH = 255;
 /** `-2147483647.` + 32 digits + `-future`. */
@@ -46,7 +46,7 @@ interface Move {
   /** Whether appends are paused so that the future log can replace the current log. */
   isFinishing: boolean;
   /** Destination requested while the move was finishing. The next move starts when this one ends. */
-  next: string | null;
+  nextPath: string | null;
 }
 
 /**
@@ -76,27 +76,27 @@ export class ReplicaMoves {
   move(topic: string, index: number, path: string): ErrorCode {
     const { logs, find } = this.#options;
     if (topic.length + FUTURE_SUFFIX_LENGTH > MAX_NAME_LENGTH) return ErrorCode.INVALID_TOPIC_EXCEPTION;
-    const directory = logs.directories.find((one) => one.path === path);
+    const directory = logs.directories.find((candidate) => candidate.path === path);
     if (directory === undefined) return ErrorCode.LOG_DIR_NOT_FOUND;
     if (directory.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
     const partition = find(topic, index);
     if (partition === null) {
-      logs.maker.prefer(topic, index, directory);
+      logs.factory.setPreferredDirectory(topic, index, directory);
       return ErrorCode.REPLICA_NOT_AVAILABLE;
     }
     const { log } = partition;
     if (log === null || log.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
-    const former = [...this.#moves].find((move) => move.partition === partition && !move.cancelled);
-    if (former?.isFinishing === true) {
-      former.next = path;
+    const existing = [...this.#moves].find((move) => move.partition === partition && !move.cancelled);
+    if (existing?.isFinishing === true) {
+      existing.nextPath = path;
       return ErrorCode.NONE;
     }
-    if (former !== undefined && former.future.directory === directory) return ErrorCode.NONE;
-    if (former !== undefined) this.#cancel(former);
+    if (existing !== undefined && existing.future.directory === directory) return ErrorCode.NONE;
+    if (existing !== undefined) this.#cancel(existing);
     if (log.directory === directory) return ErrorCode.NONE;
     // An offline directory may contain another future log of the same partition.
     if (logs.directories.some(({ offline }) => offline)) return ErrorCode.KAFKA_STORAGE_ERROR;
-    return this.#begin(partition, log, directory);
+    return this.#start(partition, log, directory);
   }
 
   /** Stops all moves. They restart at the next startup. */
@@ -106,13 +106,13 @@ export class ReplicaMoves {
     this.#moves.clear();
   }
 
-  #begin(partition: Partition, log: PartitionLog, directory: LogDirectory): ErrorCode {
+  #start(partition: Partition, log: PartitionLog, directory: LogDirectory): ErrorCode {
     const { logs, logger } = this.#options;
     try {
       const baseOffset = firstBatchOffset(log);
       if (baseOffset === null) return ErrorCode.KAFKA_STORAGE_ERROR;
       const future = logs.futures.create(log, directory, baseOffset);
-      log.takeCut();
+      log.takeTruncationOffset();
       logger.info('Moving replica to another log directory', {
         event: 'replica.move_started',
         from: log.path,
@@ -125,7 +125,7 @@ export class ReplicaMoves {
         running: false,
         cancelled: false,
         isFinishing: false,
-        next: null,
+        nextPath: null,
         timer: null,
       });
       this.#runNext();
@@ -146,24 +146,24 @@ export class ReplicaMoves {
     let running = 0;
     for (const move of this.#moves) if (move.running) running++;
     for (const move of this.#moves) {
-      if (running >= MAX_RUNNING || this.#closed) return;
+      if (running >= MAX_CONCURRENT_MOVES || this.#closed) return;
       if (move.running) continue;
       move.running = true;
       running++;
-      this.#later(move);
+      this.#scheduleStep(move);
     }
   }
 
-  #later(move: Move): void {
+  #scheduleStep(move: Move): void {
     this.#options.clock.defer(() => this.#step(move));
   }
 
   #step(move: Move): void {
-    if (this.#isOver(move)) return;
+    if (this.#hasEnded(move)) return;
     const { log, future } = move;
-    const next: StepCallback = (failure) =>
-      failure === null ? this.#later(move) : this.#fail(move, failure);
-    if (followsCut(move, next)) return;
+    const onStep: StepCallback = (failure) =>
+      failure === null ? this.#scheduleStep(move) : this.#fail(move, failure);
+    if (maybeTruncateFuture(move, onStep)) return;
     const { clock, quota } = this.#options;
     const nowMs = clock.monotonicMs();
     const waitMs = quota.waitMs(nowMs);
@@ -171,12 +171,12 @@ export class ReplicaMoves {
       move.timer = clock.schedule(nowMs + waitMs, () => this.#step(move));
       return;
     }
-    if (log.logEndOffset === future.logEndOffset || this.#isNear(move)) return this.#finish(move);
-    this.#copySome(move, next);
+    if (log.logEndOffset === future.logEndOffset || this.#isNearlyCaughtUp(move)) return this.#finish(move);
+    this.#copyChunk(move, onStep);
   }
 
   /** Whether the remaining bytes fit in one step. */
-  #isNear({ log, future }: Move): boolean {
+  #isNearlyCaughtUp({ log, future }: Move): boolean {
     const read = log.read(future.logEndOffset, {
       maxBytes: FINISH_BYTES + 1,
       upperBoundOffset: log.logEndOffset,
@@ -187,7 +187,7 @@ export class ReplicaMoves {
     return isLastSegment && read.lengthBytes <= FINISH_BYTES;
   }
 
-  #copySome({ log, future }: Move, done: StepCallback): void {
+  #copyChunk({ log, future }: Move, done: StepCallback): void {
     if (log.logStartOffset === log.logEndOffset) {
       // Retention has deleted the records that were still to be copied.
       return future.truncateFullyAndStartAt(log.logEndOffset, (error) => done(error?.message ?? null));
@@ -197,9 +197,9 @@ export class ReplicaMoves {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
-    const buffer = read.range === null ? null : bytesOf(read.range);
+    const buffer = read.range === null ? null : readAndRelease(read.range);
     if (buffer === null) return done(UNREADABLE);
-    const before = future.logEndOffset;
+    const previousEndOffset = future.logEndOffset;
     this.#options.quota.record(buffer.length, this.#options.clock.monotonicMs());
     return future.append(
       {
@@ -213,7 +213,12 @@ export class ReplicaMoves {
       },
       ({ errorCode, errorMessage }) => {
         if (errorCode !== ErrorCode.NONE) done(`${errorName(errorCode)}: ${errorMessage}`);
-        else done(future.logEndOffset > before ? null : `the batch at offset ${before} is corrupt`);
+        else
+          done(
+            future.logEndOffset > previousEndOffset
+              ? null
+              : `the batch at offset ${previousEndOffset} is corrupt`,
+          );
       },
     );
   }
@@ -222,42 +227,42 @@ export class ReplicaMoves {
   #finish(move: Move): void {
     const { partition, log, future } = move;
     move.isFinishing = true;
-    partition.exchangeLog((exchange) => {
-      const done = (copy: PartitionLog | null): void => {
-        exchange(copy);
-        this.#options.clock.defer(() => this.#goOn(move));
+    partition.replaceLog((exchange) => {
+      const done = (replacement: PartitionLog | null): void => {
+        exchange(replacement);
+        this.#options.clock.defer(() => this.#startNextMove(move));
       };
       const copyRest = (): void => {
-        if (this.#isOver(move)) return done(null);
-        const next: StepCallback = (failure) =>
-          failure === null ? copyRest() : this.#giveUp(move, failure, done);
-        if (followsCut(move, next)) return;
-        if (log.logEndOffset > future.logEndOffset) return this.#copySome(move, next);
+        if (this.#hasEnded(move)) return done(null);
+        const onStep: StepCallback = (failure) =>
+          failure === null ? copyRest() : this.#abortFinish(move, failure, done);
+        if (maybeTruncateFuture(move, onStep)) return;
+        if (log.logEndOffset > future.logEndOffset) return this.#copyChunk(move, onStep);
         return this.#replace(move, done);
       };
       copyRest();
     });
   }
 
-  #goOn({ partition, next }: Move): void {
-    if (next !== null && !this.#closed && !partition.stopped)
-      this.move(partition.topic, partition.partition, next);
+  #startNextMove({ partition, nextPath }: Move): void {
+    if (nextPath !== null && !this.#closed && !partition.stopped)
+      this.move(partition.topic, partition.partition, nextPath);
   }
 
-  #replace(move: Move, done: (copy: PartitionLog | null) => void): void {
+  #replace(move: Move, done: (replacement: PartitionLog | null) => void): void {
     const { logs, logger, onMoved } = this.#options;
     const { partition, log, future } = move;
     future.updateConfig(log.config);
     if (log.latestEpoch > future.latestEpoch) future.assignEpoch(log.latestEpoch, log.logEndOffset);
     future.advanceLogStart(log.logStartOffset);
     future.flush((error) => {
-      if (this.#isOver(move)) return done(null);
-      if (error !== null) return this.#giveUp(move, error.message, done);
+      if (this.#hasEnded(move)) return done(null);
+      if (error !== null) return this.#abortFinish(move, error.message, done);
       const from = log.path;
       return logs.futures.replaceCurrent(log, future, (failure) => {
         // Once the directories have been renamed, the move cannot be undone, even after an I/O error.
         if (failure !== null && logs.get(log.topic, log.partition) !== future)
-          return this.#giveUp(move, failure.message, done);
+          return this.#abortFinish(move, failure.message, done);
         this.#moves.delete(move);
         move.cancelled = true;
         logger.info('Moved replica to another log directory', {
@@ -273,13 +278,13 @@ export class ReplicaMoves {
     });
   }
 
-  #giveUp(move: Move, reason: string, done: (copy: PartitionLog | null) => void): void {
+  #abortFinish(move: Move, reason: string, done: (replacement: PartitionLog | null) => void): void {
     done(null);
     this.#fail(move, reason);
   }
 
   #fail(move: Move, reason: string): void {
-    if (this.#isOver(move)) return;
+    if (this.#hasEnded(move)) return;
     this.#options.logger.error('Failed to move replica to another log directory', {
       event: 'replica.move_failed',
       path: move.log.path,
@@ -290,7 +295,7 @@ export class ReplicaMoves {
   }
 
   /** Whether the move has ended. Cancels it if the replica has stopped, changed its log or gone offline. */
-  #isOver(move: Move): boolean {
+  #hasEnded(move: Move): boolean {
     if (move.cancelled || this.#closed) return true;
     if (!move.partition.stopped && move.partition.log === move.log && !move.log.offline) return false;
     this.#cancel(move);
@@ -304,10 +309,10 @@ export class ReplicaMoves {
     this.#runNext();
   }
 
-  #drop(move: Move, remove: boolean): void {
+  #drop(move: Move, deleteFiles: boolean): void {
     move.cancelled = true;
     if (move.timer !== null) this.#options.clock.cancel(move.timer);
-    this.#options.logs.futures.drop(move.future, remove);
+    this.#options.logs.futures.drop(move.future, deleteFiles);
   }
 }
 
@@ -315,14 +320,14 @@ export class ReplicaMoves {
  * Applies to the future log any truncation of the current log since the last call, which happens when a
  * follower diverges from its leader. Returns false, without calling `done`, if there is nothing to truncate.
  */
-function followsCut({ log, future }: Move, done: StepCallback): boolean {
-  const cutFrom = log.takeCut();
-  if (cutFrom >= future.logEndOffset) return false;
-  const settled = (error: DiskError | null): void => done(error?.message ?? null);
-  const startOffset = cutFrom > future.logStartOffset ? null : firstBatchOffset(log);
-  if (cutFrom > future.logStartOffset) future.truncateTo(cutFrom, settled);
+function maybeTruncateFuture({ log, future }: Move, done: StepCallback): boolean {
+  const truncatedTo = log.takeTruncationOffset();
+  if (truncatedTo >= future.logEndOffset) return false;
+  const onTruncated = (error: DiskError | null): void => done(error?.message ?? null);
+  const startOffset = truncatedTo > future.logStartOffset ? null : firstBatchOffset(log);
+  if (truncatedTo > future.logStartOffset) future.truncateTo(truncatedTo, onTruncated);
   else if (startOffset === null) done(UNREADABLE);
-  else future.truncateFullyAndStartAt(startOffset, settled);
+  else future.truncateFullyAndStartAt(startOffset, onTruncated);
   return true;
 }
 
@@ -352,7 +357,7 @@ function firstBatchOffset(log: PartitionLog): number | null {
   }
 }
 
-function bytesOf(range: FileRange): Buffer | null {
+function readAndRelease(range: FileRange): Buffer | null {
   const buffer = Buffer.allocUnsafe(range.lengthBytes);
   try {
     range.read(buffer, 0, 0, range.lengthBytes);

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { BrokerConfigName } from '../../config/broker-configs.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import {
   ConfigResourceType,
   type ConfigurationsImage,
@@ -40,26 +40,26 @@ export class ReplicationQuotas implements MetadataPublisher {
     if (configs === null) return;
     for (const key of configs.changedResources) {
       const { type, name } = parseConfigResourceKey(key);
-      if (type === ConfigResourceType.TOPIC) this.#throttle(name, image);
+      if (type === ConfigResourceType.TOPIC) this.#updateThrottledReplicas(name, image);
     }
-    this.#limit(image.configs);
+    this.#updateRates(image.configs);
   }
 
-  #throttle(topic: string, image: MetadataImage): void {
+  #updateThrottledReplicas(topic: string, image: MetadataImage): void {
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
-    const ofLeaders = entries.get('leader.replication.throttled.replicas');
-    const ofFollowers = entries.get('follower.replication.throttled.replicas');
-    this.leader.throttle(topic, throttledPartitions(ofLeaders, this.#brokerId));
-    this.follower.throttle(topic, throttledPartitions(ofFollowers, this.#brokerId));
+    const leaderReplicas = entries.get('leader.replication.throttled.replicas');
+    const followerReplicas = entries.get('follower.replication.throttled.replicas');
+    this.leader.setThrottledPartitions(topic, throttledPartitions(leaderReplicas, this.#brokerId));
+    this.follower.setThrottledPartitions(topic, throttledPartitions(followerReplicas, this.#brokerId));
   }
 
   /** The rates apply only when set as dynamic configs, either per broker or cluster-wide. */
-  #limit(configs: ConfigurationsImage): void {
-    const config = configInForce(this.#configs, configs);
+  #updateRates(configs: ConfigurationsImage): void {
+    const config = effectiveBrokerConfig(this.#configs, configs);
     const rateOf = (name: BrokerConfigName): number =>
       config.isSet(name) ? Number(config.get(name)) : Number.POSITIVE_INFINITY;
-    this.leader.limit(rateOf('leader.replication.throttled.rate'));
-    this.follower.limit(rateOf('follower.replication.throttled.rate'));
-    this.directories.limit(rateOf('replica.alter.log.dirs.io.max.bytes.per.second'));
+    this.leader.setLimit(rateOf('leader.replication.throttled.rate'));
+    this.follower.setLimit(rateOf('follower.replication.throttled.rate'));
+    this.directories.setLimit(rateOf('replica.alter.log.dirs.io.max.bytes.per.second'));
   }
 }

@@ -6,7 +6,7 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
@@ -17,7 +17,7 @@ import type { Counters } from '../../server/counters.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { DirectoryAssignments } from './directory-assignments.ts';
 import { ReplicaFetchers } from './fetching/replica-fetchers.ts';
-import { IsrChanges } from './isr-changes.ts';
+import { AlterPartitionSender } from './isr-changes.ts';
 import { ReplicaHealth } from './replica-health.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
 
@@ -49,7 +49,7 @@ export class Replication implements MetadataPublisher {
   readonly assignments: DirectoryAssignments;
   readonly health: ReplicaHealth;
   readonly #options: ReplicationOptions;
-  readonly #isrChanges: IsrChanges;
+  readonly #alterPartitionSender: AlterPartitionSender;
   readonly #fetchers: ReplicaFetchers;
   readonly #configs: DynamicBrokerConfigs;
   #partitions: () => Iterable<Partition> = () => [];
@@ -60,13 +60,13 @@ export class Replication implements MetadataPublisher {
     const brokerId = config.nodeId;
     this.#options = options;
     this.quotas = new ReplicationQuotas(config);
-    this.#isrChanges = new IsrChanges({ ...options, brokerId });
+    this.#alterPartitionSender = new AlterPartitionSender({ ...options, brokerId });
     const assignments = (this.assignments = new DirectoryAssignments({ ...options, brokerId }));
     this.health = new ReplicaHealth({
       ...options,
       brokerId,
       image: () => view.image,
-      assign: (place) => assignments.assign(place),
+      assign: (assignment) => assignments.assign(assignment),
     });
     this.#fetchers = new ReplicaFetchers({
       ...options,
@@ -91,8 +91,8 @@ export class Replication implements MetadataPublisher {
         const broker = view.image.cluster.broker(id);
         return broker === undefined || broker.fenced || broker.inControlledShutdown ? -1 : broker.epoch;
       },
-      proposeIsr: (proposal) => this.#isrChanges.propose(this.#counted(proposal)),
-      follow: (follower) => this.#fetchers.follow(follower),
+      proposeIsr: (proposal) => this.#alterPartitionSender.propose(this.#withMetrics(proposal)),
+      startFetching: (follower) => this.#fetchers.follow(follower),
     };
   }
 
@@ -113,62 +113,63 @@ export class Replication implements MetadataPublisher {
   }
 
   /** Starts the periodic ISR check of the given partitions. */
-  begin(partitions: () => Iterable<Partition>): void {
+  start(partitions: () => Iterable<Partition>): void {
     this.#partitions = partitions;
-    this.#checkLater();
+    this.#scheduleIsrCheck();
   }
 
   /** Rechecks the ISRs when brokers change, so that leaders stop waiting for fenced followers. */
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     this.quotas.onMetadata(delta, image);
     if (delta.configs !== null) this.#resizeFetchers(image);
-    if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0) this.#check();
-    if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion)) this.#tellPlaces();
+    if (delta.cluster !== null && delta.cluster.changedBrokers.size > 0) this.#checkIsrs();
+    if (delta.features !== null && hasDirectoryAssignment(image.features.metadataVersion))
+      this.#reportDirectories();
   }
 
   /** Reports the directories that the controller could not store under an older metadata version. */
-  #tellPlaces(): void {
+  #reportDirectories(): void {
     for (const partition of this.#partitions())
-      if (partition.log !== null) this.health.moved(partition, partition.log.directoryId);
+      if (partition.log !== null) this.health.onMoved(partition, partition.log.directoryId);
   }
 
   /** Stops fetching and sending ISR changes. */
   close(): void {
     this.health.close();
-    this.#isrChanges.close();
+    this.#alterPartitionSender.close();
     this.#fetchers.close();
     this.#partitions = () => [];
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
   }
 
   /** Wraps a proposal so that its result updates the ISR expand and shrink counters. */
-  #counted(proposal: IsrProposal): IsrProposal {
+  #withMetrics(proposal: IsrProposal): IsrProposal {
     const { counters, view } = this.#options;
-    const { topicId, partition, settle } = proposal;
-    const before = view.image.topics.byId(topicId)?.partition(partition)?.isr.length ?? 0;
+    const { topicId, partition, onResult } = proposal;
+    const previousIsrSize = view.image.topics.byId(topicId)?.partition(partition)?.isr.length ?? 0;
     return {
       ...proposal,
-      settle: (answer) => {
-        if (answer.kind === 'changed' && answer.isr.length > before) counters.isrExpands++;
-        if (answer.kind === 'changed' && answer.isr.length < before) counters.isrShrinks++;
-        settle(answer);
+      onResult: (result) => {
+        if (result.kind === 'changed' && result.isr.length > previousIsrSize) counters.isrExpands++;
+        if (result.kind === 'changed' && result.isr.length < previousIsrSize) counters.isrShrinks++;
+        onResult(result);
       },
     };
   }
 
   #resizeFetchers({ configs }: MetadataImage): void {
-    this.#fetchers.resize(configInForce(this.#configs, configs).get('num.replica.fetchers'));
+    this.#fetchers.resize(effectiveBrokerConfig(this.#configs, configs).get('num.replica.fetchers'));
   }
 
-  #check(): void {
+  #checkIsrs(): void {
     for (const partition of this.#partitions()) partition.checkReplicas();
   }
 
-  #checkLater(): void {
+  #scheduleIsrCheck(): void {
     const { clock } = this.#options;
     this.#timer = clock.schedule(clock.monotonicMs() + Math.max(1, this.host.maxLagMs / 2), () => {
-      this.#check();
-      this.#checkLater();
+      this.#checkIsrs();
+      this.#scheduleIsrCheck();
     });
   }
 }

@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import { resolveTopicConfig, topicConfigValue } from '../../config/topic-config.ts';
 import type { LogConfig } from '../../log/log-config.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import { type ConfigEntries, ConfigResourceType } from '../../metadata/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
@@ -30,24 +30,24 @@ export class TopicSettingsCache {
 
   constructor(configs: DynamicBrokerConfigs) {
     this.#configs = configs;
-    this.#config = configs.atStart;
+    this.#config = configs.staticConfig;
     this.#defaults = resolve(this.#config, new Map());
   }
 
   /** Returns the settings of a topic as of `image`. */
   of(topic: string, image: MetadataImage): TopicSettings {
-    this.#follow(configInForce(this.#configs, image.configs));
+    this.#updateBrokerConfig(effectiveBrokerConfig(this.#configs, image.configs));
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
     if (entries.size === 0) return this.#defaults;
-    const known = this.#byTopic.get(topic);
-    if (known?.entries === entries) return known.settings;
+    const cached = this.#byTopic.get(topic);
+    if (cached?.entries === entries) return cached.settings;
     if (this.#byTopic.size >= MAX_CACHED) this.#byTopic.clear();
     const settings = resolve(this.#config, new Map(entries));
     this.#byTopic.set(topic, { entries, settings });
     return settings;
   }
 
-  #follow(config: BrokerConfig): void {
+  #updateBrokerConfig(config: BrokerConfig): void {
     if (config === this.#config) return;
     this.#config = config;
     this.#defaults = resolve(config, new Map());

@@ -10,7 +10,7 @@ export interface DelayedOperation {
 }
 
 /** Each operation takes about 20 µs to check its partitions and possibly respond. */
-const MAX_WAKES_PER_TURN = 100;
+const MAX_WAKES_PER_ITERATION = 100;
 
 /**
  * Collects woken operations and runs them together at the end of the current event loop iteration, or in a
@@ -18,29 +18,29 @@ const MAX_WAKES_PER_TURN = 100;
  * and producers get their responses first.
  */
 export class WakeQueue {
-  readonly #requestTurn: () => void;
-  readonly #inTurn: () => boolean;
+  readonly #scheduleIteration: () => void;
+  readonly #inIteration: () => boolean;
   #woken: DelayedOperation[] = [];
-  #requested = false;
+  #isScheduled = false;
   /** Operations run since the queue was last empty or `startIteration` was called. */
-  #ran = 0;
+  #runCount = 0;
 
   /**
    * @param scheduleIteration arranges for `startIteration` and `run` to be called in a later iteration
    * @param inIteration whether `run` will be called anyway at the end of the current iteration
    */
-  constructor(requestTurn: () => void, inTurn: () => boolean) {
-    this.#requestTurn = requestTurn;
-    this.#inTurn = inTurn;
+  constructor(scheduleIteration: () => void, inIteration: () => boolean) {
+    this.#scheduleIteration = scheduleIteration;
+    this.#inIteration = inIteration;
   }
 
-  wake(sleeper: DelayedOperation): void {
-    if (sleeper.wakePending) return;
-    sleeper.wakePending = true;
-    this.#woken.push(sleeper);
-    if (this.#requested || this.#inTurn()) return;
-    this.#requested = true;
-    this.#requestTurn();
+  wake(operation: DelayedOperation): void {
+    if (operation.wakePending) return;
+    operation.wakePending = true;
+    this.#woken.push(operation);
+    if (this.#isScheduled || this.#inIteration()) return;
+    this.#isScheduled = true;
+    this.#scheduleIteration();
   }
 
   /**
@@ -48,26 +48,30 @@ export class WakeQueue {
    * rest is deferred to a later iteration so that other work is not starved.
    */
   run(): void {
-    let at = 0;
-    for (; at < this.#woken.length && this.#ran < MAX_WAKES_PER_TURN; at++, this.#ran++) {
-      const sleeper = this.#woken[at] as DelayedOperation;
-      sleeper.wakePending = false;
-      sleeper.onWake();
+    let index = 0;
+    for (
+      ;
+      index < this.#woken.length && this.#runCount < MAX_WAKES_PER_ITERATION;
+      index++, this.#runCount++
+    ) {
+      const operation = this.#woken[index] as DelayedOperation;
+      operation.wakePending = false;
+      operation.onWake();
     }
-    if (at === this.#woken.length) {
+    if (index === this.#woken.length) {
       this.#woken.length = 0;
-      this.#ran = 0;
+      this.#runCount = 0;
       return;
     }
-    this.#woken.splice(0, at);
-    if (this.#requested) return;
-    this.#requested = true;
-    this.#requestTurn();
+    this.#woken.splice(0, index);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#scheduleIteration();
   }
 
   /** Called when the scheduled iteration starts. Resets the budget of `run`. */
-  turn(): void {
-    this.#requested = false;
-    this.#ran = 0;
+  startIteration(): void {
+    this.#isScheduled = false;
+    this.#runCount = 0;
   }
 }

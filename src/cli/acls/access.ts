@@ -4,14 +4,14 @@ import {
   operationName,
   resourceTypeName,
 } from '../../security/acl/acl-names.ts';
-import { type AccessFilter, type AccessRight, AclPattern, describeAcls } from '../../client/acls.ts';
+import { type AclBindingFilter, type AclBinding, AclPattern, describeAcls } from '../../client/acls.ts';
 import type { Admin } from '../../client/admin.ts';
 import { nearestName } from '../../config/nearest.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { type Cell, tableLines } from '../table.ts';
+import { type Cell, formatTable } from '../table.ts';
 
 /** ACL resource types by CLI name. Plural forms are also accepted. */
-const KINDS: Readonly<Record<string, number>> = {
+const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   topic: 2,
   group: 3,
   cluster: 4,
@@ -23,7 +23,7 @@ const CLUSTER_KIND = 'cluster';
 const CLUSTER_NAME = 'kafka-cluster';
 
 /** Options that define or filter ACLs. */
-export interface AccessFlags extends ConnectionFlags {
+export interface AclFlags extends ConnectionFlags {
   readonly user?: readonly string[];
   readonly operation?: readonly string[];
   readonly host?: readonly string[];
@@ -34,17 +34,17 @@ export interface AccessFlags extends ConnectionFlags {
 }
 
 /** Parses a resource kind and its names. An empty list of names matches all resources. @throws UsageError */
-export function resourcesOf(
+export function parseAclResources(
   kind: string,
   names: readonly string[],
 ): { readonly resourceType: number; readonly names: readonly string[] } {
-  const name = Object.hasOwn(KINDS, kind) ? kind : kind.replace(/s$/, '');
-  const resourceType = Object.hasOwn(KINDS, name) ? KINDS[name] : undefined;
+  const name = Object.hasOwn(RESOURCE_TYPES, kind) ? kind : kind.replace(/s$/, '');
+  const resourceType = Object.hasOwn(RESOURCE_TYPES, name) ? RESOURCE_TYPES[name] : undefined;
   if (resourceType === undefined) {
-    const nearest = nearestName(kind, Object.keys(KINDS));
-    const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+    const nearest = nearestName(kind, Object.keys(RESOURCE_TYPES));
+    const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
     throw new UsageError(
-      `unknown resource kind "${kind}"${meant}; expected one of ${Object.keys(KINDS).join(', ')}`,
+      `unknown resource kind "${kind}"${suggestion}; expected one of ${Object.keys(RESOURCE_TYPES).join(', ')}`,
     );
   }
   if (name !== CLUSTER_KIND) return { resourceType, names };
@@ -54,57 +54,57 @@ export function resourcesOf(
 }
 
 /** Adds the `User:` prefix unless the name already includes a principal type. */
-export function principalOf(user: string): string {
+export function toPrincipal(user: string): string {
   return user.includes(':') ? user : `User:${user}`;
 }
 
 /** Parses the values of `--operation`, which may be repeated or comma-separated. @throws UsageError */
-export function operationsOf(texts: readonly string[]): number[] {
-  return texts
+export function parseOperations(values: readonly string[]): number[] {
+  return values
     .flatMap((text) => text.split(','))
     .map((text) => {
       const operation = operationByName(text.trim());
       if (operation !== null) return operation;
       const known = OPERATION_NAMES.map((name) => name.toLowerCase().replaceAll('_', '-'));
       const nearest = nearestName(text.toLowerCase(), known);
-      const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-      throw new UsageError(`invalid --operation "${text}"${meant}; expected one of ${known.join(', ')}`);
+      const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+      throw new UsageError(`invalid --operation "${text}"${suggestion}; expected one of ${known.join(', ')}`);
     });
 }
 
 /**
  * Builds one filter for each combination of resource name, principal, host and operation. @throws UsageError
  */
-export function filtersOf(
+export function buildAclFilters(
   kind: string | undefined,
   names: readonly string[],
-  flags: AccessFlags,
-): AccessFilter[] {
-  const about = kind === undefined ? null : resourcesOf(kind, names);
-  const base: AccessFilter = {
-    ...(about === null ? {} : { resourceType: about.resourceType }),
+  flags: AclFlags,
+): AclBindingFilter[] {
+  const resources = kind === undefined ? null : parseAclResources(kind, names);
+  const base: AclBindingFilter = {
+    ...(resources === null ? {} : { resourceType: resources.resourceType }),
     ...(flags.allow === true ? { permission: 'allow' } : {}),
     ...(flags.deny === true ? { permission: 'deny' } : {}),
     ...(flags.prefixed === true ? { patternType: AclPattern.PREFIXED } : {}),
   };
-  const alternatives: readonly (readonly AccessFilter[])[] = [
-    (about?.names ?? []).map((resourceName) => ({ resourceName })),
-    (flags.user ?? []).map((user) => ({ principal: principalOf(user) })),
+  const alternatives: readonly (readonly AclBindingFilter[])[] = [
+    (resources?.names ?? []).map((resourceName) => ({ resourceName })),
+    (flags.user ?? []).map((user) => ({ principal: toPrincipal(user) })),
     (flags.host ?? []).map((host) => ({ host })),
-    operationsOf(flags.operation ?? []).map((operation) => ({ operation })),
+    parseOperations(flags.operation ?? []).map((operation) => ({ operation })),
   ];
   return alternatives
     .filter((choices) => choices.length > 0)
-    .reduce<AccessFilter[]>(
+    .reduce<AclBindingFilter[]>(
       (filters, choices) => filters.flatMap((filter) => choices.map((choice) => ({ ...filter, ...choice }))),
       [base],
     );
 }
 
 /** Converts an ACL to the form used in table and JSON output. */
-export function described(right: AccessRight) {
-  const { resourceType, resourceName, patternType, principal, host, operation, permission } = right;
-  const [kind] = Object.entries(KINDS).find(([, type]) => type === resourceType) ?? [];
+export function toAclOutput(acl: AclBinding) {
+  const { resourceType, resourceName, patternType, principal, host, operation, permission } = acl;
+  const [kind] = Object.entries(RESOURCE_TYPES).find(([, type]) => type === resourceType) ?? [];
   return {
     principal,
     permission,
@@ -117,19 +117,19 @@ export function described(right: AccessRight) {
 }
 
 /** Formats ACLs as a table sorted by principal, permission, operation and resource. */
-export function rightsTable(rights: readonly AccessRight[]): string[] {
-  const rows = rights.map((right): Cell[] => {
-    const { principal, permission, operation, kind, name, prefixed, host } = described(right);
+export function formatAclTable(acls: readonly AclBinding[]): string[] {
+  const rows = acls.map((acl): Cell[] => {
+    const { principal, permission, operation, kind, name, prefixed, host } = toAclOutput(acl);
     return [principal, permission, operation, kind, prefixed ? `${name}…` : name, host];
   });
   rows.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
-  return tableLines(['PRINCIPAL', 'PERMISSION', 'OPERATION', 'KIND', 'NAME', 'HOST'], rows);
+  return formatTable(['PRINCIPAL', 'PERMISSION', 'OPERATION', 'KIND', 'NAME', 'HOST'], rows);
 }
 
 /** Returns the distinct ACLs that match any of the filters. */
-export async function rightsFor(admin: Admin, filters: readonly AccessFilter[]): Promise<AccessRight[]> {
-  const found = new Map<string, AccessRight>();
+export async function findAcls(admin: Admin, filters: readonly AclBindingFilter[]): Promise<AclBinding[]> {
+  const matches = new Map<string, AclBinding>();
   for (const filter of filters)
-    for (const right of await describeAcls(admin, filter)) found.set(JSON.stringify(described(right)), right);
-  return [...found.values()];
+    for (const acl of await describeAcls(admin, filter)) matches.set(JSON.stringify(toAclOutput(acl)), acl);
+  return [...matches.values()];
 }

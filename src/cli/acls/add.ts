@@ -1,49 +1,49 @@
-import { type AccessRight, AclPattern, createAcls } from '../../client/acls.ts';
+import { type AclBinding, AclPattern, createAcls } from '../../client/acls.ts';
 import { UsageError } from '../command-options.ts';
-import { inSession } from '../session.ts';
-import { counted } from '../table.ts';
+import { withSession } from '../session.ts';
+import { pluralize } from '../table.ts';
 import {
-  type AccessFlags,
-  described,
-  operationsOf,
-  principalOf,
-  resourcesOf,
-  rightsTable,
+  type AclFlags,
+  toAclOutput,
+  parseOperations,
+  toPrincipal,
+  parseAclResources,
+  formatAclTable,
 } from './access.ts';
-import { unmatchableReasons } from './unmatchable.ts';
+import { aclWarnings } from './unmatchable.ts';
 
 /** Implements `odradek acls add`. */
-export async function addAcls(kind: string, names: readonly string[], flags: AccessFlags): Promise<void> {
-  const about = resourcesOf(kind, names);
-  if (about.names.length === 0)
+export async function addAcls(kind: string, names: readonly string[], flags: AclFlags): Promise<void> {
+  const resources = parseAclResources(kind, names);
+  if (resources.names.length === 0)
     throw new UsageError(`missing ${kind} name; specify one or more names, or "*" to match all`);
-  const principals = [...new Set((flags.user ?? []).map(principalOf))];
+  const principals = [...new Set((flags.user ?? []).map(toPrincipal))];
   const hosts = [...new Set(flags.host ?? ['*'])];
   const entries = principals.flatMap((principal) =>
     hosts.flatMap((host) =>
-      operationsOf(flags.operation ?? []).map((operation) => ({ principal, host, operation })),
+      parseOperations(flags.operation ?? []).map((operation) => ({ principal, host, operation })),
     ),
   );
-  const rights = about.names.flatMap((resourceName) =>
+  const acls = resources.names.flatMap((resourceName) =>
     entries.map(
-      (entry): AccessRight => ({
+      (entry): AclBinding => ({
         ...entry,
-        resourceType: about.resourceType,
+        resourceType: resources.resourceType,
         resourceName,
         patternType: flags.prefixed === true ? AclPattern.PREFIXED : AclPattern.LITERAL,
         permission: flags.deny === true ? 'deny' : 'allow',
       }),
     ),
   );
-  await inSession(flags, async (session) => {
-    for (const warning of new Set(rights.flatMap(unmatchableReasons))) session.note(`Warning: ${warning}`);
-    const errors = flags.dryRun === true ? rights.map(() => null) : await createAcls(session.admin, rights);
+  await withSession(flags, async (session) => {
+    for (const warning of new Set(acls.flatMap(aclWarnings))) session.note(`Warning: ${warning}`);
+    const errors = flags.dryRun === true ? acls.map(() => null) : await createAcls(session.admin, acls);
     for (const error of errors) if (error !== null) session.fail(error);
-    const added = rights.filter((_, i) => errors[i] === null);
-    if (session.json) session.out(JSON.stringify(added.map(described), null, 2));
+    const added = acls.filter((_, i) => errors[i] === null);
+    if (session.json) session.out(JSON.stringify(added.map(toAclOutput), null, 2));
     else if (flags.dryRun === true)
-      for (const line of [...rightsTable(added), `Would add ${counted(added.length, 'ACL')}.`])
+      for (const line of [...formatAclTable(added), `Would add ${pluralize(added.length, 'ACL')}.`])
         session.out(line);
-    else if (added.length > 0) session.out(`Added ${counted(added.length, 'ACL')}.`);
+    else if (added.length > 0) session.out(`Added ${pluralize(added.length, 'ACL')}.`);
   });
 }

@@ -1,6 +1,6 @@
 /** Defines `odradek acls` and its subcommands. */
 import { Command, Option } from 'commander';
-import { collected, withConfirmation, withConnection } from '../command-options.ts';
+import { collectValues, withConfirmationOption, withConnectionOptions } from '../command-options.ts';
 import { addAcls } from './add.ts';
 import { listAcls } from './list.ts';
 import { removeAcls } from './remove.ts';
@@ -33,22 +33,26 @@ export function aclsCommand(): Command {
     .helpCommand(false)
     .description('List, add and remove access control lists (ACLs).')
     .addHelpText('after', HELP);
-  withFilter(withConnection(acls.command('list [kind] [name...]')))
+  withFilterOptions(withConnectionOptions(acls.command('list [kind] [name...]')))
     .description('List ACLs, optionally filtered by resource kind and name.')
     .addHelpText('after', HELP)
     .action(listAcls);
-  withConnection(acls.command('add <kind> [name...]'))
+  withConnectionOptions(acls.command('add <kind> [name...]'))
     .description('Add ACLs that allow or deny operations on resources. DENY overrides ALLOW.')
     .requiredOption(
       '-u, --user <name>',
       'principal the ACL applies to, or "*" for all users (repeatable)',
-      collected,
+      collectValues,
     )
-    .requiredOption('-o, --operation <operation,...>', 'operations to allow or deny (repeatable)', collected)
+    .requiredOption(
+      '-o, --operation <operation,...>',
+      'operations to allow or deny (repeatable)',
+      collectValues,
+    )
     .option(
       '--host <address>',
       'client IP address the ACL applies to (repeatable; default: any host)',
-      collected,
+      collectValues,
     )
     .option('--prefixed', 'treat each resource name as a prefix')
     .addOption(new Option('--allow', 'add ALLOW ACLs (default)').conflicts('deny'))
@@ -56,7 +60,7 @@ export function aclsCommand(): Command {
     .option('--dry-run', 'show the ACLs without adding them')
     .addHelpText('after', HELP)
     .action(addAcls);
-  withFilter(withConfirmation(withConnection(acls.command('remove <kind> [name...]'))))
+  withFilterOptions(withConfirmationOption(withConnectionOptions(acls.command('remove <kind> [name...]'))))
     .description('Remove matching ACLs. If no name is given, matches every resource of the given kind.')
     .option('--dry-run', 'show the matching ACLs without removing them')
     .addHelpText('after', HELP)
@@ -64,11 +68,11 @@ export function aclsCommand(): Command {
   return acls;
 }
 
-function withFilter(command: Command): Command {
+function withFilterOptions(command: Command): Command {
   return command
-    .option('-u, --user <name>', 'filter by principal (repeatable)', collected)
-    .option('-o, --operation <operation,...>', 'filter by operation (repeatable)', collected)
-    .option('--host <address>', 'filter by client IP address (repeatable)', collected)
+    .option('-u, --user <name>', 'filter by principal (repeatable)', collectValues)
+    .option('-o, --operation <operation,...>', 'filter by operation (repeatable)', collectValues)
+    .option('--host <address>', 'filter by client IP address (repeatable)', collectValues)
     .option('--prefixed', 'match only prefixed ACLs')
     .addOption(new Option('--allow', 'match only ALLOW ACLs').conflicts('deny'))
     .option('--deny', 'match only DENY ACLs');

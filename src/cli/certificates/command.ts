@@ -1,7 +1,7 @@
 /** Defines `odradek certificates`, which generates TLS certificates for development clusters. */
 import { Command } from 'commander';
 import { hostName, lineSink } from '../../io/node/process.ts';
-import { collected, wholeNumber } from '../command-options.ts';
+import { collectValues, parseInteger } from '../command-options.ts';
 import { CertificateDirectory } from './directory.ts';
 import { LOCAL_HOSTS } from './local-hosts.ts';
 import { type Example, withExamples } from '../help-examples.ts';
@@ -37,23 +37,23 @@ export function certificatesCommand(): Command {
     .option(
       '--host <name>',
       'additional host name or IP address to include in the certificates (comma-separated or repeated)',
-      collected,
+      collectValues,
     )
     .option('--days <number>', 'validity period in days', '365')
     .option('-f, --force', 'overwrite existing certificates; running nodes reload them automatically')
-    .action(makeCertificates);
+    .action(generateCertificates);
   return withExamples(command, EXAMPLES);
 }
 
-function makeCertificates(names: readonly string[], flags: CertificatesFlags): void {
+function generateCertificates(names: readonly string[], flags: CertificatesFlags): void {
   const directory = new CertificateDirectory(flags.directory);
-  const days = wholeNumber('--days', flags.days, 1, MAX_DAYS);
-  const given = (flags.host ?? []).flatMap((text) => text.split(',')).map((text) => text.trim());
-  const hosts = [...new Set([...LOCAL_HOSTS, hostName(), ...given.filter((host) => host !== '')])];
-  const wanted = names.length > 0 ? [...new Set(names)] : DEFAULT_NAMES;
-  directory.make(wanted, { hosts, days, replaces: flags.force === true });
+  const days = parseInteger('--days', flags.days, 1, MAX_DAYS);
+  const extraHosts = (flags.host ?? []).flatMap((text) => text.split(',')).map((text) => text.trim());
+  const hosts = [...new Set([...LOCAL_HOSTS, hostName(), ...extraHosts.filter((host) => host !== '')])];
+  const certificateNames = names.length > 0 ? [...new Set(names)] : DEFAULT_NAMES;
+  directory.issue(certificateNames, { hosts, days, overwrite: flags.force === true });
   const out = lineSink('stdout');
-  out(`Wrote certificates for ${wanted.join(', ')} to ${directory.path}, valid for ${days} days.`);
+  out(`Wrote certificates for ${certificateNames.join(', ')} to ${directory.path}, valid for ${days} days.`);
   if (names.length > 0) return;
   const [node = '', admin = ''] = DEFAULT_NAMES;
   const settings = Object.entries({
@@ -65,5 +65,5 @@ function makeCertificates(names: readonly string[], flags: CertificatesFlags): v
   out('');
   out('To start a TLS cluster and connect to it:');
   out(`  odradek start --nodes 3 ${settings.map(([name, text]) => `-s ${name}=${text}`).join(' ')}`);
-  out(`  odradek cluster --command-config ${directory.propertiesOf(admin)}`);
+  out(`  odradek cluster --command-config ${directory.propertiesPath(admin)}`);
 }

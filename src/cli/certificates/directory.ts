@@ -6,27 +6,27 @@ import { workingDirectory } from '../../io/node/process.ts';
 import {
   type CertificateRequest,
   type KeyPair,
-  makeAuthority,
-  makeCertificate,
+  createCa,
+  issueCertificate,
 } from '../../io/node/tls/authority.ts';
 import { readTrusted } from '../../io/node/tls/key-stores.ts';
 import { listUserFiles, readUserFile, writeUserFile } from '../../io/node/user-files.ts';
 import { UsageError } from '../command-options.ts';
 
-const AUTHORITY = 'ca';
-const AUTHORITY_NAME = 'Odradek development authority';
-const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,62}$/;
+const CA_FILE_NAME = 'ca';
+const CA_COMMON_NAME = 'Odradek development authority';
+const NAME_PATTERN = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,62}$/;
 /** Validity periods of automatically generated certificates. */
-const DAYS = { certificate: 365, authority: 3650 } as const;
+const VALIDITY_DAYS = { certificate: 365, ca: 3650 } as const;
 /** Certificates that expire within this period are renewed. */
-const RENEWAL_MS = 30 * 86_400_000;
+const RENEWAL_WINDOW_MS = 30 * 86_400_000;
 
-const SERVERS = 'bootstrap.servers';
+const BOOTSTRAP_SERVERS_KEY = 'bootstrap.servers';
 
 type Certificate = ReturnType<typeof readTrusted>[number];
 
 /** Conditions that a certificate must meet to be reused. */
-export interface Validity {
+export interface CertificateRequirements {
   /** Host names and IP addresses that the certificate must cover. */
   readonly hosts: readonly string[];
   /** Current time in milliseconds since the Unix epoch. */
@@ -51,23 +51,23 @@ export class CertificateDirectory {
    * @throws UsageError if a name is invalid, or already exists and `overwrite` is false
    * @throws BrokerError if a file cannot be read or written
    */
-  make(
+  issue(
     names: readonly string[],
-    { hosts, days, replaces }: { hosts: readonly string[]; days: number; replaces: boolean },
+    { hosts, days, overwrite }: { hosts: readonly string[]; days: number; overwrite: boolean },
   ): void {
     for (const name of names) {
-      if (!NAME.test(name) || name === AUTHORITY)
+      if (!NAME_PATTERN.test(name) || name === CA_FILE_NAME)
         throw new UsageError(
           `invalid certificate name "${name}": use up to 63 letters, digits, ".", "_" and "-", starting ` +
             'with a letter, digit or "_" ("ca" is reserved)',
         );
-      if (!replaces && this.#read(this.pemOf(name)) !== null)
-        throw new UsageError(`${this.pemOf(name)} already exists; use --force to overwrite it`);
+      if (!overwrite && this.#read(this.pemPath(name)) !== null)
+        throw new UsageError(`${this.pemPath(name)} already exists; use --force to overwrite it`);
     }
-    const authority = this.#authority() ?? this.#makeAuthority(days);
-    const servers = this.#servers();
+    const ca = this.#readCa() ?? this.#createCa(days);
+    const servers = this.#readBootstrapServers();
     for (const name of names) {
-      this.#make(name, { hosts, days }, authority);
+      this.#issueCertificate(name, { hosts, days }, ca);
       this.#writeProperties(name, servers);
     }
   }
@@ -77,108 +77,112 @@ export class CertificateDirectory {
    * of `hosts`, or were signed by a previous development CA. Certificates from other CAs are left untouched.
    * @throws BrokerError if a file cannot be read or written
    */
-  provide(names: readonly string[], validity: Validity): void {
-    const found = this.#authority();
-    const root = found === null ? null : certificateIn(found.certificate);
-    const isOver = root === null || endsSoon(root, validity);
-    const authority = found === null || isOver ? this.#makeAuthority(DAYS.authority) : found;
-    const missing = names.filter((name) => this.#read(this.pemOf(name)) === null);
-    const due = this.#own().filter(({ certificate }) => isDue(certificate, authority, validity));
-    for (const name of [...missing, ...due.map((one) => one.name)])
-      this.#make(name, { hosts: validity.hosts, days: DAYS.certificate }, authority);
+  ensureValid(names: readonly string[], requirements: CertificateRequirements): void {
+    const existing = this.#readCa();
+    const caCertificate = existing === null ? null : parseCertificate(existing.certificate);
+    const needsNewCa = caCertificate === null || expiresSoon(caCertificate, requirements);
+    const ca = existing === null || needsNewCa ? this.#createCa(VALIDITY_DAYS.ca) : existing;
+    const missing = names.filter((name) => this.#read(this.pemPath(name)) === null);
+    const toRenew = this.#listIssued().filter(({ certificate }) =>
+      needsRenewal(certificate, ca, requirements),
+    );
+    for (const name of [...missing, ...toRenew.map((entry) => entry.name)])
+      this.#issueCertificate(name, { hosts: requirements.hosts, days: VALIDITY_DAYS.certificate }, ca);
   }
 
   /** Writes `servers`, a comma-separated list, to every client config file as `bootstrap.servers`. */
-  tellServers(servers: string): void {
-    for (const { name } of this.#own()) this.#writeProperties(name, servers);
+  setBootstrapServers(servers: string): void {
+    for (const { name } of this.#listIssued()) this.#writeProperties(name, servers);
   }
 
   /** Returns the keystore and truststore settings for the named certificate. */
   settings(name: string): Record<string, string> {
     return {
       'ssl.keystore.type': 'PEM',
-      'ssl.keystore.location': this.pemOf(name),
+      'ssl.keystore.location': this.pemPath(name),
       'ssl.truststore.type': 'PEM',
-      'ssl.truststore.location': this.authorityFile,
+      'ssl.truststore.location': this.caCertificatePath,
     };
   }
 
   /** Path of the config file for `--command-config` and Java clients. */
-  propertiesOf(name: string): string {
+  propertiesPath(name: string): string {
     return join(this.path, `${name}.properties`);
   }
 
   /** Path of the config file for librdkafka-based clients. */
-  librdkafkaOf(name: string): string {
+  librdkafkaPath(name: string): string {
     return join(this.path, `${name}.librdkafka`);
   }
 
   /** Path of the PEM file with the private key and certificate. */
-  pemOf(name: string): string {
+  pemPath(name: string): string {
     return join(this.path, `${name}.pem`);
   }
 
   /** Path of the CA certificate. */
-  get authorityFile(): string {
-    return join(this.path, `${AUTHORITY}.crt`);
+  get caCertificatePath(): string {
+    return join(this.path, `${CA_FILE_NAME}.crt`);
   }
 
-  get #authorityKeyFile(): string {
-    return join(this.path, `${AUTHORITY}.key`);
+  get #caKeyPath(): string {
+    return join(this.path, `${CA_FILE_NAME}.key`);
   }
 
   /** Returns null if the CA has not been created yet. */
-  #authority(): KeyPair | null {
-    const [key, certificate] = [this.#read(this.#authorityKeyFile), this.#read(this.authorityFile)];
+  #readCa(): KeyPair | null {
+    const [key, certificate] = [this.#read(this.#caKeyPath), this.#read(this.caCertificatePath)];
     return key === null || certificate === null ? null : { key, certificate };
   }
 
-  #makeAuthority(days: number): KeyPair {
-    const made = makeAuthority(AUTHORITY_NAME, days);
-    this.#write(this.#authorityKeyFile, made.key);
-    this.#write(this.authorityFile, made.certificate);
-    return made;
+  #createCa(days: number): KeyPair {
+    const ca = createCa(CA_COMMON_NAME, days);
+    this.#write(this.#caKeyPath, ca.key);
+    this.#write(this.caCertificatePath, ca.certificate);
+    return ca;
   }
 
-  #make(name: string, request: Omit<CertificateRequest, 'name'>, authority: KeyPair): void {
-    const { key, certificate } = makeCertificate({ name, ...request }, authority);
-    this.#write(this.pemOf(name), key + certificate);
+  #issueCertificate(name: string, request: Omit<CertificateRequest, 'name'>, ca: KeyPair): void {
+    const { key, certificate } = issueCertificate({ name, ...request }, ca);
+    this.#write(this.pemPath(name), key + certificate);
   }
 
   /** Lists the certificates issued by a development CA. */
-  #own(): { readonly name: string; readonly certificate: Certificate }[] {
+  #listIssued(): { readonly name: string; readonly certificate: Certificate }[] {
     return listUserFiles(this.path).flatMap((file) => {
       const name = /^(.+)\.pem$/.exec(file)?.[1];
-      const certificate = name === undefined ? null : certificateIn(this.#read(this.pemOf(name)) ?? '');
-      if (name === undefined || certificate?.issuer !== `CN=${AUTHORITY_NAME}`) return [];
+      const certificate = name === undefined ? null : parseCertificate(this.#read(this.pemPath(name)) ?? '');
+      if (name === undefined || certificate?.issuer !== `CN=${CA_COMMON_NAME}`) return [];
       return [{ name, certificate }];
     });
   }
 
   /** Returns `bootstrap.servers` from the existing client config files, or null if it is not set. */
-  #servers(): string | null {
-    for (const { name } of this.#own()) {
-      const path = this.propertiesOf(name);
-      const found = parseProperties(this.#read(path) ?? '', path).find(({ key }) => key === SERVERS);
-      if (found !== undefined) return found.value;
+  #readBootstrapServers(): string | null {
+    for (const { name } of this.#listIssued()) {
+      const path = this.propertiesPath(name);
+      const existing = parseProperties(this.#read(path) ?? '', path).find(
+        ({ key }) => key === BOOTSTRAP_SERVERS_KEY,
+      );
+      if (existing !== undefined) return existing.value;
     }
     return null;
   }
 
   #writeProperties(name: string, servers: string | null): void {
-    const first = servers === null ? {} : { [SERVERS]: servers };
-    const properties = { ...first, 'security.protocol': 'SSL', ...this.settings(name) };
-    this.#write(this.propertiesOf(name), formatProperties(Object.entries(properties)));
+    const bootstrap = servers === null ? {} : { [BOOTSTRAP_SERVERS_KEY]: servers };
+    const properties = { ...bootstrap, 'security.protocol': 'SSL', ...this.settings(name) };
+    this.#write(this.propertiesPath(name), formatProperties(Object.entries(properties)));
     const librdkafka = {
-      ...first,
+      ...bootstrap,
       'security.protocol': 'ssl',
-      'ssl.ca.location': this.authorityFile,
-      'ssl.certificate.location': this.pemOf(name),
-      'ssl.key.location': this.pemOf(name),
+      'ssl.ca.location': this.caCertificatePath,
+      'ssl.certificate.location': this.pemPath(name),
+      'ssl.key.location': this.pemPath(name),
     };
     // librdkafka's config parser does not support escape sequences.
     const lines = Object.entries(librdkafka).map(([key, value]) => `${key}=${value}\n`);
-    this.#write(this.librdkafkaOf(name), lines.join(''));
+    this.#write(this.librdkafkaPath(name), lines.join(''));
   }
 
   #read(path: string): string | null {
@@ -199,7 +203,7 @@ export class CertificateDirectory {
 }
 
 /** Parses the first certificate in a PEM string. Returns null if it is missing or malformed. */
-function certificateIn(certificates: string): Certificate | null {
+function parseCertificate(certificates: string): Certificate | null {
   try {
     return readTrusted({ type: 'PEM', path: null, password: null, certificates })[0] ?? null;
   } catch (error) {
@@ -208,18 +212,18 @@ function certificateIn(certificates: string): Certificate | null {
   }
 }
 
-function endsSoon({ validTo }: Certificate, { nowMs }: Validity): boolean {
-  return Date.parse(validTo) < nowMs + RENEWAL_MS;
+function expiresSoon({ validTo }: Certificate, { nowMs }: CertificateRequirements): boolean {
+  return Date.parse(validTo) < nowMs + RENEWAL_WINDOW_MS;
 }
 
-function isDue(certificate: Certificate, authority: KeyPair, validity: Validity): boolean {
-  const issuer = certificateIn(authority.certificate);
-  const isFor = (host: string) =>
+function needsRenewal(certificate: Certificate, ca: KeyPair, requirements: CertificateRequirements): boolean {
+  const issuer = parseCertificate(ca.certificate);
+  const coversHost = (host: string) =>
     (isAddress(host) ? certificate.checkIP(host) : certificate.checkHost(host)) !== undefined;
   return (
     issuer?.publicKey === undefined ||
     !certificate.verify(issuer.publicKey) ||
-    endsSoon(certificate, validity) ||
-    !validity.hosts.every(isFor)
+    expiresSoon(certificate, requirements) ||
+    !requirements.hosts.every(coversHost)
   );
 }

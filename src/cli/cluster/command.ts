@@ -1,7 +1,12 @@
 /** Defines `odradek cluster` and its subcommands. */
 import { Command } from 'commander';
 import { nearestName } from '../../config/nearest.ts';
-import { collected, type ConnectionFlags, UsageError, withControllers } from '../command-options.ts';
+import {
+  collectValues,
+  type ConnectionFlags,
+  UsageError,
+  withControllerOptions,
+} from '../command-options.ts';
 import { describeCluster } from './describe.ts';
 import { unregisterBrokers } from './unregister.ts';
 import { upgradeFeatures } from './upgrade.ts';
@@ -24,7 +29,7 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 export function clusterCommand(): Command {
-  const cluster = withControllers(new Command('cluster'))
+  const cluster = withControllerOptions(new Command('cluster'))
     .helpCommand(false)
     .enablePositionalOptions()
     .allowExcessArguments(true)
@@ -32,12 +37,12 @@ export function clusterCommand(): Command {
       "Show the cluster's nodes, feature levels and controller quorum. Use the subcommands to change them.",
     )
     .action(async (flags: ConnectionFlags, command: Command) => {
-      const [verb] = command.args;
-      if (verb !== undefined) throw unknownVerb(command, verb);
+      const [subcommand] = command.args;
+      if (subcommand !== undefined) throw unknownSubcommandError(command, subcommand);
       await describeCluster(flags);
     })
     .hook('preSubcommand', inheritOptions);
-  withControllers(cluster.command('add-controller <node...>'))
+  withControllerOptions(cluster.command('add-controller <node...>'))
     .description('Add running controllers to the quorum as voters.')
     .option(
       '--directory-id <id>',
@@ -46,20 +51,20 @@ export function clusterCommand(): Command {
     .option(
       '--endpoint <name://host:port>',
       "the controller's listener (repeatable; default: its registered listeners)",
-      collected,
+      collectValues,
     )
     .option('--dry-run', 'show the change without applying it')
     .action(addControllers);
-  withControllers(cluster.command('remove-controller <node...>'))
+  withControllerOptions(cluster.command('remove-controller <node...>'))
     .description('Remove voters from the quorum. They keep running as observers until you stop them.')
     .option('--force', 'remove even if the quorum would lose its majority or the controller would rejoin')
     .option('--dry-run', 'show the change without applying it')
     .action(removeControllers);
-  withControllers(cluster.command('unregister <broker...>'))
+  withControllerOptions(cluster.command('unregister <broker...>'))
     .description('Unregister brokers that have been permanently shut down.')
     .option('--force', 'unregister even if the broker is running or has the only replica of a partition')
     .action(unregisterBrokers);
-  withControllers(cluster.command('upgrade <feature=level...>'))
+  withControllerOptions(cluster.command('upgrade <feature=level...>'))
     .description('Set feature levels, for example kraft.version=1 or metadata.version=4.2.')
     .option('--downgrade', 'allow downgrades that do not lose metadata')
     .option('--dry-run', 'validate the change without applying it')
@@ -67,22 +72,22 @@ export function clusterCommand(): Command {
   return withExamples(cluster, EXAMPLES);
 }
 
-function unknownVerb(cluster: Command, verb: string): UsageError {
+function unknownSubcommandError(cluster: Command, subcommand: string): UsageError {
   const nearest = nearestName(
-    verb.slice(0, 100),
-    cluster.commands.map((one) => one.name()),
+    subcommand.slice(0, 100),
+    cluster.commands.map((command) => command.name()),
   );
-  const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+  const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
   return new UsageError(
-    `unknown command "${verb}" for "odradek cluster"${meant}; run "odradek cluster --help" for usage`,
+    `unknown command "${subcommand}" for "odradek cluster"${suggestion}; run "odradek cluster --help" for usage`,
   );
 }
 
 /** Passes options that precede the subcommand on to the subcommand. */
-function inheritOptions(cluster: Command, verb: Command): void {
+function inheritOptions(cluster: Command, subcommand: Command): void {
   for (const option of cluster.options) {
     const name = option.attributeName();
     if (cluster.getOptionValueSource(name) === 'cli')
-      verb.setOptionValueWithSource(name, cluster.getOptionValue(name), 'cli');
+      subcommand.setOptionValueWithSource(name, cluster.getOptionValue(name), 'cli');
   }
 }

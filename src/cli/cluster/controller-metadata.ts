@@ -1,10 +1,10 @@
 import { ClientError } from '../../client/client-error.ts';
-import { metadataBatches } from '../../client/metadata-log.ts';
+import { readMetadataBatches } from '../../client/metadata-log.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MetadataLoader } from '../../metadata/metadata-loader.ts';
 import { decodeRecord } from '../../metadata/metadata-record.ts';
 import { BatchView, isCrcValid } from '../../records/batch.ts';
-import { recordsOf } from '../../records/reader.ts';
+import { iterateRecords } from '../../records/reader.ts';
 import type { Session } from '../session.ts';
 
 /**
@@ -15,11 +15,11 @@ import type { Session } from '../session.ts';
  */
 export async function readControllerMetadata({ admin, ports }: Session): Promise<MetadataImage> {
   const loader = new MetadataLoader();
-  for await (const batch of metadataBatches(admin)) {
+  for await (const batch of readMetadataBatches(admin)) {
     if (!isCrcValid(ports.compute, batch, 0, batch.length))
       throw new ClientError('MALFORMED_RECORDS', 'the metadata log has a corrupt batch');
     if (new BatchView().at(batch, 0).isControl) continue;
-    for (const { value, offset } of recordsOf(batch, 0))
+    for (const { value, offset } of iterateRecords(batch, 0))
       if (value !== null) loader.replay(decodeRecord(value, offset), offset);
   }
   return loader.complete(MetadataImage.EMPTY.provenance).image;

@@ -10,37 +10,41 @@ import { describeQuorum, type QuorumDescription } from '../../client/quorum-admi
 import { METADATA_VERSION_FEATURE } from '../../metadata/metadata-version.ts';
 import { releaseOf } from '../../metadata/releases.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { inSession, type Session } from '../session.ts';
-import { type LackingTopic, lackingInternalTopics } from '../topics/internal-replicas.ts';
-import { counted, tableLines } from '../table.ts';
-import { type Controllers, findControllersIfPossible } from './controllers.ts';
-import { type NodeDescription, nodesOf } from './nodes.ts';
+import { withSession, type Session } from '../session.ts';
+import { type UndersizedInternalTopic, findUndersizedInternalTopics } from '../topics/internal-replicas.ts';
+import { pluralize, formatTable } from '../table.ts';
+import { type ControllerEndpointMap, tryFindControllers } from './controllers.ts';
+import { type NodeDescription, mergeNodeDescriptions } from './nodes.ts';
 
 /** Implements `odradek cluster` without a subcommand. */
 export async function describeCluster(flags: ConnectionFlags): Promise<void> {
-  await inSession(flags, async (session) => {
+  await withSession(flags, async (session) => {
     const { admin } = session;
-    const { clusterId, ...known } = await admin.describeCluster();
+    const { clusterId, ...clusterInfo } = await admin.describeCluster();
     const features = await describeFeatures(admin);
-    const quorum = await unlessUnsupported(describeQuorum(admin)).catch((error: unknown) => {
+    const quorum = await nullIfUnsupported(describeQuorum(admin)).catch((error: unknown) => {
       if (!(error instanceof ClientError)) throw error;
       session.fail(error);
       return null;
     });
     // Brokers report an arbitrary broker as the controller, so use the quorum leader instead.
     const controllerId = quorum?.leaderId ?? null;
-    const brokers = session.ofControllers ? [] : await brokersOf(session, known);
-    const nodes = nodesOf({ brokers, quorum, controllers: await controllersOf(session, brokers, quorum) });
-    const lacking = session.ofControllers ? [] : await lackingInternalTopics(admin);
+    const brokers = session.bootstrapsFromControllers ? [] : await fetchBrokers(session, clusterInfo);
+    const nodes = mergeNodeDescriptions({
+      brokers,
+      quorum,
+      controllers: await fetchControllers(session, brokers, quorum),
+    });
+    const undersized = session.bootstrapsFromControllers ? [] : await findUndersizedInternalTopics(admin);
     if (session.json) {
-      const lackingTopics = lacking.map(({ topic, replicas, configured, setting }) => ({
+      const lackingTopics = undersized.map(({ topic, replicas, configured, setting }) => ({
         topic,
         replicas,
         configured,
         setting,
       }));
-      const described = { clusterId, controllerId, nodes, brokers, features, quorum, lackingTopics };
-      session.out(JSON.stringify(described, null, 2));
+      const output = { clusterId, controllerId, nodes, brokers, features, quorum, lackingTopics };
+      session.out(JSON.stringify(output, null, 2));
       return;
     }
     const controller = controllerId === null ? '' : `, controller ${controllerId}`;
@@ -48,31 +52,33 @@ export async function describeCluster(flags: ConnectionFlags): Promise<void> {
     printNodes(session, nodes);
     printFeatures(session, features);
     if (quorum !== null) printQuorum(session, quorum);
-    printLacking(session, lacking);
+    printUndersizedInternalTopics(session, undersized);
   });
 }
 
-async function brokersOf({ admin }: Session, known: Pick<ClusterInfo, 'brokers'>) {
-  const told = await unlessUnsupported(describeBrokers(admin));
-  return told ?? known.brokers.map((broker) => ({ ...broker, isFenced: false }));
+async function fetchBrokers({ admin }: Session, clusterInfo: Pick<ClusterInfo, 'brokers'>) {
+  const described = await nullIfUnsupported(describeBrokers(admin));
+  return described ?? clusterInfo.brokers.map((broker) => ({ ...broker, isFenced: false }));
 }
 
 /** Queries the controllers only if the quorum has an observer that is not a registered broker. */
-async function controllersOf(
+async function fetchControllers(
   session: Session,
   brokers: readonly BrokerDescription[],
   quorum: QuorumDescription | null,
-): Promise<Controllers> {
+): Promise<ControllerEndpointMap> {
   if (quorum === null) return new Map();
-  const known = new Set(brokers.map(({ nodeId }) => nodeId));
-  const isClear = quorum.replicas.every(({ nodeId, role }) => role !== 'observer' || known.has(nodeId));
-  return isClear ? new Map() : await findControllersIfPossible(session, quorum);
+  const brokerIds = new Set(brokers.map(({ nodeId }) => nodeId));
+  const allObserversAreBrokers = quorum.replicas.every(
+    ({ nodeId, role }) => role !== 'observer' || brokerIds.has(nodeId),
+  );
+  return allObserversAreBrokers ? new Map() : await tryFindControllers(session, quorum);
 }
 
 /** Resolves to null if the broker does not support the API. */
-async function unlessUnsupported<T>(answer: Promise<T>): Promise<T | null> {
+async function nullIfUnsupported<T>(response: Promise<T>): Promise<T | null> {
   try {
-    return await answer;
+    return await response;
   } catch (error) {
     if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
     throw error;
@@ -87,20 +93,22 @@ function printNodes(session: Session, nodes: readonly NodeDescription[]): void {
     rack ?? '',
     state ?? '',
   ]);
-  print(session, ['NODE', 'ROLES', 'ADDRESS', 'RACK', 'STATE'], rows);
+  printTable(session, ['NODE', 'ROLES', 'ADDRESS', 'RACK', 'STATE'], rows);
 }
 
 function printFeatures(session: Session, features: readonly FeatureDescription[]): void {
-  const levelText = (name: string, level: number) => {
+  const formatLevel = (name: string, level: number) => {
     const release = name === METADATA_VERSION_FEATURE ? releaseOf(level) : null;
     return release === null ? String(level) : `${level} (${release})`;
   };
   const rows = features.map(({ name, level, supported }) => [
     name,
-    levelText(name, level),
-    supported === null ? '' : supported.map((one) => levelText(name, one)).join(' to '),
+    formatLevel(name, level),
+    supported === null
+      ? ''
+      : supported.map((supportedLevel) => formatLevel(name, supportedLevel)).join(' to '),
   ]);
-  if (rows.length > 0) print(session, ['FEATURE', 'LEVEL', 'SUPPORTED'], rows);
+  if (rows.length > 0) printTable(session, ['FEATURE', 'LEVEL', 'SUPPORTED'], rows);
 }
 
 function printQuorum(session: Session, quorum: QuorumDescription): void {
@@ -116,19 +124,22 @@ function printQuorum(session: Session, quorum: QuorumDescription): void {
     lastCaughtUpMs === null ? '' : `${Math.max(0, Math.round((nowMs - lastCaughtUpMs) / 1000))} s ago`,
     endpoints.join(' '),
   ]);
-  for (const line of tableLines(['NODE', 'ROLE', 'END', 'LAG', 'CAUGHT UP', 'ADDRESS'], rows))
+  for (const line of formatTable(['NODE', 'ROLE', 'END', 'LAG', 'CAUGHT UP', 'ADDRESS'], rows))
     session.out(`  ${line}`);
 }
 
-function printLacking(session: Session, lacking: readonly LackingTopic[]): void {
-  if (lacking.length === 0) return;
+function printUndersizedInternalTopics(
+  session: Session,
+  undersized: readonly UndersizedInternalTopic[],
+): void {
+  if (undersized.length === 0) return;
   session.out('');
-  for (const { topic, replicas, configured, setting } of lacking)
-    session.out(`${topic} has ${counted(replicas, 'replica')}, but ${setting} is ${configured}.`);
+  for (const { topic, replicas, configured, setting } of undersized)
+    session.out(`${topic} has ${pluralize(replicas, 'replica')}, but ${setting} is ${configured}.`);
   session.out('Run "odradek topics reassign --internal" to add the missing replicas.');
 }
 
-function print(session: Session, head: readonly string[], rows: readonly (string | number)[][]): void {
+function printTable(session: Session, header: readonly string[], rows: readonly (string | number)[][]): void {
   session.out('');
-  for (const line of tableLines(head, rows)) session.out(`  ${line}`);
+  for (const line of formatTable(header, rows)) session.out(`  ${line}`);
 }

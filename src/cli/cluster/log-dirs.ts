@@ -6,11 +6,11 @@ import {
   type LogDirDescription,
   type LogDirReplica,
 } from '../../client/cluster-description.ts';
-import { checkBrokers, resourcesOf } from '../configs/resources.ts';
+import { checkBrokersExist, parseConfigResources } from '../configs/resources.ts';
 import { ResourceType } from '../../client/configs.ts';
-import { collected, type ConnectionFlags, withConnection } from '../command-options.ts';
-import { inSession, type Session } from '../session.ts';
-import { counted, sizeText, tableLines } from '../table.ts';
+import { collectValues, type ConnectionFlags, withConnectionOptions } from '../command-options.ts';
+import { withSession, type Session } from '../session.ts';
+import { pluralize, formatBytes, formatTable } from '../table.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -25,12 +25,12 @@ export interface LogDirsFlags extends ConnectionFlags {
 }
 
 export function logDirsCommand(): Command {
-  const command = withConnection(new Command('log-dirs'))
+  const command = withConnectionOptions(new Command('log-dirs'))
     .description(
       'Show disk usage for each log directory, with the size and lag of its partitions (largest first).',
     )
-    .option('--broker <id,...>', 'show only these brokers', collected)
-    .option('-t, --topic <topic,...>', 'show only partitions of these topics', collected)
+    .option('--broker <id,...>', 'show only these brokers', collectValues)
+    .option('-t, --topic <topic,...>', 'show only partitions of these topics', collectValues)
     .option('-s, --summary', 'show directory totals only')
     .allowExcessArguments(false)
     .action(printLogDirs);
@@ -42,28 +42,31 @@ interface BrokerLogDir extends LogDirDescription {
 }
 
 async function printLogDirs(flags: LogDirsFlags): Promise<void> {
-  const named = resourcesOf(ResourceType.BROKER, listOf(flags.broker) ?? []);
-  const topics = listOf(flags.topic);
-  await inSession(flags, async (session) => {
-    await checkBrokers(session, named);
+  const requestedBrokers = parseConfigResources(ResourceType.BROKER, splitCommaList(flags.broker) ?? []);
+  const topics = splitCommaList(flags.topic);
+  await withSession(flags, async (session) => {
+    await checkBrokersExist(session, requestedBrokers);
     const brokers =
-      named.length > 0 ? named.map(({ name }) => Number(name)) : await allBrokers(session.admin);
-    const described: BrokerLogDir[] = [];
+      requestedBrokers.length > 0
+        ? requestedBrokers.map(({ name }) => Number(name))
+        : await listBrokerIds(session.admin);
+    const logDirs: BrokerLogDir[] = [];
     for (const broker of brokers)
       for (const { replicas, ...directory } of await describeLogDirs(session.admin, broker)) {
-        const wanted = replicas.filter(({ topic }) => topics?.includes(topic) ?? true);
-        described.push({ broker, ...directory, replicas: wanted.sort(bySize) });
+        const selected = replicas.filter(({ topic }) => topics?.includes(topic) ?? true);
+        logDirs.push({ broker, ...directory, replicas: selected.sort(bySize) });
       }
-    if (session.json) session.out(JSON.stringify(described.map(asJson), null, 2));
-    else for (const [i, one] of described.entries()) print(session, one, { flags, isFirst: i === 0 });
+    if (session.json) session.out(JSON.stringify(logDirs.map(toJson), null, 2));
+    else
+      for (const [i, logDir] of logDirs.entries()) printLogDir(session, logDir, { flags, isFirst: i === 0 });
   });
 }
 
-function listOf(texts: readonly string[] | undefined): string[] | null {
-  return texts?.flatMap((text) => text.split(',')).map((word) => word.trim()) ?? null;
+function splitCommaList(values: readonly string[] | undefined): string[] | null {
+  return values?.flatMap((text) => text.split(',')).map((item) => item.trim()) ?? null;
 }
 
-async function allBrokers(admin: Admin): Promise<number[]> {
+async function listBrokerIds(admin: Admin): Promise<number[]> {
   const { brokers } = await admin.describeCluster();
   return brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
 }
@@ -73,11 +76,11 @@ function bySize(a: LogDirReplica, b: LogDirReplica): number {
   return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
 }
 
-function asJson({ replicas, error, ...directory }: BrokerLogDir) {
+function toJson({ replicas, error, ...directory }: BrokerLogDir) {
   return { ...directory, offline: error !== null, error: error?.message ?? null, replicas };
 }
 
-function print(
+function printLogDir(
   session: Session,
   directory: BrokerLogDir,
   { flags, isFirst }: { readonly flags: LogDirsFlags; readonly isFirst: boolean },
@@ -88,24 +91,24 @@ function print(
     session.out(`broker ${broker}  ${path}  OFFLINE (${error.message})`);
     return;
   }
-  const sizeBytes = replicas.reduce((sum, one) => sum + one.sizeBytes, 0);
-  const room =
+  const sizeBytes = replicas.reduce((sum, replica) => sum + replica.sizeBytes, 0);
+  const freeSpace =
     usableBytes === null || totalBytes === null
       ? ''
-      : `, ${sizeText(usableBytes)} of ${sizeText(totalBytes)} free`;
+      : `, ${formatBytes(usableBytes)} of ${formatBytes(totalBytes)} free`;
   session.out(
-    `broker ${broker}  ${path}  ${sizeText(sizeBytes)} in ${counted(replicas.length, 'partition')}${room}`,
+    `broker ${broker}  ${path}  ${formatBytes(sizeBytes)} in ${pluralize(replicas.length, 'partition')}${freeSpace}`,
   );
   if (flags.summary === true || replicas.length === 0) return;
-  const sizes = replicas.map((one) => sizeText(one.sizeBytes));
+  const sizes = replicas.map((replica) => formatBytes(replica.sizeBytes));
   const width = Math.max(...sizes.map((text) => text.length));
   const rows = replicas.map(({ topic, partition, lag, isFuture }, i) => [
     topic,
     partition,
     sizes[i]?.padStart(width) ?? '',
     lag,
-    ...(replicas.some((one) => one.isFuture) ? [isFuture ? 'future' : 'current'] : []),
+    ...(replicas.some((replica) => replica.isFuture) ? [isFuture ? 'future' : 'current'] : []),
   ]);
-  const head = ['TOPIC', 'PARTITION', 'SIZE', 'LAG', 'REPLICA'].slice(0, rows[0]?.length);
-  for (const line of tableLines(head, rows)) session.out(`  ${line}`);
+  const header = ['TOPIC', 'PARTITION', 'SIZE', 'LAG', 'REPLICA'].slice(0, rows[0]?.length);
+  for (const line of formatTable(header, rows)) session.out(`  ${line}`);
 }

@@ -1,13 +1,13 @@
 import type { BrokerDescription } from '../../client/cluster-description.ts';
 import type { BrokerAddress } from '../../client/metadata.ts';
 import { parseEndpoint, type QuorumDescription, type QuorumReplica } from '../../client/quorum-admin.ts';
-import type { Controllers } from './controllers.ts';
+import type { ControllerEndpointMap } from './controllers.ts';
 
 /**
  * Nodes fetch from the quorum leader every 500 ms. A node that has not fetched for this long is considered
  * down.
  */
-const SILENCE_MS = 5_000;
+const FETCH_SILENCE_TIMEOUT_MS = 5_000;
 
 export interface NodeDescription {
   readonly nodeId: number;
@@ -27,14 +27,14 @@ export interface NodeDescription {
 }
 
 /** The sources that node descriptions are merged from. */
-export interface KnownNodes {
+export interface NodeSources {
   readonly brokers: readonly BrokerDescription[];
-  readonly controllers: Controllers;
+  readonly controllers: ControllerEndpointMap;
   readonly quorum: QuorumDescription | null;
 }
 
 /** Returns one description per node, sorted by node ID. */
-export function nodesOf({ brokers, controllers, quorum }: KnownNodes): NodeDescription[] {
+export function mergeNodeDescriptions({ brokers, controllers, quorum }: NodeSources): NodeDescription[] {
   const brokersById = new Map(brokers.map((broker) => [broker.nodeId, broker]));
   const replicas = new Map((quorum?.replicas ?? []).map((replica) => [replica.nodeId, replica]));
   const ids = new Set([...brokersById.keys(), ...controllers.keys(), ...replicas.keys()]);
@@ -52,18 +52,18 @@ export function nodesOf({ brokers, controllers, quorum }: KnownNodes): NodeDescr
         host: address.host ?? null,
         port: address.port ?? null,
         rack: broker?.rack ?? null,
-        state: stateOf(broker, replica, quorum),
+        state: nodeState(broker, replica, quorum),
       };
     });
 }
 
-function stateOf(
+function nodeState(
   broker: BrokerDescription | undefined,
   replica: QuorumReplica | undefined,
   quorum: QuorumDescription | null,
 ): NodeDescription['state'] {
   if (broker !== undefined) return broker.isFenced ? 'fenced' : 'active';
-  if (replica === undefined || quorum === null || leaderTime(quorum) === null) return null;
+  if (replica === undefined || quorum === null || leaderTimeMs(quorum) === null) return null;
   return isSilent(replica, quorum) ? 'silent' : 'active';
 }
 
@@ -72,15 +72,15 @@ function stateOf(
  * leader does not report fetch times.
  */
 export function isSilent({ role, lastFetchMs }: QuorumReplica, quorum: QuorumDescription): boolean {
-  const nowMs = leaderTime(quorum);
+  const nowMs = leaderTimeMs(quorum);
   if (role === 'leader' || nowMs === null) return false;
-  return lastFetchMs === null || nowMs - lastFetchMs > SILENCE_MS;
+  return lastFetchMs === null || nowMs - lastFetchMs > FETCH_SILENCE_TIMEOUT_MS;
 }
 
 /**
  * The leader's clock at the time of the response. The leader reports the current time as its own last fetch
  * time.
  */
-function leaderTime({ replicas }: QuorumDescription): number | null {
+function leaderTimeMs({ replicas }: QuorumDescription): number | null {
   return replicas.find(({ role }) => role === 'leader')?.lastFetchMs ?? null;
 }

@@ -1,45 +1,45 @@
 import { isOperatingError } from '../../base/printable.ts';
 import { type BrokerDescription, describeBrokers } from '../../client/cluster-description.ts';
 import { describeQuorum, unregisterBroker } from '../../client/quorum-admin.ts';
-import { type ConnectionFlags, wholeNumber } from '../command-options.ts';
-import { placesText } from '../groups/topic-argument.ts';
-import { inSession, type Session } from '../session.ts';
+import { type ConnectionFlags, parseInteger } from '../command-options.ts';
+import { formatPartitions } from '../groups/topic-argument.ts';
+import { withSession, type Session } from '../session.ts';
 import { isSilent } from './nodes.ts';
-import { Refusal } from './refusal.ts';
+import { PreconditionError } from './refusal.ts';
 
 export interface UnregisterFlags extends ConnectionFlags {
   readonly force?: boolean;
 }
 
 /** A partition that may be left without a complete replica. */
-interface Stranded {
+interface AtRiskPartition {
   readonly topic: string;
   readonly partition: number;
 }
 
 /** Brokers fetch metadata at least every 500 ms. */
-const LOOK_AGAIN_MS = 1_000;
-const LOOKS = 2;
+const POLL_INTERVAL_MS = 1_000;
+const POLL_COUNT = 2;
 /** The reported timestamp of a single fetch can vary slightly between responses. */
-const CLOCK_ERROR_MS = 100;
+const CLOCK_JITTER_MS = 100;
 /** Maximum number of partitions listed in an error message. */
-const MAX_LISTED = 10;
+const MAX_LISTED_PARTITIONS = 10;
 
 /** Implements `odradek cluster unregister`. */
 export async function unregisterBrokers(brokers: readonly string[], flags: UnregisterFlags): Promise<void> {
-  const ids = [...new Set(brokers.map((text) => wholeNumber('broker', text)))];
-  await inSession(flags, async (session) => {
-    const registered = session.ofControllers ? null : await describeBrokers(session.admin);
+  const ids = [...new Set(brokers.map((text) => parseInteger('broker', text)))];
+  await withSession(flags, async (session) => {
+    const registered = session.bootstrapsFromControllers ? null : await describeBrokers(session.admin);
     for (const id of ids) {
       const broker = registered?.find(({ nodeId }) => nodeId === id);
       if (registered !== null && broker === undefined)
-        throw new Refusal(
+        throw new PreconditionError(
           `broker ${id} is not registered; registered brokers: ` +
             `${registered.map(({ nodeId }) => nodeId).join(', ')}`,
         );
-      if (flags.force !== true) await refuseLiving(session, id, broker);
+      if (flags.force !== true) await checkBrokerStopped(session, id, broker);
     }
-    if (flags.force !== true) await rejectStranding(session, ids);
+    if (flags.force !== true) await checkNoPartitionsAtRisk(session, ids);
     for (const id of ids) {
       await unregisterBroker(session.admin, id);
       if (!session.json) session.out(`Unregistered broker ${id}.`);
@@ -49,13 +49,17 @@ export async function unregisterBrokers(brokers: readonly string[], flags: Unreg
 }
 
 /** @throws PreconditionError if the brokers may hold the only complete replica of a partition */
-async function rejectStranding(session: Session, ids: readonly number[]): Promise<void> {
-  const stranded = await (session.ofControllers ? strandedPerController : strandedPerBroker)(session, ids);
-  if (stranded.length === 0) return;
-  const more = stranded.length > MAX_LISTED ? ` and ${stranded.length - MAX_LISTED} more` : '';
-  throw new Refusal(
+async function checkNoPartitionsAtRisk(session: Session, ids: readonly number[]): Promise<void> {
+  const atRisk = await (session.bootstrapsFromControllers ? findAtRiskViaController : findAtRiskViaBroker)(
+    session,
+    ids,
+  );
+  if (atRisk.length === 0) return;
+  const more =
+    atRisk.length > MAX_LISTED_PARTITIONS ? ` and ${atRisk.length - MAX_LISTED_PARTITIONS} more` : '';
+  throw new PreconditionError(
     `broker ${ids.join(', ')} may have the only complete replica of ` +
-      `${placesText(stranded.slice(0, MAX_LISTED))}${more}; start the broker and run "odradek topics ` +
+      `${formatPartitions(atRisk.slice(0, MAX_LISTED_PARTITIONS))}${more}; start the broker and run "odradek topics ` +
       `reassign --all --away-from ${ids.join()}", or use --force to leave these partitions offline`,
   );
 }
@@ -64,7 +68,7 @@ async function rejectStranding(session: Session, ids: readonly number[]): Promis
  * Metadata responses omit eligible leader replicas, so only a leader on another broker proves that a copy
  * exists.
  */
-async function strandedPerBroker(session: Session, ids: readonly number[]): Promise<Stranded[]> {
+async function findAtRiskViaBroker(session: Session, ids: readonly number[]): Promise<AtRiskPartition[]> {
   return (await session.admin.describeTopics(null)).flatMap(({ name: topic, partitions }) =>
     partitions
       .filter(({ leader }) => leader < 0 || ids.includes(leader))
@@ -74,21 +78,24 @@ async function strandedPerBroker(session: Session, ids: readonly number[]): Prom
 }
 
 /** @throws PreconditionError if the metadata log cannot be read */
-async function strandedPerController(session: Session, ids: readonly number[]): Promise<Stranded[]> {
+async function findAtRiskViaController(session: Session, ids: readonly number[]): Promise<AtRiskPartition[]> {
   const { readControllerMetadata } = await import('./controller-metadata.ts');
   const { cluster, topics } = await readControllerMetadata(session).catch((error: unknown) => {
     if (!(error instanceof Error && isOperatingError(error))) throw error;
-    throw new Refusal(
+    throw new PreconditionError(
       `cannot check whether broker ${ids.join(', ')} has the only replica of a partition ` +
         `(${error.message}); use --bootstrap-server or a principal with the ClusterAction permission, or ` +
         'skip the check with --force',
     );
   });
-  const leaves = (id: number): boolean => cluster.brokers.has(id) && ids.includes(id);
-  const stays = (id: number): boolean => cluster.brokers.has(id) && !ids.includes(id);
+  const isLeaving = (id: number): boolean => cluster.brokers.has(id) && ids.includes(id);
+  const isRemaining = (id: number): boolean => cluster.brokers.has(id) && !ids.includes(id);
   return [...topics.all()].flatMap((topic) =>
     [...topic.inOrder()]
-      .filter(([, { replicas, isr, elr }]) => replicas.some(leaves) && !isr.some(stays) && !elr.some(stays))
+      .filter(
+        ([, { replicas, isr, elr }]) =>
+          replicas.some(isLeaving) && !isr.some(isRemaining) && !elr.some(isRemaining),
+      )
       .map(([partition]) => ({ topic: topic.name, partition })),
   );
 }
@@ -97,18 +104,18 @@ async function strandedPerController(session: Session, ids: readonly number[]): 
  * Brokers register only at startup, so a running broker would not register again.
  * @throws PreconditionError if the broker is running
  */
-async function refuseLiving(
+async function checkBrokerStopped(
   session: Session,
   id: number,
   broker: BrokerDescription | undefined,
 ): Promise<void> {
-  const where = broker === undefined ? '' : ` at ${broker.host}:${broker.port}`;
+  const address = broker === undefined ? '' : ` at ${broker.host}:${broker.port}`;
   const advice = 'stop it first, or use --force to exclude it from the cluster until it restarts';
   if (broker?.isFenced === false)
-    throw new Refusal(`broker ${id}${where} is active or was active very recently; ${advice}`);
+    throw new PreconditionError(`broker ${id}${address} is active or was active very recently; ${advice}`);
   if (!(await isFetching(session, id))) return;
-  const fenced = broker === undefined ? 'is running' : 'is fenced but still running';
-  throw new Refusal(`broker ${id}${where} ${fenced} and fetching metadata; ${advice}`);
+  const status = broker === undefined ? 'is running' : 'is fenced but still running';
+  throw new PreconditionError(`broker ${id}${address} ${status} and fetching metadata; ${advice}`);
 }
 
 /**
@@ -117,21 +124,21 @@ async function refuseLiving(
  */
 async function isFetching(session: Session, id: number): Promise<boolean> {
   const { clock } = session.ports;
-  let former = await lastFetch(session, id);
-  for (let looks = 0; looks < LOOKS; looks++) {
-    if (former === null) return false;
+  let previous = await lastFetchTimeMs(session, id);
+  for (let poll = 0; poll < POLL_COUNT; poll++) {
+    if (previous === null) return false;
     await new Promise<void>((resolve) => {
-      clock.schedule(clock.monotonicMs() + LOOK_AGAIN_MS, resolve);
+      clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
     });
-    const latest = await lastFetch(session, id);
-    if (latest === null || latest - former < CLOCK_ERROR_MS) return false;
-    former = latest;
+    const latest = await lastFetchTimeMs(session, id);
+    if (latest === null || latest - previous < CLOCK_JITTER_MS) return false;
+    previous = latest;
   }
   return true;
 }
 
 /** Returns the time of the node's last metadata fetch, or null if it has not fetched recently. */
-async function lastFetch({ admin }: Session, id: number): Promise<number | null> {
+async function lastFetchTimeMs({ admin }: Session, id: number): Promise<number | null> {
   const quorum = await describeQuorum(admin);
   const times = quorum.replicas
     .filter((replica) => replica.nodeId === id && !isSilent(replica, quorum))

@@ -4,9 +4,9 @@ import { exit, lineSink } from '../../io/node/process.ts';
 import { UsageError } from '../command-options.ts';
 import type { LazyCommand } from '../lazy-command.ts';
 import { startCommand } from '../start-command.ts';
-import { candidatesFor, type CommandTree } from './candidates.ts';
-import { completionScript, FILES_MARK, SHELLS } from './scripts.ts';
-import { valuesFor } from './values.ts';
+import { completeLine, type CommandTree } from './candidates.ts';
+import { completionScript, FILES_MARKER, SHELLS } from './scripts.ts';
+import { completeValue } from './values.ts';
 
 const HELP = `
 To enable completion in every new shell:
@@ -25,10 +25,10 @@ export function completionCommand(commands: readonly LazyCommand[]): Command {
     .action(async (shell: string | undefined, { line }: { readonly line?: string }) => {
       const out = lineSink('stdout');
       if (line !== undefined) {
-        const found = await candidatesFor(line, commandTree(commands), valuesFor);
-        if (found === null) out(FILES_MARK);
+        const candidates = await completeLine(line, commandTree(commands), completeValue);
+        if (candidates === null) out(FILES_MARKER);
         else
-          for (const { word, description } of found)
+          for (const { word, description } of candidates)
             out(description === undefined ? word : `${word}\t${description}`);
         exit(0);
       }
@@ -49,6 +49,6 @@ export function commandTree(commands: readonly LazyCommand[]): CommandTree {
       ...commands.map(({ name, summary }) => ({ word: name, description: summary })),
     ],
     load: async (name) =>
-      name === 'start' ? start : ((await commands.find((one) => one.name === name)?.load()) ?? null),
+      name === 'start' ? start : ((await commands.find((command) => command.name === name)?.load()) ?? null),
   };
 }

@@ -4,7 +4,7 @@
  */
 
 /** Printed instead of candidates to make the shell complete file names. */
-export const FILES_MARK = ':files';
+export const FILES_MARKER = ':files';
 
 // Readline also splits words at "=" and ":", and replaces only the text after the last separator.
 const BASH = `# bash completion for odradek
@@ -12,7 +12,7 @@ _odradek() {
   local line=\${COMP_LINE:0:COMP_POINT} candidates prefix word breaks=\${COMP_WORDBREAKS//[^=:]/}
   COMPREPLY=()
   candidates=$(eval "\${COMP_WORDS[0]}" completion --line '"$line"' 2>/dev/null) || return 0
-  if [[ $candidates == ${FILES_MARK} ]]; then
+  if [[ $candidates == ${FILES_MARKER} ]]; then
     compopt -o default 2>/dev/null
     return 0
   fi
@@ -34,7 +34,7 @@ _odradek() {
   local -a words_with_space words_without_space descriptions
   line="\${(j: :)words[1,CURRENT-1]} $PREFIX"
   candidates=$(eval "\${words[1]}" completion --line '"$line"' 2>/dev/null) || return 1
-  if [[ $candidates == ${FILES_MARK} ]]; then
+  if [[ $candidates == ${FILES_MARKER} ]]; then
     _files
     return
   fi
@@ -62,7 +62,7 @@ const FISH = `# fish completion for odradek
 function __odradek_complete
   set -l line (commandline -cp)
   set -l candidates (odradek completion --line "$line" 2>/dev/null)
-  if test "$candidates" = ${FILES_MARK}
+  if test "$candidates" = ${FILES_MARKER}
     __fish_complete_path (commandline -ct)
   else
     printf '%s\\n' $candidates

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { splitTypedLine } from './typed-line.ts';
+import { splitCommandLine } from './typed-line.ts';
 
 test('splits a line like a shell and allows an unterminated last word', () => {
   for (const [line, words] of [
@@ -11,5 +11,5 @@ test('splits a line like a shell and allows an unterminated last word', () => {
     [`a 'b c`, ['a', 'b c']],
     [`a "it's" '\\' ''`, ['a', "it's", '\\', '']],
   ] as const)
-    assert.deepEqual(splitTypedLine(line), words, line);
+    assert.deepEqual(splitCommandLine(line), words, line);
 });

@@ -2,7 +2,7 @@
  * Splits a partial command line into words, honoring shell quotes and backslashes. The last element is the
  * word being completed, and is empty if the line ends in whitespace.
  */
-export function splitTypedLine(line: string): string[] {
+export function splitCommandLine(line: string): string[] {
   const words: string[] = [];
   let word: string | null = null;
   let quote: string | null = null;

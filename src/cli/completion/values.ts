@@ -10,15 +10,15 @@ import { createPorts } from '../../io/node/ports.ts';
 import { supportedReleases } from '../../metadata/releases.ts';
 import { ADVERTISED_FEATURES } from '../../metadata/supported-features.ts';
 import { configNames } from '../configs/changes.ts';
-import { CONFIG_KINDS, typeOf } from '../configs/resources.ts';
-import { connectionOf } from '../profile/connection.ts';
-import { Profiles } from '../profile/profiles.ts';
+import { CONFIG_KINDS, parseResourceType } from '../configs/resources.ts';
+import { resolveConnection } from '../profile/connection.ts';
+import { ProfileStore } from '../profile/profiles.ts';
 import { CLIENT_ID } from '../session.ts';
-import type { Candidate, ValuePlace } from './candidates.ts';
+import type { Candidate, ValueContext } from './candidates.ts';
 import { SHELLS } from './scripts.ts';
 
 /** Kept short because the user is waiting at the prompt. */
-const LOOK_UP_TIMEOUT_MS = 1500;
+const LOOKUP_TIMEOUT_MS = 1500;
 
 /** Options that accept a fixed set of values. */
 export const FIXED_VALUES: Readonly<Record<string, readonly string[]>> = {
@@ -36,27 +36,27 @@ const NODE_COMMANDS: readonly string[] = ['start', 'format'];
 /**
  * Returns the candidates for an option value or argument, or null if the shell should complete file names.
  */
-export async function valuesFor(place: ValuePlace): Promise<readonly Candidate[] | null> {
-  const { option, placeholder, command } = place;
+export async function completeValue(context: ValueContext): Promise<readonly Candidate[] | null> {
+  const { option, placeholder, command } = context;
   if (/file|directory/.test(placeholder)) return null;
   const fixed = FIXED_VALUES[option ?? ''];
   if (fixed !== undefined) return asCandidates(fixed);
   if (option === '--feature') return ADVERTISED_FEATURES.map(({ name }) => ({ word: `${name}=` }));
-  if (option === '--profile') return asCandidates(new Profiles().list());
+  if (option === '--profile') return asCandidates(new ProfileStore().list());
   if (placeholder === 'kind') return asCandidates(CONFIG_KINDS);
   if (placeholder === 'shell') return asCandidates(SHELLS);
-  if (option !== null && /^--(\w+-)?config$|^--set$/.test(option)) return configCandidates(place);
-  if (placeholder.startsWith('topic')) return await topics(place);
-  if (placeholder.startsWith('group')) return await groups(place);
-  if (command.parent?.name() === 'cluster' && option === null) return await nodes(place);
+  if (option !== null && /^--(\w+-)?config$|^--set$/.test(option)) return configCandidates(context);
+  if (placeholder.startsWith('topic')) return await topicCandidates(context);
+  if (placeholder.startsWith('group')) return await groupCandidates(context);
+  if (command.parent?.name() === 'cluster' && option === null) return await nodeCandidates(context);
   if (option !== null || placeholder !== 'name' || command.name() === 'create') return [];
   switch (command.parent?.name()) {
     case 'topics':
-      return await topics(place);
+      return await topicCandidates(context);
     case 'profile':
-      return asCandidates(new Profiles().list());
+      return asCandidates(new ProfileStore().list());
     case 'configs':
-      return await resources(place);
+      return await resourceCandidates(context);
     default:
       return [];
   }
@@ -67,23 +67,23 @@ function asCandidates(words: readonly string[]): Candidate[] {
 }
 
 /** Returns config names, followed by `=` if the option expects a value. */
-function configCandidates({ command, placeholder, args }: ValuePlace): Candidate[] {
+function configCandidates({ command, placeholder, args }: ValueContext): Candidate[] {
   const type =
     command.parent?.name() === 'configs'
-      ? typeOf(args[0] ?? '')
+      ? parseResourceType(args[0] ?? '')
       : NODE_COMMANDS.includes(command.name())
         ? ResourceType.BROKER
         : ResourceType.TOPIC;
-  const end = placeholder === 'name=value' ? '=' : '';
-  return type === null ? [] : configNames(type).map((name) => ({ word: name + end }));
+  const suffix = placeholder === 'name=value' ? '=' : '';
+  return type === null ? [] : configNames(type).map((name) => ({ word: name + suffix }));
 }
 
-async function resources(place: ValuePlace): Promise<Candidate[]> {
-  switch (typeOf(place.args[0] ?? '')) {
+async function resourceCandidates(context: ValueContext): Promise<Candidate[]> {
+  switch (parseResourceType(context.args[0] ?? '')) {
     case ResourceType.TOPIC:
-      return await topics(place);
+      return await topicCandidates(context);
     case ResourceType.GROUP:
-      return await groups(place);
+      return await groupCandidates(context);
     case ResourceType.BROKER:
       return [{ word: 'default' }];
     case null:
@@ -93,35 +93,35 @@ async function resources(place: ValuePlace): Promise<Candidate[]> {
   }
 }
 
-async function topics(place: ValuePlace): Promise<Candidate[]> {
-  return await named(place, async (ports, options) => {
-    const found = await new Admin(ports, options).describeTopics(null);
-    return found
+async function topicCandidates(context: ValueContext): Promise<Candidate[]> {
+  return await fetchCandidates(context, async (ports, options) => {
+    const listed = await new Admin(ports, options).describeTopics(null);
+    return listed
       .filter(({ errorCode, isInternal }) => errorCode === ErrorCode.NONE && !isInternal)
       .map(({ name }) => name);
   });
 }
 
-async function groups(place: ValuePlace): Promise<Candidate[]> {
-  return await named(place, async (ports, options) => {
-    const found = await new GroupAdmin(ports, options).listGroups();
-    return found.map(({ groupId }) => groupId);
+async function groupCandidates(context: ValueContext): Promise<Candidate[]> {
+  return await fetchCandidates(context, async (ports, options) => {
+    const listed = await new GroupAdmin(ports, options).listGroups();
+    return listed.map(({ groupId }) => groupId);
   });
 }
 
 /** Returns the node IDs that are valid arguments for an `odradek cluster` subcommand. */
-async function nodes(place: ValuePlace): Promise<Candidate[]> {
-  const verb = place.command.name();
-  return await named(place, async (ports, options) => {
+async function nodeCandidates(context: ValueContext): Promise<Candidate[]> {
+  const subcommand = context.command.name();
+  return await fetchCandidates(context, async (ports, options) => {
     const admin = new Admin(ports, options);
     const { replicas } = await describeQuorum(admin);
-    const idsOf = (isObserver: boolean) =>
+    const replicaIds = (isObserver: boolean) =>
       replicas.filter(({ role }) => (role === 'observer') === isObserver).map(({ nodeId }) => nodeId);
-    if (verb === 'remove-controller') return idsOf(false).map(String);
-    const brokers = options.ofControllers === true ? [] : await describeBrokers(admin);
+    if (subcommand === 'remove-controller') return replicaIds(false).map(String);
+    const brokers = options.bootstrapsFromControllers === true ? [] : await describeBrokers(admin);
     const brokerIds = brokers.map(({ nodeId }) => nodeId);
-    if (verb === 'unregister') return brokerIds.map(String);
-    return idsOf(true)
+    if (subcommand === 'unregister') return brokerIds.map(String);
+    return replicaIds(true)
       .filter((id) => !brokerIds.includes(id))
       .map(String);
   });
@@ -131,9 +131,9 @@ async function nodes(place: ValuePlace): Promise<Candidate[]> {
  * Fetches candidates from the cluster that the command line refers to, or returns none if the request fails.
  * Connections are left open because the process exits right afterwards.
  */
-async function named(
-  { options }: ValuePlace,
-  ask: (ports: ClientPorts, options: AdminOptions) => Promise<string[]>,
+async function fetchCandidates(
+  { options }: ValueContext,
+  listNames: (ports: ClientPorts, options: AdminOptions) => Promise<string[]>,
 ): Promise<Candidate[]> {
   const profile = options.get('--profile')?.at(-1);
   const commandConfig = options.get('--command-config')?.at(-1);
@@ -141,21 +141,21 @@ async function named(
     const {
       bootstrap,
       security,
-      ofControllers = false,
-    } = connectionOf({
+      bootstrapsFromControllers = false,
+    } = resolveConnection({
       timeout: '',
       bootstrapServer: options.get('--bootstrap-server') ?? [],
       bootstrapController: options.get('--bootstrap-controller') ?? [],
       ...(profile === undefined ? {} : { profile }),
       ...(commandConfig === undefined ? {} : { commandConfig }),
     });
-    const limits = { timeoutMs: LOOK_UP_TIMEOUT_MS, requestTimeoutMs: LOOK_UP_TIMEOUT_MS };
-    const names = await ask(createPorts(), {
+    const timeouts = { timeoutMs: LOOKUP_TIMEOUT_MS, requestTimeoutMs: LOOKUP_TIMEOUT_MS };
+    const names = await listNames(createPorts(), {
       bootstrap,
       security,
-      ofControllers,
+      bootstrapsFromControllers,
       clientId: CLIENT_ID,
-      ...limits,
+      ...timeouts,
     });
     return asCandidates(names.sort());
   } catch (error) {

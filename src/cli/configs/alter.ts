@@ -1,17 +1,26 @@
-import { alterConfigs, resourceText, ResourceType } from '../../client/configs.ts';
+import { alterConfigs, formatResource, ResourceType } from '../../client/configs.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { inSession } from '../session.ts';
-import { withNearestTopic } from '../suggestion.ts';
-import { type ChangeFlags, changesOf, checkDeleted, withNearestConfig } from './changes.ts';
+import { withSession } from '../session.ts';
+import { withTopicSuggestion } from '../suggestion.ts';
+import {
+  type ConfigChangeFlags,
+  parseConfigChanges,
+  checkDeletedConfigsExist,
+  withConfigSuggestion,
+} from './changes.ts';
 import { alterQuotas } from './quotas.ts';
-import { checkBrokers, resourcesOf, typeOf } from './resources.ts';
+import { checkBrokersExist, parseConfigResources, parseResourceType } from './resources.ts';
 
-export interface AlterFlags extends ConnectionFlags, ChangeFlags {}
+export interface AlterConfigsFlags extends ConnectionFlags, ConfigChangeFlags {}
 
 /** Implements `odradek configs alter`. */
-export async function alter(kind: string, names: readonly string[], flags: AlterFlags): Promise<void> {
-  const type = typeOf(kind);
-  const changes = changesOf(flags);
+export async function runAlterConfigs(
+  kind: string,
+  names: readonly string[],
+  flags: AlterConfigsFlags,
+): Promise<void> {
+  const type = parseResourceType(kind);
+  const changes = parseConfigChanges(flags);
   if (changes.length === 0)
     throw new UsageError(
       'no changes specified; use --config, --delete-config, --append-config or --subtract-config',
@@ -20,24 +29,24 @@ export async function alter(kind: string, names: readonly string[], flags: Alter
     await alterQuotas(names, flags, changes);
     return;
   }
-  const resources = resourcesOf(type, names);
+  const resources = parseConfigResources(type, names);
   const validateOnly = flags.dryRun ?? false;
-  await inSession(flags, async (session) => {
+  await withSession(flags, async (session) => {
     const { admin } = session;
-    await checkBrokers(session, resources);
-    for (const resource of resources) await checkDeleted(admin, resource, changes);
-    const outcomes = await alterConfigs(admin, resources, changes, { validateOnly });
-    const changed = changes.map(({ name }) => name);
-    for (const { name, error } of outcomes) {
+    await checkBrokersExist(session, resources);
+    for (const resource of resources) await checkDeletedConfigsExist(admin, resource, changes);
+    const results = await alterConfigs(admin, resources, changes, { validateOnly });
+    const changedNames = changes.map(({ name }) => name);
+    for (const { name, error } of results) {
       if (error === null) continue;
-      const explained = withNearestConfig(error, type, changed);
+      const withHint = withConfigSuggestion(error, type, changedNames);
       session.fail(
-        type === ResourceType.TOPIC ? await withNearestTopic(session, explained, name) : explained,
+        type === ResourceType.TOPIC ? await withTopicSuggestion(session, withHint, name) : withHint,
       );
     }
     if (session.json) {
-      const rows = outcomes.map(({ name, error, ...resource }) => ({
-        resource: resourceText({ ...resource, name }),
+      const rows = results.map(({ name, error, ...resource }) => ({
+        resource: formatResource({ ...resource, name }),
         name,
         altered: error === null && !validateOnly,
         error: error?.message ?? null,
@@ -45,8 +54,8 @@ export async function alter(kind: string, names: readonly string[], flags: Alter
       session.out(JSON.stringify(rows, null, 2));
       return;
     }
-    const done = validateOnly ? 'Would update' : 'Updated';
-    for (const { error, ...resource } of outcomes)
-      if (error === null) session.out(`${done} configs for ${resourceText(resource)}.`);
+    const action = validateOnly ? 'Would update' : 'Updated';
+    for (const { error, ...resource } of results)
+      if (error === null) session.out(`${action} configs for ${formatResource(resource)}.`);
   });
 }

@@ -8,17 +8,17 @@ import {
   ConfigOperation,
   type ConfigResource,
   describeConfigs,
-  resourceText,
+  formatResource,
   ResourceType,
 } from '../../client/configs.ts';
 import { brokerConfigNames } from '../../config/broker-configs.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs } from '../../config/tables/group.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
-import { collected, settingsOf, UsageError } from '../command-options.ts';
-import { withNearest } from '../suggestion.ts';
+import { collectValues, parseKeyValuePairs, UsageError } from '../command-options.ts';
+import { withSuggestion } from '../suggestion.ts';
 
-export interface ChangeFlags {
+export interface ConfigChangeFlags {
   readonly config?: readonly string[];
   readonly deleteConfig?: readonly string[];
   readonly appendConfig?: readonly string[];
@@ -26,32 +26,40 @@ export interface ChangeFlags {
   readonly dryRun?: boolean;
 }
 
-export function withChanges(command: Command): Command {
+export function withConfigChangeOptions(command: Command): Command {
   return command
-    .option('-c, --config <name=value>', 'set a config, e.g. retention.ms=3600000 (repeatable)', collected)
+    .option(
+      '-c, --config <name=value>',
+      'set a config, e.g. retention.ms=3600000 (repeatable)',
+      collectValues,
+    )
     .option(
       '-d, --delete-config <name>',
       'delete a config override, reverting to the default (repeatable)',
-      collected,
+      collectValues,
     )
-    .option('--append-config <name=value>', 'append a value to a list config (repeatable)', collected)
-    .option('--subtract-config <name=value>', 'remove a value from a list config (repeatable)', collected)
+    .option('--append-config <name=value>', 'append a value to a list config (repeatable)', collectValues)
+    .option('--subtract-config <name=value>', 'remove a value from a list config (repeatable)', collectValues)
     .option('--dry-run', 'validate the changes on the broker without applying them');
 }
 
 /** Converts the options to config changes. The result may be empty. @throws UsageError */
-export function changesOf(flags: ChangeFlags): ConfigChange[] {
-  const valued = (option: string, texts: readonly string[] | undefined, operation: number) =>
-    Object.entries(settingsOf(option, texts ?? [])).map(([name, value]) => ({ name, operation, value }));
+export function parseConfigChanges(flags: ConfigChangeFlags): ConfigChange[] {
+  const parseChanges = (option: string, values: readonly string[] | undefined, operation: number) =>
+    Object.entries(parseKeyValuePairs(option, values ?? [])).map(([name, value]) => ({
+      name,
+      operation,
+      value,
+    }));
   const deleted = (flags.deleteConfig ?? [])
     .flatMap((text) => text.split(','))
     .map((name) => name.trim())
     .map((name) => ({ name, operation: ConfigOperation.DELETE, value: null }));
   const changes = [
-    ...valued('--config', flags.config, ConfigOperation.SET),
+    ...parseChanges('--config', flags.config, ConfigOperation.SET),
     ...deleted,
-    ...valued('--append-config', flags.appendConfig, ConfigOperation.APPEND),
-    ...valued('--subtract-config', flags.subtractConfig, ConfigOperation.SUBTRACT),
+    ...parseChanges('--append-config', flags.appendConfig, ConfigOperation.APPEND),
+    ...parseChanges('--subtract-config', flags.subtractConfig, ConfigOperation.SUBTRACT),
   ];
   const seen = new Set<string>();
   for (const { name } of changes) {
@@ -76,18 +84,22 @@ export function configNames(type: number): readonly string[] {
  * Adds a "did you mean" suggestion to an INVALID_CONFIG error caused by an unknown name. Other errors are
  * returned unchanged.
  */
-export function withNearestConfig(error: ClientError, type: number, names: readonly string[]): ClientError {
+export function withConfigSuggestion(
+  error: ClientError,
+  type: number,
+  names: readonly string[],
+): ClientError {
   if (error.errorCode !== ErrorCode.INVALID_CONFIG) return error;
   const known = configNames(type);
   const unknown = names.find((name) => !known.includes(name));
-  return unknown === undefined ? error : withNearest(error, unknown, known);
+  return unknown === undefined ? error : withSuggestion(error, unknown, known);
 }
 
 /**
  * Rejects the deletion of an unknown config, which the broker would ignore and report as successful.
  * @throws ClientError
  */
-export async function checkDeleted(
+export async function checkDeletedConfigsExist(
   admin: Admin,
   resource: ConfigResource,
   changes: readonly ConfigChange[],
@@ -102,7 +114,7 @@ export async function checkDeleted(
   if (described === undefined || described.error !== null) return;
   const unknown = names.find((name) => !described.configs.some((config) => config.name === name));
   if (unknown === undefined) return;
-  const what = `cannot alter configs for ${resourceText(resource)}: unknown config ${unknown}`;
-  const error = new ClientError('BROKER_ANSWER', what, { errorCode: ErrorCode.INVALID_CONFIG });
-  throw withNearestConfig(error, resource.type, names);
+  const message = `cannot alter configs for ${formatResource(resource)}: unknown config ${unknown}`;
+  const error = new ClientError('BROKER_ANSWER', message, { errorCode: ErrorCode.INVALID_CONFIG });
+  throw withConfigSuggestion(error, resource.type, names);
 }

@@ -1,9 +1,9 @@
 /** Defines `odradek configs` and its subcommands. */
 import { Command } from 'commander';
-import { collected, withConnection } from '../command-options.ts';
-import { alter } from './alter.ts';
-import { withChanges } from './changes.ts';
-import { describe } from './describe.ts';
+import { collectValues, withConnectionOptions } from '../command-options.ts';
+import { runAlterConfigs } from './alter.ts';
+import { withConfigChangeOptions } from './changes.ts';
+import { runDescribeConfigs } from './describe.ts';
 
 const HELP = `
 Resource kinds:
@@ -30,7 +30,7 @@ export function configsCommand(): Command {
     .helpCommand(false)
     .description('Describe and alter configs for topics, brokers, groups, client metrics and clients.')
     .addHelpText('after', HELP);
-  withConnection(configs.command('describe <kind> [name...]'))
+  withConnectionOptions(configs.command('describe <kind> [name...]'))
     .description(
       'Show configs with their values and sources. If no name is given, describes every resource of that ' +
         'kind.',
@@ -38,14 +38,14 @@ export function configsCommand(): Command {
     .option(
       '-c, --config <name>',
       'show only this config, even if it has its default value (repeatable)',
-      collected,
+      collectValues,
     )
     .option('-a, --all', 'include configs that have their default value')
     .addHelpText('after', HELP)
-    .action(describe);
-  withChanges(withConnection(configs.command('alter <kind> <name...>')))
+    .action(runDescribeConfigs);
+  withConfigChangeOptions(withConnectionOptions(configs.command('alter <kind> <name...>')))
     .description('Set or delete config overrides.')
     .addHelpText('after', HELP)
-    .action(alter);
+    .action(runAlterConfigs);
   return configs;
 }

@@ -4,56 +4,66 @@ import {
   type DescribedConfig,
   describeConfigs,
   type ResourceConfigs,
-  resourceText,
+  formatResource,
 } from '../../client/configs.ts';
 import { ConfigSource } from '../../config/config-synonyms.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { inSession, type Session } from '../session.ts';
-import { withNearest, withNearestTopic } from '../suggestion.ts';
-import { tableLines } from '../table.ts';
+import { withSession, type Session } from '../session.ts';
+import { withSuggestion, withTopicSuggestion } from '../suggestion.ts';
+import { formatTable } from '../table.ts';
 import { configNames } from './changes.ts';
 import { describeQuotas } from './quotas.ts';
-import { allResources, checkBrokers, resourcesOf, sourceText, typeOf } from './resources.ts';
+import {
+  listAllResources,
+  checkBrokersExist,
+  parseConfigResources,
+  formatConfigSource,
+  parseResourceType,
+} from './resources.ts';
 
-export interface DescribeFlags extends ConnectionFlags {
+export interface DescribeConfigsFlags extends ConnectionFlags {
   readonly config?: readonly string[];
   readonly all?: boolean;
 }
 
 /** Implements `odradek configs describe`. */
-export async function describe(kind: string, names: readonly string[], flags: DescribeFlags): Promise<void> {
-  const type = typeOf(kind);
+export async function runDescribeConfigs(
+  kind: string,
+  names: readonly string[],
+  flags: DescribeConfigsFlags,
+): Promise<void> {
+  const type = parseResourceType(kind);
   if (type === null) {
     await describeQuotas(names, flags);
     return;
   }
-  const named = resourcesOf(type, names);
+  const requested = parseConfigResources(type, names);
   const keys = flags.config?.flatMap((text) => text.split(',')) ?? null;
-  await inSession(flags, async (session) => {
-    await checkBrokers(session, named);
-    const resources = named.length > 0 ? named : await allResources(session, type);
+  await withSession(flags, async (session) => {
+    await checkBrokersExist(session, requested);
+    const resources = requested.length > 0 ? requested : await listAllResources(session, type);
     const described = resources.length === 0 ? [] : await describeConfigs(session.admin, resources, keys);
-    const known = described.filter(({ error }) => error === null);
+    const successful = described.filter(({ error }) => error === null);
     for (const { name, error } of described)
-      if (error !== null) session.fail(await withNearestTopic(session, error, name));
-    const names = new Set(known.flatMap(({ configs }) => configs.map(({ name }) => name)));
-    if (known.length > 0)
-      for (const key of keys ?? []) if (!names.has(key)) session.fail(unknownConfig(key, type));
-    const wanted = known.map((resource) => ({ ...resource, configs: shown(resource, flags) }));
-    if (session.json) session.out(JSON.stringify(wanted.map(asJson), null, 2));
-    else if (keys === null) print(session, wanted, named.length > 0);
-    else printTold(session, wanted);
+      if (error !== null) session.fail(await withTopicSuggestion(session, error, name));
+    const names = new Set(successful.flatMap(({ configs }) => configs.map(({ name }) => name)));
+    if (successful.length > 0)
+      for (const key of keys ?? []) if (!names.has(key)) session.fail(unknownConfigError(key, type));
+    const selected = successful.map((resource) => ({ ...resource, configs: selectConfigs(resource, flags) }));
+    if (session.json) session.out(JSON.stringify(selected.map(toJson), null, 2));
+    else if (keys === null) printWithNotes(session, selected, requested.length > 0);
+    else printConfigs(session, selected);
   });
 }
 
-function unknownConfig(name: string, type: number): ClientError {
+function unknownConfigError(name: string, type: number): ClientError {
   const text = `unknown config ${name}`;
   const error = new ClientError('BROKER_ANSWER', text, { errorCode: ErrorCode.INVALID_CONFIG });
-  return withNearest(error, name, configNames(type));
+  return withSuggestion(error, name, configNames(type));
 }
 
 /** Omits configs that have their default value unless `--all` or `--config` is set. */
-function shown({ configs }: ResourceConfigs, flags: DescribeFlags): DescribedConfig[] {
+function selectConfigs({ configs }: ResourceConfigs, flags: DescribeConfigsFlags): DescribedConfig[] {
   const all = flags.all === true || flags.config !== undefined;
   return configs
     .filter(({ source }) => all || source !== ConfigSource.DEFAULT)
@@ -61,54 +71,58 @@ function shown({ configs }: ResourceConfigs, flags: DescribeFlags): DescribedCon
 }
 
 /** @param hasExplicitNames if true, prints a note for each resource that has no overrides */
-function print(session: Session, resources: readonly ResourceConfigs[], named: boolean): void {
-  printTold(session, resources);
-  const bare = resources.filter(({ configs }) => configs.length === 0);
-  if (named)
-    for (const one of bare)
-      session.note(`No config overrides for ${resourceText(one)}. Use --all to show the defaults.`);
-  else if (bare.length === resources.length)
+function printWithNotes(
+  session: Session,
+  resources: readonly ResourceConfigs[],
+  hasExplicitNames: boolean,
+): void {
+  printConfigs(session, resources);
+  const withoutOverrides = resources.filter(({ configs }) => configs.length === 0);
+  if (hasExplicitNames)
+    for (const resource of withoutOverrides)
+      session.note(`No config overrides for ${formatResource(resource)}. Use --all to show the defaults.`);
+  else if (withoutOverrides.length === resources.length)
     session.note('No config overrides found. Use --all to show the defaults.');
 }
 
-function printTold(session: Session, resources: readonly ResourceConfigs[]): void {
+function printConfigs(session: Session, resources: readonly ResourceConfigs[]): void {
   for (const [i, resource] of resources.filter(({ configs }) => configs.length > 0).entries()) {
     if (i > 0) session.out('');
-    session.out(resourceText(resource));
-    for (const line of configLines(resource.configs)) session.out(`  ${line}`);
+    session.out(formatResource(resource));
+    for (const line of formatConfigTable(resource.configs)) session.out(`  ${line}`);
   }
 }
 
-function configLines(configs: readonly DescribedConfig[]): string[] {
+function formatConfigTable(configs: readonly DescribedConfig[]): string[] {
   const rows = configs.map((config) => [
     config.name,
-    valueText(config),
-    sourceText(config.source),
-    overridden(config),
+    formatValue(config),
+    formatConfigSource(config.source),
+    formatOverriddenValue(config),
   ]);
-  return tableLines(['CONFIG', 'VALUE', 'SET BY', 'INSTEAD OF'], rows);
+  return formatTable(['CONFIG', 'VALUE', 'SET BY', 'INSTEAD OF'], rows);
 }
 
-function valueText({ value, isSensitive }: DescribedConfig): string {
+function formatValue({ value, isSensitive }: DescribedConfig): string {
   return isSensitive ? '(hidden)' : (value ?? '');
 }
 
 /** Formats the value that this config overrides, with its source and, if different, its name. */
-function overridden({ name, source, isSensitive, synonyms }: DescribedConfig): string {
+function formatOverriddenValue({ name, source, isSensitive, synonyms }: DescribedConfig): string {
   const next = synonyms.find((synonym) => synonym.source !== source);
   if (next === undefined || isSensitive || !next.value) return '';
   const setting = next.name === name ? next.value : `${next.name}=${next.value}`;
-  return `${setting} (${sourceText(next.source)})`;
+  return `${setting} (${formatConfigSource(next.source)})`;
 }
 
-function asJson({ type, name, configs }: ResourceConfigs) {
+function toJson({ type, name, configs }: ResourceConfigs) {
   return {
-    resource: resourceText({ type, name }),
+    resource: formatResource({ type, name }),
     name,
     configs: configs.map(({ source, synonyms, ...config }) => ({
       ...config,
-      source: sourceText(source),
-      synonyms: synonyms.map((synonym) => ({ ...synonym, source: sourceText(synonym.source) })),
+      source: formatConfigSource(source),
+      synonyms: synonyms.map((synonym) => ({ ...synonym, source: formatConfigSource(synonym.source) })),
     })),
   };
 }

@@ -3,12 +3,12 @@ import { ClientError } from '../../client/client-error.ts';
 import { type ConfigResource, listConfigResources, ResourceType } from '../../client/configs.ts';
 import { ConfigSource } from '../../config/config-synonyms.ts';
 import { nearestName } from '../../config/nearest.ts';
-import { UsageError, wholeNumber } from '../command-options.ts';
+import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { visible } from '../topics/matching.ts';
+import { visibleTopics } from '../topics/matching.ts';
 
 /** Config resource types by CLI name. Plural forms are also accepted. */
-const KINDS: Readonly<Record<string, number>> = {
+const RESOURCE_TYPES: Readonly<Record<string, number>> = {
   topic: ResourceType.TOPIC,
   broker: ResourceType.BROKER,
   'broker-logger': ResourceType.BROKER_LOGGER,
@@ -20,48 +20,56 @@ const KINDS: Readonly<Record<string, number>> = {
 export const CLIENT_KIND = 'client';
 
 /** All kinds, for help and completion. */
-export const CONFIG_KINDS: readonly string[] = [...Object.keys(KINDS), CLIENT_KIND];
+export const CONFIG_KINDS: readonly string[] = [...Object.keys(RESOURCE_TYPES), CLIENT_KIND];
 
 /** Resource types whose name is a broker ID. */
-const OF_BROKERS: readonly number[] = [ResourceType.BROKER, ResourceType.BROKER_LOGGER];
+const BROKER_RESOURCE_TYPES: readonly number[] = [ResourceType.BROKER, ResourceType.BROKER_LOGGER];
 
 /** Used in place of a broker ID to select the cluster-wide default. */
-const ALL_BROKERS = 'default';
+const DEFAULT_BROKER_NAME = 'default';
 
 /** Returns the resource type for a kind, or null for client quotas. @throws UsageError */
-export function typeOf(kind: string): number | null {
+export function parseResourceType(kind: string): number | null {
   const name = CONFIG_KINDS.includes(kind) ? kind : kind.replace(/s$/, '');
   if (name === CLIENT_KIND) return null;
-  const type = KINDS[name];
+  const type = RESOURCE_TYPES[name];
   if (type !== undefined) return type;
   const nearest = nearestName(kind, CONFIG_KINDS);
-  const meant = nearest === null ? '' : ` (did you mean ${nearest}?)`;
-  throw new UsageError(`unknown resource kind "${kind}"${meant}; expected one of ${CONFIG_KINDS.join(', ')}`);
+  const suggestion = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+  throw new UsageError(
+    `unknown resource kind "${kind}"${suggestion}; expected one of ${CONFIG_KINDS.join(', ')}`,
+  );
 }
 
 /** Converts name arguments to distinct config resources. @throws UsageError */
-export function resourcesOf(type: number, names: readonly string[]): ConfigResource[] {
+export function parseConfigResources(type: number, names: readonly string[]): ConfigResource[] {
   return [...new Set(names)].map((name) => {
-    if (!OF_BROKERS.includes(type)) return { type, name };
+    if (!BROKER_RESOURCE_TYPES.includes(type)) return { type, name };
     return {
       type,
-      name: type === ResourceType.BROKER && name === ALL_BROKERS ? '' : String(wholeNumber('broker', name)),
+      name:
+        type === ResourceType.BROKER && name === DEFAULT_BROKER_NAME
+          ? ''
+          : String(parseInteger('broker', name)),
     };
   });
 }
 
 /** Lists every resource of a type. For brokers, the cluster-wide default comes first. @throws ClientError */
-export async function allResources(session: Session, type: number): Promise<ConfigResource[]> {
+export async function listAllResources(session: Session, type: number): Promise<ConfigResource[]> {
   const { admin } = session;
-  const named = (names: readonly string[]) => names.map((name) => ({ type, name }));
+  const toResources = (names: readonly string[]) => names.map((name) => ({ type, name }));
   if (type === ResourceType.TOPIC)
-    return named(visible(await admin.describeTopics(null), false).map(({ name }) => name));
+    return toResources(visibleTopics(await admin.describeTopics(null), false).map(({ name }) => name));
   if (type === ResourceType.BROKER) {
     const { brokers } = await admin.describeCluster();
-    return named(['', ...brokers.map(({ nodeId }) => String(nodeId)).sort((a, b) => Number(a) - Number(b))]);
+    return toResources([
+      '',
+      ...brokers.map(({ nodeId }) => String(nodeId)).sort((a, b) => Number(a) - Number(b)),
+    ]);
   }
   try {
-    return named((await listConfigResources(admin, type)).sort());
+    return toResources((await listConfigResources(admin, type)).sort());
   } catch (error) {
     if (!(error instanceof ClientError) || error.reason !== 'VERSION_UNSUPPORTED') throw error;
     throw new UsageError('this broker cannot list resources of this kind; specify a resource name');
@@ -69,12 +77,15 @@ export async function allResources(session: Session, type: number): Promise<Conf
 }
 
 /** @throws ClientError if a resource refers to a broker that is not in the cluster */
-export async function checkBrokers(session: Session, resources: readonly ConfigResource[]): Promise<void> {
-  const wanted = resources.filter(({ type, name }) => OF_BROKERS.includes(type) && name !== '');
-  if (wanted.length === 0) return;
+export async function checkBrokersExist(
+  session: Session,
+  resources: readonly ConfigResource[],
+): Promise<void> {
+  const requested = resources.filter(({ type, name }) => BROKER_RESOURCE_TYPES.includes(type) && name !== '');
+  if (requested.length === 0) return;
   const { brokers } = await session.admin.describeCluster();
   const ids = brokers.map(({ nodeId }) => String(nodeId));
-  const missing = wanted.find(({ name }) => !ids.includes(name));
+  const missing = requested.find(({ name }) => !ids.includes(name));
   if (missing === undefined) return;
   const text = `broker ${missing.name} not found; available brokers: ${ids.join(', ')}`;
   throw new ClientError('BROKER_ANSWER', text, { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED });
@@ -84,7 +95,7 @@ export async function checkBrokers(session: Session, resources: readonly ConfigR
 const LOGGER_SOURCE = 6;
 
 /** Display names of the DescribeConfigs config sources. */
-const SOURCES: Readonly<Record<number, string>> = {
+const SOURCE_NAMES: Readonly<Record<number, string>> = {
   [ConfigSource.TOPIC]: 'topic',
   [ConfigSource.DYNAMIC_BROKER]: 'broker',
   [ConfigSource.DYNAMIC_DEFAULT_BROKER]: 'all brokers',
@@ -95,6 +106,6 @@ const SOURCES: Readonly<Record<number, string>> = {
   [ConfigSource.GROUP]: 'group',
 };
 
-export function sourceText(source: number): string {
-  return SOURCES[source] ?? `source ${source}`;
+export function formatConfigSource(source: number): string {
+  return SOURCE_NAMES[source] ?? `source ${source}`;
 }

@@ -1,6 +1,6 @@
 /** Defines `odradek consume`. */
 import { Command, Option } from 'commander';
-import { joined, withConnection } from '../command-options.ts';
+import { joinValues, withConnectionOptions } from '../command-options.ts';
 import { JSON_HELP } from '../produce/json-help.ts';
 import { consume } from './consume.ts';
 import { FORMAT_HELP } from './format.ts';
@@ -20,13 +20,13 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 export function consumeCommand(): Command {
-  const command = withConnection(new Command('consume'))
+  const command = withConnectionOptions(new Command('consume'))
     .description(
       'Consume records and print them. By default, reads each partition from the beginning and exits ' +
         'at its current end offset.',
     )
     .argument('<topic...>', 'topics to consume')
-    .option('-p, --partition <number,...>', 'consume only these partitions', joined)
+    .option('-p, --partition <number,...>', 'consume only these partitions', joinValues)
     .option('-o, --offset <place>', 'where to start: earliest, latest or an offset (default: earliest)')
     .option('--newest <count>', 'start this many records before the end of each partition')
     .option(

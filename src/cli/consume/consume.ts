@@ -1,18 +1,29 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { brokerAnswer } from '../../client/client-error.ts';
+import { responseError } from '../../client/client-error.ts';
 import { Consumer } from '../../client/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { byteSink } from '../../io/node/streams.ts';
-import { type ConnectionFlags, durationMs, UsageError, wholeNumber } from '../command-options.ts';
-import { EndRequest } from '../end-request.ts';
-import { CLIENT_ID, inSession, type Session } from '../session.ts';
-import { compileFormat, jsonLine } from './format.ts';
+import { type ConnectionFlags, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import { ShutdownSignal } from '../end-request.ts';
+import { CLIENT_ID, withSession, type Session } from '../session.ts';
+import { compileFormat, formatJsonLine } from './format.ts';
 import { consumeInGroup } from './group-reading.ts';
-import { beginnings, parseStart, spansOf, type StartFlags } from './places.ts';
-import { Printer } from './printer.ts';
-import { assignSpans, isRead, POLL_MS, type Reading, readOnce } from './reading.ts';
+import {
+  resolveStartOffsets,
+  parseStartPosition,
+  resolveOffsetRanges,
+  type StartPositionFlags,
+} from './places.ts';
+import { RecordPrinter } from './printer.ts';
+import {
+  assignRanges,
+  hasReachedEnd,
+  POLL_TIMEOUT_MS,
+  type ConsumeContext,
+  pollAndPrint,
+} from './reading.ts';
 
-export interface ConsumeFlags extends ConnectionFlags, StartFlags {
+export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags {
   readonly partition?: string;
   readonly follow?: boolean;
   readonly maxMessages?: string;
@@ -25,11 +36,12 @@ export interface ConsumeFlags extends ConnectionFlags, StartFlags {
 
 /** Implements `odradek consume`. */
 export async function consume(topics: readonly string[], flags: ConsumeFlags): Promise<void> {
-  const start = parseStart(flags);
-  const write = flags.json === true ? jsonLine : compileFormat(flags.format);
+  const start = parseStartPosition(flags);
+  const formatRecord = flags.json === true ? formatJsonLine : compileFormat(flags.format);
   const partitions =
-    flags.partition?.split(',').map((text) => wholeNumber('--partition', text.trim())) ?? null;
-  const max = flags.maxMessages === undefined ? null : wholeNumber('--max-messages', flags.maxMessages);
+    flags.partition?.split(',').map((text) => parseInteger('--partition', text.trim())) ?? null;
+  const maxMessages =
+    flags.maxMessages === undefined ? null : parseInteger('--max-messages', flags.maxMessages);
   if (flags.isolation !== 'read_uncommitted' && flags.isolation !== 'read_committed')
     throw new UsageError(
       `invalid --isolation "${flags.isolation}": expected read_uncommitted or read_committed`,
@@ -37,8 +49,8 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
   if (flags.group !== undefined && partitions !== null)
     throw new UsageError('--partition cannot be used with --group because the group assigns the partitions');
   const isolationLevel = flags.isolation;
-  const sessionTimeoutMs = durationMs('--session-timeout', flags.sessionTimeout);
-  await inSession(flags, async (session) => {
+  const sessionTimeoutMs = parseDurationMs('--session-timeout', flags.sessionTimeout);
+  await withSession(flags, async (session) => {
     const { ports, bootstrap, security, timeoutMs } = session;
     const consumer = new Consumer(ports, {
       bootstrap,
@@ -46,55 +58,55 @@ export async function consume(topics: readonly string[], flags: ConsumeFlags): P
       clientId: CLIENT_ID,
       requestTimeoutMs: timeoutMs,
       isolationLevel,
-      maxWaitMs: POLL_MS,
+      maxWaitMs: POLL_TIMEOUT_MS,
       ...(flags.rack === undefined ? {} : { rack: flags.rack }),
     });
-    const printer = new Printer(byteSink(), write, max);
-    const end = new EndRequest();
-    const reading: Reading = {
+    const printer = new RecordPrinter(byteSink(), formatRecord, maxMessages);
+    const shutdown = new ShutdownSignal();
+    const context: ConsumeContext = {
       session,
       consumer,
       printer,
       follow: flags.follow ?? false,
       readCommitted: isolationLevel === 'read_committed',
-      over: () => end.came || printer.over,
+      shouldStop: () => shutdown.isRequested || printer.isDone,
     };
     try {
       if (flags.group !== undefined)
-        await consumeInGroup(reading, { groupId: flags.group, topics, start, sessionTimeoutMs });
-      else await consumeAlone(reading, await placesOf(session, topics, partitions), start);
+        await consumeInGroup(context, { groupId: flags.group, topics, start, sessionTimeoutMs });
+      else await consumeWithoutGroup(context, await resolvePartitions(session, topics, partitions), start);
     } finally {
       consumer.close();
     }
-    if (printer.count === 0 && !reading.follow && !session.json && max !== 0)
+    if (printer.count === 0 && !context.follow && !session.json && maxMessages !== 0)
       session.note('No records found.');
   });
 }
 
-async function consumeAlone(
-  reading: Reading,
-  places: readonly TopicPartition[],
-  start: ReturnType<typeof parseStart>,
+async function consumeWithoutGroup(
+  context: ConsumeContext,
+  partitions: readonly TopicPartition[],
+  start: ReturnType<typeof parseStartPosition>,
 ): Promise<void> {
-  const { session, follow, over } = reading;
-  const begun = await beginnings(session, places, start ?? { kind: 'earliest' }, follow);
-  const spans = await spansOf(session, begun, reading);
-  assignSpans(reading, spans);
-  while (!over() && !isRead(reading, spans)) await readOnce(reading);
+  const { session, follow, shouldStop } = context;
+  const assignments = await resolveStartOffsets(session, partitions, start ?? { kind: 'earliest' }, follow);
+  const ranges = await resolveOffsetRanges(session, assignments, context);
+  assignRanges(context, ranges);
+  while (!shouldStop() && !hasReachedEnd(context, ranges)) await pollAndPrint(context);
 }
 
 /**
  * Returns the requested partitions of each topic, or all of them if `partitions` is null. @throws
  * ClientError, UsageError
  */
-async function placesOf(
+async function resolvePartitions(
   session: Session,
   topics: readonly string[],
   partitions: readonly number[] | null,
 ): Promise<TopicPartition[]> {
   const described = await session.admin.describeTopics([...new Set(topics)]);
   return described.flatMap(({ name, errorCode, partitions: all }) => {
-    if (errorCode !== ErrorCode.NONE) throw brokerAnswer(`topic ${name}`, errorCode);
+    if (errorCode !== ErrorCode.NONE) throw responseError(`topic ${name}`, errorCode);
     for (const partition of partitions ?? []) {
       if (partition >= all.length)
         throw new UsageError(

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../command-options.ts';
-import { compileFormat, jsonLine, type PlacedRecord } from './format.ts';
+import { compileFormat, formatJsonLine, type ConsumedRecord } from './format.ts';
 
-const placed = (key: Buffer | null, value: Buffer | null): PlacedRecord => ({
+const consumedRecord = (key: Buffer | null, value: Buffer | null): ConsumedRecord => ({
   topic: 'spool',
   partition: 2,
   record: {
@@ -21,18 +21,18 @@ const placed = (key: Buffer | null, value: Buffer | null): PlacedRecord => ({
 test('supports all kcat format specifiers and escape sequences', () => {
   const format = compileFormat('%t/%p/%o %T %k(%K)=%s(%S) %h 100%%\\t\\x41\\\\\\n');
   assert.equal(
-    format(placed(Buffer.from('k'), Buffer.from('value'))).toString(),
+    format(consumedRecord(Buffer.from('k'), Buffer.from('value'))).toString(),
     'spool/2/7 1000 k(1)=value(5) a=1,b=NULL 100%\tA\\\n',
   );
   assert.equal(
-    format(placed(null, Buffer.alloc(0))).toString(),
+    format(consumedRecord(null, Buffer.alloc(0))).toString(),
     'spool/2/7 1000 (-1)=(0) a=1,b=NULL 100%\tA\\\n',
   );
 });
 
 test('prints binary values unmodified', () => {
   const bytes = Buffer.from([0xff, 0x00, 0x0a]);
-  assert.deepEqual(compileFormat('%s')(placed(null, bytes)), bytes);
+  assert.deepEqual(compileFormat('%s')(consumedRecord(null, bytes)), bytes);
 });
 
 test('rejects unknown specifiers and escape sequences', () => {
@@ -40,7 +40,9 @@ test('rejects unknown specifiers and escape sequences', () => {
 });
 
 test('JSON output encodes binary data as base64', () => {
-  const line = JSON.parse(jsonLine(placed(Buffer.from('k'), Buffer.from([0xff]))).toString()) as object;
+  const line = JSON.parse(
+    formatJsonLine(consumedRecord(Buffer.from('k'), Buffer.from([0xff]))).toString(),
+  ) as object;
   assert.deepEqual(line, {
     topic: 'spool',
     partition: 2,

@@ -11,20 +11,20 @@ Format specifiers (compatible with kcat):
   %h  headers (name=value,...)     %%  literal percent sign
   The escape sequences \\n, \\t, \\r and \\xNN are also supported.`;
 
-export interface PlacedRecord {
+export interface ConsumedRecord {
   readonly topic: string;
   readonly partition: number;
   readonly record: RecordView;
 }
 
-type Piece = Buffer | ((placed: PlacedRecord) => Buffer | string);
+type FormatToken = Buffer | ((consumed: ConsumedRecord) => Buffer | string);
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
-const FIELDS: Readonly<Record<string, (placed: PlacedRecord) => Buffer | string>> = {
-  s: ({ record }) => record.value ?? NOTHING,
+const FIELDS: Readonly<Record<string, (consumed: ConsumedRecord) => Buffer | string>> = {
+  s: ({ record }) => record.value ?? EMPTY_BUFFER,
   S: ({ record }) => String(record.value?.length ?? -1),
-  k: ({ record }) => record.key ?? NOTHING,
+  k: ({ record }) => record.key ?? EMPTY_BUFFER,
   K: ({ record }) => String(record.key?.length ?? -1),
   t: ({ topic }) => topic,
   p: ({ partition }) => String(partition),
@@ -35,23 +35,23 @@ const FIELDS: Readonly<Record<string, (placed: PlacedRecord) => Buffer | string>
 };
 
 /** Compiles a `--format` string into a function that formats a record. @throws UsageError */
-export function compileFormat(format: string): (placed: PlacedRecord) => Buffer {
-  const pieces: Piece[] = [];
+export function compileFormat(format: string): (consumed: ConsumedRecord) => Buffer {
+  const tokens: FormatToken[] = [];
   for (const [text, field, escape] of format.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gisu)) {
-    if (field !== undefined) pieces.push(fieldOf(field));
-    else if (escape !== undefined) pieces.push(characterOf(escape));
-    else pieces.push(Buffer.from(text));
+    if (field !== undefined) tokens.push(parseSpecifier(field));
+    else if (escape !== undefined) tokens.push(parseEscape(escape));
+    else tokens.push(Buffer.from(text));
   }
-  return (placed) =>
+  return (consumed) =>
     Buffer.concat(
-      pieces.map((piece) => {
-        const part = typeof piece === 'function' ? piece(placed) : piece;
+      tokens.map((token) => {
+        const part = typeof token === 'function' ? token(consumed) : token;
         return typeof part === 'string' ? Buffer.from(part) : part;
       }),
     );
 }
 
-function fieldOf(name: string): Piece {
+function parseSpecifier(name: string): FormatToken {
   if (name === '%') return Buffer.from('%');
   const field = FIELDS[name];
   if (field !== undefined) return field;
@@ -62,7 +62,7 @@ function fieldOf(name: string): Piece {
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '0': '\0', '\\': '\\' };
 
-function characterOf(escape: string): Buffer {
+function parseEscape(escape: string): Buffer {
   if (/^x[\da-f]{2}$/i.test(escape)) return Buffer.from(escape.slice(1), 'hex');
   const character = ESCAPES[escape];
   if (character !== undefined) return Buffer.from(character);
@@ -75,21 +75,21 @@ function characterOf(escape: string): Buffer {
  * Formats a record as one line of JSON. Bytes that are not valid UTF-8 are base64-encoded under a separate
  * key, such as `valueBase64`, so the output is lossless.
  */
-export function jsonLine({ topic, partition, record }: PlacedRecord): Buffer {
+export function formatJsonLine({ topic, partition, record }: ConsumedRecord): Buffer {
   const { offset, timestampMs, key, value, headers } = record;
   const line = {
     topic,
     partition,
     offset,
     timestampMs,
-    ...named('key', key),
-    ...named('value', value),
-    headers: headers.map((header) => ({ key: header.key, ...named('value', header.value) })),
+    ...bytesField('key', key),
+    ...bytesField('value', value),
+    headers: headers.map((header) => ({ key: header.key, ...bytesField('value', header.value) })),
   };
   return Buffer.from(`${JSON.stringify(line)}\n`);
 }
 
-function named(name: string, bytes: Buffer | null): Record<string, string | null> {
+function bytesField(name: string, bytes: Buffer | null): Record<string, string | null> {
   if (bytes === null) return { [name]: null };
   const text = bytes.toString('utf8');
   return Buffer.from(text).equals(bytes) ? { [name]: text } : { [`${name}Base64`]: bytes.toString('base64') };

@@ -3,19 +3,19 @@ import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { GroupAdmin } from '../../client/group-admin.ts';
 import { GroupMember } from '../../client/group-member.ts';
 import { CLIENT_ID } from '../session.ts';
-import { beginnings, spansOf, type Start } from './places.ts';
-import { assignSpans, isRead, type Reading, readOnce } from './reading.ts';
+import { resolveStartOffsets, resolveOffsetRanges, type StartPosition } from './places.ts';
+import { assignRanges, hasReachedEnd, type ConsumeContext, pollAndPrint } from './reading.ts';
 
 const COMMIT_INTERVAL_MS = 1000;
 
 /** Metadata refresh interval, which bounds how long it takes to discover a newly created topic. */
 const TOPICS_MAX_AGE_MS = 5000;
 
-export interface GroupReading {
+export interface GroupConsumeOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
   /** Start position for partitions without a committed offset. Null means the earliest offset. */
-  readonly start: Start | null;
+  readonly start: StartPosition | null;
   readonly sessionTimeoutMs: number;
 }
 
@@ -24,10 +24,10 @@ export interface GroupReading {
  * every second, before each rebalance and on exit.
  */
 export async function consumeInGroup(
-  reading: Reading,
-  { groupId, topics, start, sessionTimeoutMs }: GroupReading,
+  context: ConsumeContext,
+  { groupId, topics, start, sessionTimeoutMs }: GroupConsumeOptions,
 ): Promise<void> {
-  const { session, consumer, printer, over } = reading;
+  const { session, consumer, printer, shouldStop } = context;
   const { ports, bootstrap, security, timeoutMs } = session;
   const options = { bootstrap, security, clientId: CLIENT_ID, requestTimeoutMs: timeoutMs, timeoutMs };
   const member = new GroupMember(ports, {
@@ -35,24 +35,24 @@ export async function consumeInGroup(
     groupId,
     topics,
     sessionTimeoutMs,
-    topicsMaxAgeMs: TOPICS_MAX_AGE_MS,
+    metadataMaxAgeMs: TOPICS_MAX_AGE_MS,
   });
   const groups = new GroupAdmin(ports, options);
   try {
-    for (let done = false; !done && !over(); ) {
-      const places = await member.join();
-      const begun = await begin(reading, groups, { groupId, places, start });
-      const spans = await spansOf(session, begun, reading);
-      assignSpans(reading, spans);
-      let commitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
-      while (!over() && !member.mustRejoin && !done) {
-        await readOnce(reading);
-        done = isRead(reading, spans);
-        if (done || ports.clock.monotonicMs() < commitMs) continue;
-        await member.commit(printer.takeProgress());
-        commitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
+    for (let done = false; !done && !shouldStop(); ) {
+      const partitions = await member.join();
+      const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });
+      const ranges = await resolveOffsetRanges(session, assignments, context);
+      assignRanges(context, ranges);
+      let nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
+      while (!shouldStop() && !member.mustRejoin && !done) {
+        await pollAndPrint(context);
+        done = hasReachedEnd(context, ranges);
+        if (done || ports.clock.monotonicMs() < nextCommitMs) continue;
+        await member.commit(printer.takeOffsetsToCommit());
+        nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
       }
-      await member.commit(printer.takeProgress());
+      await member.commit(printer.takeOffsetsToCommit());
       consumer.assign([]);
     }
     await member.leave();
@@ -62,26 +62,29 @@ export async function consumeInGroup(
   }
 }
 
-interface Given {
+interface GroupAssignment {
   readonly groupId: string;
-  readonly places: readonly TopicPartition[];
-  readonly start: Start | null;
+  readonly partitions: readonly TopicPartition[];
+  readonly start: StartPosition | null;
 }
 
 /** Returns the committed offset for each partition, falling back to the start position. */
-async function begin(
-  { session, follow }: Reading,
+async function resolveGroupOffsets(
+  { session, follow }: ConsumeContext,
   groups: GroupAdmin,
-  { groupId, places, start }: Given,
+  { groupId, partitions, start }: GroupAssignment,
 ): Promise<Assignment[]> {
   const committed = new Map(
-    (await groups.committedOffsets(groupId)).map((offset) => [keyOf(offset), offset]),
+    (await groups.committedOffsets(groupId)).map((offset) => [partitionKey(offset), offset]),
   );
-  const known = places.flatMap((place) => committed.get(keyOf(place)) ?? []);
-  const others = places.filter((place) => !committed.has(keyOf(place)));
-  return [...known, ...(await beginnings(session, others, start ?? { kind: 'earliest' }, follow))];
+  const withOffsets = partitions.flatMap((partition) => committed.get(partitionKey(partition)) ?? []);
+  const withoutOffsets = partitions.filter((partition) => !committed.has(partitionKey(partition)));
+  return [
+    ...withOffsets,
+    ...(await resolveStartOffsets(session, withoutOffsets, start ?? { kind: 'earliest' }, follow)),
+  ];
 }
 
-function keyOf({ topic, partition }: TopicPartition): string {
+function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }

@@ -1,21 +1,21 @@
 import type { FetchedRecords } from '../../client/consumer.ts';
 import type { OffsetToCommit } from '../../client/group-member.ts';
 import type { ByteSink } from '../../io/node/streams.ts';
-import type { PlacedRecord } from './format.ts';
+import type { ConsumedRecord } from './format.ts';
 
 /** Prints records up to an optional limit and tracks the next offset to commit for each partition. */
-export class Printer {
+export class RecordPrinter {
   readonly #sink: ByteSink;
-  readonly #write: (placed: PlacedRecord) => Buffer;
+  readonly #formatRecord: (consumed: ConsumedRecord) => Buffer;
   /** Null if there is no limit. */
-  readonly #max: number | null;
-  readonly #next = new Map<string, OffsetToCommit>();
+  readonly #maxRecords: number | null;
+  readonly #uncommitted = new Map<string, OffsetToCommit>();
   #count = 0;
 
-  constructor(sink: ByteSink, write: (placed: PlacedRecord) => Buffer, max: number | null) {
+  constructor(sink: ByteSink, formatRecord: (consumed: ConsumedRecord) => Buffer, maxRecords: number | null) {
     this.#sink = sink;
-    this.#write = write;
-    this.#max = max;
+    this.#formatRecord = formatRecord;
+    this.#maxRecords = maxRecords;
   }
 
   /** Number of records printed so far. */
@@ -24,27 +24,34 @@ export class Printer {
   }
 
   /** Whether the limit has been reached or the output has been closed. */
-  get over(): boolean {
-    return !this.#sink.open || (this.#max !== null && this.#count >= this.#max);
+  get isDone(): boolean {
+    return !this.#sink.open || (this.#maxRecords !== null && this.#count >= this.#maxRecords);
   }
 
   /** Prints the fetched records of one partition, up to the remaining limit. */
   async print({ topic, partition, records, leaderEpoch: epoch }: FetchedRecords): Promise<void> {
-    const wanted = this.#max === null ? records : records.slice(0, this.#max - this.#count);
-    const last = wanted.at(-1);
+    const toPrint = this.#maxRecords === null ? records : records.slice(0, this.#maxRecords - this.#count);
+    const last = toPrint.at(-1);
     if (last === undefined) return;
-    this.#count += wanted.length;
-    await this.#sink.write(Buffer.concat(wanted.map((record) => this.#write({ topic, partition, record }))));
+    this.#count += toPrint.length;
+    await this.#sink.write(
+      Buffer.concat(toPrint.map((record) => this.#formatRecord({ topic, partition, record }))),
+    );
     // The leader epoch is known only for the last fetched record.
-    const leaderEpoch = wanted.length === records.length ? epoch : -1;
+    const leaderEpoch = toPrint.length === records.length ? epoch : -1;
     if (this.#sink.open)
-      this.#next.set(`${topic}-${partition}`, { topic, partition, offset: last.offset + 1, leaderEpoch });
+      this.#uncommitted.set(`${topic}-${partition}`, {
+        topic,
+        partition,
+        offset: last.offset + 1,
+        leaderEpoch,
+      });
   }
 
   /** Returns the offsets to commit for the records printed since the previous call. */
-  takeProgress(): OffsetToCommit[] {
-    const progress = [...this.#next.values()];
-    this.#next.clear();
-    return progress;
+  takeOffsetsToCommit(): OffsetToCommit[] {
+    const offsets = [...this.#uncommitted.values()];
+    this.#uncommitted.clear();
+    return offsets;
   }
 }

@@ -1,41 +1,41 @@
 import type { Consumer } from '../../client/consumer.ts';
-import { progress } from '../progress.ts';
+import { showProgress } from '../progress.ts';
 import type { Session } from '../session.ts';
-import type { Span } from './places.ts';
-import type { Printer } from './printer.ts';
+import type { OffsetRange } from './places.ts';
+import type { RecordPrinter } from './printer.ts';
 
 /** Maximum time a poll blocks before the command checks whether it should stop. */
-export const POLL_MS = 200;
+export const POLL_TIMEOUT_MS = 200;
 
 /** State shared by group and standalone consumption. */
-export interface Reading {
+export interface ConsumeContext {
   readonly session: Session;
   readonly consumer: Consumer;
-  readonly printer: Printer;
+  readonly printer: RecordPrinter;
   readonly follow: boolean;
   readonly readCommitted: boolean;
   /** Whether a signal was received, the output was closed or the record limit was reached. */
-  readonly over: () => boolean;
+  readonly shouldStop: () => boolean;
 }
 
 /** Polls once and prints the fetched records. @throws ClientError */
-export async function readOnce({ consumer, printer }: Reading): Promise<void> {
-  for (const chunk of await consumer.fetch(POLL_MS)) await printer.print(chunk);
-  progress(`${printer.count} records read`, { printing: true });
+export async function pollAndPrint({ consumer, printer }: ConsumeContext): Promise<void> {
+  for (const chunk of await consumer.fetch(POLL_TIMEOUT_MS)) await printer.print(chunk);
+  showProgress(`${printer.count} records read`, { printing: true });
 }
 
 /** Whether every partition has reached its end offset. Always false with `--follow`. */
-export function isRead({ consumer, follow }: Reading, spans: readonly Span[]): boolean {
+export function hasReachedEnd({ consumer, follow }: ConsumeContext, ranges: readonly OffsetRange[]): boolean {
   if (follow) return false;
-  return spans.every(({ topic, partition, offset, end }) => {
+  return ranges.every(({ topic, partition, offset, end }) => {
     const position = Math.max(consumer.position(topic, partition), typeof offset === 'number' ? offset : 0);
     return position >= (end ?? 0);
   });
 }
 
 /** Assigns the consumer the partitions whose range is not empty. */
-export function assignSpans({ consumer }: Reading, spans: readonly Span[]): void {
+export function assignRanges({ consumer }: ConsumeContext, ranges: readonly OffsetRange[]): void {
   consumer.assign(
-    spans.filter(({ offset, end }) => end === null || typeof offset !== 'number' || offset < end),
+    ranges.filter(({ offset, end }) => end === null || typeof offset !== 'number' || offset < end),
   );
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../base/random.ts';
 import { isValidUuid } from '../../base/uuid.ts';
-import { levelsOf, type QuorumConfig, votersOf } from './choices.ts';
+import { resolveFeatureLevels, type QuorumConfig, resolveInitialVoters } from './choices.ts';
 
 const VOTER = '2@kafka-2:9093:MvDxzVmcRsaTz33bUuRU6A';
 
@@ -19,31 +19,31 @@ const DYNAMIC: QuorumConfig = {
     ],
   },
 };
-const FIXED: QuorumConfig = { ...DYNAMIC, quorumVoters: [{}] };
+const STATIC: QuorumConfig = { ...DYNAMIC, quorumVoters: [{}] };
 const BROKER: QuorumConfig = { ...DYNAMIC, isController: false, listeners: { advertisedController: [] } };
 
 test('resolves the initial voters for standalone, dynamic and static quorums', () => {
   const random = new Random(1);
-  const [alone, ...others] = votersOf({ standalone: true }, DYNAMIC, random) ?? [];
+  const [voter, ...others] = resolveInitialVoters({ standalone: true }, DYNAMIC, random) ?? [];
   assert.deepEqual(others, []);
-  assert.ok(alone !== undefined && isValidUuid(alone.directoryId));
+  assert.ok(voter !== undefined && isValidUuid(voter.directoryId));
   assert.deepEqual(
-    { ...alone, directoryId: '' },
+    { ...voter, directoryId: '' },
     { nodeId: 1, host: 'kafka-1', port: 9093, directoryId: '' },
   );
   for (const config of [DYNAMIC, BROKER])
     assert.deepEqual(
-      votersOf({ initialControllers: VOTER }, config, random)?.map(({ nodeId }) => nodeId),
+      resolveInitialVoters({ initialControllers: VOTER }, config, random)?.map(({ nodeId }) => nodeId),
       [2],
     );
   for (const [flags, config] of [
     [{ noInitialControllers: true }, DYNAMIC],
-    [{ noInitialControllers: true }, FIXED],
-    [{}, FIXED],
+    [{ noInitialControllers: true }, STATIC],
+    [{}, STATIC],
     [{}, BROKER],
     [{}, { ...BROKER, quorumVoters: [{}] }],
   ] as const)
-    assert.equal(votersOf(flags, config, random), null);
+    assert.equal(resolveInitialVoters(flags, config, random), null);
 });
 
 test('rejects options that conflict with the configuration', () => {
@@ -55,10 +55,10 @@ test('rejects options that conflict with the configuration', () => {
     ],
     [
       { standalone: true },
-      FIXED,
+      STATIC,
       /^--standalone creates a dynamic quorum.* replace that setting with controller\.quorum\.boot/,
     ],
-    [{ initialControllers: VOTER }, FIXED, /^--initial-controllers creates a dynamic quorum/],
+    [{ initialControllers: VOTER }, STATIC, /^--initial-controllers creates a dynamic quorum/],
     [{ standalone: true }, BROKER, /^--standalone requires a controller node/],
     [
       { initialControllers: '2@kafka-2' },
@@ -76,22 +76,25 @@ test('rejects options that conflict with the configuration', () => {
       /; add CONTROLLER:\/\/:9093 to listeners and set controller\.listener\.names=CONTROLLER$/,
     ],
   ] as const)
-    assert.throws(() => votersOf(flags, config, new Random(1)), { code: 'USAGE', message });
+    assert.throws(() => resolveInitialVoters(flags, config, new Random(1)), { code: 'USAGE', message });
 });
 
 test('feature levels can be set by release version or individually', () => {
-  const on = (flags: Parameters<typeof levelsOf>[0], config = FIXED) =>
-    Object.fromEntries([...levelsOf(flags, config)].filter(([, level]) => level > 0));
-  assert.deepEqual(on({ releaseVersion: '3.9.1' }), { 'metadata.version': 21 });
-  assert.deepEqual(on({ releaseVersion: '3.9' }, DYNAMIC), { 'metadata.version': 21, 'kraft.version': 1 });
+  const enabledLevels = (flags: Parameters<typeof resolveFeatureLevels>[0], config = STATIC) =>
+    Object.fromEntries([...resolveFeatureLevels(flags, config)].filter(([, level]) => level > 0));
+  assert.deepEqual(enabledLevels({ releaseVersion: '3.9.1' }), { 'metadata.version': 21 });
+  assert.deepEqual(enabledLevels({ releaseVersion: '3.9' }, DYNAMIC), {
+    'metadata.version': 21,
+    'kraft.version': 1,
+  });
   assert.deepEqual(
-    on({ releaseVersion: '4.0-IV0', feature: ['group.version=0', 'transaction.version = 1'] }),
+    enabledLevels({ releaseVersion: '4.0-IV0', feature: ['group.version=0', 'transaction.version = 1'] }),
     {
       'metadata.version': 22,
       'transaction.version': 1,
     },
   );
-  assert.deepEqual(on({ feature: ['metadata.version=20'] }), { 'metadata.version': 20 });
+  assert.deepEqual(enabledLevels({ feature: ['metadata.version=20'] }), { 'metadata.version': 20 });
   for (const [flags, message] of [
     [{ releaseVersion: '2.8' }, /^unsupported --release-version "2\.8": expected one of 3\.3, .*, 4\.2$/],
     [{ releaseVersion: '4.0', feature: ['metadata.version=22'] }, /both set the metadata version/],
@@ -100,5 +103,5 @@ test('feature levels can be set by release version or individually', () => {
     [{ feature: ['group.version=3'] }, /^invalid --feature: group\.version 3 is not supported/],
     [{ feature: ['kraft.version=1'] }, /^invalid --feature: kraft\.version 1 stores the voters/],
   ] as const)
-    assert.throws(() => levelsOf(flags, FIXED), { code: 'USAGE', message });
+    assert.throws(() => resolveFeatureLevels(flags, STATIC), { code: 'USAGE', message });
 });

@@ -8,13 +8,13 @@ import { randomUuid } from '../../base/uuid.ts';
 import type { NodeListeners } from '../../config/listener-config.ts';
 import {
   type FeatureLevels,
-  type FeatureWishes,
+  type InitialFeatureOptions,
   initialFeatureLevels,
 } from '../../metadata/initial-features.ts';
 import { METADATA_VERSION_FEATURE, type MetadataVersion } from '../../metadata/metadata-version.ts';
 import { levelOfRelease, supportedReleases } from '../../metadata/releases.ts';
 import { type InitialVoter, parseInitialVoters } from '../../node/format/initial-voters.ts';
-import { settingsOf, UsageError, wholeNumber } from '../command-options.ts';
+import { parseKeyValuePairs, UsageError, parseInteger } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
 /** The subset of `BrokerConfig` used here. */
@@ -33,10 +33,14 @@ type QuorumFlags = Pick<FormatFlags, 'standalone' | 'initialControllers' | 'noIn
  * existing quorum. `--standalone` generates a random directory ID.
  * @throws UsageError
  */
-export function votersOf(flags: QuorumFlags, config: QuorumConfig, random: Random): InitialVoter[] | null {
+export function resolveInitialVoters(
+  flags: QuorumFlags,
+  config: QuorumConfig,
+  random: Random,
+): InitialVoter[] | null {
   const { standalone = false, initialControllers } = flags;
-  const isFixed = config.quorumVoters.length > 0;
-  if (isFixed && (standalone || initialControllers !== undefined))
+  const hasStaticQuorum = config.quorumVoters.length > 0;
+  if (hasStaticQuorum && (standalone || initialControllers !== undefined))
     throw new UsageError(
       `${standalone ? '--standalone' : '--initial-controllers'} creates a dynamic quorum, but ` +
         'controller.quorum.voters configures a static one; omit the option, or replace that setting with ' +
@@ -47,8 +51,8 @@ export function votersOf(flags: QuorumFlags, config: QuorumConfig, random: Rando
     if (typeof voters === 'string') throw new UsageError(`invalid --initial-controllers: ${voters}`);
     return voters;
   }
-  if (standalone) return [ownVoter(config, random)];
-  if (config.isController && !isFixed && flags.noInitialControllers !== true)
+  if (standalone) return [standaloneVoter(config, random)];
+  if (config.isController && !hasStaticQuorum && flags.noInitialControllers !== true)
     throw new UsageError(
       'no initial voters specified and controller.quorum.voters is not set; use --standalone, ' +
         '--initial-controllers or --no-initial-controllers',
@@ -56,7 +60,7 @@ export function votersOf(flags: QuorumFlags, config: QuorumConfig, random: Rando
   return null;
 }
 
-function ownVoter(config: QuorumConfig, random: Random): InitialVoter {
+function standaloneVoter(config: QuorumConfig, random: Random): InitialVoter {
   if (!config.isController)
     throw new UsageError('--standalone requires a controller node; add "controller" to process.roles');
   const [name] = config.controllerListenerNames;
@@ -71,14 +75,14 @@ function ownVoter(config: QuorumConfig, random: Random): InitialVoter {
 }
 
 /** Returns the initial level of every feature. @throws UsageError */
-export function levelsOf(
+export function resolveFeatureLevels(
   flags: Pick<FormatFlags, 'feature' | 'releaseVersion'>,
   config: Pick<QuorumConfig, 'quorumVoters'>,
 ): FeatureLevels {
   const levels = new Map(
-    Object.entries(settingsOf('--feature', flags.feature ?? [])).map(([name, text]) => [
+    Object.entries(parseKeyValuePairs('--feature', flags.feature ?? [])).map(([name, text]) => [
       name,
-      wholeNumber(`--feature ${name}`, text),
+      parseInteger(`--feature ${name}`, text),
     ]),
   );
   if (flags.releaseVersion !== undefined && levels.has(METADATA_VERSION_FEATURE))
@@ -88,11 +92,11 @@ export function levelsOf(
     );
   const hasDynamicQuorum = config.quorumVoters.length === 0;
   const release =
-    flags.releaseVersion === undefined ? {} : { metadataVersion: releaseLevel(flags.releaseVersion) };
-  return checkedLevels({ levels, hasDynamicQuorum, ...release });
+    flags.releaseVersion === undefined ? {} : { metadataVersion: parseReleaseVersion(flags.releaseVersion) };
+  return validateFeatureLevels({ levels, hasDynamicQuorum, ...release });
 }
 
-function releaseLevel(release: string): MetadataVersion {
+function parseReleaseVersion(release: string): MetadataVersion {
   const level = levelOfRelease(release);
   if (level !== null) return level;
   throw new UsageError(
@@ -100,9 +104,9 @@ function releaseLevel(release: string): MetadataVersion {
   );
 }
 
-function checkedLevels(wishes: FeatureWishes): FeatureLevels {
+function validateFeatureLevels(requested: InitialFeatureOptions): FeatureLevels {
   try {
-    return initialFeatureLevels(wishes);
+    return initialFeatureLevels(requested);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     throw new UsageError(`invalid --feature: ${error.message}`);

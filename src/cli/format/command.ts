@@ -1,6 +1,6 @@
 /** Defines `odradek format`, which initializes a node's storage directories. */
 import { Command, Option } from 'commander';
-import { collected } from '../command-options.ts';
+import { collectValues } from '../command-options.ts';
 import type { FormatFlags } from './flags.ts';
 
 const EXAMPLES = `
@@ -22,15 +22,15 @@ Examples:
 
 /** The options match those of `kafka-storage.sh format`. */
 export function formatCommand(): Command {
-  const quorum = ['standalone', 'initialControllers', 'noInitialControllers'];
+  const quorumOptions = ['standalone', 'initialControllers', 'noInitialControllers'];
   const exclusive = (option: Option): Option =>
-    option.conflicts(quorum.filter((name) => name !== option.attributeName()));
+    option.conflicts(quorumOptions.filter((name) => name !== option.attributeName()));
   // Commander would otherwise treat the `--no-` prefix as negating `--initial-controllers`.
-  const joining = new Option(
+  const noInitialControllers = new Option(
     '-N, --no-initial-controllers',
     'format a controller that will join an existing dynamic quorum',
   );
-  joining.negate = false;
+  noInitialControllers.negate = false;
   return new Command('format')
     .description("Format a node's storage directories before it first starts as part of a cluster.")
     .option('-c, --config <file>', 'Kafka server properties file, as passed to "odradek start"')
@@ -51,8 +51,12 @@ export function formatCommand(): Command {
         ),
       ),
     )
-    .addOption(exclusive(joining))
-    .option('-f, --feature <name=level>', 'override the initial level of a feature (repeatable)', collected)
+    .addOption(exclusive(noInitialControllers))
+    .option(
+      '-f, --feature <name=level>',
+      'override the initial level of a feature (repeatable)',
+      collectValues,
+    )
     .option(
       '-r, --release-version <release>',
       'use the default feature levels of this Apache Kafka release, e.g. 4.0',
@@ -60,10 +64,10 @@ export function formatCommand(): Command {
     .option(
       '-S, --add-scram <credential>',
       'add a SCRAM credential to the initial metadata (repeatable)',
-      collected,
+      collectValues,
     )
     .option('-g, --ignore-formatted', 'skip directories that are already formatted instead of failing')
-    .option('--set <name=value>', 'override a config from the properties file (repeatable)', collected)
+    .option('--set <name=value>', 'override a config from the properties file (repeatable)', collectValues)
     .allowExcessArguments(false)
     .addHelpText('after', EXAMPLES)
     .action(async (flags: FormatFlags) => {

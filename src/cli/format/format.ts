@@ -6,13 +6,13 @@ import { hasScramCredentials, METADATA_VERSION_FEATURE } from '../../metadata/me
 import { releaseOf } from '../../metadata/releases.ts';
 import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
 import { type FormatResult, formatNode } from '../../node/format/format-node.ts';
-import { type InitialVoter, voterText } from '../../node/format/initial-voters.ts';
+import { type InitialVoter, formatVoter } from '../../node/format/initial-voters.ts';
 import { UsageError } from '../command-options.ts';
-import { failureLines } from '../failure.ts';
+import { formatError } from '../failure.ts';
 import { readNodeConfig } from '../node-config.ts';
 import type { FormatFlags } from './flags.ts';
-import { levelsOf, votersOf } from './choices.ts';
-import { scramRecord } from './scram.ts';
+import { resolveFeatureLevels, resolveInitialVoters } from './choices.ts';
+import { parseScramCredential } from './scram.ts';
 
 /** Formats the node's storage directories and exits. */
 export async function format(flags: FormatFlags): Promise<void> {
@@ -25,10 +25,12 @@ export async function format(flags: FormatFlags): Promise<void> {
       '--cluster-id is required; generate one with "odradek random-uuid" and use it on every node',
     );
   const ports = createPorts({ background: true });
-  const voters = votersOf(flags, config, ports.random);
-  const levels = levelsOf(flags, config);
+  const voters = resolveInitialVoters(flags, config, ports.random);
+  const levels = resolveFeatureLevels(flags, config);
   const metadataVersion = levels.get(METADATA_VERSION_FEATURE) ?? 0;
-  const records = await Promise.all((flags.addScram ?? []).map((text) => scramRecord(ports.secrets, text)));
+  const records = await Promise.all(
+    (flags.addScram ?? []).map((text) => parseScramCredential(ports.secrets, text)),
+  );
   if (records.length > 0 && !hasScramCredentials(metadataVersion))
     throw new UsageError(
       '--add-scram requires release version 3.5 or later, but the selected version is ' +
@@ -44,16 +46,17 @@ export async function format(flags: FormatFlags): Promise<void> {
     ...(voters === null ? {} : { voters }),
   });
   const err = lineSink('stderr');
-  for (const failure of result.failures) for (const line of failureLines(failure)) err(line);
-  const note = flags.initialControllers === undefined ? null : noteOf(config, voters ?? [], result);
-  if (note !== null) err(`odradek: ${note}`);
+  for (const failure of result.failures) for (const line of formatError(failure)) err(line);
+  const warning =
+    flags.initialControllers === undefined ? null : initialVotersWarning(config, voters ?? [], result);
+  if (warning !== null) err(`odradek: ${warning}`);
   const out = lineSink('stdout');
-  for (const line of reportOf(config, { clusterId, voters, levels }, result)) out(line);
+  for (const line of formatReport(config, { clusterId, voters, levels }, result)) out(line);
   await new Promise<void>((done) => ports.disk.close(done));
   exit(0);
 }
 
-function reportOf(
+function formatReport(
   { nodeId }: BrokerConfig,
   cluster: {
     readonly clusterId: string;
@@ -72,7 +75,7 @@ function reportOf(
   lines.push(
     `Node ${nodeId} of cluster ${clusterId}, ${METADATA_VERSION_FEATURE} ${releaseOf(metadataVersion)}, ${KRAFT_VERSION_FEATURE} ${levels.get(KRAFT_VERSION_FEATURE)}`,
   );
-  if (voters !== null) lines.push(`Initial voters: ${voters.map(voterText).join(',')}`);
+  if (voters !== null) lines.push(`Initial voters: ${voters.map(formatVoter).join(',')}`);
   return lines;
 }
 
@@ -80,20 +83,20 @@ function reportOf(
  * Returns a warning if `--initial-controllers` omits this controller or lists a different directory ID for
  * it.
  */
-function noteOf(
+function initialVotersWarning(
   { nodeId, isController }: BrokerConfig,
   voters: readonly InitialVoter[],
   { directories }: FormatResult,
 ): string | null {
-  const own = voters.find((voter) => voter.nodeId === nodeId);
-  if (own === undefined)
+  const localVoter = voters.find((voter) => voter.nodeId === nodeId);
+  if (localVoter === undefined)
     return isController
       ? `node ${nodeId} is not an initial voter; it will be an observer until it is added to the quorum`
       : null;
   const directory = directories.find(({ hasMetadataLog }) => hasMetadataLog);
-  if (directory === undefined || directory.directoryId === own.directoryId) return null;
+  if (directory === undefined || directory.directoryId === localVoter.directoryId) return null;
   return (
     `${directory.path} has directory ID ${directory.directoryId}, but --initial-controllers specifies ` +
-    `${own.directoryId} for node ${nodeId}`
+    `${localVoter.directoryId} for node ${nodeId}`
   );
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
-import { scramRecord } from './scram.ts';
+import { parseScramCredential } from './scram.ts';
 
 interface Vector {
   readonly scram?: string;
@@ -21,8 +21,8 @@ const VECTORS = readFileSync(new URL('../../../testdata/protocol/hashes.jsonl', 
   .map((line) => JSON.parse(line) as Vector)
   .filter(({ scram }) => scram !== undefined);
 
-async function valueOf(text: string) {
-  const record = await scramRecord(nodeSecrets, text);
+async function parseCredential(text: string) {
+  const record = await parseScramCredential(nodeSecrets, text);
   assert.ok(record.type === 'UserScramCredentialRecord');
   return record.value;
 }
@@ -45,18 +45,18 @@ test('derives the same keys as Kafka from a password or a salted password', asyn
     const salt = expected.salt.toString('base64');
     const salted = Buffer.from(vector.saltedPasswordHex, 'hex').toString('base64');
     const common = `name=alice,iterations=${iterations},salt="${salt}"`;
-    assert.deepEqual(await valueOf(`${scram}=[${common},password=${password}]`), expected);
-    assert.deepEqual(await valueOf(` ${scram}=[${common},saltedpassword="${salted}"] `), expected);
+    assert.deepEqual(await parseCredential(`${scram}=[${common},password=${password}]`), expected);
+    assert.deepEqual(await parseCredential(` ${scram}=[${common},saltedpassword="${salted}"] `), expected);
   }
 });
 
 test('defaults to a random salt and 4096 iterations', async () => {
   const text = 'SCRAM-SHA-256=[name=bob,password="a=b c"]';
-  const [one, other] = [await valueOf(text), await valueOf(text)];
-  assert.equal(one.iterations, 4096);
-  assert.equal(one.salt.length, 20);
-  assert.notDeepEqual(one.salt, other.salt);
-  assert.notDeepEqual(one.storedKey, other.storedKey);
+  const [first, second] = [await parseCredential(text), await parseCredential(text)];
+  assert.equal(first.iterations, 4096);
+  assert.equal(first.salt.length, 20);
+  assert.notDeepEqual(first.salt, second.salt);
+  assert.notDeepEqual(first.storedKey, second.storedKey);
 });
 
 test('rejects a malformed credential without echoing its password', async () => {
@@ -81,7 +81,7 @@ test('rejects a malformed credential without echoing its password', async () => 
       /saltedpassword for eve is not valid base64/,
     ],
   ] as const)
-    await assert.rejects(scramRecord(nodeSecrets, text), (error: Error) => {
+    await assert.rejects(parseScramCredential(nodeSecrets, text), (error: Error) => {
       assert.match(error.message, message);
       assert.doesNotMatch(error.message, /hidden/);
       return true;

@@ -1,6 +1,11 @@
 /** Defines `odradek groups` and its subcommands. */
 import { Command } from 'commander';
-import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
+import {
+  collectValues,
+  joinValues,
+  withConfirmationOption,
+  withConnectionOptions,
+} from '../command-options.ts';
 import { deleteGroups } from './delete.ts';
 import { deleteOffsets } from './delete-offsets.ts';
 import { describeGroups } from './describe.ts';
@@ -32,36 +37,36 @@ export function groupsCommand(): Command {
   const groups = new Command('groups')
     .helpCommand(false)
     .description('List, describe and delete consumer groups, and reset their offsets.');
-  withConnection(groups.command('list'))
+  withConnectionOptions(groups.command('list'))
     .description('List groups with their type and state.')
-    .option('--state <state,...>', 'filter by state, e.g. Stable or Empty', joined)
-    .option('--type <type,...>', 'filter by type: classic or consumer', joined)
+    .option('--state <state,...>', 'filter by state, e.g. Stable or Empty', joinValues)
+    .option('--type <type,...>', 'filter by type: classic or consumer', joinValues)
     .action(listGroups);
-  withConnection(groups.command('describe [group...]'))
+  withConnectionOptions(groups.command('describe [group...]'))
     .description(
       'Show members, assignments, committed offsets and lag. Describes all groups if none is specified.',
     )
     .option('--members', 'show only members and their assignments')
     .option('--offsets', 'show only offsets and lag')
     .action(describeGroups);
-  resetCommand(groups);
-  withConfirmation(withConnection(groups.command('delete <group...>')))
+  addResetOffsetsCommand(groups);
+  withConfirmationOption(withConnectionOptions(groups.command('delete <group...>')))
     .description('Delete groups and their committed offsets. The groups must have no active members.')
     .action(deleteGroups);
-  withConfirmation(withConnection(groups.command('delete-offsets <group>')))
+  withConfirmationOption(withConnectionOptions(groups.command('delete-offsets <group>')))
     .description("Delete a group's committed offsets for topics that it is not subscribed to.")
-    .requiredOption(TOPIC_OPTION, 'topic, optionally with a list of partitions (repeatable)', collected)
+    .requiredOption(TOPIC_OPTION, 'topic, optionally with a list of partitions (repeatable)', collectValues)
     .action(deleteOffsets);
   return withExamples(groups, EXAMPLES);
 }
 
-function resetCommand(groups: Command): void {
-  withConnection(groups.command('reset-offsets <group>'))
+function addResetOffsetsCommand(groups: Command): void {
+  withConnectionOptions(groups.command('reset-offsets <group>'))
     .description(
       "Reset a group's committed offsets. The group must have no active members. This is a dry run " +
         'unless --execute is given.',
     )
-    .option(TOPIC_OPTION, 'topic to reset, optionally with a list of partitions (repeatable)', collected)
+    .option(TOPIC_OPTION, 'topic to reset, optionally with a list of partitions (repeatable)', collectValues)
     .option('--all-topics', 'reset all topics for which the group has committed offsets')
     .option('--to-earliest', 'reset to the earliest offset')
     .option('--to-latest', 'reset to the latest offset')

@@ -1,8 +1,8 @@
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
-import { confirmed } from '../session.ts';
-import { tableLines } from '../table.ts';
-import { inGroupSession } from './group-session.ts';
-import { partitionsOf } from './topic-argument.ts';
+import { confirm } from '../session.ts';
+import { formatTable } from '../table.ts';
+import { withGroupSession } from './group-session.ts';
+import { resolveTopicArguments } from './topic-argument.ts';
 
 export interface DeleteOffsetsFlags extends ConnectionFlags, ConfirmationFlags {
   readonly topic: readonly string[];
@@ -10,14 +10,14 @@ export interface DeleteOffsetsFlags extends ConnectionFlags, ConfirmationFlags {
 
 /** Implements `odradek groups delete-offsets`. */
 export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags): Promise<void> {
-  const what = `Delete the committed offsets of group ${groupId} for ${flags.topic.join(', ')}`;
-  if (!(await confirmed(flags, what))) return;
-  await inGroupSession(flags, async (session) => {
-    const partitions = await partitionsOf(session, flags.topic);
-    const outcomes = await session.groups.deleteOffsets(groupId, partitions);
-    for (const { error } of outcomes) if (error !== null) session.fail(error);
+  const question = `Delete the committed offsets of group ${groupId} for ${flags.topic.join(', ')}`;
+  if (!(await confirm(flags, question))) return;
+  await withGroupSession(flags, async (session) => {
+    const partitions = await resolveTopicArguments(session, flags.topic);
+    const results = await session.groups.deleteOffsets(groupId, partitions);
+    for (const { error } of results) if (error !== null) session.fail(error);
     if (session.json) {
-      const rows = outcomes.map(({ topic, partition, error }) => ({
+      const rows = results.map(({ topic, partition, error }) => ({
         topic,
         partition,
         deleted: error === null,
@@ -26,11 +26,11 @@ export async function deleteOffsets(groupId: string, flags: DeleteOffsetsFlags):
       session.out(JSON.stringify(rows, null, 2));
       return;
     }
-    const rows = outcomes.map(({ topic, partition, error }) => [
+    const rows = results.map(({ topic, partition, error }) => [
       topic,
       partition,
       error === null ? 'forgotten' : 'kept',
     ]);
-    for (const line of tableLines(['TOPIC', 'PARTITION', 'OFFSET'], rows)) session.out(line);
+    for (const line of formatTable(['TOPIC', 'PARTITION', 'OFFSET'], rows)) session.out(line);
   });
 }

@@ -1,16 +1,16 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
-import { confirmed } from '../session.ts';
-import { inGroupSession } from './group-session.ts';
+import { confirm } from '../session.ts';
+import { withGroupSession } from './group-session.ts';
 
-export interface DeleteFlags extends ConnectionFlags, ConfirmationFlags {}
+export interface DeleteGroupsFlags extends ConnectionFlags, ConfirmationFlags {}
 
 /** Implements `odradek groups delete`. */
-export async function deleteGroups(names: readonly string[], flags: DeleteFlags): Promise<void> {
-  const what = `Delete ${names.length === 1 ? 'group' : 'groups'} ${names.join(', ')} and all committed offsets`;
-  if (!(await confirmed(flags, what))) return;
-  await inGroupSession(flags, async (session) => {
+export async function deleteGroups(names: readonly string[], flags: DeleteGroupsFlags): Promise<void> {
+  const question = `Delete ${names.length === 1 ? 'group' : 'groups'} ${names.join(', ')} and all committed offsets`;
+  if (!(await confirm(flags, question))) return;
+  await withGroupSession(flags, async (session) => {
     const results = [];
     for (const groupId of new Set(names)) {
       const error = await session.groups.deleteGroup(groupId).then(
@@ -20,7 +20,7 @@ export async function deleteGroups(names: readonly string[], flags: DeleteFlags)
           throw failure;
         },
       );
-      if (error !== null) session.fail(explained(error));
+      if (error !== null) session.fail(withHint(error));
       results.push({ groupId, deleted: error === null, error: error?.message ?? null });
     }
     if (session.json) session.out(JSON.stringify(results, null, 2));
@@ -28,7 +28,7 @@ export async function deleteGroups(names: readonly string[], flags: DeleteFlags)
   });
 }
 
-function explained(error: ClientError): ClientError {
+function withHint(error: ClientError): ClientError {
   if (error.errorCode !== ErrorCode.NON_EMPTY_GROUP) return error;
   return new ClientError('BROKER_ANSWER', `${error.message}; stop the group's consumers first`, {
     errorCode: error.errorCode,

@@ -5,10 +5,10 @@ import type { GroupDescription, MemberDescription } from '../../client/group-des
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { counted, tableLines } from '../table.ts';
-import { type GroupSession, inGroupSession } from './group-session.ts';
+import { pluralize, formatTable } from '../table.ts';
+import { type GroupSession, withGroupSession } from './group-session.ts';
 
-export interface DescribeFlags extends ConnectionFlags {
+export interface DescribeGroupsFlags extends ConnectionFlags {
   readonly members?: boolean;
   readonly offsets?: boolean;
 }
@@ -22,7 +22,7 @@ interface GroupOffset extends TopicPartition {
   readonly member: MemberDescription | null;
 }
 
-interface Described {
+interface GroupWithOffsets {
   readonly group: GroupDescription;
   readonly offsets: readonly GroupOffset[];
 }
@@ -31,31 +31,31 @@ interface Described {
 const COORDINATOR_WAIT_MS = 5_000;
 
 /** Implements `odradek groups describe`. */
-export function describeGroups(names: readonly string[], flags: DescribeFlags): Promise<void> {
-  return inGroupSession(flags, async (session) => {
-    const wanted =
+export function describeGroups(names: readonly string[], flags: DescribeGroupsFlags): Promise<void> {
+  return withGroupSession(flags, async (session) => {
+    const groupIds =
       names.length > 0
         ? [...new Set(names)]
         : (await session.groups.listGroups()).map(({ groupId }) => groupId);
-    const told = await describeAll(session, wanted);
+    const descriptions = await describeAll(session, groupIds);
     if (session.json) {
-      session.out(JSON.stringify(told.map(asJson), null, 2));
+      session.out(JSON.stringify(descriptions.map(toJson), null, 2));
       return;
     }
-    if (wanted.length === 0) session.note('No groups found.');
-    const all = flags.members !== true && flags.offsets !== true;
-    for (const [i, { group, offsets }] of told.entries()) {
+    if (groupIds.length === 0) session.note('No groups found.');
+    const showAll = flags.members !== true && flags.offsets !== true;
+    for (const [i, { group, offsets }] of descriptions.entries()) {
       if (i > 0) session.out('');
-      session.out(headline(group, offsets));
-      if (all || flags.offsets === true) printOffsets(session, offsets);
-      if (all || flags.members === true) printMembers(session, group.members);
+      session.out(formatGroupSummary(group, offsets));
+      if (showAll || flags.offsets === true) printOffsets(session, offsets);
+      if (showAll || flags.members === true) printMembers(session, group.members);
     }
   });
 }
 
 /** Describes each group. Failures are reported and the group is skipped. */
-async function describeAll(session: GroupSession, groupIds: readonly string[]): Promise<Described[]> {
-  const told: Described[] = [];
+async function describeAll(session: GroupSession, groupIds: readonly string[]): Promise<GroupWithOffsets[]> {
+  const descriptions: GroupWithOffsets[] = [];
   let waitMs = COORDINATOR_WAIT_MS;
   for (const groupId of groupIds) {
     try {
@@ -63,7 +63,7 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
       const [group] = await session.groups.describeGroups([groupId]);
       if (group === undefined) continue;
       if (group.error !== null) session.fail(group.error);
-      else told.push({ group, offsets: await offsetsOf(session, group) });
+      else descriptions.push({ group, offsets: await fetchGroupOffsets(session, group) });
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
       session.fail(error);
@@ -71,56 +71,57 @@ async function describeAll(session: GroupSession, groupIds: readonly string[]): 
       if (error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) waitMs = 0;
     }
   }
-  return told;
+  return descriptions;
 }
 
 /** Returns the offsets and lag of every partition that has a committed offset or is assigned to a member. */
-async function offsetsOf(session: GroupSession, group: GroupDescription): Promise<GroupOffset[]> {
+async function fetchGroupOffsets(session: GroupSession, group: GroupDescription): Promise<GroupOffset[]> {
   const committed = await session.groups.committedOffsets(group.groupId);
-  const places = new Map<string, TopicPartition>();
-  const readers = new Map<string, MemberDescription>();
-  for (const { topic, partition } of committed) places.set(`${topic}-${partition}`, { topic, partition });
+  const partitionsByKey = new Map<string, TopicPartition>();
+  const owners = new Map<string, MemberDescription>();
+  for (const { topic, partition } of committed)
+    partitionsByKey.set(`${topic}-${partition}`, { topic, partition });
   for (const member of group.members) {
     for (const { topic, partition } of member.assignment) {
-      places.set(`${topic}-${partition}`, { topic, partition });
-      readers.set(`${topic}-${partition}`, member);
+      partitionsByKey.set(`${topic}-${partition}`, { topic, partition });
+      owners.set(`${topic}-${partition}`, member);
     }
   }
   const offsets = new Map(committed.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
-  const ends = await logEndOffsets(session, [...places.values()]);
-  const rows = [...places].map(([key, { topic, partition }]) => {
+  const endOffsets = await fetchLogEndOffsets(session, [...partitionsByKey.values()]);
+  const rows = [...partitionsByKey].map(([key, { topic, partition }]) => {
     const committedOffset = offsets.get(key) ?? null;
-    const logEndOffset = ends.get(key) ?? null;
+    const logEndOffset = endOffsets.get(key) ?? null;
     const lag = committedOffset === null || logEndOffset === null ? null : logEndOffset - committedOffset;
-    return { topic, partition, committedOffset, logEndOffset, lag, member: readers.get(key) ?? null };
+    return { topic, partition, committedOffset, logEndOffset, lag, member: owners.get(key) ?? null };
   });
   return rows.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
 }
 
 /** Returns log end offsets keyed by `topic-partition`, omitting deleted and leaderless partitions. */
-async function logEndOffsets(
+async function fetchLogEndOffsets(
   session: Session,
-  places: readonly TopicPartition[],
+  topicPartitions: readonly TopicPartition[],
 ): Promise<Map<string, number>> {
-  const topics = await session.admin.describeTopics([...new Set(places.map(({ topic }) => topic))]);
-  const known = new Map(
+  const topics = await session.admin.describeTopics([...new Set(topicPartitions.map(({ topic }) => topic))]);
+  const existingTopics = new Map(
     topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map((topic) => [topic.name, topic]),
   );
-  const queries = places
-    .filter(({ topic, partition }) => (known.get(topic)?.partitions[partition]?.leader ?? -1) >= 0)
+  const queries = topicPartitions
+    .filter(({ topic, partition }) => (existingTopics.get(topic)?.partitions[partition]?.leader ?? -1) >= 0)
     .map(({ topic, partition }) => ({ topic, partition, timestampMs: OffsetSpec.LATEST }));
   if (queries.length === 0) return new Map();
-  const found = await session.admin.listOffsets(queries, undefined, { passesLeaderless: true });
-  const ends = found.filter(({ error }) => error === null);
-  return new Map(ends.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+  const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
+  const endOffsets = results.filter(({ error }) => error === null);
+  return new Map(endOffsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
 }
 
-function headline(group: GroupDescription, offsets: readonly GroupOffset[]): string {
+function formatGroupSummary(group: GroupDescription, offsets: readonly GroupOffset[]): string {
   const lags = offsets.flatMap(({ lag }) => (lag === null ? [] : [lag]));
-  const lag = lags.length === 0 ? '' : `, lag ${lags.reduce((sum, one) => sum + one, 0)}`;
+  const lag = lags.length === 0 ? '' : `, lag ${lags.reduce((sum, partitionLag) => sum + partitionLag, 0)}`;
   const assignor = group.assignor === '' ? '' : `, assignor ${group.assignor}`;
   const epoch = group.epoch === null ? '' : `, epoch ${group.epoch}`;
-  return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${counted(group.members.length, 'member')}${lag}`;
+  return `${group.groupId}  ${group.type} group, ${group.state}${epoch}${assignor}, ${pluralize(group.members.length, 'member')}${lag}`;
 }
 
 function printOffsets(session: Session, offsets: readonly GroupOffset[]): void {
@@ -133,7 +134,7 @@ function printOffsets(session: Session, offsets: readonly GroupOffset[]): void {
     lag,
     member?.memberId ?? '',
   ]);
-  for (const line of tableLines(['TOPIC', 'PARTITION', 'COMMITTED', 'END', 'LAG', 'MEMBER'], rows))
+  for (const line of formatTable(['TOPIC', 'PARTITION', 'COMMITTED', 'END', 'LAG', 'MEMBER'], rows))
     session.out(`  ${line}`);
 }
 
@@ -145,17 +146,17 @@ function printMembers(session: Session, members: readonly MemberDescription[]): 
     instanceId,
     clientId,
     host,
-    assignmentText(assignment),
+    formatAssignment(assignment),
   ]);
-  const head = ['MEMBER', 'INSTANCE', 'CLIENT', 'HOST', 'READS'];
-  const hasStatic = members.some(({ instanceId }) => instanceId !== null);
-  const column = hasStatic ? -1 : head.indexOf('INSTANCE');
-  const without = <T>(cells: readonly T[]) => cells.filter((_, i) => i !== column);
-  for (const line of tableLines(without(head), rows.map(without))) session.out(`  ${line}`);
+  const header = ['MEMBER', 'INSTANCE', 'CLIENT', 'HOST', 'READS'];
+  const hasStaticMembers = members.some(({ instanceId }) => instanceId !== null);
+  const hiddenColumn = hasStaticMembers ? -1 : header.indexOf('INSTANCE');
+  const visibleCells = <T>(cells: readonly T[]) => cells.filter((_, i) => i !== hiddenColumn);
+  for (const line of formatTable(visibleCells(header), rows.map(visibleCells))) session.out(`  ${line}`);
 }
 
 /** Formats an assignment as `orders(0,1) payments(2)`. */
-function assignmentText(assignment: readonly TopicPartition[]): string {
+function formatAssignment(assignment: readonly TopicPartition[]): string {
   return [...Map.groupBy(assignment, ({ topic }) => topic)]
     .map(([topic, partitions]) => {
       const sorted = partitions.map(({ partition }) => partition).sort((a, b) => a - b);
@@ -164,7 +165,7 @@ function assignmentText(assignment: readonly TopicPartition[]): string {
     .join(' ');
 }
 
-function asJson({ group, offsets }: Described) {
+function toJson({ group, offsets }: GroupWithOffsets) {
   const { error: _, ...described } = group;
   return {
     ...described,
@@ -176,13 +177,13 @@ function asJson({ group, offsets }: Described) {
  * Rejects a group with active members, whose next commit would overwrite the new offsets.
  * @throws ClientError
  */
-export async function mustBeInactive(session: GroupSession, groupId: string): Promise<void> {
+export async function checkGroupInactive(session: GroupSession, groupId: string): Promise<void> {
   const [group] = await session.groups.describeGroups([groupId]);
   if (group === undefined || group.state === 'Empty' || group.state === 'Dead') return;
   throw new ClientError(
     'BROKER_ANSWER',
     `cannot reset offsets: group ${groupId} is ${group.state} with ` +
-      `${counted(group.members.length, 'member')}; stop its consumers first`,
+      `${pluralize(group.members.length, 'member')}; stop its consumers first`,
     { errorCode: ErrorCode.NON_EMPTY_GROUP },
   );
 }

@@ -1,6 +1,6 @@
 import { GroupAdmin } from '../../client/group-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { CLIENT_ID, inSession, type Session } from '../session.ts';
+import { CLIENT_ID, withSession, type Session } from '../session.ts';
 
 /** A session with a group admin client. */
 export interface GroupSession extends Session {
@@ -8,11 +8,11 @@ export interface GroupSession extends Session {
 }
 
 /** Like `withSession`, but also provides a group admin client. */
-export function inGroupSession(
+export function withGroupSession(
   flags: ConnectionFlags,
-  work: (session: GroupSession) => Promise<void>,
+  action: (session: GroupSession) => Promise<void>,
 ): Promise<void> {
-  return inSession(flags, async (session) => {
+  return withSession(flags, async (session) => {
     const { ports, bootstrap, security, timeoutMs } = session;
     const groups = new GroupAdmin(ports, {
       bootstrap,
@@ -22,7 +22,7 @@ export function inGroupSession(
       clientId: CLIENT_ID,
     });
     try {
-      await work({ ...session, groups });
+      await action({ ...session, groups });
     } finally {
       groups.close();
     }

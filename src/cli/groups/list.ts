@@ -1,8 +1,8 @@
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { tableLines } from '../table.ts';
-import { inGroupSession } from './group-session.ts';
+import { formatTable } from '../table.ts';
+import { withGroupSession } from './group-session.ts';
 
-export interface ListFlags extends ConnectionFlags {
+export interface ListGroupsFlags extends ConnectionFlags {
   readonly state?: string;
   readonly type?: string;
 }
@@ -24,10 +24,10 @@ const STATES = [
 const TYPES = ['classic', 'consumer', 'share', 'streams'];
 
 /** Implements `odradek groups list`. @throws UsageError for an unknown state or type */
-export async function listGroups(flags: ListFlags): Promise<void> {
-  const states = words('--state', flags.state, STATES);
-  const types = words('--type', flags.type, TYPES);
-  await inGroupSession(flags, async (session) => {
+export async function listGroups(flags: ListGroupsFlags): Promise<void> {
+  const states = parseFilterValues('--state', flags.state, STATES);
+  const types = parseFilterValues('--type', flags.type, TYPES);
+  await withGroupSession(flags, async (session) => {
     const listed = await session.groups.listGroups({ states, types });
     if (session.json) {
       session.out(JSON.stringify(listed, null, 2));
@@ -44,19 +44,19 @@ export async function listGroups(flags: ListFlags): Promise<void> {
       protocolType,
       coordinator,
     ]);
-    for (const line of tableLines(['GROUP', 'TYPE', 'STATE', 'PROTOCOL', 'COORDINATOR'], rows))
+    for (const line of formatTable(['GROUP', 'TYPE', 'STATE', 'PROTOCOL', 'COORDINATOR'], rows))
       session.out(line);
   });
 }
 
-function words(option: string, text: string | undefined, known: readonly string[]): string[] {
-  const named = (text ?? '')
+function parseFilterValues(option: string, text: string | undefined, allowed: readonly string[]): string[] {
+  const values = (text ?? '')
     .split(',')
-    .map((word) => word.trim())
-    .filter((word) => word !== '');
-  for (const word of named) {
-    if (known.some((each) => each.toLowerCase() === word.toLowerCase())) continue;
-    throw new UsageError(`invalid ${option} "${word}": expected one of ${known.join(', ')}`);
+    .map((value) => value.trim())
+    .filter((value) => value !== '');
+  for (const value of values) {
+    if (allowed.some((candidate) => candidate.toLowerCase() === value.toLowerCase())) continue;
+    throw new UsageError(`invalid ${option} "${value}": expected one of ${allowed.join(', ')}`);
   }
-  return named;
+  return values;
 }

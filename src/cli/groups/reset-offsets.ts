@@ -2,12 +2,12 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { tableLines } from '../table.ts';
+import { formatTable } from '../table.ts';
 import { readTextFile } from '../text-file.ts';
-import { mustBeInactive } from './describe.ts';
-import { type GroupSession, inGroupSession } from './group-session.ts';
-import { parseOffsetFile, parseReset, type ResetFlags, type ResetTarget } from './reset-target.ts';
-import { partitionsOf } from './topic-argument.ts';
+import { checkGroupInactive } from './describe.ts';
+import { type GroupSession, withGroupSession } from './group-session.ts';
+import { parseOffsetFile, parseResetTarget, type ResetFlags, type ResetTarget } from './reset-target.ts';
+import { resolveTopicArguments } from './topic-argument.ts';
 
 export interface ResetOffsetsFlags extends ConnectionFlags, ResetFlags {
   readonly topic?: readonly string[];
@@ -25,109 +25,126 @@ interface PlannedOffset extends TopicPartition {
 
 /** Implements `odradek groups reset-offsets`. */
 export async function resetOffsets(groupId: string, flags: ResetOffsetsFlags): Promise<void> {
-  const target = parseReset(flags);
+  const target = parseResetTarget(flags);
   const file =
     target.kind === 'file'
       ? parseOffsetFile(target.path, readTextFile(target.path, '--from-file'), groupId)
       : null;
-  const named = flags.topic !== undefined || flags.allTopics === true;
-  if (file !== null && named)
+  const hasTopicOptions = flags.topic !== undefined || flags.allTopics === true;
+  if (file !== null && hasTopicOptions)
     throw new UsageError(
       '--from-file already lists the partitions and cannot be combined with --topic or --all-topics',
     );
-  if (file === null && !named)
+  if (file === null && !hasTopicOptions)
     throw new UsageError('no partitions specified; use --topic TOPIC, --topic TOPIC:0,1 or --all-topics');
-  await inGroupSession(flags, async (session) => {
-    await mustBeInactive(session, groupId);
+  await withGroupSession(flags, async (session) => {
+    await checkGroupInactive(session, groupId);
     const committed = await session.groups.committedOffsets(groupId);
-    const current = new Map(committed.map((one) => [keyOf(one), one.offset]));
-    const places =
-      file ?? (flags.allTopics === true ? committed : await partitionsOf(session, flags.topic ?? []));
-    const wanted = file === null ? null : new Map(file.map((one) => [keyOf(one), one.offset]));
-    const planned = await plan(session, places, target, { current, wanted });
+    const current = new Map(committed.map((entry) => [partitionKey(entry), entry.offset]));
+    const partitions =
+      file ??
+      (flags.allTopics === true ? committed : await resolveTopicArguments(session, flags.topic ?? []));
+    const fileOffsets =
+      file === null ? null : new Map(file.map((entry) => [partitionKey(entry), entry.offset]));
+    const planned = await planReset(session, partitions, target, { current, fileOffsets });
     if (flags.execute === true) await commit(session, groupId, planned);
-    print(session, planned, flags);
+    printPlan(session, planned, flags);
   });
 }
 
-interface Known {
+interface KnownOffsets {
   readonly current: ReadonlyMap<string, number>;
   /** Offsets from `--from-file`, or null without that option. */
-  readonly wanted: ReadonlyMap<string, number> | null;
+  readonly fileOffsets: ReadonlyMap<string, number> | null;
 }
 
 /** Computes the new offset for each partition, clamped to the partition's valid range. */
-async function plan(
+async function planReset(
   session: GroupSession,
-  places: readonly TopicPartition[],
+  partitions: readonly TopicPartition[],
   target: ResetTarget,
-  { current, wanted }: Known,
+  { current, fileOffsets }: KnownOffsets,
 ): Promise<PlannedOffset[]> {
-  if (places.length === 0) return [];
-  const lookUp = async (timestampMs: number) => {
-    const found = await session.admin.listOffsets(
-      places.map(({ topic, partition }) => ({ topic, partition, timestampMs })),
+  if (partitions.length === 0) return [];
+  const fetchOffsets = async (timestampMs: number) => {
+    const results = await session.admin.listOffsets(
+      partitions.map(({ topic, partition }) => ({ topic, partition, timestampMs })),
     );
-    return found.map(({ offset }) => offset);
+    return results.map(({ offset }) => offset);
   };
-  const earliest = await lookUp(OffsetSpec.EARLIEST);
-  const latest = await lookUp(OffsetSpec.LATEST);
+  const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
+  const latest = await fetchOffsets(OffsetSpec.LATEST);
   const timeMs =
     target.kind === 'time'
       ? target.timeMs
       : target.kind === 'ago'
         ? session.ports.clock.wallMs() - target.ms
         : null;
-  const byTime = timeMs === null ? null : await lookUp(timeMs);
-  return places.map((place, i) => {
-    const key = keyOf(place);
-    const first = earliest[i] ?? 0;
-    const end = latest[i] ?? 0;
-    const now = current.get(key) ?? null;
-    const offset = wish(
+  const byTime = timeMs === null ? null : await fetchOffsets(timeMs);
+  return partitions.map((topicPartition, i) => {
+    const key = partitionKey(topicPartition);
+    const startOffset = earliest[i] ?? 0;
+    const endOffset = latest[i] ?? 0;
+    const committedOffset = current.get(key) ?? null;
+    const offset = targetOffset(
       target,
-      { first, end, now, timed: byTime?.[i] ?? -1, filed: wanted?.get(key) ?? end },
+      {
+        startOffset,
+        endOffset,
+        committedOffset,
+        offsetForTime: byTime?.[i] ?? -1,
+        fileOffset: fileOffsets?.get(key) ?? endOffset,
+      },
       key,
     );
-    const nearest = target.kind === 'current' ? offset : Math.min(Math.max(offset, first), end);
-    if (nearest !== offset)
+    const clamped = target.kind === 'current' ? offset : Math.min(Math.max(offset, startOffset), endOffset);
+    if (clamped !== offset)
       session.note(
-        `odradek: offset ${offset} is out of range for ${key} (${first} to ${end}); using ` +
-          `${nearest} instead`,
+        `odradek: offset ${offset} is out of range for ${key} (${startOffset} to ${endOffset}); using ` +
+          `${clamped} instead`,
       );
-    return { topic: place.topic, partition: place.partition, current: now, offset: nearest };
+    return {
+      topic: topicPartition.topic,
+      partition: topicPartition.partition,
+      current: committedOffset,
+      offset: clamped,
+    };
   });
 }
 
-interface Place {
-  readonly first: number;
-  readonly end: number;
-  readonly now: number | null;
-  readonly timed: number;
-  readonly filed: number;
+interface PartitionOffsets {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly committedOffset: number | null;
+  readonly offsetForTime: number;
+  readonly fileOffset: number;
 }
 
-function wish(target: ResetTarget, { first, end, now, timed, filed }: Place, key: string): number {
+function targetOffset(
+  target: ResetTarget,
+  { startOffset, endOffset, committedOffset, offsetForTime, fileOffset }: PartitionOffsets,
+  key: string,
+): number {
   switch (target.kind) {
     case 'earliest':
-      return first;
+      return startOffset;
     case 'latest':
-      return end;
+      return endOffset;
     case 'current':
-      return now ?? end;
+      return committedOffset ?? endOffset;
     case 'offset':
       return target.offset;
     case 'shift':
-      if (now !== null) return now + target.count;
+      if (committedOffset !== null) return committedOffset + target.count;
       throw new BrokerError(
         'NO_OFFSET',
         `cannot shift ${key}: the group has no committed offset for this partition`,
       );
     case 'time':
     case 'ago':
-      return timed < 0 ? end : timed;
+      return offsetForTime < 0 ? endOffset : offsetForTime;
     case 'file':
-      return filed;
+      return fileOffset;
   }
 }
 
@@ -137,11 +154,11 @@ async function commit(
   planned: readonly PlannedOffset[],
 ): Promise<void> {
   if (planned.length === 0) return;
-  const outcomes = await session.groups.commitOffsets(groupId, planned);
-  for (const { error } of outcomes) if (error !== null) session.fail(error);
+  const results = await session.groups.commitOffsets(groupId, planned);
+  for (const { error } of results) if (error !== null) session.fail(error);
 }
 
-function print(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {
+function printPlan(session: GroupSession, planned: readonly PlannedOffset[], flags: ResetOffsetsFlags): void {
   if (session.json) {
     session.out(JSON.stringify({ executed: flags.execute === true, offsets: planned }, null, 2));
     return;
@@ -161,11 +178,11 @@ function print(session: GroupSession, planned: readonly PlannedOffset[], flags: 
     offset,
     current === null ? null : offset - current,
   ]);
-  for (const line of tableLines(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
+  for (const line of formatTable(['TOPIC', 'PARTITION', 'CURRENT', 'NEW', 'CHANGE'], rows)) session.out(line);
   if (flags.execute !== true)
     session.note('Dry run: no offsets were changed. Add --execute to apply the reset.');
 }
 
-function keyOf({ topic, partition }: TopicPartition): string {
+function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }

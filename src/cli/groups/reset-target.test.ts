@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { UsageError } from '../command-options.ts';
-import { anyDurationMs, parseOffsetFile, parseReset, parseTimestampMs } from './reset-target.ts';
+import { parseAnyDurationMs, parseOffsetFile, parseResetTarget, parseTimestampMs } from './reset-target.ts';
 
 test('requires exactly one reset target', () => {
-  assert.deepEqual(parseReset({ toEarliest: true }), { kind: 'earliest' });
-  assert.deepEqual(parseReset({ shiftBy: '-10' }), { kind: 'shift', count: -10 });
-  assert.deepEqual(parseReset({ byDuration: 'PT1H30M' }), { kind: 'ago', ms: 5_400_000 });
-  assert.throws(() => parseReset({}), UsageError);
-  assert.throws(() => parseReset({ toEarliest: true, toOffset: '1' }), UsageError);
-  assert.throws(() => parseReset({ toOffset: 'x' }), UsageError);
+  assert.deepEqual(parseResetTarget({ toEarliest: true }), { kind: 'earliest' });
+  assert.deepEqual(parseResetTarget({ shiftBy: '-10' }), { kind: 'shift', count: -10 });
+  assert.deepEqual(parseResetTarget({ byDuration: 'PT1H30M' }), { kind: 'ago', ms: 5_400_000 });
+  assert.throws(() => parseResetTarget({}), UsageError);
+  assert.throws(() => parseResetTarget({ toEarliest: true, toOffset: '1' }), UsageError);
+  assert.throws(() => parseResetTarget({ toOffset: 'x' }), UsageError);
 });
 
 test('a timestamp without a time zone is interpreted as UTC', () => {
@@ -31,10 +31,10 @@ test('a timestamp without a time zone is interpreted as UTC', () => {
 
 test('parses short and ISO 8601 durations', () => {
   assert.deepEqual(
-    ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => anyDurationMs('--x', text)),
+    ['90m', 'PT1H30M', 'P1D', 'P1DT1S', 'PT0.5S'].map((text) => parseAnyDurationMs('--x', text)),
     [5_400_000, 5_400_000, 86_400_000, 86_401_000, 500],
   );
-  for (const bad of ['P', 'PT', '1', 'PT1X']) assert.throws(() => anyDurationMs('--x', bad), UsageError);
+  for (const bad of ['P', 'PT', '1', 'PT1X']) assert.throws(() => parseAnyDurationMs('--x', bad), UsageError);
 });
 
 test('parses offset files with or without a group column and reports invalid lines', () => {

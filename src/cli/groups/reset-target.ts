@@ -1,5 +1,5 @@
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import { durationMs, UsageError, wholeNumber } from '../command-options.ts';
+import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
 
 /** Mutually exclusive options that select the reset target. Exactly one is required. */
 export interface ResetFlags {
@@ -23,11 +23,11 @@ export type ResetTarget =
   | { readonly kind: 'ago'; readonly ms: number }
   | { readonly kind: 'file'; readonly path: string };
 
-const CHOICES =
+const TARGET_OPTIONS =
   '--to-earliest, --to-latest, --to-current, --to-offset, --shift-by, --to-datetime, --by-duration or --from-file';
 
 /** @throws UsageError unless exactly one target option is set */
-export function parseReset(flags: ResetFlags): ResetTarget {
+export function parseResetTarget(flags: ResetFlags): ResetTarget {
   const targets: ResetTarget[] = [];
   if (flags.toEarliest === true) targets.push({ kind: 'earliest' });
   if (flags.toLatest === true) targets.push({ kind: 'latest' });
@@ -35,15 +35,17 @@ export function parseReset(flags: ResetFlags): ResetTarget {
   const { toOffset, shiftBy, toDatetime, byDuration, fromFile } = flags;
   const max = Number.MAX_SAFE_INTEGER;
   if (toOffset !== undefined)
-    targets.push({ kind: 'offset', offset: wholeNumber('--to-offset', toOffset, -max, max) });
+    targets.push({ kind: 'offset', offset: parseInteger('--to-offset', toOffset, -max, max) });
   if (shiftBy !== undefined)
-    targets.push({ kind: 'shift', count: wholeNumber('--shift-by', shiftBy, -max, max) });
+    targets.push({ kind: 'shift', count: parseInteger('--shift-by', shiftBy, -max, max) });
   if (toDatetime !== undefined)
     targets.push({ kind: 'time', timeMs: parseTimestampMs('--to-datetime', toDatetime) });
-  if (byDuration !== undefined) targets.push({ kind: 'ago', ms: anyDurationMs('--by-duration', byDuration) });
+  if (byDuration !== undefined)
+    targets.push({ kind: 'ago', ms: parseAnyDurationMs('--by-duration', byDuration) });
   if (fromFile !== undefined) targets.push({ kind: 'file', path: fromFile });
   const [target] = targets;
-  if (target === undefined || targets.length > 1) throw new UsageError(`specify exactly one of ${CHOICES}`);
+  if (target === undefined || targets.length > 1)
+    throw new UsageError(`specify exactly one of ${TARGET_OPTIONS}`);
   return target;
 }
 
@@ -53,7 +55,7 @@ export function parseReset(flags: ResetFlags): ResetTarget {
  * @throws UsageError
  */
 export function parseTimestampMs(option: string, text: string): number {
-  if (/^\d+$/.test(text)) return wholeNumber(option, text, 0, Number.MAX_SAFE_INTEGER);
+  if (/^\d+$/.test(text)) return parseInteger(option, text, 0, Number.MAX_SAFE_INTEGER);
   const zoned = /T.*(Z|[+-]\d\d(:?\d\d)?)$/i.test(text) || !text.includes('T') ? text : `${text}Z`;
   const value = Date.parse(
     zoned.replace(/([+-]\d\d)(\d\d)?$/, (all, hours: string, minutes?: string) =>
@@ -77,12 +79,12 @@ export type PointInTime =
 /** Parses either a timestamp or a duration before the current time. @throws UsageError */
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
-    ? { kind: 'ago', ms: anyDurationMs(option, text) }
+    ? { kind: 'ago', ms: parseAnyDurationMs(option, text) }
     : { kind: 'time', timeMs: parseTimestampMs(option, text) };
 }
 
 /** Resolves a point in time to milliseconds since the Unix epoch. */
-export function wallTimeMs(point: PointInTime, nowMs: number): number {
+export function toEpochMs(point: PointInTime, nowMs: number): number {
   return point.kind === 'time' ? point.timeMs : nowMs - point.ms;
 }
 
@@ -93,9 +95,9 @@ const ISO_UNITS_MS = [86_400_000, 3_600_000, 60_000, 1000];
  * Parses a duration such as `90m`, or the ISO 8601 form that Kafka's tools use, such as `PT1H30M`. @throws
  * UsageError
  */
-export function anyDurationMs(option: string, text: string): number {
+export function parseAnyDurationMs(option: string, text: string): number {
   const match = ISO_DURATION.exec(text);
-  if (match === null || !/\d/.test(text)) return durationMs(option, text);
+  if (match === null || !/\d/.test(text)) return parseDurationMs(option, text);
   return match.slice(1).reduce((sum, value, i) => sum + Number(value ?? 0) * (ISO_UNITS_MS[i] ?? 0), 0);
 }
 
@@ -112,11 +114,11 @@ export function parseOffsetFile(
   const offsets: (TopicPartition & { readonly offset: number })[] = [];
   for (const [i, line] of content.split(/\r?\n/).entries()) {
     if (line.trim() === '') continue;
-    const words = line.split(',').map((word) => word.trim().replace(/^"(.*)"$/, '$1'));
-    const [topic = '', partition = '', offset = ''] = words.length === 4 ? words.slice(1) : words;
-    if (topic === '' || !/^\d+$/.test(partition) || !/^\d+$/.test(offset) || words.length > 4)
+    const columns = line.split(',').map((column) => column.trim().replace(/^"(.*)"$/, '$1'));
+    const [topic = '', partition = '', offset = ''] = columns.length === 4 ? columns.slice(1) : columns;
+    if (topic === '' || !/^\d+$/.test(partition) || !/^\d+$/.test(offset) || columns.length > 4)
       throw new UsageError(`${path}:${i + 1}: invalid line "${line}": expected topic,partition,offset`);
-    if (words.length === 4 && words[0] !== groupId) continue;
+    if (columns.length === 4 && columns[0] !== groupId) continue;
     offsets.push({ topic, partition: Number(partition), offset: Number(offset) });
   }
   return offsets;

@@ -1,28 +1,28 @@
-import { type ParentProgram, parentProgram } from '../../io/node/child-program.ts';
+import { type ParentProgram, connectToParent } from '../../io/node/child-program.ts';
 import { EXIT_FAILURE } from '../exit-codes.ts';
 import { type RunningBroker, serve, type ServeSystem, type Service } from '../serve.ts';
-import { Word } from './words.ts';
+import { IpcMessage } from './words.ts';
 
 /** The child side of `odradek start --nodes`: runs one node under the control of the parent process. */
-export class GroupMember {
+export class ChildNode {
   readonly #nodeId: number;
   #parent: ParentProgram | null = null;
   #broker: RunningBroker | null = null;
   #onClose: () => void = () => undefined;
-  #onLost: () => void = () => undefined;
+  #onParentExit: () => void = () => undefined;
 
   private constructor(nodeId: number) {
     this.#nodeId = nodeId;
   }
 
   /** Returns null if this process was not spawned by `odradek start --nodes`. */
-  static connect(nodeId: number): GroupMember | null {
-    const member = new GroupMember(nodeId);
-    member.#parent = parentProgram(
-      (word) => member.#told(word),
-      () => member.#onLost(),
+  static connect(nodeId: number): ChildNode | null {
+    const child = new ChildNode(nodeId);
+    child.#parent = connectToParent(
+      (message) => child.#handleMessage(message),
+      () => child.#onParentExit(),
     );
-    return member.#parent === null ? null : member;
+    return child.#parent === null ? null : child;
   }
 
   /**
@@ -30,7 +30,7 @@ export class GroupMember {
    * shutdown requests. If the parent dies, the node exits immediately and recovers on its next startup.
    */
   async serve(service: Omit<Service, 'human'>, system: ServeSystem): Promise<void> {
-    this.#onLost = () => {
+    this.#onParentExit = () => {
       service.logger.error('Parent process exited; stopping immediately', { event: 'node.parent_exited' });
       system.exit(EXIT_FAILURE);
     };
@@ -43,17 +43,18 @@ export class GroupMember {
       {
         ...system,
         err: (line) => system.err(line.replace(/^odradek:/, `odradek: node ${this.#nodeId}:`)),
-        onEndSignal: (handler) => {
-          system.onEndSignal(handler);
+        onTerminationSignal: (handler) => {
+          system.onTerminationSignal(handler);
           this.#onClose = () => handler(null);
         },
-        tellReady: () => this.#parent?.tell(Word.READY),
+        notifyReady: () => this.#parent?.send(IpcMessage.READY),
       },
     );
   }
 
-  #told(word: string): void {
-    if (word === Word.CLOSE) this.#onClose();
-    if (word === Word.LEAVE) void this.#broker?.leave().then(() => this.#parent?.tell(Word.LEFT));
+  #handleMessage(message: string): void {
+    if (message === IpcMessage.CLOSE) this.#onClose();
+    if (message === IpcMessage.LEAVE)
+      void this.#broker?.leave().then(() => this.#parent?.send(IpcMessage.LEFT));
   }
 }

@@ -1,19 +1,19 @@
 /** Supervises the child processes of a local development cluster. */
 import type { Logger } from '../../base/logger.ts';
-import type { ProgramEnd } from '../../io/node/child-program.ts';
-import { type EndSignal, SIGNAL_NUMBERS } from '../../io/node/process.ts';
+import type { ExitStatus } from '../../io/node/child-program.ts';
+import { type TerminationSignal, SIGNAL_NUMBERS } from '../../io/node/process.ts';
 import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from '../exit-codes.ts';
-import { SAME_SIGNAL_MS } from '../serve.ts';
-import { Word } from './words.ts';
+import { DUPLICATE_SIGNAL_WINDOW_MS } from '../serve.ts';
+import { IpcMessage } from './words.ts';
 
 /** Handle to a node's child process. */
 export interface NodeProcess {
   readonly pid: number;
-  tell(word: string): void;
+  send(message: string): void;
   kill(): void;
 }
 
-export interface GroupNode {
+export interface NodeSpec {
   readonly nodeId: number;
   /** Command line that starts this node without the supervisor. */
   readonly command: string;
@@ -21,14 +21,14 @@ export interface GroupNode {
 
 /** Callbacks for a child process. */
 export interface NodeEvents {
-  readonly onWord: (word: string) => void;
-  readonly onEnd: (end: ProgramEnd) => void;
+  readonly onMessage: (message: string) => void;
+  readonly onExit: (end: ExitStatus) => void;
 }
 
 /** Process-level operations that the supervisor depends on. */
-export interface GroupSystem {
-  readonly startNode: (node: GroupNode, events: NodeEvents) => NodeProcess;
-  readonly onEndSignal: (handler: (signal: EndSignal) => void) => void;
+export interface SupervisorSystem {
+  readonly startNode: (node: NodeSpec, events: NodeEvents) => NodeProcess;
+  readonly onTerminationSignal: (handler: (signal: TerminationSignal) => void) => void;
   readonly exit: (code: number) => void;
   /** Time since this process started. */
   readonly uptimeMs: () => number;
@@ -36,9 +36,9 @@ export interface GroupSystem {
   readonly onReady: () => void;
 }
 
-interface Member {
-  readonly node: GroupNode;
-  readonly program: NodeProcess;
+interface SupervisedNode {
+  readonly node: NodeSpec;
+  readonly nodeProcess: NodeProcess;
   state: 'starting' | 'ready' | 'ended';
   /** Called when the node has left the cluster or its process has exited. */
   onLeft: () => void;
@@ -49,92 +49,92 @@ interface Member {
  * down gracefully and a second one kills them. If any node fails to start, all are stopped. After startup,
  * the remaining nodes keep running when one exits, and the supervisor exits with the last node.
  */
-export class NodeGroup {
+export class NodeSupervisor {
   readonly #logger: Logger;
-  readonly #system: GroupSystem;
-  readonly #members: Member[] = [];
+  readonly #system: SupervisorSystem;
+  readonly #children: SupervisedNode[] = [];
   #isReady = false;
   /** Null until shutdown begins. */
   #exitCode: number | null = null;
-  #signalledMs = 0;
+  #firstSignalMs = 0;
 
-  constructor(logger: Logger, system: GroupSystem) {
+  constructor(logger: Logger, system: SupervisorSystem) {
     this.#logger = logger;
     this.#system = system;
   }
 
   /** Must be called only once. */
-  start(nodes: readonly GroupNode[]): void {
-    this.#system.onEndSignal((signal) => this.#signalled(signal));
+  start(nodes: readonly NodeSpec[]): void {
+    this.#system.onTerminationSignal((signal) => this.#handleSignal(signal));
     for (const node of nodes) {
-      const program = this.#system.startNode(node, {
-        onWord: (word) => this.#told(member, word),
-        onEnd: (end) => this.#ended(member, end),
+      const nodeProcess = this.#system.startNode(node, {
+        onMessage: (message) => this.#handleMessage(child, message),
+        onExit: (end) => this.#handleExit(child, end),
       });
-      const member: Member = { node, program, state: 'starting', onLeft: () => undefined };
-      this.#members.push(member);
+      const child: SupervisedNode = { node, nodeProcess, state: 'starting', onLeft: () => undefined };
+      this.#children.push(child);
       this.#logger.info('Starting node', {
         event: 'cluster.node_starting',
         nodeId: node.nodeId,
-        pid: program.pid,
+        pid: nodeProcess.pid,
       });
     }
   }
 
-  #told(member: Member, word: string): void {
-    if (word === Word.LEFT) member.onLeft();
-    if (word !== Word.READY || member.state !== 'starting') return;
-    member.state = 'ready';
-    if (this.#exitCode !== null || this.#members.some(({ state }) => state !== 'ready')) return;
+  #handleMessage(child: SupervisedNode, message: string): void {
+    if (message === IpcMessage.LEFT) child.onLeft();
+    if (message !== IpcMessage.READY || child.state !== 'starting') return;
+    child.state = 'ready';
+    if (this.#exitCode !== null || this.#children.some(({ state }) => state !== 'ready')) return;
     this.#isReady = true;
     this.#system.onReady();
   }
 
-  #ended(member: Member, { code, signal }: ProgramEnd): void {
-    member.state = 'ended';
-    member.onLeft();
-    const left = this.#members.filter(({ state }) => state !== 'ended');
+  #handleExit(child: SupervisedNode, { code, signal }: ExitStatus): void {
+    child.state = 'ended';
+    child.onLeft();
+    const running = this.#children.filter(({ state }) => state !== 'ended');
     if (this.#exitCode !== null) {
       if (code !== 0) this.#exitCode = EXIT_FAILURE;
-      if (left.length === 0) this.#end(this.#exitCode);
+      if (running.length === 0) this.#finish(this.#exitCode);
       return;
     }
-    const { nodeId, command } = member.node;
-    const end = { nodeId, pid: member.program.pid, ...(signal === null ? { code } : { signal }) };
+    const { nodeId, command } = child.node;
+    const exitDetails = { nodeId, pid: child.nodeProcess.pid, ...(signal === null ? { code } : { signal }) };
     if (!this.#isReady) {
       this.#logger.error('Node failed to start; stopping the other nodes', {
         event: 'cluster.node_start_failed',
-        ...end,
+        ...exitDetails,
       });
-      if (left.length === 0) this.#system.exit(EXIT_FAILURE);
+      if (running.length === 0) this.#system.exit(EXIT_FAILURE);
       else void this.#stop(EXIT_FAILURE);
-    } else if (left.length === 0) {
-      this.#logger.error('Last node exited', { event: 'cluster.last_node_exited', ...end });
+    } else if (running.length === 0) {
+      this.#logger.error('Last node exited', { event: 'cluster.last_node_exited', ...exitDetails });
       this.#system.exit(EXIT_FAILURE);
     } else {
       this.#logger.warn('Node exited; the other nodes keep running', {
         event: 'cluster.node_exited',
-        ...end,
+        ...exitDetails,
         startAgain: command,
       });
     }
   }
 
-  #signalled(signal: EndSignal): void {
+  #handleSignal(signal: TerminationSignal): void {
     const nowMs = this.#system.uptimeMs();
-    if (this.#signalledMs === 0) {
-      this.#signalledMs = nowMs;
+    if (this.#firstSignalMs === 0) {
+      this.#firstSignalMs = nowMs;
       this.#logger.info('Shutting down all nodes; send the signal again to stop immediately', {
         event: 'cluster.stopping',
         signal,
       });
       if (this.#exitCode === null) void this.#stop(0);
-    } else if (nowMs >= this.#signalledMs + SAME_SIGNAL_MS) {
+    } else if (nowMs >= this.#firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS) {
       this.#logger.warn('Received a second signal; stopping immediately', {
         event: 'node.forced_stop',
         signal,
       });
-      for (const { program } of this.#members) program.kill();
+      for (const { nodeProcess } of this.#children) nodeProcess.kill();
       this.#system.exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
     }
   }
@@ -145,23 +145,23 @@ export class NodeGroup {
   async #stop(exitCode: number): Promise<void> {
     this.#exitCode = exitCode;
     const leaving: Promise<void>[] = [];
-    for (const member of this.#members) {
-      if (member.state === 'ready') leaving.push(leave(member));
-      else member.program.tell(Word.CLOSE);
+    for (const child of this.#children) {
+      if (child.state === 'ready') leaving.push(leave(child));
+      else child.nodeProcess.send(IpcMessage.CLOSE);
     }
     await Promise.all(leaving);
-    for (const member of this.#members) if (member.state !== 'ended') member.program.tell(Word.CLOSE);
+    for (const child of this.#children) if (child.state !== 'ended') child.nodeProcess.send(IpcMessage.CLOSE);
   }
 
-  #end(exitCode: number): void {
+  #finish(exitCode: number): void {
     if (exitCode === 0) this.#logger.info('All nodes stopped cleanly', { event: 'cluster.stopped' });
     this.#system.exit(exitCode);
   }
 }
 
-function leave(member: Member): Promise<void> {
+function leave(child: SupervisedNode): Promise<void> {
   return new Promise((resolve) => {
-    member.onLeft = resolve;
-    member.program.tell(Word.LEAVE);
+    child.onLeft = resolve;
+    child.nodeProcess.send(IpcMessage.LEAVE);
   });
 }

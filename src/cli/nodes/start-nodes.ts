@@ -17,69 +17,76 @@ import type { Disk } from '../../io/disk.ts';
 import { ChildProgram } from '../../io/node/child-program.ts';
 import { freePorts } from '../../io/node/free-ports.ts';
 import { createPorts, type Ports } from '../../io/node/ports.ts';
-import { environment, exit, lineSink, nameProcess, onEndSignal, uptimeMs } from '../../io/node/process.ts';
-import { tellReady } from '../../io/node/service-manager.ts';
+import {
+  environment,
+  exit,
+  lineSink,
+  setProcessTitle,
+  onTerminationSignal,
+  uptimeMs,
+} from '../../io/node/process.ts';
+import { notifyReady } from '../../io/node/service-manager.ts';
 import { writeUserFile } from '../../io/node/user-files.ts';
 import { prepareLocalCluster } from '../../node/local-cluster.ts';
-import { UsageError, wholeNumber } from '../command-options.ts';
+import { UsageError, parseInteger } from '../command-options.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from '../exit-codes.ts';
-import { failureLines } from '../failure.ts';
-import { configOf, readNodeSettings } from '../node-config.ts';
+import { formatError } from '../failure.ts';
+import { resolveConfig, readNodeSettings } from '../node-config.ts';
 import { openListenerWarnings } from '../open-listeners.ts';
-import { processLogger } from '../process-logger.ts';
-import { secureIfAsked } from '../secure/secure.ts';
-import type { SecuredStart } from '../secure/secured-start.ts';
+import { createProcessLogger } from '../process-logger.ts';
+import { loadSecureMode } from '../secure/secure.ts';
+import type { SecureMode } from '../secure/secured-start.ts';
 import type { StartFlags } from '../start-flags.ts';
-import { type NodeEvents, NodeGroup } from './node-group.ts';
+import { type NodeEvents, NodeSupervisor } from './node-group.ts';
 
-interface Plan {
+interface ClusterPlan {
   /** Config shared by all nodes. */
   readonly shared: BrokerConfig;
   readonly nodes: readonly { readonly settings: Settings; readonly config: BrokerConfig }[];
   /** Parent of the nodes' data directories. */
   readonly directory: string;
   /** Null without `--secure`. */
-  readonly secured: SecuredStart | null;
+  readonly secureMode: SecureMode | null;
 }
 
 /** Starts the nodes. The process then runs until it is signaled or the last node exits. */
 export async function startNodes(flags: StartFlags, count: string): Promise<void> {
-  nameProcess('odradek');
+  setProcessTitle('odradek');
   const err = lineSink('stderr');
-  const plan = await orExit(planNodes(flags, count), EXIT_USAGE);
+  const plan = await exitOnError(planNodes(flags, count), EXIT_USAGE);
   if (flags.check === true) {
-    await tellSettings(plan);
+    await printSettings(plan);
     exit(0);
   }
-  const { shared, directory, nodes, secured } = plan;
+  const { shared, directory, nodes, secureMode } = plan;
   const ports = createPorts({
     prefer: shared.get('odradek.io') === 'portable' ? 'portable' : 'addon',
     background: true,
   });
-  const { logger, human } = processLogger(shared, ports.clock);
+  const { logger, human } = createProcessLogger(shared, ports.clock);
   const configs = nodes.map(({ config }) => config);
-  const place = { ports, directory, nodes: configs, clusterId: shared.clusterId };
+  const layout = { ports, directory, nodes: configs, clusterId: shared.clusterId };
   // The directory lock is held until the process exits.
-  await orExit(prepareLocalCluster(place), EXIT_FAILURE);
-  await orExit(writeFiles(ports, plan), EXIT_FAILURE);
+  await exitOnError(prepareLocalCluster(layout), EXIT_FAILURE);
+  await exitOnError(writeFiles(ports, plan), EXIT_FAILURE);
 
   const listeners = configs.flatMap((config) => config.listeners.advertised);
   const addresses = listeners.map(formatAddress);
-  const group = new NodeGroup(logger, {
+  const supervisor = new NodeSupervisor(logger, {
     startNode: ({ nodeId }, events) => startNode({ disk: ports.disk, directory, nodeId, logger }, events),
-    onEndSignal,
+    onTerminationSignal,
     exit,
     uptimeMs,
     onReady() {
-      const introduction = secured?.introduce(listeners, logger);
+      const instructions = secureMode?.prepareClients(listeners, logger);
       logger.info('The cluster is ready', {
         event: 'cluster.ready',
         connectTo: addresses.join(),
         data: directory,
-        commandConfig: introduction?.commandConfig,
+        commandConfig: instructions?.commandConfig,
         startMs: Math.round(uptimeMs()),
       });
-      tellReady((error) =>
+      notifyReady((error) =>
         logger.warn('Failed to notify the service manager of readiness', {
           event: 'node.notify_failed',
           error,
@@ -87,13 +94,13 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
       );
       if (!human) return;
       const out = lineSink('stdout');
-      const lines = introduction?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
+      const lines = instructions?.lines ?? [`  Connect Kafka clients to ${addresses.join()}`];
       lines.forEach(out);
       out(`  Data directory: ${directory}. Press Ctrl-C to stop all nodes.`);
       out(`  To simulate a node crash: kill -9 $(cat ${directory}/${nodeDirectoryName(1)}.pid)`);
     },
   });
-  group.start(
+  supervisor.start(
     configs.map(({ nodeId }) => ({
       nodeId,
       command: `odradek start --config ${settingsFile(directory, nodeId)}`,
@@ -101,11 +108,11 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
   );
 
   /** Awaits `promise`. If it rejects, prints the error and exits with `code`. */
-  async function orExit<T>(work: Promise<T>, code: number): Promise<T> {
+  async function exitOnError<T>(promise: Promise<T>, code: number): Promise<T> {
     try {
-      return await work;
+      return await promise;
     } catch (error) {
-      for (const line of failureLines(error)) err(line);
+      for (const line of formatError(error)) err(line);
       return exit(code);
     }
   }
@@ -113,18 +120,23 @@ export async function startNodes(flags: StartFlags, count: string): Promise<void
 
 /** Spawns a node's process and maintains a PID file while it runs. */
 function startNode(
-  of: { readonly disk: Disk; readonly directory: string; readonly nodeId: number; readonly logger: Logger },
-  { onWord, onEnd }: NodeEvents,
+  options: {
+    readonly disk: Disk;
+    readonly directory: string;
+    readonly nodeId: number;
+    readonly logger: Logger;
+  },
+  { onMessage, onExit }: NodeEvents,
 ): ChildProgram {
-  const { disk, directory, nodeId, logger } = of;
+  const { disk, directory, nodeId, logger } = options;
   const file = `${directory}/${nodeDirectoryName(nodeId)}.pid`;
   const program = new ChildProgram({
     args: ['start', '--member', '--config', settingsFile(directory, nodeId)],
     environment: nodeEnvironment(environment()),
-    onWord,
-    onEnd(end) {
+    onMessage,
+    onExit(end) {
       if (disk.exists(file)) disk.remove(file);
-      onEnd(end);
+      onExit(end);
     },
   });
   disk.replaceFile(file, Buffer.from(`${program.pid}\n`), (error) => {
@@ -135,20 +147,20 @@ function startNode(
 }
 
 /** @throws BrokerError if the options or settings are invalid */
-async function planNodes(flags: StartFlags, count: string): Promise<Plan> {
-  const nodeCount = wholeNumber('--nodes', count, 1, MAX_LOCAL_NODES);
+async function planNodes(flags: StartFlags, count: string): Promise<ClusterPlan> {
+  const nodeCount = parseInteger('--nodes', count, 1, MAX_LOCAL_NODES);
   if (flags.config !== undefined)
     throw new UsageError(
       '--nodes cannot be combined with --config because a config file describes a single node; use ' +
         '--set name=value to configure all nodes',
     );
-  const given = developmentClusterSettings(readNodeSettings(undefined, flags), nodeCount);
-  const secured = await secureIfAsked(flags, given, 'certificates');
-  const settings = secured?.settings ?? given;
-  const shared = await configOf(settings);
+  const baseSettings = developmentClusterSettings(readNodeSettings(undefined, flags), nodeCount);
+  const secureMode = await loadSecureMode(flags, baseSettings, 'certificates');
+  const settings = secureMode?.settings ?? baseSettings;
+  const shared = await resolveConfig(settings);
   if (flags.check === true && shared.pluginProblems.length > 0) throw configError(shared.pluginProblems);
   const ports = await freePorts(freePortCount(shared, nodeCount));
-  const own = localNodeSettings({
+  const nodeSettingsList = localNodeSettings({
     settings,
     config: shared,
     nodeCount,
@@ -157,21 +169,22 @@ async function planNodes(flags: StartFlags, count: string): Promise<Plan> {
     origin: `--nodes ${nodeCount}`,
   });
   const nodes = [];
-  for (const each of own) {
-    const config = await configOf(each);
-    secured?.check(config);
-    nodes.push({ settings: each, config });
+  for (const nodeSettings of nodeSettingsList) {
+    const config = await resolveConfig(nodeSettings);
+    secureMode?.checkListeners(config);
+    nodes.push({ settings: nodeSettings, config });
   }
-  return { shared, nodes, directory: shared.logDirs[0] ?? '', secured };
+  return { shared, nodes, directory: shared.logDirs[0] ?? '', secureMode };
 }
 
-async function tellSettings({ nodes }: Plan): Promise<void> {
+async function printSettings({ nodes }: ClusterPlan): Promise<void> {
   const out = lineSink('stdout');
   const err = lineSink('stderr');
-  const open = await Promise.all(nodes.map(({ config }) => openListenerWarnings(config)));
-  for (const warning of [...(nodes[0]?.config.warnings ?? []), ...open.flat()]) err(`odradek: ${warning}`);
+  const listenerWarnings = await Promise.all(nodes.map(({ config }) => openListenerWarnings(config)));
+  for (const warning of [...(nodes[0]?.config.warnings ?? []), ...listenerWarnings.flat()])
+    err(`odradek: ${warning}`);
   for (const { config } of nodes)
-    for (const { name, text, origin } of config.given)
+    for (const { name, text, origin } of config.explicitSettings)
       out(`node ${config.nodeId}: ${name} = ${printable(text, 1000)} (${origin})`);
 }
 
@@ -183,13 +196,15 @@ function settingsFile(directory: string, nodeId: number): string {
  * Writes each node's properties file, which also allows starting the node separately, and the certificates
  * for `--secure`. The files may contain passwords, so only the owner can read them.
  */
-async function writeFiles({ clock }: Ports, { directory, nodes, secured }: Plan): Promise<void> {
-  secured?.provide(
+async function writeFiles({ clock }: Ports, { directory, nodes, secureMode }: ClusterPlan): Promise<void> {
+  secureMode?.ensureCertificates(
     nodes.map(({ config }) => config),
     clock.wallMs(),
   );
   for (const { settings, config } of nodes) {
-    const entries = [...settings].map(([name, { text, written }]) => [name, written ?? text] as const);
+    const entries = [...settings].map(
+      ([name, { text, unresolvedText }]) => [name, unresolvedText ?? text] as const,
+    );
     writeUserFile(settingsFile(directory, config.nodeId), formatProperties(entries));
   }
 }

@@ -1,5 +1,5 @@
 /** IPC messages between the supervisor and its child nodes. */
-export const Word = {
+export const IpcMessage = {
   /** Child to parent: the node is ready to serve clients. */
   READY: 'ready',
   /** Parent to a ready child: leave the cluster, because all nodes are about to stop (`Broker.leave`). */

@@ -1,6 +1,6 @@
 /** Defines `odradek produce`. */
 import { Command } from 'commander';
-import { collected, withConnection } from '../command-options.ts';
+import { collectValues, withConnectionOptions } from '../command-options.ts';
 import { JSON_HELP } from './json-help.ts';
 import { produce } from './produce.ts';
 import { type Example, withExamples } from '../help-examples.ts';
@@ -21,7 +21,7 @@ Transactions:
   stops the command. Starting another producer with the same ID fences this one.`;
 
 export function produceCommand(): Command {
-  const command = withConnection(new Command('produce'))
+  const command = withConnectionOptions(new Command('produce'))
     .description(
       'Produce one record per line of standard input or a file. With --json, each line is a record in ' +
         'the format printed by "odradek consume --json".',
@@ -44,7 +44,7 @@ export function produceCommand(): Command {
       'partition for all records (default: chosen by key hash, or arbitrary if there is no key)',
     )
     .option('--repartition', 'with --json, ignore the partition field of each line')
-    .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collected)
+    .option('-H, --header <name=value>', 'header to add to all records (repeatable)', collectValues)
     .option('-Z, --empty-is-null', 'send empty values as null (tombstones)')
     .option('-a, --acks <acks>', 'required acknowledgments: all, 1 or 0', 'all')
     .option('-z, --compression <codec>', 'compression codec: none, gzip, snappy, lz4 or zstd', 'none')

@@ -7,20 +7,20 @@ import type { Clock, TimerHandle } from '../../io/clock.ts';
  * committed after a fixed duration, even if the input is idle, or at the end of the input. The first error
  * aborts the open transaction and prevents new ones.
  */
-export class InputTransactions {
+export class TransactionBatcher {
   readonly #producer: Producer;
   readonly #clock: Clock;
   readonly #durationMs: number;
   readonly #onCommitted: () => void;
-  readonly #broken = new AbortController();
+  readonly #failureController = new AbortController();
   /** Whether the current transaction still accepts records. */
   #isOpen = false;
   /** Whether the producer has a transaction that is neither committed nor aborted. */
-  #isBegun = false;
+  #isInTransaction = false;
   #error: Error | null = null;
   #timer: TimerHandle | null = null;
   /** The most recent commit started by the timer. */
-  #commit: Promise<void> = Promise.resolve();
+  #pendingCommit: Promise<void> = Promise.resolve();
 
   /** @param onCommitted called when all records acknowledged so far have been committed */
   constructor(producer: Producer, clock: Clock, durationMs: number, onCommitted: () => void) {
@@ -31,8 +31,8 @@ export class InputTransactions {
   }
 
   /** Aborted on the first error, so that the caller stops reading input. */
-  get broken(): AbortSignal {
-    return this.#broken.signal;
+  get failureSignal(): AbortSignal {
+    return this.#failureController.signal;
   }
 
   /** Whether records may be produced. The value is valid only until the caller next yields. */
@@ -42,7 +42,7 @@ export class InputTransactions {
 
   /** Waits for any pending commit, then begins a new transaction. Returns false after an error. */
   async open(): Promise<boolean> {
-    await this.#commit;
+    await this.#pendingCommit;
     if (this.#error !== null) return false;
     try {
       await this.#producer.begin();
@@ -50,11 +50,11 @@ export class InputTransactions {
       this.fail(error);
       return false;
     }
-    this.#isBegun = true;
+    this.#isInTransaction = true;
     this.#isOpen = true;
     this.#timer = this.#clock.schedule(this.#clock.monotonicMs() + this.#durationMs, () => {
       this.#timer = null;
-      this.#commit = this.#commitOpen();
+      this.#pendingCommit = this.#commitOpen();
     });
     return true;
   }
@@ -64,15 +64,15 @@ export class InputTransactions {
     if (!(error instanceof Error)) throw error;
     this.#error ??= error;
     this.#isOpen = false;
-    this.#broken.abort();
+    this.#failureController.abort();
   }
 
   /** Commits or aborts the open transaction. @returns the first error that occurred, or null */
-  async end(commits: boolean): Promise<Error | null> {
+  async end(shouldCommit: boolean): Promise<Error | null> {
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
-    await this.#commit;
-    if (commits && this.#isBegun && this.#error === null) await this.#commitOpen();
-    if (this.#isBegun) await this.#abortOpen();
+    await this.#pendingCommit;
+    if (shouldCommit && this.#isInTransaction && this.#error === null) await this.#commitOpen();
+    if (this.#isInTransaction) await this.#abortOpen();
     return this.#error;
   }
 
@@ -80,19 +80,19 @@ export class InputTransactions {
     this.#isOpen = false;
     try {
       await this.#producer.commit();
-      this.#isBegun = false;
+      this.#isInTransaction = false;
       this.#onCommitted();
     } catch (error) {
-      const isUndecided = error instanceof ClientError && error.retriable;
-      if (isUndecided) this.#isBegun = false;
+      const isOutcomeUnknown = error instanceof ClientError && error.retriable;
+      if (isOutcomeUnknown) this.#isInTransaction = false;
       const text = 'the last transaction may or may not have been committed';
-      this.fail(isUndecided ? new ClientError(error.reason, `${text}: ${error.message}`) : error);
+      this.fail(isOutcomeUnknown ? new ClientError(error.reason, `${text}: ${error.message}`) : error);
     }
   }
 
   async #abortOpen(): Promise<void> {
     this.#isOpen = false;
-    this.#isBegun = false;
+    this.#isInTransaction = false;
     try {
       await this.#producer.abort();
     } catch (error) {

@@ -1,13 +1,13 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { isOperatingError } from '../../base/printable.ts';
 import { type InputSource, inputSource } from '../../io/node/streams.ts';
-import { progress } from '../progress.ts';
-import { LineProblem } from './line-problem.ts';
+import { showProgress } from '../progress.ts';
+import { InvalidLineError } from './line-problem.ts';
 import { type InputFormat, type InputRecord, RecordReader } from './record-reader.ts';
-import { leastBatchBytes, type LineShape } from './record-source.ts';
+import { minBatchBytes, type RecordTemplate } from './record-source.ts';
 
 /** Invalid input. The message includes the location and the reason. */
-export class InputProblem extends Error {
+export class InputError extends Error {
   override readonly name = 'InputError';
   /** Whether the error was detected before any record was produced. */
   readonly beforeWriting: boolean;
@@ -20,11 +20,11 @@ export class InputProblem extends Error {
 
 interface InputOptions {
   readonly format: InputFormat;
-  readonly shape: LineShape;
+  readonly template: RecordTemplate;
   readonly abort: AbortSignal;
 }
 
-type Take = (records: Iterable<InputRecord>) => void | Promise<void>;
+type RecordHandler = (records: Iterable<InputRecord>) => void | Promise<void>;
 
 /** Reads records from a file or standard input. */
 export class Input {
@@ -44,7 +44,7 @@ export class Input {
     try {
       this.#source = inputSource(path);
     } catch (cause) {
-      throw this.#unreadable(cause);
+      throw this.#wrapReadError(cause);
     }
   }
 
@@ -54,7 +54,7 @@ export class Input {
   }
 
   /** Percentage read so far, such as ` (45 %)`, or an empty string if the input size is unknown. */
-  get share(): string {
+  get progressSuffix(): string {
     const { sizeBytes } = this.#source;
     if (sizeBytes === null) return '';
     return ` (${Math.min(100, Math.floor((100 * this.#readBytes) / sizeBytes))} %)`;
@@ -66,27 +66,27 @@ export class Input {
    * @param maxBatchBytes the topic's maximum batch size, or null if unknown
    * @throws InputError
    */
-  async check(maxBatchBytes: number | null): Promise<void> {
-    const pieces = this.#source.preview?.(this.#options.abort);
-    if (pieces === undefined) return;
+  async validate(maxBatchBytes: number | null): Promise<void> {
+    const chunks = this.#source.preview?.(this.#options.abort);
+    if (chunks === undefined) return;
     let lines = 0;
-    let hasReturns = false;
-    await this.#walk(pieces, true, (records) => {
-      progress(`Validating input${this.share}`);
-      for (const { record, isText } of records) {
-        if (!isText)
-          throw new LineProblem(
+    let hasCrLineEndings = false;
+    await this.#scan(chunks, true, (records) => {
+      showProgress(`Validating input${this.progressSuffix}`);
+      for (const { record, hasValidEncoding } of records) {
+        if (!hasValidEncoding)
+          throw new InvalidLineError(
             'is not valid UTF-8; specify its encoding (for example --encoding windows-1252), or use ' +
               '--raw to send the bytes unmodified',
           );
-        if (maxBatchBytes !== null && leastBatchBytes(record) > maxBatchBytes)
-          throw new LineProblem(tooLarge(maxBatchBytes));
-        hasReturns = lines++ === 0 && (record.value?.includes('\r') ?? false);
+        if (maxBatchBytes !== null && minBatchBytes(record) > maxBatchBytes)
+          throw new InvalidLineError(recordTooLargeMessage(maxBatchBytes));
+        hasCrLineEndings = lines++ === 0 && (record.value?.includes('\r') ?? false);
       }
     });
     const { kind, raw } = this.#options.format;
-    if (hasReturns && kind === 'lines' && !raw)
-      throw new InputProblem(
+    if (hasCrLineEndings && kind === 'lines' && !raw)
+      throw new InputError(
         "the input uses carriage returns as line endings; convert it with tr '\\r' '\\n', or use --raw " +
           'to send it unmodified',
         true,
@@ -94,31 +94,35 @@ export class Input {
   }
 
   /** Passes the records to `onRecords`, one input chunk at a time. @throws InputError */
-  async read(take: Take): Promise<void> {
-    this.#complete = await this.#walk(this.#source.read(this.#options.abort), false, take);
+  async read(onRecords: RecordHandler): Promise<void> {
+    this.#complete = await this.#scan(this.#source.read(this.#options.abort), false, onRecords);
   }
 
   /** @returns false if reading was aborted */
-  async #walk(pieces: AsyncIterable<Buffer>, beforeWriting: boolean, take: Take): Promise<boolean> {
-    const { abort, format, shape } = this.#options;
-    const reader = new RecordReader(format, shape);
+  async #scan(
+    chunks: AsyncIterable<Buffer>,
+    beforeWriting: boolean,
+    onRecords: RecordHandler,
+  ): Promise<boolean> {
+    const { abort, format, template } = this.#options;
+    const reader = new RecordReader(format, template);
     this.#readBytes = 0;
     try {
-      for await (const piece of pieces) {
-        this.#readBytes += piece.length;
-        await take(reader.push(piece));
+      for await (const chunk of chunks) {
+        this.#readBytes += chunk.length;
+        await onRecords(reader.push(chunk));
       }
-      await take(reader.end());
+      await onRecords(reader.end());
       return true;
     } catch (error) {
-      if (error instanceof LineProblem)
-        throw new InputProblem(`${reader.place} ${error.message}`, beforeWriting);
+      if (error instanceof InvalidLineError)
+        throw new InputError(`${reader.location} ${error.message}`, beforeWriting);
       if (abort.aborted) return false;
-      throw this.#unreadable(error);
+      throw this.#wrapReadError(error);
     }
   }
 
-  #unreadable(cause: unknown): unknown {
+  #wrapReadError(cause: unknown): unknown {
     return this.#path === null || !(cause instanceof Error && isOperatingError(cause))
       ? cause
       : new BrokerError('FILE_UNREADABLE', `Cannot read ${this.#path} (--file)`, { cause });
@@ -126,7 +130,7 @@ export class Input {
 }
 
 /** Describes an oversized record, as a predicate that follows its location in the input. */
-export function tooLarge(maxBatchBytes: number | null): string {
+export function recordTooLargeMessage(maxBatchBytes: number | null): string {
   const limit = maxBatchBytes === null ? '' : ` (${maxBatchBytes} bytes)`;
   return `exceeds the topic's max.message.bytes${limit}`;
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { jsonLine } from '../consume/format.ts';
-import { recordOfJson } from './json-record.ts';
-import { LineProblem } from './line-problem.ts';
-import type { LineShape } from './record-source.ts';
+import { formatJsonLine } from '../consume/format.ts';
+import { parseJsonRecord } from './json-record.ts';
+import { InvalidLineError } from './line-problem.ts';
+import type { RecordTemplate } from './record-source.ts';
 
-const SHAPE: LineShape = {
+const TEMPLATE: RecordTemplate = {
   topic: 'to',
   partition: null,
   repartition: false,
@@ -16,8 +16,8 @@ const SHAPE: LineShape = {
   emptyIsNull: false,
 };
 
-const read = (line: string | Buffer, shape: Partial<LineShape> = {}) =>
-  recordOfJson(Buffer.from(line), { ...SHAPE, ...shape });
+const read = (line: string | Buffer, template: Partial<RecordTemplate> = {}) =>
+  parseJsonRecord(Buffer.from(line), { ...TEMPLATE, ...template });
 
 /** Generates null, empty buffers, text that needs JSON escaping, and invalid UTF-8. */
 const bytes = fc.option(
@@ -46,7 +46,7 @@ const record = fc.record(
 test('records round-trip through consume --json and produce --json', () => {
   fc.assert(
     fc.property(record, fc.nat(2_147_483_647), (view, partition) => {
-      const line = jsonLine({ topic: 'from', partition, record: view });
+      const line = formatJsonLine({ topic: 'from', partition, record: view });
       assert.equal(line.indexOf('\n'), line.length - 1, 'a record must be exactly one line');
       const { key, value, headers, timestampMs } = view;
       const expected = { topic: 'to', key, value, headers, timestampMs };
@@ -58,20 +58,20 @@ test('records round-trip through consume --json and produce --json', () => {
 
 test('command-line options supply fields that a line omits', () => {
   const headers = [{ key: 'h', value: Buffer.from('1') }];
-  const shape = { key: Buffer.from('k'), partition: 3, headers };
-  assert.deepEqual(read('{"value":"v","headers":[{"key":"h"}]}', shape), {
+  const template = { key: Buffer.from('k'), partition: 3, headers };
+  assert.deepEqual(read('{"value":"v","headers":[{"key":"h"}]}', template), {
     topic: 'to',
     key: Buffer.from('k'),
     value: Buffer.from('v'),
     headers: [...headers, { key: 'h', value: null }],
     partition: 3,
   });
-  assert.equal(read('{"value":"v","partition":1}', shape).partition, 1);
-  assert.equal(read('{"value":"v","partition":1}', { ...shape, repartition: true }).partition, 3);
+  assert.equal(read('{"value":"v","partition":1}', template).partition, 1);
+  assert.equal(read('{"value":"v","partition":1}', { ...template, repartition: true }).partition, 3);
 });
 
 test('rejects invalid records with a descriptive error', () => {
-  for (const [line, problem] of [
+  for (const [line, expectedMessage] of [
     ['{"key":"k"}', /^has no value field; add "value":"text", or "value":null for a tombstone$/],
     ['{"key":"k","val":"v"}', /unknown field "val"; did you mean "value"\?$/],
     ['{"key":"k","payload":"v"}', /did you mean "value"\?$/],
@@ -113,7 +113,7 @@ test('rejects invalid records with a descriptive error', () => {
   ] as const)
     assert.throws(
       () => read(line),
-      (error) => error instanceof LineProblem && problem.test(error.message),
+      (error) => error instanceof InvalidLineError && expectedMessage.test(error.message),
       String(line),
     );
 });

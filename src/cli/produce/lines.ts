@@ -1,4 +1,4 @@
-import { LineProblem } from './line-problem.ts';
+import { InvalidLineError } from './line-problem.ts';
 
 const MAX_LINE_BYTES = 64 * 1024 * 1024;
 
@@ -9,13 +9,13 @@ const CARRIAGE_RETURN = 0x0d;
  * Splits a byte stream into lines and strips the terminator: `\n`, or `\r\n` unless `keepCarriageReturns` is
  * set.
  */
-export class LineCutter {
-  readonly #keepsReturns: boolean;
-  #rest: Buffer[] = [];
-  #restBytes = 0;
+export class LineSplitter {
+  readonly #keepCarriageReturns: boolean;
+  #pending: Buffer[] = [];
+  #pendingBytes = 0;
 
-  constructor(options: { readonly keepsReturns?: boolean } = {}) {
-    this.#keepsReturns = options.keepsReturns ?? false;
+  constructor(options: { readonly keepCarriageReturns?: boolean } = {}) {
+    this.#keepCarriageReturns = options.keepCarriageReturns ?? false;
   }
 
   /**
@@ -23,29 +23,29 @@ export class LineCutter {
    * The caller must exhaust the generator before pushing the next chunk.
    * @throws InvalidLineError if a line exceeds `MAX_LINE_BYTES`
    */
-  *push(piece: Buffer): Generator<Buffer, void, void> {
+  *push(chunk: Buffer): Generator<Buffer, void, void> {
     let start = 0;
-    for (let end = piece.indexOf(LINE_FEED); end >= 0; end = piece.indexOf(LINE_FEED, start)) {
-      const line = this.#line(piece.subarray(start, end));
+    for (let end = chunk.indexOf(LINE_FEED); end >= 0; end = chunk.indexOf(LINE_FEED, start)) {
+      const line = this.#completeLine(chunk.subarray(start, end));
       start = end + 1;
       yield line;
     }
-    if (start === piece.length) return;
-    this.#rest.push(piece.subarray(start));
-    this.#restBytes += piece.length - start;
-    if (this.#restBytes > MAX_LINE_BYTES)
-      throw new LineProblem(`exceeds the maximum line length of ${MAX_LINE_BYTES} bytes`);
+    if (start === chunk.length) return;
+    this.#pending.push(chunk.subarray(start));
+    this.#pendingBytes += chunk.length - start;
+    if (this.#pendingBytes > MAX_LINE_BYTES)
+      throw new InvalidLineError(`exceeds the maximum line length of ${MAX_LINE_BYTES} bytes`);
   }
 
   /** Returns the final unterminated line, or null if there is none. */
   end(): Buffer | null {
-    return this.#restBytes === 0 ? null : this.#line(Buffer.alloc(0));
+    return this.#pendingBytes === 0 ? null : this.#completeLine(Buffer.alloc(0));
   }
 
-  #line(last: Buffer): Buffer {
-    const line = this.#restBytes === 0 ? last : Buffer.concat([...this.#rest, last]);
-    this.#rest = [];
-    this.#restBytes = 0;
-    return line.at(-1) === CARRIAGE_RETURN && !this.#keepsReturns ? line.subarray(0, -1) : line;
+  #completeLine(tail: Buffer): Buffer {
+    const line = this.#pendingBytes === 0 ? tail : Buffer.concat([...this.#pending, tail]);
+    this.#pending = [];
+    this.#pendingBytes = 0;
+    return line.at(-1) === CARRIAGE_RETURN && !this.#keepCarriageReturns ? line.subarray(0, -1) : line;
   }
 }

@@ -1,14 +1,14 @@
 /** Converts input bytes to records, tracking the line number of each. */
 import { isUtf8 } from 'node:buffer';
 import type { ProducerRecord } from '../../client/producer.ts';
-import { recordOfJson } from './json-record.ts';
-import { LineProblem } from './line-problem.ts';
-import { LineCutter } from './lines.ts';
-import { type LineShape, recordOfLine } from './record-source.ts';
+import { parseJsonRecord } from './json-record.ts';
+import { InvalidLineError } from './line-problem.ts';
+import { LineSplitter } from './lines.ts';
+import { type RecordTemplate, parseTextRecord } from './record-source.ts';
 import { Utf8Converter } from './text-encoding.ts';
 
 /** Maximum input size with `--whole`. */
-const MAX_WHOLE_BYTES = 1024 * 1024 * 1024;
+const MAX_WHOLE_INPUT_BYTES = 1024 * 1024 * 1024;
 
 export interface InputFormat {
   /**
@@ -27,7 +27,7 @@ export interface InputRecord {
   /** Starts at 1. Null if the entire input is one record. */
   readonly lineNumber: number | null;
   /** False if the line was expected to be UTF-8 but is not. */
-  readonly isText: boolean;
+  readonly hasValidEncoding: boolean;
 }
 
 /**
@@ -36,22 +36,22 @@ export interface InputRecord {
  */
 export class RecordReader {
   readonly #format: InputFormat;
-  readonly #shape: LineShape;
-  readonly #cutter: LineCutter;
+  readonly #template: RecordTemplate;
+  readonly #splitter: LineSplitter;
   readonly #converter: Utf8Converter | null;
-  #pieces: Buffer[] = [];
-  #wholeBytes = 0;
+  #chunks: Buffer[] = [];
+  #bufferedBytes = 0;
   #lineNumber = 1;
 
-  constructor(format: InputFormat, shape: LineShape) {
+  constructor(format: InputFormat, template: RecordTemplate) {
     this.#format = format;
-    this.#shape = shape;
-    this.#cutter = new LineCutter({ keepsReturns: format.raw });
+    this.#template = template;
+    this.#splitter = new LineSplitter({ keepCarriageReturns: format.raw });
     this.#converter = format.raw ? null : new Utf8Converter(format.encoding);
   }
 
   /** The reader's current position, for error messages. */
-  get place(): string {
+  get location(): string {
     return this.#format.kind === 'whole' ? 'the input' : `line ${this.#lineNumber} of the input`;
   }
 
@@ -59,44 +59,44 @@ export class RecordReader {
    * Yields the records completed by this chunk. The caller must exhaust the generator before pushing the next
    * chunk.
    */
-  *push(piece: Buffer): Generator<InputRecord, void, void> {
-    const bytes = this.#converter?.push(piece) ?? piece;
-    if (this.#format.kind === 'whole') this.#keep(bytes);
-    else yield* this.#recordsIn(this.#cutter.push(bytes));
+  *push(chunk: Buffer): Generator<InputRecord, void, void> {
+    const bytes = this.#converter?.push(chunk) ?? chunk;
+    if (this.#format.kind === 'whole') this.#buffer(bytes);
+    else yield* this.#parseLines(this.#splitter.push(bytes));
   }
 
   /** Yields the remaining records at the end of the input. */
   *end(): Generator<InputRecord, void, void> {
     const bytes = this.#converter?.end() ?? Buffer.alloc(0);
     if (this.#format.kind === 'whole') {
-      this.#keep(bytes);
-      const record = recordOfLine(Buffer.concat(this.#pieces), { ...this.#shape, keySeparator: null });
-      yield { record, lineNumber: null, isText: true };
+      this.#buffer(bytes);
+      const record = parseTextRecord(Buffer.concat(this.#chunks), { ...this.#template, keySeparator: null });
+      yield { record, lineNumber: null, hasValidEncoding: true };
       return;
     }
-    yield* this.#recordsIn(this.#cutter.push(bytes));
-    const rest = this.#cutter.end();
-    if (rest !== null) yield* this.#recordsIn([rest]);
+    yield* this.#parseLines(this.#splitter.push(bytes));
+    const rest = this.#splitter.end();
+    if (rest !== null) yield* this.#parseLines([rest]);
   }
 
-  *#recordsIn(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
+  *#parseLines(lines: Iterable<Buffer>): Generator<InputRecord, void, void> {
     for (const line of lines) {
       const lineNumber = this.#lineNumber;
       if (this.#format.kind === 'lines') {
-        const isText = this.#format.raw || isUtf8(line);
-        yield { record: recordOfLine(line, this.#shape), lineNumber, isText };
+        const hasValidEncoding = this.#format.raw || isUtf8(line);
+        yield { record: parseTextRecord(line, this.#template), lineNumber, hasValidEncoding };
       } else if (!isBlank(line)) {
-        yield { record: recordOfJson(line, this.#shape), lineNumber, isText: true };
+        yield { record: parseJsonRecord(line, this.#template), lineNumber, hasValidEncoding: true };
       }
       this.#lineNumber++;
     }
   }
 
-  #keep(bytes: Buffer): void {
-    this.#pieces.push(bytes);
-    this.#wholeBytes += bytes.length;
-    if (this.#wholeBytes > MAX_WHOLE_BYTES)
-      throw new LineProblem(`exceeds the maximum record size of ${MAX_WHOLE_BYTES} bytes`);
+  #buffer(bytes: Buffer): void {
+    this.#chunks.push(bytes);
+    this.#bufferedBytes += bytes.length;
+    if (this.#bufferedBytes > MAX_WHOLE_INPUT_BYTES)
+      throw new InvalidLineError(`exceeds the maximum record size of ${MAX_WHOLE_INPUT_BYTES} bytes`);
   }
 }
 

@@ -1,24 +1,24 @@
 const QUOTE = '"';
 const BACKSLASH = 0x5c;
-const BLANKS: ReadonlySet<string> = new Set([' ', '\t', '\r', '\n']);
+const WHITESPACE: ReadonlySet<string> = new Set([' ', '\t', '\r', '\n']);
 
 /**
  * Returns the first duplicate key in any object of the document, or null. `JSON.parse` would silently keep
  * the last value.
  * @param json must be valid JSON
  */
-export function repeatedField(json: string): string | null {
-  const open: Set<string>[] = [];
+export function findDuplicateKey(json: string): string | null {
+  const objectStack: Set<string>[] = [];
   for (let i = 0; i < json.length; i++) {
     const character = json[i];
-    if (character === '{') open.push(new Set());
-    else if (character === '}') open.pop();
+    if (character === '{') objectStack.push(new Set());
+    else if (character === '}') objectStack.pop();
     if (character !== QUOTE) continue;
     const start = i;
-    i = endOfText(json, start);
-    if (!isName(json, i + 1)) continue;
+    i = findStringEnd(json, start);
+    if (!isFollowedByColon(json, i + 1)) continue;
     const name = String(JSON.parse(json.slice(start, i + 1)));
-    const names = open.at(-1);
+    const names = objectStack.at(-1);
     if (names?.has(name) === true) return name;
     names?.add(name);
   }
@@ -26,7 +26,7 @@ export function repeatedField(json: string): string | null {
 }
 
 /** Returns the index of the closing quote of the string that opens at `start`. */
-function endOfText(json: string, start: number): number {
+function findStringEnd(json: string, start: number): number {
   for (let end = json.indexOf(QUOTE, start + 1); ; end = json.indexOf(QUOTE, end + 1)) {
     let backslashes = 0;
     while (json.charCodeAt(end - 1 - backslashes) === BACKSLASH) backslashes++;
@@ -35,8 +35,8 @@ function endOfText(json: string, start: number): number {
 }
 
 /** Whether the next non-whitespace character is a colon. */
-function isName(json: string, from: number): boolean {
+function isFollowedByColon(json: string, from: number): boolean {
   let i = from;
-  while (BLANKS.has(json[i] ?? '')) i++;
+  while (WHITESPACE.has(json[i] ?? '')) i++;
   return json[i] === ':';
 }

@@ -4,29 +4,29 @@ import { printable } from '../../base/printable.ts';
 import { ClientError } from '../../client/client-error.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { counted } from '../table.ts';
-import { type InputProblem, tooLarge } from './input.ts';
+import { pluralize } from '../table.ts';
+import { type InputError, recordTooLargeMessage } from './input.ts';
 
 /** Maximum number of failed records that are reported individually. */
-const MAX_TOLD_FAILURES = 5;
+const MAX_REPORTED_FAILURES = 5;
 
 /** Counts delivery results and prints the summary. */
-export class Tally {
+export class DeliveryTracker {
   readonly #session: Session;
   readonly #topic: string;
   /** The topic's maximum batch size, or null if unknown. */
   readonly #maxBatchBytes: number | null;
   /** Number of records acknowledged by the broker. */
-  #written = 0;
+  #acknowledged = 0;
   /** Number of records in committed transactions, or null if not transactional. */
   #committed: number | null = null;
   #failed = 0;
-  #notText = 0;
-  #firstNotText = 0;
+  #invalidUtf8Lines = 0;
+  #firstInvalidUtf8Line = 0;
 
   /** @param isTransactional if true, records are counted as written only once they are committed */
-  constructor(session: Session, topic: string, maxBatchBytes: number | null, inTransactions: boolean) {
-    if (inTransactions) this.#committed = 0;
+  constructor(session: Session, topic: string, maxBatchBytes: number | null, isTransactional: boolean) {
+    if (isTransactional) this.#committed = 0;
     this.#session = session;
     this.#topic = topic;
     this.#maxBatchBytes = maxBatchBytes;
@@ -34,100 +34,101 @@ export class Tally {
 
   /** Number of acknowledged records or, if transactional, committed records. */
   get written(): number {
-    return this.#committed ?? this.#written;
+    return this.#committed ?? this.#acknowledged;
   }
 
   /** Marks all records acknowledged so far as committed. */
-  committed(): void {
-    this.#committed = this.#written;
+  onCommitted(): void {
+    this.#committed = this.#acknowledged;
   }
 
   /** Records the result of a send. @param lineNumber null if the entire input is one record */
-  delivered(error: ClientError | null, lineNumber: number | null): void {
-    if (error === null) this.#written++;
-    else if (++this.#failed <= MAX_TOLD_FAILURES) this.#session.fail(this.refusal(error, lineNumber));
+  onDelivery(error: ClientError | null, lineNumber: number | null): void {
+    if (error === null) this.#acknowledged++;
+    else if (++this.#failed <= MAX_REPORTED_FAILURES)
+      this.#session.fail(this.withLocation(error, lineNumber));
   }
 
   /** Records that a line was sent although it is not valid UTF-8. */
-  tookOddLine(lineNumber: number | null): void {
-    if (this.#notText++ === 0) this.#firstNotText = lineNumber ?? 1;
+  onInvalidUtf8(lineNumber: number | null): void {
+    if (this.#invalidUtf8Lines++ === 0) this.#firstInvalidUtf8Line = lineNumber ?? 1;
   }
 
   /** Prints the summary after the entire input has been read. */
-  finish(): void {
+  printSummary(): void {
     const session = this.#session;
-    this.#tellOddLines();
-    if (session.json) this.#tellCounts({});
+    this.#warnInvalidUtf8();
+    if (session.json) this.#printJsonSummary({});
     else if (this.#failed > 0)
       session.note(
-        `odradek: failed to write ${this.#failed} of ${counted(this.#failed + this.written, 'record')}`,
+        `odradek: failed to write ${this.#failed} of ${pluralize(this.#failed + this.written, 'record')}`,
       );
-    else session.note(`Wrote ${counted(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
+    else session.note(`Wrote ${pluralize(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
   }
 
   /** Prints the summary after a signal. @param inFlight number of records sent but not yet acknowledged */
-  interrupted(unanswered: number): void {
+  interrupted(inFlight: number): void {
     const session = this.#session;
-    this.#tellOddLines();
-    if (session.json) this.#tellCounts({ interrupted: true });
-    const done = this.#committed === null ? 'acknowledged' : 'committed';
-    const written = `${counted(this.written, 'record')} written to ${printable(this.#topic, 249)} and ${done}`;
+    this.#warnInvalidUtf8();
+    if (session.json) this.#printJsonSummary({ interrupted: true });
+    const status = this.#committed === null ? 'acknowledged' : 'committed';
+    const written = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, 249)} and ${status}`;
     const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
-    const unknown = unanswered === 0 ? '' : `, ${unanswered} still in flight`;
-    session.note(`odradek: interrupted; ${written}${failed}${unknown}`);
+    const pending = inFlight === 0 ? '' : `, ${inFlight} still in flight`;
+    session.note(`odradek: interrupted; ${written}${failed}${pending}`);
   }
 
   /** Builds the error for invalid input, including how many records were written before it. */
-  stoppedBy(problem: InputProblem): UsageError {
-    if (problem.beforeWriting) return new UsageError(`${problem.message}; nothing was written`);
-    this.#tellOddLines();
-    if (this.#session.json) this.#tellCounts({});
-    const before = counted(this.written, 'record');
+  toUsageError(inputError: InputError): UsageError {
+    if (inputError.beforeWriting) return new UsageError(`${inputError.message}; nothing was written`);
+    this.#warnInvalidUtf8();
+    if (this.#session.json) this.#printJsonSummary({});
+    const recordCount = pluralize(this.written, 'record');
     return new UsageError(
       this.#committed === null
-        ? `${problem.message}; ${before} written before the error`
-        : `${problem.message}; the current transaction was aborted (${before} committed before the error)`,
+        ? `${inputError.message}; ${recordCount} written before the error`
+        : `${inputError.message}; the current transaction was aborted (${recordCount} committed before the error)`,
     );
   }
 
   /** Builds the error for a failed transaction, including how many records were committed before it. */
-  brokenBy(error: Error): BrokerError {
-    this.#tellOddLines();
-    if (this.#session.json) this.#tellCounts({});
+  toTransactionError(error: Error): BrokerError {
+    this.#warnInvalidUtf8();
+    if (this.#session.json) this.#printJsonSummary({});
     const code =
       error instanceof ClientError || error instanceof BrokerError ? error.code : 'TRANSACTION_FAILED';
     return new BrokerError(
       code,
-      `${error.message}; ${counted(this.written, 'record')} committed before the error`,
+      `${error.message}; ${pluralize(this.written, 'record')} committed before the error`,
     );
   }
 
-  #tellCounts(more: Readonly<Record<string, boolean>>): void {
+  #printJsonSummary(extra: Readonly<Record<string, boolean>>): void {
     const counts = { topic: this.#topic, written: this.written, failed: this.#failed };
-    this.#session.out(JSON.stringify({ ...counts, ...more }));
+    this.#session.out(JSON.stringify({ ...counts, ...extra }));
   }
 
-  #tellOddLines(): void {
-    if (this.#notText === 0) return;
+  #warnInvalidUtf8(): void {
+    if (this.#invalidUtf8Lines === 0) return;
     this.#session.note(
-      `odradek: ${this.#oddLines()} not valid UTF-8 and sent without conversion; specify the encoding ` +
+      `odradek: ${this.#describeInvalidUtf8Lines()} not valid UTF-8 and sent without conversion; specify the encoding ` +
         '(for example --encoding windows-1252), or use --raw to suppress this warning',
     );
   }
 
-  #oddLines(): string {
-    const others = this.#notText - 1;
+  #describeInvalidUtf8Lines(): string {
+    const others = this.#invalidUtf8Lines - 1;
     return others === 0
-      ? `line ${this.#firstNotText} of the input was`
-      : `line ${this.#firstNotText} of the input and ${counted(others, 'other line')} were`;
+      ? `line ${this.#firstInvalidUtf8Line} of the input was`
+      : `line ${this.#firstInvalidUtf8Line} of the input and ${pluralize(others, 'other line')} were`;
   }
 
   /** Adds the input location to an error that the broker returned for a record. */
-  refusal(error: ClientError, lineNumber: number | null): Error {
+  withLocation(error: ClientError, lineNumber: number | null): Error {
     if (error.code !== 'BROKER_ANSWER') return error;
-    const place = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;
+    const location = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;
     if (error.errorCode !== ErrorCode.MESSAGE_TOO_LARGE)
-      return new BrokerError(error.code, `${place} was not written: ${error.message}`);
-    return new BrokerError(error.code, `${place} ${tooLarge(this.#maxBatchBytes)}`);
+      return new BrokerError(error.code, `${location} was not written: ${error.message}`);
+    return new BrokerError(error.code, `${location} ${recordTooLargeMessage(this.#maxBatchBytes)}`);
   }
 }

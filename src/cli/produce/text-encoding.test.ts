@@ -1,41 +1,41 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { LineProblem } from './line-problem.ts';
-import { encodingNamed, Utf8Converter } from './text-encoding.ts';
+import { InvalidLineError } from './line-problem.ts';
+import { parseEncoding, Utf8Converter } from './text-encoding.ts';
 
 const LINES = 'größe;€ 5\r\n\n“日本”;😀 followed by some plain ASCII text\n';
 
 /** Feeds the content to a converter in chunks of `chunkBytes` and returns the result as a string. */
-function converted(content: Buffer, pieceBytes: number, encoding: string | null = null): string {
+function convert(content: Buffer, chunkBytes: number, encoding: string | null = null): string {
   const converter = new Utf8Converter(encoding);
-  const pieces: Buffer[] = [];
-  for (let i = 0; i < content.length; i += pieceBytes)
-    pieces.push(converter.push(content.subarray(i, i + pieceBytes)));
-  return Buffer.concat([...pieces, converter.end()]).toString();
+  const chunks: Buffer[] = [];
+  for (let i = 0; i < content.length; i += chunkBytes)
+    chunks.push(converter.push(content.subarray(i, i + chunkBytes)));
+  return Buffer.concat([...chunks, converter.end()]).toString();
 }
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();
 
 test('a BOM selects the encoding and is stripped, for any chunk size', () => {
   for (const size of [1, 2, 3, 5, 1000]) {
-    assert.equal(converted(Buffer.from(LINES), size), LINES);
-    assert.equal(converted(Buffer.from(`\uFEFF${LINES}`), size), LINES);
-    assert.equal(converted(Buffer.from(`\uFEFF${LINES}`, 'utf16le'), size), LINES);
-    assert.equal(converted(bigEndian(`\uFEFF${LINES}`), size), LINES);
-    assert.equal(converted(Buffer.from(`\uFEFF${LINES}`, 'utf16le'), size, 'windows-1252'), LINES);
+    assert.equal(convert(Buffer.from(LINES), size), LINES);
+    assert.equal(convert(Buffer.from(`\uFEFF${LINES}`), size), LINES);
+    assert.equal(convert(Buffer.from(`\uFEFF${LINES}`, 'utf16le'), size), LINES);
+    assert.equal(convert(bigEndian(`\uFEFF${LINES}`), size), LINES);
+    assert.equal(convert(Buffer.from(`\uFEFF${LINES}`, 'utf16le'), size, 'windows-1252'), LINES);
   }
-  assert.equal(converted(Buffer.from(`a\uFEFF\uFEFF`), 2), 'a\uFEFF\uFEFF');
-  assert.equal(converted(Buffer.from(`\uFEFF\uFEFF`), 6), '\uFEFF');
-  assert.equal(converted(Buffer.alloc(0), 1), '');
+  assert.equal(convert(Buffer.from(`a\uFEFF\uFEFF`), 2), 'a\uFEFF\uFEFF');
+  assert.equal(convert(Buffer.from(`\uFEFF\uFEFF`), 6), '\uFEFF');
+  assert.equal(convert(Buffer.alloc(0), 1), '');
 });
 
 test('detects UTF-16 without a BOM but not other text that contains zero bytes', () => {
   const text = 'key:a value\r\nkey:another\r\n';
-  assert.equal(converted(Buffer.from(text, 'utf16le'), 1000), text);
-  assert.equal(converted(bigEndian(text), 1000), text);
+  assert.equal(convert(Buffer.from(text, 'utf16le'), 1000), text);
+  assert.equal(convert(bigEndian(text), 1000), text);
   for (const other of ['a\0b\nc\0d\n', '\0\0\0\0\n', 'a\0'])
-    assert.equal(converted(Buffer.from(other), 1000), other);
+    assert.equal(convert(Buffer.from(other), 1000), other);
 });
 
 test('passes both valid and invalid UTF-8 through unchanged', () => {
@@ -54,13 +54,13 @@ test('passes both valid and invalid UTF-8 through unchanged', () => {
 
 test('converts from an explicitly named code page', () => {
   const windows = Buffer.from([0x80, 0x20, 0x93, 0xe9, 0x94, 0x9f, 0x0a]);
-  assert.equal(converted(windows, 1, encodingNamed('--encoding', 'cp1252')), '€ “é”Ÿ\n');
-  assert.equal(converted(Buffer.from([0xe4]), 1, encodingNamed('--encoding', 'windows-1251')), 'д');
-  assert.throws(() => encodingNamed('--encoding', 'cp850'), /unknown --encoding "cp850"/);
+  assert.equal(convert(windows, 1, parseEncoding('--encoding', 'cp1252')), '€ “é”Ÿ\n');
+  assert.equal(convert(Buffer.from([0xe4]), 1, parseEncoding('--encoding', 'windows-1251')), 'д');
+  assert.throws(() => parseEncoding('--encoding', 'cp850'), /unknown --encoding "cp850"/);
 });
 
 test('rejects bytes that are invalid in the encoding', () => {
-  const half = Buffer.from('\uFEFFa\ud800b', 'utf16le');
-  assert.throws(() => converted(half, 2), LineProblem);
-  assert.throws(() => converted(Buffer.from('\uFEFFab', 'utf16le').subarray(0, -1), 2), LineProblem);
+  const loneSurrogate = Buffer.from('\uFEFFa\ud800b', 'utf16le');
+  assert.throws(() => convert(loneSurrogate, 2), InvalidLineError);
+  assert.throws(() => convert(Buffer.from('\uFEFFab', 'utf16le').subarray(0, -1), 2), InvalidLineError);
 });

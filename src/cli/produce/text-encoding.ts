@@ -1,8 +1,8 @@
 /** Streaming conversion of the input to UTF-8. */
 import { UsageError } from '../command-options.ts';
-import { LineProblem } from './line-problem.ts';
+import { InvalidLineError } from './line-problem.ts';
 
-const MARKS: readonly (readonly [string, Buffer])[] = [
+const BYTE_ORDER_MARKS: readonly (readonly [string, Buffer])[] = [
   ['utf-8', Buffer.from([0xef, 0xbb, 0xbf])],
   ['utf-16le', Buffer.from([0xff, 0xfe])],
   ['utf-16be', Buffer.from([0xfe, 0xff])],
@@ -10,7 +10,7 @@ const MARKS: readonly (readonly [string, Buffer])[] = [
 
 /** Number of leading bytes inspected to detect UTF-16 without a BOM. Only the first chunk is sampled. */
 const SAMPLE_BYTES = 1024;
-const LEAST_SAMPLE_BYTES = 4;
+const MIN_SAMPLE_BYTES = 4;
 
 /**
  * Windows-1252 characters 0x80 to 0x9f. Some Node.js versions decode these bytes as Latin-1 control
@@ -19,7 +19,7 @@ const LEAST_SAMPLE_BYTES = 4;
 const WINDOWS_1252 = '€\x81‚ƒ„…†‡ˆ‰Š‹Œ\x8dŽ\x8f\x90‘’“”•–—˜™š›œ\x9džŸ';
 
 /** Returns the canonical name of an encoding. @throws UsageError */
-export function encodingNamed(option: string, name: string): string {
+export function parseEncoding(option: string, name: string): string {
   try {
     return new TextDecoder(name.trim()).encoding;
   } catch {
@@ -36,52 +36,54 @@ export function encodingNamed(option: string, name: string): string {
  * through.
  */
 export class Utf8Converter {
-  readonly #given: string | null;
+  readonly #defaultEncoding: string | null;
   /** Leading bytes buffered while they may still be a partial BOM. */
-  #start: Buffer = Buffer.alloc(0);
-  #begun = false;
+  #prefix: Buffer = Buffer.alloc(0);
+  #isEncodingDetected = false;
   /** Null for UTF-8, which needs no conversion. */
   #decoder: InstanceType<typeof TextDecoder> | null = null;
 
   constructor(encoding: string | null) {
-    this.#given = encoding;
+    this.#defaultEncoding = encoding;
   }
 
   /** Returns the characters completed by this chunk, as UTF-8. @throws InvalidLineError */
-  push(piece: Buffer): Buffer {
-    if (this.#begun) return this.#convert(piece, true);
-    const start = this.#start.length === 0 ? piece : Buffer.concat([this.#start, piece]);
+  push(chunk: Buffer): Buffer {
+    if (this.#isEncodingDetected) return this.#convert(chunk, true);
+    const prefix = this.#prefix.length === 0 ? chunk : Buffer.concat([this.#prefix, chunk]);
     if (
-      MARKS.some(([, mark]) => start.length < mark.length && start.equals(mark.subarray(0, start.length)))
+      BYTE_ORDER_MARKS.some(
+        ([, bom]) => prefix.length < bom.length && prefix.equals(bom.subarray(0, prefix.length)),
+      )
     ) {
-      this.#start = start;
+      this.#prefix = prefix;
       return Buffer.alloc(0);
     }
-    return this.#begin(start);
+    return this.#detectAndConvert(prefix);
   }
 
   /** Flushes any buffered bytes. @throws InvalidLineError */
   end(): Buffer {
-    const start = this.#begun ? Buffer.alloc(0) : this.#begin(this.#start);
-    return Buffer.concat([start, this.#convert(Buffer.alloc(0), false)]);
+    const prefix = this.#isEncodingDetected ? Buffer.alloc(0) : this.#detectAndConvert(this.#prefix);
+    return Buffer.concat([prefix, this.#convert(Buffer.alloc(0), false)]);
   }
 
-  #begin(start: Buffer): Buffer {
-    this.#begun = true;
-    const mark = MARKS.find(([, bytes]) => start.subarray(0, bytes.length).equals(bytes));
-    const encoding = mark?.[0] ?? this.#given ?? unmarkedUtf16(start) ?? 'utf-8';
+  #detectAndConvert(prefix: Buffer): Buffer {
+    this.#isEncodingDetected = true;
+    const bom = BYTE_ORDER_MARKS.find(([, bytes]) => prefix.subarray(0, bytes.length).equals(bytes));
+    const encoding = bom?.[0] ?? this.#defaultEncoding ?? detectUtf16(prefix) ?? 'utf-8';
     if (encoding !== 'utf-8') this.#decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
-    return this.#convert(start.subarray(mark?.[1].length ?? 0), true);
+    return this.#convert(prefix.subarray(bom?.[1].length ?? 0), true);
   }
 
-  #convert(piece: Buffer, stream: boolean): Buffer {
-    if (this.#decoder === null) return piece;
+  #convert(chunk: Buffer, stream: boolean): Buffer {
+    if (this.#decoder === null) return chunk;
     const { encoding } = this.#decoder;
     try {
-      const text = this.#decoder.decode(piece, { stream });
+      const text = this.#decoder.decode(chunk, { stream });
       return Buffer.from(encoding === 'windows-1252' ? text.replace(/[\x80-\x9f]/g, windows1252) : text);
     } catch {
-      throw new LineProblem(
+      throw new InvalidLineError(
         `is not valid ${encoding} (the invalid bytes may be slightly further on); use --encoding to ` +
           'specify the correct encoding',
       );
@@ -94,13 +96,13 @@ function windows1252(character: string): string {
 }
 
 /** Detects UTF-16 without a BOM from the zero byte in each ASCII character. */
-function unmarkedUtf16(start: Buffer): string | null {
-  const sample = start.subarray(0, SAMPLE_BYTES);
-  if (sample.length < LEAST_SAMPLE_BYTES) return null;
+function detectUtf16(prefix: Buffer): string | null {
+  const sample = prefix.subarray(0, SAMPLE_BYTES);
+  if (sample.length < MIN_SAMPLE_BYTES) return null;
   const zeros = [0, 0];
   for (const [i, byte] of sample.entries()) if (byte === 0) zeros[i % 2] = (zeros[i % 2] ?? 0) + 1;
   const [even = 0, odd = 0] = zeros;
-  const most = Math.floor(sample.length / 2) * 0.7;
-  if (even === 0 && odd >= most) return 'utf-16le';
-  return odd === 0 && even >= most ? 'utf-16be' : null;
+  const threshold = Math.floor(sample.length / 2) * 0.7;
+  if (even === 0 && odd >= threshold) return 'utf-16le';
+  return odd === 0 && even >= threshold ? 'utf-16be' : null;
 }

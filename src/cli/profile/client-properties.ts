@@ -14,7 +14,7 @@ export type ClientProperties = ReadonlyMap<string, string>;
 
 export const BOOTSTRAP_SERVERS = 'bootstrap.servers';
 
-const SECRET = /password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
+const SENSITIVE_KEY_PATTERN = /password|passphrase|secret|jaas|\.key$|token|user\.info$/i;
 
 /** @throws BrokerError with the line number if the file is malformed */
 export function parseClientProperties(content: Buffer, path: string): ClientProperties {
@@ -34,7 +34,7 @@ export function readClientProperties(option: string, path: string): ClientProper
 }
 
 /** Builds the TLS and SASL settings. @throws UsageError prefixed with `origin` if they are invalid */
-export function securityOf(properties: ClientProperties, origin: string): PeerSecurity {
+export function createSecurity(properties: ClientProperties, origin: string): PeerSecurity {
   const report: TlsReport = (_level, message, details) =>
     lineSink('stderr')(`odradek: ${message} (${Object.values(details).join(', ')})`);
   try {
@@ -46,6 +46,6 @@ export function securityOf(properties: ClientProperties, origin: string): PeerSe
 }
 
 /** Masks the value if the property is sensitive. */
-export function shownValue(name: string, value: string): string {
-  return SECRET.test(name) ? '(hidden)' : value;
+export function redactValue(name: string, value: string): string {
+  return SENSITIVE_KEY_PATTERN.test(name) ? '(hidden)' : value;
 }

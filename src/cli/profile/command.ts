@@ -1,10 +1,10 @@
 /** Defines `odradek profile`, which manages named sets of connection settings. */
 import { Command } from 'commander';
 import { lineSink } from '../../io/node/process.ts';
-import { collected, parseAddresses, settingsOf, UsageError } from '../command-options.ts';
-import { tableLines } from '../table.ts';
-import { BOOTSTRAP_SERVERS, readClientProperties, securityOf, shownValue } from './client-properties.ts';
-import { Profiles } from './profiles.ts';
+import { collectValues, parseAddresses, parseKeyValuePairs, UsageError } from '../command-options.ts';
+import { formatTable } from '../table.ts';
+import { BOOTSTRAP_SERVERS, readClientProperties, createSecurity, redactValue } from './client-properties.ts';
+import { ProfileStore } from './profiles.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [
@@ -17,7 +17,7 @@ const EXAMPLES: readonly Example[] = [
   ["Show a profile's properties", 'odradek profile show prod'],
 ];
 
-interface CreateFlags {
+interface CreateProfileFlags {
   readonly bootstrapServer?: readonly string[];
   readonly config?: readonly string[];
   readonly fromFile?: string;
@@ -37,12 +37,12 @@ export function profileCommand(): Command {
     .option(
       '-b, --bootstrap-server <host:port>',
       'brokers to connect to, comma-separated or repeated',
-      collected,
+      collectValues,
     )
     .option(
       '-c, --config <name=value>',
       'set a Kafka client property, e.g. security.protocol=SASL_SSL (repeatable)',
-      collected,
+      collectValues,
     )
     .option('--from-file <file>', 'import client properties from a file')
     .option('-f, --force', 'overwrite an existing profile with the same name')
@@ -66,17 +66,19 @@ export function profileCommand(): Command {
   return withExamples(profile, EXAMPLES);
 }
 
-function createProfile(name: string, flags: CreateFlags): void {
-  const profiles = new Profiles();
+function createProfile(name: string, flags: CreateProfileFlags): void {
+  const profiles = new ProfileStore();
   if (profiles.has(name) && flags.force !== true)
     throw new UsageError(`profile ${name} already exists; use --force to overwrite it`);
   const properties = new Map([
     ...(flags.fromFile === undefined ? [] : readClientProperties('--from-file', flags.fromFile)),
-    ...Object.entries(settingsOf('--config', flags.config ?? [])),
+    ...Object.entries(parseKeyValuePairs('--config', flags.config ?? [])),
   ]);
-  const given = parseAddresses('--bootstrap-server', flags.bootstrapServer ?? []);
+  const fromFlag = parseAddresses('--bootstrap-server', flags.bootstrapServer ?? []);
   const addresses =
-    given.length > 0 ? given : parseAddresses(BOOTSTRAP_SERVERS, [properties.get(BOOTSTRAP_SERVERS) ?? '']);
+    fromFlag.length > 0
+      ? fromFlag
+      : parseAddresses(BOOTSTRAP_SERVERS, [properties.get(BOOTSTRAP_SERVERS) ?? '']);
   if (addresses.length === 0)
     throw new UsageError('no bootstrap servers specified; use --bootstrap-server host:port');
   properties.set(BOOTSTRAP_SERVERS, addresses.join(','));
@@ -84,7 +86,7 @@ function createProfile(name: string, flags: CreateFlags): void {
   profiles.use(name);
   lineSink('stdout')(`Created profile ${name} and set it as the current profile.`);
   try {
-    securityOf(properties, `profile ${name}`);
+    createSecurity(properties, `profile ${name}`);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
     lineSink('stderr')(`odradek: ${error.message}`);
@@ -94,12 +96,12 @@ function createProfile(name: string, flags: CreateFlags): void {
 function useProfile(name: string | undefined, flags: { readonly none?: boolean }): void {
   if ((name === undefined) !== (flags.none === true))
     throw new UsageError('specify either a profile name or --none');
-  new Profiles().use(name ?? null);
+  new ProfileStore().use(name ?? null);
   lineSink('stdout')(name === undefined ? 'Unset the current profile.' : `Switched to profile ${name}.`);
 }
 
 function listProfiles(flags: { readonly json?: boolean }): void {
-  const profiles = new Profiles();
+  const profiles = new ProfileStore();
   const current = profiles.current();
   const listed = profiles.list().map((name) => ({
     name,
@@ -115,26 +117,28 @@ function listProfiles(flags: { readonly json?: boolean }): void {
       `${inUse ? '*' : ' '} ${name}`,
       bootstrapServers,
     ]);
-    for (const line of tableLines(['  PROFILE', 'ADDRESS'], rows)) out(line);
+    for (const line of formatTable(['  PROFILE', 'ADDRESS'], rows)) out(line);
   }
 }
 
 function showProfile(name: string | undefined, flags: { readonly json?: boolean }): void {
-  const profiles = new Profiles();
-  const wanted = name ?? profiles.current();
-  if (wanted === null) throw new UsageError('no current profile is set; specify a profile name');
-  const shown = [...profiles.read(wanted)].map(([key, value]) => [key, shownValue(key, value)] as const);
+  const profiles = new ProfileStore();
+  const profileName = name ?? profiles.current();
+  if (profileName === null) throw new UsageError('no current profile is set; specify a profile name');
+  const redacted = [...profiles.read(profileName)].map(
+    ([key, value]) => [key, redactValue(key, value)] as const,
+  );
   const out = lineSink('stdout');
   if (flags.json === true)
-    out(JSON.stringify({ name: wanted, properties: Object.fromEntries(shown) }, null, 2));
+    out(JSON.stringify({ name: profileName, properties: Object.fromEntries(redacted) }, null, 2));
   else {
-    out(`# ${profiles.path(wanted)}`);
-    for (const [key, value] of shown) out(`${key}=${value}`);
+    out(`# ${profiles.path(profileName)}`);
+    for (const [key, value] of redacted) out(`${key}=${value}`);
   }
 }
 
 function deleteProfiles(names: readonly string[]): void {
-  const profiles = new Profiles();
+  const profiles = new ProfileStore();
   for (const name of new Set(names)) {
     profiles.delete(name);
     lineSink('stdout')(`Deleted profile ${name}.`);

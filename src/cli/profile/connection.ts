@@ -6,26 +6,26 @@ import {
   type ConnectionFlags,
   DEFAULT_ADDRESS,
   parseAddresses,
-  parseControllers,
+  parseControllerAddresses,
   UsageError,
 } from '../command-options.ts';
 import {
   BOOTSTRAP_SERVERS,
   type ClientProperties,
   readClientProperties,
-  securityOf,
+  createSecurity,
 } from './client-properties.ts';
-import { Profiles } from './profiles.ts';
+import { ProfileStore } from './profiles.ts';
 
-const VARIABLE = 'ODRADEK_BOOTSTRAP_SERVERS';
+const BOOTSTRAP_ENV_VAR = 'ODRADEK_BOOTSTRAP_SERVERS';
 
-export interface Connection {
+export interface ConnectionSettings {
   /** At least one `host:port` address. */
   readonly bootstrap: readonly string[];
   /** Source of the addresses, for error messages. Empty for command-line options and the default address. */
   readonly origin: string;
   /** Whether the addresses refer to controllers rather than brokers. */
-  readonly ofControllers?: boolean;
+  readonly bootstrapsFromControllers?: boolean;
   readonly security: PeerSecurity;
 }
 
@@ -36,56 +36,61 @@ export interface Connection {
  * @throws UsageError if the options or properties are invalid
  * @throws BrokerError if a file cannot be read
  */
-export function connectionOf(flags: ConnectionFlags): Connection {
+export function resolveConnection(flags: ConnectionFlags): ConnectionSettings {
   const { bootstrapServer = [], commandConfig, profile } = flags;
   if (commandConfig !== undefined && profile !== undefined)
     throw new UsageError('--profile and --command-config are mutually exclusive; specify only one');
-  const named = namedProperties(flags);
-  const security = named === null ? UNSECURED : securityOf(named.properties, named.origin);
+  const explicit = readExplicitProperties(flags);
+  const security = explicit === null ? UNSECURED : createSecurity(explicit.properties, explicit.origin);
   const fromFlag = parseAddresses('--bootstrap-server', bootstrapServer);
-  const controllers = parseControllers(flags.bootstrapController ?? []);
+  const controllers = parseControllerAddresses(flags.bootstrapController ?? []);
   if (controllers.length > 0) {
-    if (fromFlag.length === 0) return { bootstrap: controllers, origin: '', ofControllers: true, security };
+    if (fromFlag.length === 0)
+      return { bootstrap: controllers, origin: '', bootstrapsFromControllers: true, security };
     throw new UsageError(
       '--bootstrap-server and --bootstrap-controller are mutually exclusive; specify only one',
     );
   }
   if (fromFlag.length > 0) return { bootstrap: fromFlag, origin: '', security };
-  const fromNamed = named === null ? null : addressesOf(named);
-  if (fromNamed !== null) return { ...fromNamed, security };
-  const fromVariable = parseAddresses(VARIABLE, [environment()[VARIABLE] ?? '']);
-  if (fromVariable.length > 0) return { bootstrap: fromVariable, origin: VARIABLE, security };
-  const used = named === null ? usedProfile() : null;
-  if (used !== null) {
-    const found = addressesOf(used);
-    if (found !== null) return { ...found, security: securityOf(used.properties, used.origin) };
+  const fromProperties = explicit === null ? null : bootstrapFromProperties(explicit);
+  if (fromProperties !== null) return { ...fromProperties, security };
+  const fromEnv = parseAddresses(BOOTSTRAP_ENV_VAR, [environment()[BOOTSTRAP_ENV_VAR] ?? '']);
+  if (fromEnv.length > 0) return { bootstrap: fromEnv, origin: BOOTSTRAP_ENV_VAR, security };
+  const current = explicit === null ? readCurrentProfile() : null;
+  if (current !== null) {
+    const fromProfile = bootstrapFromProperties(current);
+    if (fromProfile !== null)
+      return { ...fromProfile, security: createSecurity(current.properties, current.origin) };
   }
   return { bootstrap: [DEFAULT_ADDRESS], origin: '', security };
 }
 
-interface NamedProperties {
+interface PropertiesSource {
   readonly properties: ClientProperties;
   /** `profile NAME` or a file path. */
   readonly origin: string;
 }
 
-function namedProperties({ commandConfig, profile }: ConnectionFlags): NamedProperties | null {
+function readExplicitProperties({ commandConfig, profile }: ConnectionFlags): PropertiesSource | null {
   if (commandConfig !== undefined)
     return { properties: readClientProperties('--command-config', commandConfig), origin: commandConfig };
-  return profile === undefined ? null : readProfile(new Profiles(), profile);
+  return profile === undefined ? null : readProfile(new ProfileStore(), profile);
 }
 
-function usedProfile(): NamedProperties | null {
-  const profiles = new Profiles();
+function readCurrentProfile(): PropertiesSource | null {
+  const profiles = new ProfileStore();
   const name = profiles.current();
   return name === null ? null : readProfile(profiles, name);
 }
 
-function readProfile(profiles: Profiles, name: string): NamedProperties {
+function readProfile(profiles: ProfileStore, name: string): PropertiesSource {
   return { properties: profiles.read(name), origin: `profile ${name}` };
 }
 
-function addressesOf({ properties, origin }: NamedProperties): Omit<Connection, 'security'> | null {
+function bootstrapFromProperties({
+  properties,
+  origin,
+}: PropertiesSource): Omit<ConnectionSettings, 'security'> | null {
   const text = resolveProperties(properties, providerSources()).get(BOOTSTRAP_SERVERS) ?? '';
   const bootstrap = parseAddresses(`${BOOTSTRAP_SERVERS} of ${origin}`, [text]);
   return bootstrap.length === 0 ? null : { bootstrap, origin };

@@ -17,9 +17,9 @@ import { UsageError } from '../command-options.ts';
 import { type ClientProperties, parseClientProperties } from './client-properties.ts';
 
 const SUFFIX = '.properties';
-const NAME = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$/;
+const NAME_PATTERN = /^[A-Za-z0-9_][A-Za-z0-9._-]{0,99}$/;
 
-export class Profiles {
+export class ProfileStore {
   readonly #directory: string;
 
   constructor(directory: string = userDirectory('odradek')) {
@@ -28,18 +28,18 @@ export class Profiles {
 
   /** Returns the profile names in alphabetical order. @throws BrokerError */
   list(): string[] {
-    return this.#reading(() =>
+    return this.#wrapReadError(() =>
       listUserFiles(join(this.#directory, 'profiles'))
         .filter((file) => file.endsWith(SUFFIX))
         .map((file) => file.slice(0, -SUFFIX.length))
-        .filter((name) => NAME.test(name))
+        .filter((name) => NAME_PATTERN.test(name))
         .sort(),
     );
   }
 
   /** Returns the name of the current profile, or null if none is set. @throws BrokerError */
   current(): string | null {
-    const name = this.#reading(() => readUserFile(this.#currentPath)?.toString('utf8').trim() ?? '');
+    const name = this.#wrapReadError(() => readUserFile(this.#currentPath)?.toString('utf8').trim() ?? '');
     return name === '' ? null : name;
   }
 
@@ -49,15 +49,15 @@ export class Profiles {
    */
   read(name: string): ClientProperties {
     const path = this.path(name);
-    const content = this.#reading(() => readUserFile(path));
+    const content = this.#wrapReadError(() => readUserFile(path));
     if (content !== null) return parseClientProperties(content, path);
     const names = this.list();
     const nearest = nearestName(name, names);
     if (names.length === 0)
       throw new UsageError(`profile ${name} does not exist; create it with "odradek profile create ${name}"`);
-    const meant =
+    const suggestion =
       nearest === null ? `; available profiles: ${names.join(', ')}` : ` (did you mean ${nearest}?)`;
-    throw new UsageError(`profile ${name} does not exist${meant}`);
+    throw new UsageError(`profile ${name} does not exist${suggestion}`);
   }
 
   /**
@@ -66,13 +66,13 @@ export class Profiles {
    */
   has(name: string): boolean {
     const path = this.path(name);
-    return this.#reading(() => readUserFile(path)) !== null;
+    return this.#wrapReadError(() => readUserFile(path)) !== null;
   }
 
   /** Creates or overwrites a profile. @throws UsageError, BrokerError */
   write(name: string, properties: ClientProperties): void {
     const path = this.path(name);
-    this.#writing(() => writeUserFile(path, formatProperties(properties)));
+    this.#wrapWriteError(() => writeUserFile(path, formatProperties(properties)));
   }
 
   /**
@@ -81,7 +81,7 @@ export class Profiles {
    */
   delete(name: string): void {
     this.read(name);
-    this.#writing(() => deleteUserFile(this.path(name)));
+    this.#wrapWriteError(() => deleteUserFile(this.path(name)));
     if (this.current() === name) this.use(null);
   }
 
@@ -92,7 +92,7 @@ export class Profiles {
    */
   use(name: string | null): void {
     if (name !== null) this.read(name);
-    this.#writing(() => {
+    this.#wrapWriteError(() => {
       if (name === null) deleteUserFile(this.#currentPath);
       else writeUserFile(this.#currentPath, `${name}\n`);
     });
@@ -100,7 +100,7 @@ export class Profiles {
 
   /** Returns the path of a profile's file. @throws UsageError if the name is invalid */
   path(name: string): string {
-    if (NAME.test(name)) return join(this.#directory, 'profiles', name + SUFFIX);
+    if (NAME_PATTERN.test(name)) return join(this.#directory, 'profiles', name + SUFFIX);
     throw new UsageError(
       `invalid profile name "${name}": use up to 100 letters, digits, ".", "_" and "-", starting with a ` +
         'letter, digit or "_"',
@@ -111,7 +111,7 @@ export class Profiles {
     return join(this.#directory, 'profile');
   }
 
-  #reading<T>(read: () => T): T {
+  #wrapReadError<T>(read: () => T): T {
     try {
       return read();
     } catch (cause) {
@@ -119,7 +119,7 @@ export class Profiles {
     }
   }
 
-  #writing(write: () => void): void {
+  #wrapWriteError(write: () => void): void {
     try {
       write();
     } catch (cause) {

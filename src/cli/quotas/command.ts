@@ -1,8 +1,8 @@
 /** Defines `odradek quotas` and its subcommands. */
 import { Command } from 'commander';
 import { ConfigOperation } from '../../client/configs.ts';
-import { type ConnectionFlags, UsageError, withConnection } from '../command-options.ts';
-import { alterQuotas, describeQuotas, isQuotaWord, removeAllQuotas } from '../configs/quotas.ts';
+import { type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
+import { alterQuotas, describeQuotas, isQuotaArgument, removeAllQuotas } from '../configs/quotas.ts';
 
 const HELP = `
 Entities:
@@ -30,7 +30,7 @@ Examples:
   # Remove all quotas of an entity
   odradek quotas remove user=alice client-id=app`;
 
-interface ChangeFlags extends ConnectionFlags {
+interface QuotaChangeFlags extends ConnectionFlags {
   readonly dryRun?: boolean;
 }
 
@@ -39,16 +39,16 @@ export function quotasCommand(): Command {
     .helpCommand(false)
     .description('List, set and remove quotas for users, client IDs and IP addresses.')
     .addHelpText('after', HELP);
-  withConnection(quotas.command('list [client...]'))
+  withConnectionOptions(quotas.command('list [client...]'))
     .description('List quotas, optionally filtered by entity.')
     .addHelpText('after', HELP)
     .action(describeQuotas);
-  withConnection(quotas.command('set <client-or-quota...>'))
+  withConnectionOptions(quotas.command('set <client-or-quota...>'))
     .description('Set one or more quotas for an entity.')
     .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
     .action(setQuotas);
-  withConnection(quotas.command('remove <client-or-quota...>'))
+  withConnectionOptions(quotas.command('remove <client-or-quota...>'))
     .description('Remove the named quotas from an entity, or all of its quotas if none is named.')
     .option('--dry-run', 'validate the change on the broker without applying it')
     .addHelpText('after', HELP)
@@ -56,22 +56,23 @@ export function quotasCommand(): Command {
   return quotas;
 }
 
-async function setQuotas(words: readonly string[], flags: ChangeFlags): Promise<void> {
-  const { clients, quotas } = sorted(words);
+async function setQuotas(args: readonly string[], flags: QuotaChangeFlags): Promise<void> {
+  const { entityArgs, quotas } = splitArguments(args);
   if (quotas.length === 0)
     throw new UsageError('no quota specified; add one such as producer_byte_rate=1000000');
-  const changes = quotas.map((word) => {
-    const at = word.indexOf('=');
-    if (at < 0) throw new UsageError(`missing value for quota ${word}; for example, use ${word}=1000000`);
-    return { name: word.slice(0, at), operation: ConfigOperation.SET, value: word.slice(at + 1) };
+  const changes = quotas.map((arg) => {
+    const separator = arg.indexOf('=');
+    if (separator < 0)
+      throw new UsageError(`missing value for quota ${arg}; for example, use ${arg}=1000000`);
+    return { name: arg.slice(0, separator), operation: ConfigOperation.SET, value: arg.slice(separator + 1) };
   });
-  await alterQuotas(clients, flags, changes);
+  await alterQuotas(entityArgs, flags, changes);
 }
 
-async function removeQuotas(words: readonly string[], flags: ChangeFlags): Promise<void> {
-  const { clients, quotas } = sorted(words);
+async function removeQuotas(args: readonly string[], flags: QuotaChangeFlags): Promise<void> {
+  const { entityArgs, quotas } = splitArguments(args);
   if (quotas.length === 0) {
-    await removeAllQuotas(clients, flags);
+    await removeAllQuotas(entityArgs, flags);
     return;
   }
   const changes = quotas.map((name) => {
@@ -79,13 +80,13 @@ async function removeQuotas(words: readonly string[], flags: ChangeFlags): Promi
       throw new UsageError(`invalid argument "${name}": specify the quota to remove without a value`);
     return { name, operation: ConfigOperation.DELETE, value: null };
   });
-  await alterQuotas(clients, flags, changes);
+  await alterQuotas(entityArgs, flags, changes);
 }
 
 /** Separates the entity arguments from the quota arguments. @throws UsageError */
-function sorted(words: readonly string[]): { clients: string[]; quotas: string[] } {
-  const clients = words.filter((word) => !isQuotaWord(word));
-  if (clients.length === 0)
+function splitArguments(args: readonly string[]): { entityArgs: string[]; quotas: string[] } {
+  const entityArgs = args.filter((arg) => !isQuotaArgument(arg));
+  if (entityArgs.length === 0)
     throw new UsageError('no entity specified; add user=NAME, client-id=ID or ip=ADDRESS');
-  return { clients, quotas: words.filter(isQuotaWord) };
+  return { entityArgs, quotas: args.filter(isQuotaArgument) };
 }

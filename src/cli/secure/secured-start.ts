@@ -7,8 +7,8 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { formatAddress, isWildcard, type ListenerEndpoint } from '../../config/listeners.ts';
-import { openListeners } from '../../config/open-listeners.ts';
-import { SecuredUser, securedSettings } from '../../config/secured-settings.ts';
+import { unauthenticatedListeners } from '../../config/open-listeners.ts';
+import { SecureProfileUser, secureSettings } from '../../config/secured-settings.ts';
 import type { Settings } from '../../config/settings.ts';
 import { hostName } from '../../io/node/process.ts';
 import { CertificateDirectory } from '../certificates/directory.ts';
@@ -16,7 +16,7 @@ import { LOCAL_HOSTS } from '../certificates/local-hosts.ts';
 import { UsageError } from '../command-options.ts';
 
 /** Instructions for connecting to a secured cluster. */
-export interface Introduction {
+export interface ClientInstructions {
   /** Path to pass to `--command-config`. */
   readonly commandConfig: string;
   /** Human-readable instructions with commands to copy. */
@@ -24,7 +24,7 @@ export interface Introduction {
 }
 
 /** Applies `--secure` to one node or to all nodes of a local cluster. */
-export class SecuredStart {
+export class SecureMode {
   /** The original settings plus the TLS, authentication and authorization settings. */
   readonly settings: Settings;
   readonly #certificates: CertificateDirectory;
@@ -33,15 +33,15 @@ export class SecuredStart {
    * @param subdirectory location of the certificates within the data directory. Empty for a single node,
    * whose data may later move to Apache Kafka, which rejects subdirectories that are not partitions.
    */
-  constructor(settings: Settings, folder: '' | 'certificates') {
+  constructor(settings: Settings, subdirectory: '' | 'certificates') {
     const [directory = ''] = (settings.get('log.dirs') ?? settings.get('log.dir'))?.text.split(',') ?? [];
-    this.#certificates = new CertificateDirectory(join(directory.trim(), folder));
-    this.settings = securedSettings(settings, this.#certificates.settings(SecuredUser.NODE));
+    this.#certificates = new CertificateDirectory(join(directory.trim(), subdirectory));
+    this.settings = secureSettings(settings, this.#certificates.settings(SecureProfileUser.NODE));
   }
 
   /** @throws UsageError if a listener does not require authentication */
-  check(config: BrokerConfig): void {
-    const [open] = openListeners(config);
+  checkListeners(config: BrokerConfig): void {
+    const [open] = unauthenticatedListeners(config);
     if (open !== undefined)
       throw new UsageError(
         `--secure requires authentication on every listener, but ${open.endpoint} allows anonymous ` +
@@ -50,24 +50,24 @@ export class SecuredStart {
   }
 
   /** Creates missing certificates and renews expiring ones. @throws BrokerError */
-  provide(nodes: readonly BrokerConfig[], nowMs: number): void {
-    const named = nodes
+  ensureCertificates(nodes: readonly BrokerConfig[], nowMs: number): void {
+    const advertisedHosts = nodes
       .flatMap(({ listeners }) => [...listeners.advertised, ...listeners.advertisedController])
       .flatMap(({ host }) => (isWildcard(host) ? [] : [host]));
-    const hosts = [...new Set([...LOCAL_HOSTS, hostName(), ...named])];
-    this.#certificates.provide(Object.values(SecuredUser), { hosts, nowMs });
+    const hosts = [...new Set([...LOCAL_HOSTS, hostName(), ...advertisedHosts])];
+    this.#certificates.ensureValid(Object.values(SecureProfileUser), { hosts, nowMs });
   }
 
   /**
    * Writes the bootstrap servers to the client config files and returns connection instructions.
    * @param listeners the advertised listeners of all nodes, with their bound ports
    */
-  introduce(listeners: readonly ListenerEndpoint[], logger: Logger): Introduction {
-    const serversOf = (protocol: string) =>
+  prepareClients(listeners: readonly ListenerEndpoint[], logger: Logger): ClientInstructions {
+    const serversFor = (protocol: string) =>
       listeners.filter(({ securityProtocol }) => securityProtocol === protocol).map(formatAddress);
-    const servers = serversOf('SSL');
+    const servers = serversFor('SSL');
     try {
-      this.#certificates.tellServers(servers.join());
+      this.#certificates.setBootstrapServers(servers.join());
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       logger.warn('Failed to write the bootstrap servers to the client configuration files', {
@@ -75,27 +75,27 @@ export class SecuredStart {
         error,
       });
     }
-    const commandConfig = this.#certificates.propertiesOf(SecuredUser.ADMIN);
-    return { commandConfig, lines: this.#linesFor(servers, serversOf('SASL_SSL')) };
+    const commandConfig = this.#certificates.propertiesPath(SecureProfileUser.ADMIN);
+    return { commandConfig, lines: this.#formatInstructions(servers, serversFor('SASL_SSL')) };
   }
 
-  #linesFor(servers: readonly string[], forPasswords: readonly string[]): string[] {
-    const { ADMIN } = SecuredUser;
+  #formatInstructions(servers: readonly string[], saslServers: readonly string[]): string[] {
+    const { ADMIN } = SecureProfileUser;
     const certificates = this.#certificates;
-    const properties = certificates.propertiesOf(ADMIN);
-    const pem = `readFileSync('${certificates.pemOf(ADMIN)}')`;
+    const properties = certificates.propertiesPath(ADMIN);
+    const pem = `readFileSync('${certificates.pemPath(ADMIN)}')`;
     const lines = [
       `  Clients of ${servers.join()} need a certificate. To connect as the super user ${ADMIN}:`,
       `    odradek     odradek cluster --command-config ${properties}`,
       `    Java        load the client properties from ${properties}`,
-      `    librdkafka  kcat -F ${certificates.librdkafkaOf(ADMIN)} -L`,
-      `    kafkajs     ssl: { ca: readFileSync('${certificates.authorityFile}'), cert: ${pem}, key: ${pem} }`,
+      `    librdkafka  kcat -F ${certificates.librdkafkaPath(ADMIN)} -L`,
+      `    kafkajs     ssl: { ca: readFileSync('${certificates.caCertificatePath}'), cert: ${pem}, key: ${pem} }`,
       `  To save these settings as a profile: odradek profile create secured --from-file ${properties}`,
       `  To issue another certificate: odradek certificates anna --directory ${certificates.path}`,
     ];
-    if (forPasswords.length > 0)
+    if (saslServers.length > 0)
       lines.push(
-        `  To add a SCRAM user for SASL_SSL on ${forPasswords.join()}: odradek users add ben ` +
+        `  To add a SCRAM user for SASL_SSL on ${saslServers.join()}: odradek users add ben ` +
           `--command-config ${properties}`,
       );
     return lines;

@@ -1,49 +1,58 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ClientError } from '../../client/client-error.ts';
 import { alterConfigs, ResourceType } from '../../client/configs.ts';
-import { type ConnectionFlags, UsageError, wholeNumber } from '../command-options.ts';
-import { type ChangeFlags, changesOf, checkDeleted, withNearestConfig } from '../configs/changes.ts';
-import { inSession } from '../session.ts';
-import { withNearestTopic } from '../suggestion.ts';
-import { type RegexFlags, selectedTopics } from './matching.ts';
+import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
+import {
+  type ConfigChangeFlags,
+  parseConfigChanges,
+  checkDeletedConfigsExist,
+  withConfigSuggestion,
+} from '../configs/changes.ts';
+import { withSession } from '../session.ts';
+import { withTopicSuggestion } from '../suggestion.ts';
+import { type RegexFlags, selectTopics } from './matching.ts';
 
-export interface AlterFlags extends ConnectionFlags, ChangeFlags, RegexFlags {
+export interface AlterTopicsFlags extends ConnectionFlags, ConfigChangeFlags, RegexFlags {
   readonly partitions?: string;
   readonly ifExists?: boolean;
 }
 
 /** Implements `odradek topics alter`. */
-export async function alterTopics(names: readonly string[], flags: AlterFlags): Promise<void> {
-  const changes = changesOf(flags);
-  const partitions = flags.partitions === undefined ? null : wholeNumber('--partitions', flags.partitions, 1);
+export async function alterTopics(names: readonly string[], flags: AlterTopicsFlags): Promise<void> {
+  const changes = parseConfigChanges(flags);
+  const partitions =
+    flags.partitions === undefined ? null : parseInteger('--partitions', flags.partitions, 1);
   if (changes.length === 0 && partitions === null)
     throw new UsageError('no changes specified; use --config, --delete-config or --partitions');
   const options = { validateOnly: flags.dryRun ?? false };
-  await inSession(flags, async (session) => {
+  await withSession(flags, async (session) => {
     const { admin } = session;
     const errors = new Map<string, ClientError>();
-    const take = (outcomes: readonly { readonly name: string; readonly error: ClientError | null }[]) => {
-      for (const { name, error } of outcomes) if (error !== null) errors.set(name, error);
+    const collectErrors = (
+      responses: readonly { readonly name: string; readonly error: ClientError | null }[],
+    ) => {
+      for (const { name, error } of responses) if (error !== null) errors.set(name, error);
     };
-    const wanted = await selectedTopics(session, names, flags);
+    const topicNames = await selectTopics(session, names, flags);
     if (changes.length > 0) {
-      const topics = wanted.map((name) => ({ type: ResourceType.TOPIC, name }));
-      for (const topic of topics) await checkDeleted(admin, topic, changes);
-      take(await alterConfigs(admin, topics, changes, options));
+      const topics = topicNames.map((name) => ({ type: ResourceType.TOPIC, name }));
+      for (const topic of topics) await checkDeletedConfigsExist(admin, topic, changes);
+      collectErrors(await alterConfigs(admin, topics, changes, options));
     }
-    const rest = wanted.filter((name) => !errors.has(name));
-    if (partitions !== null && rest.length > 0) take(await admin.createPartitions(rest, partitions, options));
+    const remaining = topicNames.filter((name) => !errors.has(name));
+    if (partitions !== null && remaining.length > 0)
+      collectErrors(await admin.createPartitions(remaining, partitions, options));
     const results = [];
-    for (const name of wanted) {
+    for (const name of topicNames) {
       const error = errors.get(name) ?? null;
       const missing = error?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && flags.ifExists === true;
       if (error !== null && !missing) {
-        const explained = withNearestConfig(
+        const withHint = withConfigSuggestion(
           error,
           ResourceType.TOPIC,
           changes.map((change) => change.name),
         );
-        session.fail(await withNearestTopic(session, explained, name));
+        session.fail(await withTopicSuggestion(session, withHint, name));
       }
       const altered = error === null && !options.validateOnly;
       results.push({ name, altered, missing, error: error?.message ?? null });

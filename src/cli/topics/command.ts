@@ -1,7 +1,12 @@
 /** Defines `odradek topics` and its subcommands. */
 import { Command } from 'commander';
-import { collected, joined, withConfirmation, withConnection } from '../command-options.ts';
-import { withChanges } from '../configs/changes.ts';
+import {
+  collectValues,
+  joinValues,
+  withConfirmationOption,
+  withConnectionOptions,
+} from '../command-options.ts';
+import { withConfigChangeOptions } from '../configs/changes.ts';
 import { alterTopics } from './alter.ts';
 import { createTopics } from './create.ts';
 import { deleteTopics } from './delete.ts';
@@ -9,7 +14,7 @@ import { describeTopics } from './describe.ts';
 import { electTopicLeaders } from './elect-leaders.ts';
 import { listTopics } from './list.ts';
 import { REGEX_HELP } from './matching.ts';
-import { topicOffsets } from './offsets.ts';
+import { printTopicOffsets } from './offsets.ts';
 import { reassignTopics } from './reassign.ts';
 import { trimTopics } from './trim.ts';
 import { type Example, withExamples } from '../help-examples.ts';
@@ -39,14 +44,14 @@ export function topicsCommand(): Command {
   const topics = new Command('topics')
     .helpCommand(false)
     .description('Create, list, describe, alter, trim and delete topics.');
-  withConnection(topics.command('list [regex...]'))
+  withConnectionOptions(topics.command('list [regex...]'))
     .description(
       'List topics with their partition count and replication factor, optionally filtered by regular ' +
         'expressions.',
     )
     .option('--internal', 'include internal topics')
     .action(listTopics);
-  withConnection(topics.command('create <name...>'))
+  withConnectionOptions(topics.command('create <name...>'))
     .description('Create topics.')
     .option('-p, --partitions <count>', "number of partitions (default: the broker's num.partitions)")
     .option(
@@ -56,12 +61,12 @@ export function topicsCommand(): Command {
     .option(
       '-c, --config <name=value>',
       'set a topic config, e.g. retention.ms=3600000 (repeatable)',
-      collected,
+      collectValues,
     )
     .option('--if-not-exists', 'do not fail if a topic already exists')
     .option('--dry-run', 'validate the request on the broker without creating the topics')
     .action(createTopics);
-  withConnection(topics.command('describe [name...]'))
+  withConnectionOptions(topics.command('describe [name...]'))
     .description(
       "Show each topic's configs and its partitions' leaders, replicas and offsets. Describes all " +
         'topics if none is specified.',
@@ -74,17 +79,17 @@ export function topicsCommand(): Command {
     .option('--at-min-isr', 'show only partitions whose ISR size equals min.insync.replicas')
     .option('--unavailable', 'show only partitions without an available leader')
     .action(describeTopics);
-  addElectLeaders(topics);
-  addReassign(topics);
-  withConnection(topics.command('offsets <topic...>'))
+  addElectLeadersCommand(topics);
+  addReassignCommand(topics);
+  withConnectionOptions(topics.command('offsets <topic...>'))
     .description('Show the earliest and latest offsets of topics. Use topic:0,1 to select partitions.')
     .option(
       '--at <time>',
       'also show the first offset at or after a timestamp (e.g. 2026-01-31T12:00:00, UTC by default) ' +
         'or a duration ago (e.g. 90m, 7d)',
     )
-    .action(topicOffsets);
-  withChanges(withConnection(topics.command('alter <name...>')))
+    .action(printTopicOffsets);
+  withConfigChangeOptions(withConnectionOptions(topics.command('alter <name...>')))
     .description('Change topic configs or increase the number of partitions.')
     .option(
       '-p, --partitions <count>',
@@ -93,7 +98,7 @@ export function topicsCommand(): Command {
     .option('--regex', REGEX_HELP)
     .option('--if-exists', 'do not fail if a topic does not exist')
     .action(alterTopics);
-  withConfirmation(withConnection(topics.command('trim [topic...]')))
+  withConfirmationOption(withConnectionOptions(topics.command('trim [topic...]')))
     .description('Delete records from the beginning of topics. Use topic:0,1 to select partitions.')
     .option('-o, --offset <offset>', 'delete records before this offset')
     .option(
@@ -108,7 +113,7 @@ export function topicsCommand(): Command {
     )
     .option('--dry-run', 'show what would be deleted without deleting it')
     .action(trimTopics);
-  withConfirmation(withConnection(topics.command('delete <name...>')))
+  withConfirmationOption(withConnectionOptions(topics.command('delete <name...>')))
     .description('Delete topics and all their records.')
     .option('--regex', REGEX_HELP)
     .option('--if-exists', 'do not fail if a topic does not exist')
@@ -116,16 +121,16 @@ export function topicsCommand(): Command {
   return withExamples(topics, EXAMPLES);
 }
 
-function addReassign(topics: Command): void {
-  withConnection(topics.command('reassign [topic...]'))
+function addReassignCommand(topics: Command): void {
+  withConnectionOptions(topics.command('reassign [topic...]'))
     .description(
       'Balance replicas across brokers with minimal data movement, and wait for the reassignment to ' +
         'complete. Use topic:0,1 to select partitions.',
     )
     .option('--all', 'reassign all topics, including internal topics')
     .option('--internal', 'reassign internal topics that have fewer replicas than configured')
-    .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joined)
-    .option('--away-from <ids>', 'move all replicas off these brokers', joined)
+    .option('--brokers <ids>', 'target brokers, e.g. 1,2,3 (default: all live brokers)', joinValues)
+    .option('--away-from <ids>', 'move all replicas off these brokers', joinValues)
     .option('-r, --replication-factor <count>', 'new replication factor (default: unchanged)')
     .option('--throttle <bytes>', 'limit replication traffic to and from each broker, in bytes per second')
     .option('--dry-run', 'show the plan without executing it')
@@ -136,8 +141,8 @@ function addReassign(topics: Command): void {
     .action(reassignTopics);
 }
 
-function addElectLeaders(topics: Command): void {
-  withConfirmation(withConnection(topics.command('elect-leaders [topic...]')))
+function addElectLeadersCommand(topics: Command): void {
+  withConfirmationOption(withConnectionOptions(topics.command('elect-leaders [topic...]')))
     .description(
       "Move leadership to each partition's preferred replica if it is in sync. Use topic:0,1 to select " +
         'partitions.',

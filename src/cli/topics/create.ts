@@ -1,10 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ResourceType } from '../../client/configs.ts';
-import { type ConnectionFlags, settingsOf, wholeNumber } from '../command-options.ts';
-import { withNearestConfig } from '../configs/changes.ts';
-import { inSession } from '../session.ts';
+import { type ConnectionFlags, parseKeyValuePairs, parseInteger } from '../command-options.ts';
+import { withConfigSuggestion } from '../configs/changes.ts';
+import { withSession } from '../session.ts';
 
-export interface CreateFlags extends ConnectionFlags {
+export interface CreateTopicsFlags extends ConnectionFlags {
   readonly partitions?: string;
   readonly replicationFactor?: string;
   readonly config?: readonly string[];
@@ -16,31 +16,31 @@ export interface CreateFlags extends ConnectionFlags {
 const MAX_REPLICATION_FACTOR = 32_767;
 
 /** Implements `odradek topics create`. */
-export async function createTopics(names: readonly string[], flags: CreateFlags): Promise<void> {
-  const shape = {
+export async function createTopics(names: readonly string[], flags: CreateTopicsFlags): Promise<void> {
+  const topicOptions = {
     ...(flags.partitions === undefined
       ? {}
-      : { numPartitions: wholeNumber('--partitions', flags.partitions, 1) }),
+      : { numPartitions: parseInteger('--partitions', flags.partitions, 1) }),
     ...(flags.replicationFactor === undefined
       ? {}
       : {
-          replicationFactor: wholeNumber(
+          replicationFactor: parseInteger(
             '--replication-factor',
             flags.replicationFactor,
             1,
             MAX_REPLICATION_FACTOR,
           ),
         }),
-    configs: settingsOf('--config', flags.config ?? []),
+    configs: parseKeyValuePairs('--config', flags.config ?? []),
   };
   const validateOnly = flags.dryRun ?? false;
-  await inSession(flags, async (session) => {
-    const topics = names.map((name) => ({ name, ...shape }));
+  await withSession(flags, async (session) => {
+    const topics = names.map((name) => ({ name, ...topicOptions }));
     const outcomes = await session.admin.createTopics(topics, { validateOnly });
     const results = outcomes.map(({ name, topicId, error }) => {
       const existed = error?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS && flags.ifNotExists === true;
       if (error !== null && !existed)
-        session.fail(withNearestConfig(error, ResourceType.TOPIC, Object.keys(shape.configs)));
+        session.fail(withConfigSuggestion(error, ResourceType.TOPIC, Object.keys(topicOptions.configs)));
       return { name, topicId, created: error === null && !validateOnly, existed, error };
     });
     if (session.json) {

@@ -1,31 +1,31 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
-import { confirmed, inSession } from '../session.ts';
-import { withNearestTopic } from '../suggestion.ts';
-import { type RegexFlags, selectedTopics } from './matching.ts';
+import { confirm, withSession } from '../session.ts';
+import { withTopicSuggestion } from '../suggestion.ts';
+import { type RegexFlags, selectTopics } from './matching.ts';
 
-export interface DeleteFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {
+export interface DeleteTopicsFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {
   readonly ifExists?: boolean;
 }
 
 /** Implements `odradek topics delete`. */
-export async function deleteTopics(names: readonly string[], flags: DeleteFlags): Promise<void> {
-  const agreed = async (topics: readonly string[]) =>
-    await confirmed(
+export async function deleteTopics(names: readonly string[], flags: DeleteTopicsFlags): Promise<void> {
+  const confirmDeletion = async (topics: readonly string[]) =>
+    await confirm(
       flags,
       topics.length === 1
         ? `Delete topic ${topics[0]} and all its records`
         : `Delete topics ${topics.join(', ')} and all their records`,
     );
-  if (flags.regex !== true && !(await agreed(names))) return;
-  await inSession(flags, async (session) => {
-    const topics = await selectedTopics(session, names, flags);
-    if (flags.regex === true && !(await agreed(topics))) return;
+  if (flags.regex !== true && !(await confirmDeletion(names))) return;
+  await withSession(flags, async (session) => {
+    const topics = await selectTopics(session, names, flags);
+    if (flags.regex === true && !(await confirmDeletion(topics))) return;
     const outcomes = await session.admin.deleteTopics(topics);
     const results = [];
     for (const { name, error } of outcomes) {
       const missing = error?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && flags.ifExists === true;
-      if (error !== null && !missing) session.fail(await withNearestTopic(session, error, name));
+      if (error !== null && !missing) session.fail(await withTopicSuggestion(session, error, name));
       results.push({ name, deleted: error === null, missing, error });
     }
     if (session.json) {

@@ -1,19 +1,19 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { TopicConfigs } from '../../client/admin.ts';
-import { brokerAnswer } from '../../client/client-error.ts';
+import { responseError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { TopicInfo } from '../../client/metadata.ts';
 import type { EligibleReplicas } from '../../client/replica-states.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { inSession, type Session } from '../session.ts';
-import { withNearestTopic } from '../suggestion.ts';
-import { counted } from '../table.ts';
-import { eligibleReplicas, withEligible } from './eligible-replicas.ts';
+import { withSession, type Session } from '../session.ts';
+import { withTopicSuggestion } from '../suggestion.ts';
+import { pluralize } from '../table.ts';
+import { fetchEligibleReplicas, formatTableWithElr } from './eligible-replicas.ts';
 import { topicSummary } from './list.ts';
-import { type RegexFlags, selectedTopics, visible } from './matching.ts';
-import { describePicked, picksPartitions, type ReplicaFilterFlags } from './replica-filter.ts';
+import { type RegexFlags, selectTopics, visibleTopics } from './matching.ts';
+import { describeFilteredPartitions, hasReplicaFilter, type ReplicaFilterFlags } from './replica-filter.ts';
 
-export interface DescribeFlags extends ConnectionFlags, RegexFlags, ReplicaFilterFlags {
+export interface DescribeTopicsFlags extends ConnectionFlags, RegexFlags, ReplicaFilterFlags {
   readonly internal?: boolean;
   readonly allConfigs?: boolean;
 }
@@ -30,33 +30,34 @@ interface DescribedPartition extends EligibleReplicas {
 }
 
 /** Implements `odradek topics describe`. */
-export function describeTopics(names: readonly string[], flags: DescribeFlags): Promise<void> {
-  return inSession(flags, async (session) => {
-    const wanted = await selectedTopics(session, names, flags);
-    const found = await session.admin.describeTopics(wanted.length === 0 ? null : wanted);
-    const isPicked = picksPartitions(flags);
+export function describeTopics(names: readonly string[], flags: DescribeTopicsFlags): Promise<void> {
+  return withSession(flags, async (session) => {
+    const topicNames = await selectTopics(session, names, flags);
+    const metadata = await session.admin.describeTopics(topicNames.length === 0 ? null : topicNames);
+    const isFiltered = hasReplicaFilter(flags);
     // Replica health filters always include internal topics, whose availability matters just as much.
-    const topics = wanted.length === 0 ? visible(found, isPicked || (flags.internal ?? false)) : found;
-    const known = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
+    const topics =
+      topicNames.length === 0 ? visibleTopics(metadata, isFiltered || (flags.internal ?? false)) : metadata;
+    const existing = topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE);
     for (const { name, errorCode } of topics) {
       if (errorCode === ErrorCode.NONE) continue;
-      const error = brokerAnswer(`describe topic ${name}`, errorCode);
-      session.fail(await withNearestTopic(session, error, name));
+      const error = responseError(`describe topic ${name}`, errorCode);
+      session.fail(await withTopicSuggestion(session, error, name));
     }
-    const configs = await session.admin.describeTopicConfigs(known.map(({ name }) => name));
+    const configs = await session.admin.describeTopicConfigs(existing.map(({ name }) => name));
     for (const { error } of configs) if (error !== null) session.fail(error);
-    if (isPicked) {
-      await describePicked(session, known, configs, flags);
+    if (isFiltered) {
+      await describeFilteredPartitions(session, existing, configs, flags);
       return;
     }
-    const partitions = await describedPartitions(session, known);
-    const described = known.map((topic, i) => ({
+    const partitions = await describePartitions(session, existing);
+    const described = existing.map((topic, i) => ({
       ...topicSummary(topic),
-      configs: configsOf(configs[i], flags.allConfigs ?? false),
+      configs: selectConfigs(configs[i], flags.allConfigs ?? false),
       partitions: partitions.get(topic.name) ?? [],
     }));
     if (session.json) session.out(JSON.stringify(described, null, 2));
-    else for (const [i, topic] of described.entries()) print(session, topic, i === 0);
+    else for (const [i, topic] of described.entries()) printTopic(session, topic, i === 0);
   });
 }
 
@@ -69,28 +70,31 @@ interface DescribedTopic {
   readonly partitions: readonly DescribedPartition[];
 }
 
-function configsOf(configs: TopicConfigs | undefined, all: boolean): Record<string, string | null> {
-  const wanted = configs?.configs.filter(({ isDefault }) => all || !isDefault) ?? [];
-  return Object.fromEntries(wanted.map(({ name, value }) => [name, value]));
+function selectConfigs(
+  configs: TopicConfigs | undefined,
+  includeDefaults: boolean,
+): Record<string, string | null> {
+  const selected = configs?.configs.filter(({ isDefault }) => includeDefaults || !isDefault) ?? [];
+  return Object.fromEntries(selected.map(({ name, value }) => [name, value]));
 }
 
-async function describedPartitions(
+async function describePartitions(
   session: Session,
   topics: readonly TopicInfo[],
 ): Promise<Map<string, DescribedPartition[]>> {
-  const led = topics.flatMap(({ name, partitions }) =>
+  const withLeader = topics.flatMap(({ name, partitions }) =>
     partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic: name, partition })),
   );
-  const offsets = async (timestampMs: number) => {
-    const queries = led.map((place) => ({ ...place, timestampMs }));
+  const fetchOffsets = async (timestampMs: number) => {
+    const queries = withLeader.map((topicPartition) => ({ ...topicPartition, timestampMs }));
     // A partition may have lost its leader since the metadata was fetched.
-    const answers = await session.admin.listOffsets(queries, undefined, { passesLeaderless: true });
-    const found = answers.filter(({ error }) => error === null);
-    return new Map(found.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
+    const results = await session.admin.listOffsets(queries, undefined, { allowLeaderless: true });
+    const successful = results.filter(({ error }) => error === null);
+    return new Map(successful.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));
   };
-  const earliest = await offsets(OffsetSpec.EARLIEST);
-  const latest = await offsets(OffsetSpec.LATEST);
-  const eligible = await eligibleReplicas(session, topics);
+  const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
+  const latest = await fetchOffsets(OffsetSpec.LATEST);
+  const elrFor = await fetchEligibleReplicas(session, topics);
   return new Map(
     topics.map(({ name, partitions }) => [
       name,
@@ -100,7 +104,7 @@ async function describedPartitions(
         leaderEpoch: leaderEpoch < 0 ? null : leaderEpoch,
         replicas,
         isr,
-        ...eligible(name, partition),
+        ...elrFor(name, partition),
         earliest: earliest.get(`${name}-${partition}`) ?? null,
         latest: latest.get(`${name}-${partition}`) ?? null,
       })),
@@ -108,12 +112,12 @@ async function describedPartitions(
   );
 }
 
-function print(session: Session, topic: DescribedTopic, isFirst: boolean): void {
+function printTopic(session: Session, topic: DescribedTopic, isFirst: boolean): void {
   if (!isFirst) session.out('');
   const { name, topicId, internal, partitions, replicationFactor } = topic;
   const kind = internal ? ', internal' : '';
   session.out(
-    `${name}  ${counted(partitions.length, 'partition')}, replication factor ${replicationFactor}${kind}, id ${topicId}`,
+    `${name}  ${pluralize(partitions.length, 'partition')}, replication factor ${replicationFactor}${kind}, id ${topicId}`,
   );
   for (const [config, value] of Object.entries(topic.configs)) session.out(`  ${config}=${value ?? ''}`);
   const rows = partitions.map((partition) => [
@@ -124,6 +128,6 @@ function print(session: Session, topic: DescribedTopic, isFirst: boolean): void 
     partition.earliest,
     partition.latest,
   ]);
-  const head = ['PARTITION', 'LEADER', 'REPLICAS', 'IN SYNC', 'EARLIEST', 'LATEST'];
-  for (const line of withEligible(head, rows, partitions)) session.out(`  ${line}`);
+  const header = ['PARTITION', 'LEADER', 'REPLICAS', 'IN SYNC', 'EARLIEST', 'LATEST'];
+  for (const line of formatTableWithElr(header, rows, partitions)) session.out(`  ${line}`);
 }

@@ -1,18 +1,18 @@
 import type { TopicInfo } from '../../client/metadata.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { inSession } from '../session.ts';
-import { tableLines } from '../table.ts';
-import { matcherOf, visible } from './matching.ts';
+import { withSession } from '../session.ts';
+import { formatTable } from '../table.ts';
+import { createTopicMatcher, visibleTopics } from './matching.ts';
 
-export interface ListFlags extends ConnectionFlags {
+export interface ListTopicsFlags extends ConnectionFlags {
   readonly internal?: boolean;
 }
 
 /** Implements `odradek topics list`. */
-export async function listTopics(patterns: readonly string[], flags: ListFlags): Promise<void> {
-  const matches = matcherOf(patterns);
-  await inSession(flags, async (session) => {
-    const all = visible(await session.admin.describeTopics(null), flags.internal ?? false);
+export async function listTopics(patterns: readonly string[], flags: ListTopicsFlags): Promise<void> {
+  const matches = createTopicMatcher(patterns);
+  await withSession(flags, async (session) => {
+    const all = visibleTopics(await session.admin.describeTopics(null), flags.internal ?? false);
     const topics = all.filter(matches);
     if (session.json) {
       session.out(JSON.stringify(topics.map(topicSummary), null, 2));
@@ -20,7 +20,7 @@ export async function listTopics(patterns: readonly string[], flags: ListFlags):
       session.note(all.length === 0 ? 'No topics found.' : 'No matching topics found.');
     } else {
       const rows = topics.map(topicSummary);
-      for (const line of tableLines(
+      for (const line of formatTable(
         ['TOPIC', 'PARTITIONS', 'REPLICATION FACTOR'],
         rows.map(({ name, partitions, replicationFactor }) => [name, partitions, replicationFactor]),
       ))

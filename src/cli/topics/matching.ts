@@ -17,23 +17,23 @@ export const REGEX_HELP =
  * @throws BrokerError if no topic matches
  * @throws ClientError if the topics cannot be listed
  */
-export async function selectedTopics(
+export async function selectTopics(
   session: Session,
   names: readonly string[],
   { regex }: RegexFlags,
 ): Promise<string[]> {
   if (regex !== true) return [...new Set(names)];
-  const matches = matcherOf(names);
-  const found = visible(await session.admin.describeTopics(null), false).filter(matches);
-  if (found.length === 0) throw new BrokerError('NO_MATCH', `no topic matches ${names.join(' or ')}`);
-  return found.map(({ name }) => name);
+  const matches = createTopicMatcher(names);
+  const matching = visibleTopics(await session.admin.describeTopics(null), false).filter(matches);
+  if (matching.length === 0) throw new BrokerError('NO_MATCH', `no topic matches ${names.join(' or ')}`);
+  return matching.map(({ name }) => name);
 }
 
 /**
  * Returns a predicate that accepts topics matching any pattern, or all topics if there are no patterns.
  * @throws UsageError
  */
-export function matcherOf(patterns: readonly string[]): (topic: TopicInfo) => boolean {
+export function createTopicMatcher(patterns: readonly string[]): (topic: TopicInfo) => boolean {
   const expressions = patterns.map((pattern) => {
     try {
       return new RegExp(`^(?:${pattern})$`, 'u');
@@ -45,8 +45,8 @@ export function matcherOf(patterns: readonly string[]): (topic: TopicInfo) => bo
 }
 
 /** Sorts topics by name, omitting internal topics unless `includeInternal` is set. */
-export function visible(topics: readonly TopicInfo[], internal: boolean): TopicInfo[] {
+export function visibleTopics(topics: readonly TopicInfo[], includeInternal: boolean): TopicInfo[] {
   return topics
-    .filter(({ isInternal }) => internal || !isInternal)
+    .filter(({ isInternal }) => includeInternal || !isInternal)
     .sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
 }

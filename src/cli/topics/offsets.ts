@@ -1,44 +1,45 @@
-import { type FoundOffset, OffsetSpec } from '../../client/list-offsets.ts';
+import { type OffsetLookupResult, OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { parsePointInTime, wallTimeMs } from '../groups/reset-target.ts';
-import { partitionsOf } from '../groups/topic-argument.ts';
-import { inSession } from '../session.ts';
-import { tableLines } from '../table.ts';
+import { parsePointInTime, toEpochMs } from '../groups/reset-target.ts';
+import { resolveTopicArguments } from '../groups/topic-argument.ts';
+import { withSession } from '../session.ts';
+import { formatTable } from '../table.ts';
 
-export interface OffsetsFlags extends ConnectionFlags {
+export interface TopicOffsetsFlags extends ConnectionFlags {
   readonly at?: string;
 }
 
 /** Implements `odradek topics offsets`. */
-export async function topicOffsets(texts: readonly string[], flags: OffsetsFlags): Promise<void> {
+export async function printTopicOffsets(args: readonly string[], flags: TopicOffsetsFlags): Promise<void> {
   const at = flags.at === undefined ? null : parsePointInTime('--at', flags.at);
-  await inSession(flags, async (session) => {
-    const places = await partitionsOf(session, texts);
-    const lookUp = async (timestampMs: number) =>
+  await withSession(flags, async (session) => {
+    const partitions = await resolveTopicArguments(session, args);
+    const fetchOffsets = async (timestampMs: number) =>
       await session.admin.listOffsets(
-        places.map((place) => ({ ...place, timestampMs })),
+        partitions.map((topicPartition) => ({ ...topicPartition, timestampMs })),
         undefined,
-        { passesLeaderless: true },
+        { allowLeaderless: true },
       );
-    const earliest = await lookUp(OffsetSpec.EARLIEST);
-    const latest = await lookUp(OffsetSpec.LATEST);
-    const timed = at === null ? null : await lookUp(wallTimeMs(at, session.ports.clock.wallMs()));
-    const rows = places.map(({ topic, partition }, i) => ({
+    const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
+    const latest = await fetchOffsets(OffsetSpec.LATEST);
+    const offsetsForTime =
+      at === null ? null : await fetchOffsets(toEpochMs(at, session.ports.clock.wallMs()));
+    const rows = partitions.map(({ topic, partition }, i) => ({
       topic,
       partition,
-      earliest: known(earliest[i]),
-      latest: known(latest[i]),
+      earliest: offsetOrNull(earliest[i]),
+      latest: offsetOrNull(latest[i]),
       // `at` is null if no record is at or after the timestamp.
-      ...(timed === null ? {} : { at: known(timed[i]) }),
+      ...(offsetsForTime === null ? {} : { at: offsetOrNull(offsetsForTime[i]) }),
     }));
     for (const { error } of latest) if (error !== null) session.fail(error);
     if (session.json) {
       session.out(JSON.stringify(rows, null, 2));
       return;
     }
-    const head = ['TOPIC', 'PARTITION', 'EARLIEST', 'LATEST', ...(timed === null ? [] : ['AT'])];
-    for (const line of tableLines(
-      head,
+    const header = ['TOPIC', 'PARTITION', 'EARLIEST', 'LATEST', ...(offsetsForTime === null ? [] : ['AT'])];
+    for (const line of formatTable(
+      header,
       rows.map((row) => Object.values(row)),
     ))
       session.out(line);
@@ -46,6 +47,6 @@ export async function topicOffsets(texts: readonly string[], flags: OffsetsFlags
 }
 
 /** Returns null if there is no such offset or the partition has no leader. */
-function known(found: FoundOffset | undefined): number | null {
-  return found === undefined || found.offset < 0 ? null : found.offset;
+function offsetOrNull(result: OffsetLookupResult | undefined): number | null {
+  return result === undefined || result.offset < 0 ? null : result.offset;
 }

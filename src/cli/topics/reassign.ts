@@ -1,22 +1,22 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { describeBrokers } from '../../client/cluster-description.ts';
-import { byPartition, type TopicPartition } from '../../client/consumer-protocol.ts';
-import { type PlacedPartition, type PlannedBroker, planPlacement } from '../../client/placement-plan.ts';
+import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
+import { type PartitionPlacement, type EligibleBroker, planPlacement } from '../../client/placement-plan.ts';
 import {
-  movePartitions,
+  alterReassignments,
   movesUnderWay,
-  type OngoingMove,
-  type PartitionMove,
+  type OngoingReassignment,
+  type PartitionReassignment,
 } from '../../client/reassignments.ts';
 import { isInternalTopic } from '../../metadata/internal-topics.ts';
-import { type ConnectionFlags, UsageError, wholeNumber } from '../command-options.ts';
-import { EndRequest } from '../end-request.ts';
-import { partitionsOf, placesText } from '../groups/topic-argument.ts';
-import { progress } from '../progress.ts';
-import { inSession, type Session } from '../session.ts';
-import { counted, tableLines } from '../table.ts';
-import { lackingInternalTopics } from './internal-replicas.ts';
-import { endThrottle, removeThrottle, startThrottle } from './reassignment-throttle.ts';
+import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
+import { ShutdownSignal } from '../end-request.ts';
+import { resolveTopicArguments, formatPartitions } from '../groups/topic-argument.ts';
+import { showProgress } from '../progress.ts';
+import { withSession, type Session } from '../session.ts';
+import { pluralize, formatTable } from '../table.ts';
+import { findUndersizedInternalTopics } from './internal-replicas.ts';
+import { revertThrottleIfIdle, removeThrottle, startThrottle } from './reassignment-throttle.ts';
 
 export interface ReassignFlags extends ConnectionFlags {
   readonly all?: boolean;
@@ -32,19 +32,19 @@ export interface ReassignFlags extends ConnectionFlags {
   readonly removeThrottle?: boolean;
 }
 
-const POLL_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /** Implements `odradek topics reassign`. */
-export async function reassignTopics(texts: readonly string[], flags: ReassignFlags): Promise<void> {
+export async function reassignTopics(args: readonly string[], flags: ReassignFlags): Promise<void> {
   const { all = false, internal = false, status = false, cancel = false, dryRun = false } = flags;
   if (flags.removeThrottle === true) {
-    const values = [flags.throttle, flags.brokers, flags.awayFrom, flags.replicationFactor, ...texts];
+    const values = [flags.throttle, flags.brokers, flags.awayFrom, flags.replicationFactor, ...args];
     if (all || internal || status || cancel || values.some((value) => value !== undefined))
       throw new UsageError(
         '--remove-throttle applies to the whole cluster and cannot be combined with topics or other ' +
           'reassignment options',
       );
-    return await inSession(flags, (session) => removeThrottle(session, dryRun));
+    return await withSession(flags, (session) => removeThrottle(session, dryRun));
   }
   if (status && cancel)
     throw new UsageError('--status and --cancel are mutually exclusive; specify only one');
@@ -53,7 +53,7 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
       '--throttle cannot be combined with --status or --cancel; to change the throttle of a running ' +
         'reassignment, repeat the original command with the new value',
     );
-  if (!status && !cancel && [all, internal, texts.length > 0].filter(Boolean).length !== 1)
+  if (!status && !cancel && [all, internal, args.length > 0].filter(Boolean).length !== 1)
     throw new UsageError(
       'specify exactly one of: topics (use topic:0,1 to select partitions), --all or --internal',
     );
@@ -62,12 +62,12 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
       '--replication-factor cannot be combined with --internal, which uses the replication factors from ' +
         'the broker config',
     );
-  return await inSession(flags, async (session) => {
-    const wanted = texts.length === 0 ? null : await partitionsOf(session, texts);
-    if (status) showMoves(session, await movesOf(session, wanted));
-    else if (cancel) await cancelMoves(session, wanted, dryRun);
-    else await move(session, wanted, flags);
-    if ((status || cancel) && !dryRun) await endThrottle(session);
+  return await withSession(flags, async (session) => {
+    const selected = args.length === 0 ? null : await resolveTopicArguments(session, args);
+    if (status) printReassignments(session, await movesOf(session, selected));
+    else if (cancel) await cancelReassignments(session, selected, dryRun);
+    else await executeReassignment(session, selected, flags);
+    if ((status || cancel) && !dryRun) await revertThrottleIfIdle(session);
   });
 }
 
@@ -77,187 +77,209 @@ export async function reassignTopics(texts: readonly string[], flags: ReassignFl
  */
 async function movesOf(
   session: Session,
-  wanted: readonly TopicPartition[] | null,
-): Promise<readonly OngoingMove[]> {
-  const names = wanted && new Set(wanted.map(nameOf));
-  const moves = await movesUnderWay(session.admin);
-  return moves.filter((one) => names === null || names.has(nameOf(one))).sort(byPartition);
+  selected: readonly TopicPartition[] | null,
+): Promise<readonly OngoingReassignment[]> {
+  const keys = selected && new Set(selected.map(partitionKey));
+  const reassignments = await movesUnderWay(session.admin);
+  return reassignments
+    .filter((entry) => keys === null || keys.has(partitionKey(entry)))
+    .sort(compareTopicPartitions);
 }
 
-function nameOf({ topic, partition }: TopicPartition): string {
+function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }
 
-function showMoves(session: Session, moves: readonly OngoingMove[]): void {
-  if (session.json) return session.out(JSON.stringify(moves, null, 2));
-  if (moves.length === 0) return session.note('No reassignments in progress.');
-  const rows = moves.map(({ topic, partition, replicas, adding, removing }) => [
+function printReassignments(session: Session, reassignments: readonly OngoingReassignment[]): void {
+  if (session.json) return session.out(JSON.stringify(reassignments, null, 2));
+  if (reassignments.length === 0) return session.note('No reassignments in progress.');
+  const rows = reassignments.map(({ topic, partition, replicas, adding, removing }) => [
     topic,
     String(partition),
     replicas.join(),
     adding.join(),
     removing.join(),
   ]);
-  for (const line of tableLines(['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING'], rows))
+  for (const line of formatTable(['TOPIC', 'PARTITION', 'REPLICAS', 'ADDING', 'REMOVING'], rows))
     session.out(line);
 }
 
-async function cancelMoves(
+async function cancelReassignments(
   session: Session,
-  wanted: readonly TopicPartition[] | null,
+  selected: readonly TopicPartition[] | null,
   isDryRun: boolean,
 ): Promise<void> {
-  const moves = (await movesOf(session, wanted)).map(({ topic, partition }) => ({ topic, partition }));
-  const cancelled = isDryRun
-    ? moves
-    : await begin(
+  const reassignments = (await movesOf(session, selected)).map(({ topic, partition }) => ({
+    topic,
+    partition,
+  }));
+  const canceled = isDryRun
+    ? reassignments
+    : await submitReassignments(
         session,
-        moves.map((one) => ({ ...one, replicas: null })),
+        reassignments.map((entry) => ({ ...entry, replicas: null })),
       );
-  if (session.json) session.out(JSON.stringify(cancelled, null, 2));
-  else if (cancelled.length > 0)
-    session.out(`${isDryRun ? 'Would cancel' : 'Canceled'} the reassignment of ${placesText(cancelled)}.`);
-  else if (moves.length === 0) session.note('No reassignments in progress.');
+  if (session.json) session.out(JSON.stringify(canceled, null, 2));
+  else if (canceled.length > 0)
+    session.out(
+      `${isDryRun ? 'Would cancel' : 'Canceled'} the reassignment of ${formatPartitions(canceled)}.`,
+    );
+  else if (reassignments.length === 0) session.note('No reassignments in progress.');
 }
 
-async function move(
+async function executeReassignment(
   session: Session,
-  wanted: readonly TopicPartition[] | null,
+  selected: readonly TopicPartition[] | null,
   flags: ReassignFlags,
 ): Promise<void> {
   const rate =
     flags.throttle === undefined
       ? null
-      : wholeNumber('--throttle', flags.throttle, 1, Number.MAX_SAFE_INTEGER);
-  const plan = await planned(session, wanted, flags);
+      : parseInteger('--throttle', flags.throttle, 1, Number.MAX_SAFE_INTEGER);
+  const plan = await buildPlan(session, selected, flags);
   if (flags.dryRun !== true) {
     const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
     // The plan assumes that earlier reassignments will complete, so wait for them too.
-    const earlier = (await movesOf(session, wanted)).filter(
+    const earlier = (await movesOf(session, selected)).filter(
       ({ topic }) => flags.internal !== true || isInternalTopic(topic),
     );
-    const begun = new Set((await begin(session, plan)).map(nameOf));
-    const moving = [
-      ...earlier.filter((one) => !begun.has(nameOf(one))),
-      ...plan.filter((one) => begun.has(nameOf(one))),
+    const accepted = new Set((await submitReassignments(session, plan)).map(partitionKey));
+    const inProgress = [
+      ...earlier.filter((entry) => !accepted.has(partitionKey(entry))),
+      ...plan.filter((entry) => accepted.has(partitionKey(entry))),
     ];
-    const isMoved = flags.wait !== false && (await untilMoved(session, moving));
-    if (journal !== undefined) await endThrottle(session, journal);
-    if (flags.wait !== false && !isMoved) return;
-    if (isMoved) await verifyMoved(session, moving);
+    const isComplete = flags.wait !== false && (await waitForReassignments(session, inProgress));
+    if (journal !== undefined) await revertThrottleIfIdle(session, journal);
+    if (flags.wait !== false && !isComplete) return;
+    if (isComplete) await verifyReassignments(session, inProgress);
   }
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
   if (plan.length === 0) {
-    const moving = (await movesOf(session, wanted)).length;
-    if (moving === 0) return session.note('No reassignment needed.');
+    const inProgress = (await movesOf(session, selected)).length;
+    if (inProgress === 0) return session.note('No reassignment needed.');
     return session.note(
-      `No new reassignment needed; still in progress: ${counted(moving, 'partition')}. Use --status ` +
+      `No new reassignment needed; still in progress: ${pluralize(inProgress, 'partition')}. Use --status ` +
         'for details.',
     );
   }
   const rows = plan.map(({ topic, partition, replicas }) => [topic, String(partition), replicas.join()]);
-  for (const line of tableLines(['TOPIC', 'PARTITION', 'REPLICAS'], rows)) session.out(line);
+  for (const line of formatTable(['TOPIC', 'PARTITION', 'REPLICAS'], rows)) session.out(line);
   return undefined;
 }
 
 /** Submits reassignments or cancellations and reports the rejected ones. @returns the accepted partitions */
-async function begin(session: Session, moves: readonly PartitionMove[]): Promise<TopicPartition[]> {
-  const outcomes = await movePartitions(session.admin, moves);
-  for (const { error } of outcomes) if (error !== null) session.fail(error);
-  return outcomes.filter(({ error }) => error === null).map(({ topic, partition }) => ({ topic, partition }));
+async function submitReassignments(
+  session: Session,
+  reassignments: readonly PartitionReassignment[],
+): Promise<TopicPartition[]> {
+  const results = await alterReassignments(session.admin, reassignments);
+  for (const { error } of results) if (error !== null) session.fail(error);
+  return results.filter(({ error }) => error === null).map(({ topic, partition }) => ({ topic, partition }));
 }
 
-async function planned(
+async function buildPlan(
   session: Session,
-  wanted: readonly TopicPartition[] | null,
+  selected: readonly TopicPartition[] | null,
   flags: ReassignFlags,
-): Promise<PlacedPartition[]> {
+): Promise<PartitionPlacement[]> {
   const { replicationFactor } = flags;
-  const brokers = await allowedBrokers(session, flags);
+  const brokers = await targetBrokers(session, flags);
   if (flags.internal === true)
-    return (await lackingInternalTopics(session.admin)).flatMap(({ partitions, configured }) =>
-      planFor(partitions, brokers, configured),
+    return (await findUndersizedInternalTopics(session.admin)).flatMap(({ partitions, configured }) =>
+      planForBrokers(partitions, brokers, configured),
     );
   const factor =
-    replicationFactor === undefined ? null : wholeNumber('--replication-factor', replicationFactor);
+    replicationFactor === undefined ? null : parseInteger('--replication-factor', replicationFactor);
   if (factor === 0) throw new UsageError('--replication-factor must be at least 1');
-  return planFor(await placedPartitions(session, wanted), brokers, factor);
+  return planForBrokers(await fetchAssignments(session, selected), brokers, factor);
 }
 
-function planFor(
-  placed: readonly PlacedPartition[],
-  brokers: readonly PlannedBroker[],
+function planForBrokers(
+  current: readonly PartitionPlacement[],
+  brokers: readonly EligibleBroker[],
   replicationFactor: number | null,
-): PlacedPartition[] {
-  const most =
-    replicationFactor ?? placed.reduce((count, { replicas }) => Math.max(count, replicas.length), 0);
-  if (most > brokers.length)
+): PartitionPlacement[] {
+  const maxReplicas =
+    replicationFactor ?? current.reduce((count, { replicas }) => Math.max(count, replicas.length), 0);
+  if (maxReplicas > brokers.length)
     throw new UsageError(
-      `cannot place ${counted(most, 'replica')} per partition on ${counted(brokers.length, 'broker')}; ` +
+      `cannot place ${pluralize(maxReplicas, 'replica')} per partition on ${pluralize(brokers.length, 'broker')}; ` +
         'add target brokers or lower --replication-factor',
     );
-  return planPlacement(placed, { brokers, replicationFactor });
+  return planPlacement(current, { brokers, replicationFactor });
 }
 
 /** Returns the brokers that may host replicas after the reassignment. */
-async function allowedBrokers(
+async function targetBrokers(
   session: Session,
-  { brokers: named, awayFrom }: ReassignFlags,
-): Promise<PlannedBroker[]> {
+  { brokers: brokerList, awayFrom }: ReassignFlags,
+): Promise<EligibleBroker[]> {
   const registered = await describeBrokers(session.admin);
-  const idsOf = (what: string, text: string): Set<number> =>
+  const parseBrokerIds = (option: string, text: string): Set<number> =>
     new Set(
-      text.split(',').map((word) => {
-        const id = wholeNumber(what, word.trim());
+      text.split(',').map((value) => {
+        const id = parseInteger(option, value.trim());
         if (registered.some(({ nodeId }) => nodeId === id)) return id;
         throw new UsageError(
-          `broker ${id} not found; registered brokers: ${registered.map((one) => one.nodeId).join(', ')}`,
+          `broker ${id} not found; registered brokers: ${registered.map((entry) => entry.nodeId).join(', ')}`,
         );
       }),
     );
-  const chosen = named === undefined ? null : idsOf('--brokers', named);
-  const left = awayFrom === undefined ? new Set<number>() : idsOf('--away-from', awayFrom);
+  const included = brokerList === undefined ? null : parseBrokerIds('--brokers', brokerList);
+  const excluded = awayFrom === undefined ? new Set<number>() : parseBrokerIds('--away-from', awayFrom);
   // A fenced broker cannot replicate, so exclude it unless --brokers lists it explicitly.
   return registered
-    .filter(({ nodeId, isFenced }) => !left.has(nodeId) && (chosen === null ? !isFenced : chosen.has(nodeId)))
+    .filter(
+      ({ nodeId, isFenced }) =>
+        !excluded.has(nodeId) && (included === null ? !isFenced : included.has(nodeId)),
+    )
     .map(({ nodeId: id, rack }) => ({ id, rack }));
 }
 
 /** Returns each partition's replicas, using the target replicas if a reassignment is in progress. */
-async function placedPartitions(
+async function fetchAssignments(
   session: Session,
-  wanted: readonly TopicPartition[] | null,
-): Promise<PlacedPartition[]> {
-  const names = wanted && new Set(wanted.map(nameOf));
-  const moving = new Map((await movesUnderWay(session.admin)).map((one) => [nameOf(one), one.replicas]));
-  const topics = await session.admin.describeTopics(wanted && [...new Set(wanted.map(({ topic }) => topic))]);
+  selected: readonly TopicPartition[] | null,
+): Promise<PartitionPlacement[]> {
+  const keys = selected && new Set(selected.map(partitionKey));
+  const inProgress = new Map(
+    (await movesUnderWay(session.admin)).map((entry) => [partitionKey(entry), entry.replicas]),
+  );
+  const topics = await session.admin.describeTopics(
+    selected && [...new Set(selected.map(({ topic }) => topic))],
+  );
   return topics
     .flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partition, replicas }) => ({
         topic,
         partition,
-        replicas: moving.get(nameOf({ topic, partition })) ?? replicas,
+        replicas: inProgress.get(partitionKey({ topic, partition })) ?? replicas,
       })),
     )
-    .filter((one) => names === null || names.has(nameOf(one)))
-    .sort(byPartition);
+    .filter((entry) => keys === null || keys.has(partitionKey(entry)))
+    .sort(compareTopicPartitions);
 }
 
 /** @returns false if a signal interrupted the wait */
-async function untilMoved(session: Session, moving: readonly TopicPartition[]): Promise<boolean> {
-  const end = new EndRequest();
+async function waitForReassignments(
+  session: Session,
+  inProgress: readonly TopicPartition[],
+): Promise<boolean> {
+  const shutdown = new ShutdownSignal();
   for (;;) {
-    const left = (await movesOf(session, moving)).length;
-    if (left === 0) return true;
-    progress(`${moving.length - left} of ${counted(moving.length, 'partition')} reassigned`);
-    if (end.came) {
+    const remaining = (await movesOf(session, inProgress)).length;
+    if (remaining === 0) return true;
+    showProgress(
+      `${inProgress.length - remaining} of ${pluralize(inProgress.length, 'partition')} reassigned`,
+    );
+    if (shutdown.isRequested) {
       session.note(
-        `Stopped waiting with ${counted(left, 'partition')} remaining. The reassignment continues on the ` +
+        `Stopped waiting with ${pluralize(remaining, 'partition')} remaining. The reassignment continues on the ` +
           'brokers.',
       );
       return false;
     }
-    await pause(session);
+    await sleep(session);
   }
 }
 
@@ -266,28 +288,32 @@ async function untilMoved(session: Session, moving: readonly TopicPartition[]): 
  * Polls because the broker's metadata may lag behind the controller's.
  * @throws BrokerError `REASSIGNMENT_CANCELLED` if they have not done so within `--timeout`
  */
-async function verifyMoved(session: Session, moves: readonly PlacedPartition[]): Promise<void> {
-  if (moves.length === 0) return;
-  const brokersOf = ({ replicas }: PlacedPartition): string => replicas.toSorted((a, b) => a - b).join();
-  const targets = new Map(moves.map((one) => [nameOf(one), brokersOf(one)]));
+async function verifyReassignments(
+  session: Session,
+  reassignments: readonly PartitionPlacement[],
+): Promise<void> {
+  if (reassignments.length === 0) return;
+  const replicaSetKey = ({ replicas }: PartitionPlacement): string =>
+    replicas.toSorted((a, b) => a - b).join();
+  const targets = new Map(reassignments.map((entry) => [partitionKey(entry), replicaSetKey(entry)]));
   const { clock } = session.ports;
   const deadlineMs = clock.monotonicMs() + session.timeoutMs;
   for (;;) {
-    const misplaced = (await placedPartitions(session, moves)).filter(
-      (one) => targets.get(nameOf(one)) !== brokersOf(one),
+    const mismatched = (await fetchAssignments(session, reassignments)).filter(
+      (entry) => targets.get(partitionKey(entry)) !== replicaSetKey(entry),
     );
-    if (misplaced.length === 0) return;
+    if (mismatched.length === 0) return;
     if (clock.monotonicMs() >= deadlineMs)
       throw new BrokerError(
         'REASSIGNMENT_CANCELLED',
-        `the reassignment of ${placesText(misplaced)} was canceled or replaced by another reassignment`,
+        `the reassignment of ${formatPartitions(mismatched)} was canceled or replaced by another reassignment`,
       );
-    await pause(session);
+    await sleep(session);
   }
 }
 
-function pause({ ports: { clock } }: Session): Promise<void> {
+function sleep({ ports: { clock } }: Session): Promise<void> {
   return new Promise((resolve) => {
-    clock.schedule(clock.monotonicMs() + POLL_MS, resolve);
+    clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resolve);
   });
 }

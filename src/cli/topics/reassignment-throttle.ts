@@ -1,9 +1,9 @@
 /** Sets and removes the replication throttle of `topics reassign`. */
-import type { PlacedPartition } from '../../client/placement-plan.ts';
+import type { PartitionPlacement } from '../../client/placement-plan.ts';
 import { movesUnderWay } from '../../client/reassignments.ts';
 import {
   applyThrottle,
-  copiesOf,
+  listReplicaMoves,
   planThrottle,
   removeAllThrottles,
   revertThrottle,
@@ -15,11 +15,11 @@ import { ThrottleJournal } from './throttle-journal.ts';
 /** Throttles the planned reassignments and those in progress. */
 export async function startThrottle(
   session: Session,
-  plan: readonly PlacedPartition[],
+  plan: readonly PartitionPlacement[],
   bytesPerSecond: number,
 ): Promise<ThrottleJournal> {
   const journal = await ThrottleJournal.open(session);
-  const copies = await copiesOf(session.admin, plan);
+  const copies = await listReplicaMoves(session.admin, plan);
   if (copies.length === 0) return journal;
   const { changed, unchanged } = await planThrottle(session.admin, copies, bytesPerSecond, journal.configs);
   journal.save([...unchanged, ...changed]);
@@ -28,17 +28,17 @@ export async function startThrottle(
 }
 
 /** Reverts the throttle configs recorded in the journal, provided that no reassignment is in progress. */
-export async function endThrottle(session: Session, opened?: ThrottleJournal): Promise<void> {
+export async function revertThrottleIfIdle(session: Session, openJournal?: ThrottleJournal): Promise<void> {
   const { admin } = session;
-  const journal = opened ?? (await ThrottleJournal.open(session));
-  const isMoving = (await movesUnderWay(admin)).length > 0;
+  const journal = openJournal ?? (await ThrottleJournal.open(session));
+  const isReassigning = (await movesUnderWay(admin)).length > 0;
   if (journal.configs.length === 0) {
-    if (!isMoving && (await throttledBrokers(admin)).length > 0)
+    if (!isReassigning && (await throttledBrokers(admin)).length > 0)
       session.note(
         'Replication is throttled by configs that this command did not set. Use --remove-throttle to ' +
           'delete them.',
       );
-  } else if (isMoving) {
+  } else if (isReassigning) {
     session.note(
       'The throttle is still active. Run "odradek topics reassign --status" after the reassignment ' +
         'completes to remove it.',

@@ -1,8 +1,8 @@
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
-import { UsageError, wholeNumber } from '../command-options.ts';
-import { parseOffsetFile, parsePointInTime, type PointInTime, wallTimeMs } from '../groups/reset-target.ts';
-import { partitionsOf } from '../groups/topic-argument.ts';
+import { UsageError, parseInteger } from '../command-options.ts';
+import { parseOffsetFile, parsePointInTime, type PointInTime, toEpochMs } from '../groups/reset-target.ts';
+import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
 import { readTextFile } from '../text-file.ts';
 
@@ -29,11 +29,13 @@ export interface PlannedTrim extends TopicPartition {
 
 /** @throws UsageError unless exactly one target option is set */
 export function parseTrimTarget({ offset, before, all, fromFile }: TrimTargetFlags): TrimTarget {
-  const given = [offset, before, all === true ? '' : undefined, fromFile].filter((one) => one !== undefined);
-  if (given.length !== 1)
+  const specified = [offset, before, all === true ? '' : undefined, fromFile].filter(
+    (value) => value !== undefined,
+  );
+  if (specified.length !== 1)
     throw new UsageError('specify exactly one of --offset, --before, --all or --from-file');
   if (offset !== undefined)
-    return { kind: 'offset', offset: wholeNumber('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
+    return { kind: 'offset', offset: parseInteger('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
   if (fromFile !== undefined) return { kind: 'offsets', offsets: readTrimFile(fromFile) };
   if (before === undefined) return { kind: 'all' };
   return parsePointInTime('--before', before);
@@ -48,7 +50,7 @@ export function parseTrimFile(
   content: string,
 ): (TopicPartition & { readonly offset: number })[] {
   if (!content.trimStart().startsWith('{')) return parseOffsetFile(path, content, '');
-  const wrong = new UsageError(
+  const malformedError = new UsageError(
     `invalid offset file ${path}: expected JSON such as ` +
       '{"partitions":[{"topic":"orders","partition":0,"offset":120}]}',
   );
@@ -56,18 +58,19 @@ export function parseTrimFile(
   try {
     parsed = JSON.parse(content);
   } catch {
-    throw wrong;
+    throw malformedError;
   }
   const { partitions } = parsed as { readonly partitions?: unknown };
-  if (!Array.isArray(partitions)) throw wrong;
-  return partitions.map((one: unknown) => {
-    const { topic, partition, offset } = (one ?? {}) as Readonly<Record<string, unknown>>;
-    if (typeof topic !== 'string' || !isWhole(partition) || !isWhole(offset)) throw wrong;
+  if (!Array.isArray(partitions)) throw malformedError;
+  return partitions.map((entry: unknown) => {
+    const { topic, partition, offset } = (entry ?? {}) as Readonly<Record<string, unknown>>;
+    if (typeof topic !== 'string' || !isNonNegativeInteger(partition) || !isNonNegativeInteger(offset))
+      throw malformedError;
     return { topic, partition, offset };
   });
 }
 
-function isWhole(value: unknown): value is number {
+function isNonNegativeInteger(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
@@ -89,51 +92,55 @@ function readTrimFile(path: string): (TopicPartition & { readonly offset: number
  */
 export async function planTrim(
   session: Session,
-  texts: readonly string[],
+  args: readonly string[],
   target: TrimTarget,
 ): Promise<PlannedTrim[]> {
-  const filed = target.kind === 'offsets' ? target.offsets : null;
-  const places = await partitionsOf(
+  const fileOffsets = target.kind === 'offsets' ? target.offsets : null;
+  const topicPartitions = await resolveTopicArguments(
     session,
-    filed?.map(({ topic, partition }) => `${topic}:${partition}`) ?? texts,
+    fileOffsets?.map(({ topic, partition }) => `${topic}:${partition}`) ?? args,
   );
-  if (places.length === 0) return [];
-  const lookUp = async (timestampMs: number) => {
-    const queries = places.map(({ topic, partition }) => ({ topic, partition, timestampMs }));
+  if (topicPartitions.length === 0) return [];
+  const fetchOffsets = async (timestampMs: number) => {
+    const queries = topicPartitions.map(({ topic, partition }) => ({ topic, partition, timestampMs }));
     return (await session.admin.listOffsets(queries)).map(({ offset }) => offset);
   };
-  const earliest = await lookUp(OffsetSpec.EARLIEST);
+  const earliest = await fetchOffsets(OffsetSpec.EARLIEST);
   // Fetch the end offsets first, so that records produced in the meantime are not deleted.
-  const latest = await lookUp(OffsetSpec.LATEST);
-  const wanted = await wantedOffsets(session, places, target, lookUp);
-  return places.map(({ topic, partition }, i) => {
+  const latest = await fetchOffsets(OffsetSpec.LATEST);
+  const targets = await resolveTargetOffsets(session, topicPartitions, target, fetchOffsets);
+  return topicPartitions.map(({ topic, partition }, i) => {
     const first = earliest[i] ?? 0;
     const end = latest[i] ?? 0;
-    const offset = Math.min(Math.max(wanted[i] ?? end, first), end);
+    const offset = Math.min(Math.max(targets[i] ?? end, first), end);
     return { topic, partition, first, offset, end };
   });
 }
 
 /** Returns the new start offset for each partition. Null means the partition's end offset. */
-async function wantedOffsets(
+async function resolveTargetOffsets(
   session: Session,
-  places: readonly TopicPartition[],
+  topicPartitions: readonly TopicPartition[],
   target: TrimTarget,
-  lookUp: (timestampMs: number) => Promise<number[]>,
+  fetchOffsets: (timestampMs: number) => Promise<number[]>,
 ): Promise<(number | null)[]> {
   switch (target.kind) {
     case 'all':
-      return places.map(() => null);
+      return topicPartitions.map(() => null);
     case 'offset':
-      return places.map(() => target.offset);
+      return topicPartitions.map(() => target.offset);
     case 'offsets': {
-      const byPlace = new Map(target.offsets.map((one) => [`${one.topic}-${one.partition}`, one.offset]));
-      return places.map(({ topic, partition }) => byPlace.get(`${topic}-${partition}`) ?? null);
+      const byPartitionKey = new Map(
+        target.offsets.map((entry) => [`${entry.topic}-${entry.partition}`, entry.offset]),
+      );
+      return topicPartitions.map(
+        ({ topic, partition }) => byPartitionKey.get(`${topic}-${partition}`) ?? null,
+      );
     }
     case 'time':
     case 'ago': {
-      const found = await lookUp(wallTimeMs(target, session.ports.clock.wallMs()));
-      return found.map((offset) => (offset < 0 ? null : offset));
+      const results = await fetchOffsets(toEpochMs(target, session.ports.clock.wallMs()));
+      return results.map((offset) => (offset < 0 ? null : offset));
     }
   }
 }

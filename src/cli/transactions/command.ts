@@ -1,6 +1,6 @@
 /** Defines `odradek transactions` and its subcommands. */
 import { Command } from 'commander';
-import { joined, withConfirmation, withConnection } from '../command-options.ts';
+import { joinValues, withConfirmationOption, withConnectionOptions } from '../command-options.ts';
 import { abortTransaction } from './abort.ts';
 import { describeTransactions } from './describe.ts';
 import { findHanging } from './find-hanging.ts';
@@ -26,23 +26,23 @@ export function transactionsCommand(): Command {
   const transactions = new Command('transactions')
     .helpCommand(false)
     .description('Inspect transactions and producers, and abort hanging transactions.');
-  withConnection(transactions.command('list'))
+  withConnectionOptions(transactions.command('list'))
     .description('List transactional IDs with their producer ID and state.')
-    .option('--state <state,...>', 'filter by state, e.g. Ongoing or CompleteCommit', joined)
-    .option('--producer-id <id,...>', 'filter by producer ID', joined)
+    .option('--state <state,...>', 'filter by state, e.g. Ongoing or CompleteCommit', joinValues)
+    .option('--producer-id <id,...>', 'filter by producer ID', joinValues)
     .option(
       '--older-than <duration>',
       'show only transactions open for longer than this, e.g. 90s, 5m or PT5M',
     )
     .option('--match <pattern>', 'filter by a regular expression that must match the entire transactional ID')
     .action(listTransactions);
-  withConnection(transactions.command('describe <transactional-id...>'))
+  withConnectionOptions(transactions.command('describe <transactional-id...>'))
     .description("Show a transaction's producer, state, timeout and partitions.")
     .action(describeTransactions);
-  withConnection(transactions.command('producers <topic[:partition,...]...>'))
+  withConnectionOptions(transactions.command('producers <topic[:partition,...]...>'))
     .description('List the active producers of partitions and their open transactions.')
     .action(listProducers);
-  withConnection(transactions.command('find-hanging [topic[:partition,...]...]'))
+  withConnectionOptions(transactions.command('find-hanging [topic[:partition,...]...]'))
     .description(
       'Find open transactions that are unknown to their coordinator. These block read_committed consumers.',
     )
@@ -52,7 +52,9 @@ export function transactionsCommand(): Command {
       '15m',
     )
     .action(findHanging);
-  withConfirmation(withConnection(transactions.command('abort <topic:partition> <start-offset>')))
+  withConfirmationOption(
+    withConnectionOptions(transactions.command('abort <topic:partition> <start-offset>')),
+  )
     .description('Abort a hanging transaction on one partition. Use find-hanging to get its start offset.')
     .action(abortTransaction);
   return withExamples(transactions, EXAMPLES);

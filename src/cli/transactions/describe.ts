@@ -1,14 +1,14 @@
 import { ClientError } from '../../client/client-error.ts';
 import type { TransactionDescription } from '../../client/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { counted, tableLines } from '../table.ts';
-import { placesText } from '../groups/topic-argument.ts';
-import { durationText, timeText } from './texts.ts';
-import { inTransactionSession } from './transaction-session.ts';
+import { pluralize, formatTable } from '../table.ts';
+import { formatPartitions } from '../groups/topic-argument.ts';
+import { formatDuration, formatTimestamp } from './texts.ts';
+import { withTransactionSession } from './transaction-session.ts';
 
 /** Implements `odradek transactions describe`. */
 export async function describeTransactions(ids: readonly string[], flags: ConnectionFlags): Promise<void> {
-  await inTransactionSession(flags, async (session) => {
+  await withTransactionSession(flags, async (session) => {
     const described: TransactionDescription[] = [];
     for (const id of new Set(ids)) {
       try {
@@ -30,12 +30,13 @@ export async function describeTransactions(ids: readonly string[], flags: Connec
       const rows = [
         ['producer', `${transaction.producerId}, epoch ${transaction.producerEpoch}`],
         ['coordinator', `broker ${transaction.coordinator}`],
-        ['time-out', durationText(transaction.timeoutMs)],
+        ['time-out', formatDuration(transaction.timeoutMs)],
       ];
       if (startTimeMs !== null)
-        rows.push(['open since', `${timeText(startTimeMs)} (${durationText(nowMs - startTimeMs)})`]);
-      if (partitions.length > 0) rows.push([counted(partitions.length, 'partition'), placesText(partitions)]);
-      for (const line of tableLines(['', ''], rows).slice(1)) session.out(`  ${line}`);
+        rows.push(['open since', `${formatTimestamp(startTimeMs)} (${formatDuration(nowMs - startTimeMs)})`]);
+      if (partitions.length > 0)
+        rows.push([pluralize(partitions.length, 'partition'), formatPartitions(partitions)]);
+      for (const line of formatTable(['', ''], rows).slice(1)) session.out(`  ${line}`);
     }
   });
 }

@@ -2,27 +2,27 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { PartitionProducer, TransactionAdmin } from '../../client/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { anyDurationMs } from '../groups/reset-target.ts';
-import { partitionsOf } from '../groups/topic-argument.ts';
+import { parseAnyDurationMs } from '../groups/reset-target.ts';
+import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { printProducers } from './producers.ts';
-import { inTransactionSession } from './transaction-session.ts';
+import { withTransactionSession } from './transaction-session.ts';
 
-export interface FindFlags extends ConnectionFlags {
+export interface FindHangingFlags extends ConnectionFlags {
   readonly olderThan: string;
 }
 
 /** Implements `odradek transactions find-hanging`. */
-export async function findHanging(texts: readonly string[], flags: FindFlags): Promise<void> {
-  const olderThanMs = anyDurationMs('--older-than', flags.olderThan);
-  await inTransactionSession(flags, async (session) => {
+export async function findHanging(args: readonly string[], flags: FindHangingFlags): Promise<void> {
+  const olderThanMs = parseAnyDurationMs('--older-than', flags.olderThan);
+  await withTransactionSession(flags, async (session) => {
     const topics =
-      texts.length > 0 ? texts : (await session.admin.describeTopics(null)).map(({ name }) => name);
-    const producers = await session.transactions.producers(await partitionsOf(session, topics));
-    const beforeMs = session.ports.clock.wallMs() - olderThanMs;
-    const old = producers.filter(
-      ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= beforeMs,
+      args.length > 0 ? args : (await session.admin.describeTopics(null)).map(({ name }) => name);
+    const producers = await session.transactions.producers(await resolveTopicArguments(session, topics));
+    const cutoffMs = session.ports.clock.wallMs() - olderThanMs;
+    const candidates = producers.filter(
+      ({ transactionStart, lastTimeMs }) => transactionStart !== null && lastTimeMs <= cutoffMs,
     );
-    const hanging = await withoutCoordinator(session.transactions, old);
+    const hanging = await filterHanging(session.transactions, candidates);
     if (hanging.length === 0 && !session.json) {
       session.note('No hanging transactions found.');
       return;
@@ -41,21 +41,24 @@ export async function findHanging(texts: readonly string[], flags: FindFlags): P
  * Returns the open transactions whose coordinator does not list the partition, and so will never write a
  * marker to it.
  */
-async function withoutCoordinator(
+async function filterHanging(
   transactions: TransactionAdmin,
   open: readonly PartitionProducer[],
 ): Promise<PartitionProducer[]> {
   if (open.length === 0) return [];
   const producerIds = [...new Set(open.map(({ producerId }) => producerId))];
-  const known = new Set<string>();
+  const tracked = new Set<string>();
   for (const { transactionalId } of await transactions.list({ producerIds })) {
     try {
       const { producerId, partitions } = await transactions.describe(transactionalId);
-      for (const { topic, partition } of partitions) known.add(`${producerId} ${topic}:${partition}`);
+      for (const { topic, partition } of partitions) tracked.add(`${producerId} ${topic}:${partition}`);
     } catch (error) {
-      const isGone = error instanceof ClientError && error.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
-      if (!isGone) throw error;
+      const isExpired =
+        error instanceof ClientError && error.errorCode === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
+      if (!isExpired) throw error;
     }
   }
-  return open.filter(({ producerId, topic, partition }) => !known.has(`${producerId} ${topic}:${partition}`));
+  return open.filter(
+    ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${topic}:${partition}`),
+  );
 }

@@ -1,9 +1,9 @@
-import { type ConnectionFlags, UsageError, wholeNumber } from '../command-options.ts';
-import { anyDurationMs } from '../groups/reset-target.ts';
-import { tableLines } from '../table.ts';
-import { inTransactionSession } from './transaction-session.ts';
+import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
+import { parseAnyDurationMs } from '../groups/reset-target.ts';
+import { formatTable } from '../table.ts';
+import { withTransactionSession } from './transaction-session.ts';
 
-export interface ListFlags extends ConnectionFlags {
+export interface ListTransactionsFlags extends ConnectionFlags {
   readonly state?: string;
   readonly producerId?: string;
   readonly olderThan?: string;
@@ -23,16 +23,18 @@ const STATES = [
 ];
 
 /** Implements `odradek transactions list`. @throws UsageError for an unknown state */
-export async function listTransactions(flags: ListFlags): Promise<void> {
+export async function listTransactions(flags: ListTransactionsFlags): Promise<void> {
   const filter = {
-    states: words(flags.state).map(stateOf),
-    producerIds: words(flags.producerId).map((id) =>
-      wholeNumber('--producer-id', id, 0, Number.MAX_SAFE_INTEGER),
+    states: splitCommaList(flags.state).map(parseState),
+    producerIds: splitCommaList(flags.producerId).map((id) =>
+      parseInteger('--producer-id', id, 0, Number.MAX_SAFE_INTEGER),
     ),
-    ...(flags.olderThan === undefined ? {} : { olderThanMs: anyDurationMs('--older-than', flags.olderThan) }),
+    ...(flags.olderThan === undefined
+      ? {}
+      : { olderThanMs: parseAnyDurationMs('--older-than', flags.olderThan) }),
     ...(flags.match === undefined ? {} : { pattern: flags.match }),
   };
-  await inTransactionSession(flags, async (session) => {
+  await withTransactionSession(flags, async (session) => {
     const listed = await session.transactions.list(filter);
     if (session.json) {
       session.out(JSON.stringify(listed, null, 2));
@@ -49,20 +51,20 @@ export async function listTransactions(flags: ListFlags): Promise<void> {
       state,
       coordinator,
     ]);
-    for (const line of tableLines(['TRANSACTIONAL ID', 'PRODUCER', 'STATE', 'COORDINATOR'], rows))
+    for (const line of formatTable(['TRANSACTIONAL ID', 'PRODUCER', 'STATE', 'COORDINATOR'], rows))
       session.out(line);
   });
 }
 
-function words(text: string | undefined): string[] {
+function splitCommaList(text: string | undefined): string[] {
   return (text ?? '')
     .split(',')
-    .map((word) => word.trim())
-    .filter((word) => word !== '');
+    .map((value) => value.trim())
+    .filter((value) => value !== '');
 }
 
-function stateOf(word: string): string {
-  const state = STATES.find((known) => known.toLowerCase() === word.toLowerCase());
+function parseState(value: string): string {
+  const state = STATES.find((candidate) => candidate.toLowerCase() === value.toLowerCase());
   if (state !== undefined) return state;
-  throw new UsageError(`invalid --state "${word}": expected one of ${STATES.join(', ')}`);
+  throw new UsageError(`invalid --state "${value}": expected one of ${STATES.join(', ')}`);
 }

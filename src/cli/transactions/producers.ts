@@ -1,15 +1,15 @@
 import type { PartitionProducer } from '../../client/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { partitionsOf } from '../groups/topic-argument.ts';
+import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
-import { tableLines } from '../table.ts';
-import { timeText } from './texts.ts';
-import { inTransactionSession } from './transaction-session.ts';
+import { formatTable } from '../table.ts';
+import { formatTimestamp } from './texts.ts';
+import { withTransactionSession } from './transaction-session.ts';
 
 /** Implements `odradek transactions producers`. */
-export async function listProducers(texts: readonly string[], flags: ConnectionFlags): Promise<void> {
-  await inTransactionSession(flags, async (session) => {
-    const producers = await session.transactions.producers(await partitionsOf(session, texts));
+export async function listProducers(args: readonly string[], flags: ConnectionFlags): Promise<void> {
+  await withTransactionSession(flags, async (session) => {
+    const producers = await session.transactions.producers(await resolveTopicArguments(session, args));
     if (producers.length === 0 && !session.json)
       session.note('No idempotent or transactional producers found.');
     else printProducers(session, producers);
@@ -27,9 +27,9 @@ export function printProducers(session: Session, producers: readonly PartitionPr
     producer.producerId,
     producer.producerEpoch,
     producer.lastSequence < 0 ? null : producer.lastSequence,
-    timeText(producer.lastTimeMs),
+    formatTimestamp(producer.lastTimeMs),
     producer.transactionStart,
   ]);
-  const head = ['TOPIC', 'PARTITION', 'PRODUCER', 'EPOCH', 'SEQUENCE', 'LAST WRITE', 'OPEN FROM OFFSET'];
-  for (const line of tableLines(head, rows)) session.out(line);
+  const header = ['TOPIC', 'PARTITION', 'PRODUCER', 'EPOCH', 'SEQUENCE', 'LAST WRITE', 'OPEN FROM OFFSET'];
+  for (const line of formatTable(header, rows)) session.out(line);
 }

@@ -6,7 +6,7 @@ const UNITS: readonly (readonly [name: string, ms: number])[] = [
 ];
 
 /** Formats a duration with at most two units: `1h30m`, `45s`, `250ms`. */
-export function durationText(ms: number): string {
+export function formatDuration(ms: number): string {
   const first = UNITS.findIndex(([, unitMs]) => ms >= unitMs);
   const [name, unitMs] = UNITS[first] ?? [];
   if (name === undefined || unitMs === undefined) return `${Math.max(0, Math.round(ms))}ms`;
@@ -16,6 +16,6 @@ export function durationText(ms: number): string {
 }
 
 /** Formats a timestamp as ISO 8601 in UTC, with second precision. */
-export function timeText(ms: number): string {
+export function formatTimestamp(ms: number): string {
   return `${new Date(ms).toISOString().slice(0, 19)}Z`;
 }

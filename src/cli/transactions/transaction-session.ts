@@ -1,6 +1,6 @@
 import { TransactionAdmin } from '../../client/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { CLIENT_ID, inSession, type Session } from '../session.ts';
+import { CLIENT_ID, withSession, type Session } from '../session.ts';
 
 /** A session with a transaction admin client. */
 export interface TransactionSession extends Session {
@@ -8,11 +8,11 @@ export interface TransactionSession extends Session {
 }
 
 /** Like `withSession`, but also provides a transaction admin client. */
-export function inTransactionSession(
+export function withTransactionSession(
   flags: ConnectionFlags,
-  work: (session: TransactionSession) => Promise<void>,
+  action: (session: TransactionSession) => Promise<void>,
 ): Promise<void> {
-  return inSession(flags, async (session) => {
+  return withSession(flags, async (session) => {
     const { ports, bootstrap, security, timeoutMs } = session;
     const transactions = new TransactionAdmin(ports, {
       bootstrap,
@@ -22,7 +22,7 @@ export function inTransactionSession(
       clientId: CLIENT_ID,
     });
     try {
-      await work({ ...session, transactions });
+      await action({ ...session, transactions });
     } finally {
       transactions.close();
     }

@@ -13,16 +13,16 @@ import {
   type ScramMechanism,
 } from '../../security/sasl/scram.ts';
 import {
-  collected,
+  collectValues,
   type ConfirmationFlags,
   type ConnectionFlags,
   UsageError,
-  wholeNumber,
-  withConfirmation,
-  withConnection,
+  parseInteger,
+  withConfirmationOption,
+  withConnectionOptions,
 } from '../command-options.ts';
-import { confirmed, inSession } from '../session.ts';
-import { tableLines } from '../table.ts';
+import { confirm, withSession } from '../session.ts';
+import { formatTable } from '../table.ts';
 import { readTextFile } from '../text-file.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
@@ -46,13 +46,13 @@ Examples:
   # Remove all of a user's credentials
   odradek users remove anna`;
 
-interface AddFlags extends ConnectionFlags {
+interface AddUserFlags extends ConnectionFlags {
   readonly passwordFile?: string;
   readonly mechanism?: readonly string[];
   readonly iterations: string;
 }
 
-interface RemoveFlags extends ConnectionFlags, ConfirmationFlags {
+interface RemoveUserFlags extends ConnectionFlags, ConfirmationFlags {
   readonly mechanism?: readonly string[];
 }
 
@@ -61,10 +61,10 @@ export function usersCommand(): Command {
     .helpCommand(false)
     .description('List, add and remove SCRAM users.')
     .addHelpText('after', HELP);
-  withConnection(users.command('list [user...]'))
+  withConnectionOptions(users.command('list [user...]'))
     .description('List users and their SCRAM mechanisms. Lists all users if none is specified.')
     .action(listUsers);
-  withConnection(users.command('add <user>'))
+  withConnectionOptions(users.command('add <user>'))
     .description('Create a SCRAM user, or change the password of an existing one.')
     .option(
       '--password-file <file>',
@@ -73,60 +73,60 @@ export function usersCommand(): Command {
     .option(
       '--mechanism <name>',
       `SCRAM-SHA-256 or SCRAM-SHA-512 (repeatable; default: ${DEFAULT_MECHANISM})`,
-      collected,
+      collectValues,
     )
     .option('--iterations <count>', 'number of password hashing iterations', String(MIN_ITERATIONS))
     .addHelpText('after', HELP)
     .action(addUser);
-  withConfirmation(withConnection(users.command('remove <user>')))
+  withConfirmationOption(withConnectionOptions(users.command('remove <user>')))
     .description("Delete a user's SCRAM credentials. Existing connections are not closed.")
-    .option('--mechanism <name>', 'delete only the credential for this mechanism (repeatable)', collected)
+    .option('--mechanism <name>', 'delete only the credential for this mechanism (repeatable)', collectValues)
     .action(removeUser);
   return users;
 }
 
 async function listUsers(names: readonly string[], flags: ConnectionFlags): Promise<void> {
-  await inSession(flags, async (session) => {
+  await withSession(flags, async (session) => {
     const users = await describeScramUsers(session.admin, names);
     if (session.json) session.out(JSON.stringify(users, null, 2));
     else if (users.length === 0) session.note('No SCRAM users found.');
     else
-      for (const line of tableLines(['USER', 'MECHANISM', 'ITERATIONS'], users.flatMap(rowsOf)))
+      for (const line of formatTable(['USER', 'MECHANISM', 'ITERATIONS'], users.flatMap(toRows)))
         session.out(line);
   });
 }
 
-function rowsOf({ user, credentials }: ScramUserInfo): [string, string, number][] {
+function toRows({ user, credentials }: ScramUserInfo): [string, string, number][] {
   return credentials.map(({ mechanism, iterations }) => [user, mechanism, iterations]);
 }
 
-async function addUser(user: string, flags: AddFlags): Promise<void> {
-  const mechanisms = mechanismsOf(flags.mechanism ?? [DEFAULT_MECHANISM]);
-  const iterations = wholeNumber('--iterations', flags.iterations, MIN_ITERATIONS, MAX_ITERATIONS);
-  const given = flags.passwordFile === undefined ? null : passwordIn(flags.passwordFile);
-  await inSession(flags, async (session) => {
+async function addUser(user: string, flags: AddUserFlags): Promise<void> {
+  const mechanisms = parseMechanisms(flags.mechanism ?? [DEFAULT_MECHANISM]);
+  const iterations = parseInteger('--iterations', flags.iterations, MIN_ITERATIONS, MAX_ITERATIONS);
+  const providedPassword = flags.passwordFile === undefined ? null : readPasswordFile(flags.passwordFile);
+  await withSession(flags, async (session) => {
     const { secrets } = session.ports;
-    const password = given ?? secrets.random(PASSWORD_BYTES).toString('base64url');
+    const password = providedPassword ?? secrets.random(PASSWORD_BYTES).toString('base64url');
     for (const mechanism of mechanisms)
       await setScramPassword(session.admin, user, password, { mechanism, iterations, secrets });
     const names = mechanisms.map(({ name }) => name);
-    const drawn = given === null ? { password } : {};
-    if (session.json) session.out(JSON.stringify({ user, mechanisms: names, ...drawn }, null, 2));
+    const generated = providedPassword === null ? { password } : {};
+    if (session.json) session.out(JSON.stringify({ user, mechanisms: names, ...generated }, null, 2));
     else
       session.out(
         `Set ${names.join(' and ')} credentials for ` +
-          `${user}${given === null ? `, password ${password}` : ''}.`,
+          `${user}${providedPassword === null ? `, password ${password}` : ''}.`,
       );
   });
 }
 
-async function removeUser(user: string, flags: RemoveFlags): Promise<void> {
-  const wanted = flags.mechanism === undefined ? null : mechanismsOf(flags.mechanism);
-  if (!(await confirmed(flags, `Delete the SCRAM credentials of ${user}`))) return;
-  await inSession(flags, async (session) => {
+async function removeUser(user: string, flags: RemoveUserFlags): Promise<void> {
+  const requested = flags.mechanism === undefined ? null : parseMechanisms(flags.mechanism);
+  if (!(await confirm(flags, `Delete the SCRAM credentials of ${user}`))) return;
+  await withSession(flags, async (session) => {
     const [info] = await describeScramUsers(session.admin, [user]);
-    const present = mechanismsOf(info?.credentials.map(({ mechanism }) => mechanism) ?? []);
-    const mechanisms = wanted ?? present;
+    const existing = parseMechanisms(info?.credentials.map(({ mechanism }) => mechanism) ?? []);
+    const mechanisms = requested ?? existing;
     for (const mechanism of mechanisms) await removeScramPassword(session.admin, user, mechanism);
     const names = mechanisms.map(({ name }) => name);
     if (session.json) session.out(JSON.stringify({ user, removed: names }, null, 2));
@@ -134,16 +134,16 @@ async function removeUser(user: string, flags: RemoveFlags): Promise<void> {
   });
 }
 
-function mechanismsOf(names: readonly string[]): ScramMechanism[] {
+function parseMechanisms(names: readonly string[]): ScramMechanism[] {
   return [...new Set(names)].map((name) => {
-    const found = SCRAM_MECHANISMS.find((mechanism) => mechanism.name === name.toUpperCase());
-    if (found !== undefined) return found;
-    const known = SCRAM_MECHANISMS.map((mechanism) => mechanism.name);
-    throw new UsageError(`unsupported --mechanism "${name}": expected ${known.join(' or ')}`);
+    const match = SCRAM_MECHANISMS.find((mechanism) => mechanism.name === name.toUpperCase());
+    if (match !== undefined) return match;
+    const supported = SCRAM_MECHANISMS.map((mechanism) => mechanism.name);
+    throw new UsageError(`unsupported --mechanism "${name}": expected ${supported.join(' or ')}`);
   });
 }
 
-function passwordIn(path: string): string {
+function readPasswordFile(path: string): string {
   const [password = ''] = readTextFile(path, '--password-file').split(/[\r\n]/, 1);
   if (password === '')
     throw new UsageError(

@@ -2,7 +2,7 @@ import { int, list, long, short, string } from '../definition.ts';
 import { atLeast, oneOf, oneOfIgnoringCase } from '../rules.ts';
 
 /** Group coordinator configs: classic, consumer and streams groups, and committed offsets. */
-export const groupConfigs = {
+export const groupCoordinatorConfigs = {
   'group.consumer.assignors': list({
     default: 'uniform,range',
     nonEmpty: true,

@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { randomUuid } from '../../base/uuid.ts';
 import {
   ANY,
-  filterProblem,
+  validateAclFilter,
   matchesAcl,
   MAX_OPERATION,
   MAX_PERMISSION,
@@ -33,22 +33,22 @@ export function createAcls(
   const { index } = state.image.acls;
   const records = new Map<string, MetadataRecord>();
   const results = creations.map((creation) => {
-    const problem = creationProblem(creation);
-    if (problem !== null) return apiError(ErrorCode.INVALID_REQUEST, problem);
+    const errorMessage = validateCreation(creation);
+    if (errorMessage !== null) return apiError(ErrorCode.INVALID_REQUEST, errorMessage);
     const { resourcePatternType: patternType, ...rest } = creation;
     const acl = { ...rest, patternType };
-    const key = textOf(acl);
+    const key = aclKey(acl);
     if (index.has(acl) || records.has(key)) return apiError(ErrorCode.NONE);
     records.set(key, metadataRecord('AccessControlEntryRecord', { ...acl, id: randomUuid(random) }));
     return apiError(ErrorCode.NONE);
   });
   if (records.size <= MAX_CHANGES)
     return { records: [...records.values()], isAtomic: true, response: { throttleTimeMs: 0, results } };
-  const tooMany = apiError(
+  const tooManyError = apiError(
     ErrorCode.INVALID_REQUEST,
     `Cannot create more than ${MAX_CHANGES} ACLs in a single request.`,
   );
-  return { records: [], response: { throttleTimeMs: 0, results: creations.map(() => tooMany) } };
+  return { records: [], response: { throttleTimeMs: 0, results: creations.map(() => tooManyError) } };
 }
 
 /** Handles DeleteAcls by removing every ACL that matches a filter and reporting the matches per filter. */
@@ -58,8 +58,9 @@ export function deleteAcls(
 ): ControllerResult<ControllerApis[typeof ApiKey.DELETE_ACLS]['response']> {
   const removed = new Set<string>();
   const filterResults = filters.map((filter): FilterResult => {
-    const problem = filterProblem(filter);
-    if (problem !== null) return { ...apiError(ErrorCode.INVALID_REQUEST, problem), matchingAcls: [] };
+    const errorMessage = validateAclFilter(filter);
+    if (errorMessage !== null)
+      return { ...apiError(ErrorCode.INVALID_REQUEST, errorMessage), matchingAcls: [] };
     const matchingAcls = [];
     for (const { value } of state.image.acls.toRecords()) {
       if (!matchesAcl(filter, value)) continue;
@@ -70,16 +71,16 @@ export function deleteAcls(
     return { ...apiError(ErrorCode.NONE), matchingAcls };
   });
   if (removed.size > MAX_CHANGES) {
-    const why = `Cannot remove more than ${MAX_CHANGES} acls in a single delete operation.`;
-    const refusal = { ...apiError(ErrorCode.INVALID_REQUEST, why), matchingAcls: [] };
-    return { records: [], response: { throttleTimeMs: 0, filterResults: filters.map(() => refusal) } };
+    const message = `Cannot remove more than ${MAX_CHANGES} acls in a single delete operation.`;
+    const errorResult = { ...apiError(ErrorCode.INVALID_REQUEST, message), matchingAcls: [] };
+    return { records: [], response: { throttleTimeMs: 0, filterResults: filters.map(() => errorResult) } };
   }
   const records = [...removed].map((id) => metadataRecord('RemoveAccessControlEntryRecord', { id }));
   return { records, isAtomic: true, response: { throttleTimeMs: 0, filterResults } };
 }
 
 /** Returns an error message if the ACL is invalid, or null. */
-function creationProblem(creation: Creation): string | null {
+function validateCreation(creation: Creation): string | null {
   const { resourceType, resourceName, resourcePatternType, operation, permissionType, principal } = creation;
   if (resourceType === CLUSTER && resourceName !== CLUSTER_NAME)
     return `The only valid name for the CLUSTER resource is ${CLUSTER_NAME}`;
@@ -98,7 +99,7 @@ function isConcrete(code: number, max: number): boolean {
 }
 
 /** Returns a key that is equal for equivalent ACLs. */
-function textOf(acl: Omit<Acl, 'id'>): string {
+function aclKey(acl: Omit<Acl, 'id'>): string {
   const { resourceType, resourceName, patternType, principal, host, operation, permissionType } = acl;
   return JSON.stringify([
     resourceType,

@@ -3,17 +3,17 @@ import { test } from 'node:test';
 import { ControllerHarness } from '../controller-harness.test.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
-type Names = Readonly<Record<string, string | null>>;
+type EntityNames = Readonly<Record<string, string | null>>;
 
 const INVALID_REQUEST = 42;
 
 function alter(
   harness: ControllerHarness,
-  names: Names,
+  names: EntityNames,
   quotas: Readonly<Record<string, number | null>>,
   validateOnly = false,
 ) {
-  const { records, response } = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
+  const { records, response } = harness.send(ApiKey.ALTER_CLIENT_QUOTAS, {
     entries: [entryOf(names, quotas)],
     validateOnly,
   });
@@ -21,7 +21,7 @@ function alter(
   return { records, code: entry?.errorCode, message: entry?.errorMessage };
 }
 
-function entryOf(names: Names, quotas: Readonly<Record<string, number | null>>) {
+function entryOf(names: EntityNames, quotas: Readonly<Record<string, number | null>>) {
   const entity = Object.entries(names).map(([entityType, entityName]) => ({ entityType, entityName }));
   const ops = Object.entries(quotas).map(([key, value]) => ({
     key,
@@ -56,28 +56,31 @@ test('quotas are set, changed and removed, and a no-op writes no record', () => 
 
 test('invalid entities and quotas are rejected with an error message', () => {
   const harness = new ControllerHarness();
-  const refused = (names: Names, quotas: Readonly<Record<string, number>>): string => {
+  const rejectionMessage = (names: EntityNames, quotas: Readonly<Record<string, number>>): string => {
     const { records, code, message } = alter(harness, names, quotas);
     assert.deepEqual([records, code], [[], INVALID_REQUEST], JSON.stringify([names, quotas]));
     return message ?? '';
   };
   const rate = { producer_byte_rate: 1 };
-  assert.match(refused({}, rate), /empty client quota entity/);
-  assert.match(refused({ group: 'a' }, rate), /Unhandled client quota entity type: group/);
-  assert.match(refused({ user: '' }, rate), /Empty user not supported/);
+  assert.match(rejectionMessage({}, rate), /empty client quota entity/);
+  assert.match(rejectionMessage({ group: 'a' }, rate), /Unhandled client quota entity type: group/);
+  assert.match(rejectionMessage({ user: '' }, rate), /Empty user not supported/);
   assert.match(
-    refused({ user: 'a', ip: '127.0.0.1' }, { connection_creation_rate: 1 }),
+    rejectionMessage({ user: 'a', ip: '127.0.0.1' }, { connection_creation_rate: 1 }),
     /should not be combined/,
   );
   for (const ip of ['999.1.1.1', '1::2::3', 'a b', 'http://a', '[::1]'])
-    assert.match(refused({ ip }, { connection_creation_rate: 1 }), /is not a valid IP or resolvable host/);
-  assert.match(refused({ ip: '::1' }, rate), /Invalid configuration key producer_byte_rate/);
-  assert.match(refused({ user: 'a' }, { toString: 1 }), /Invalid configuration key toString/);
-  assert.match(refused({ user: 'a' }, { producer_byte_rate: 0 }), /must be greater than 0/);
-  assert.match(refused({ user: 'a' }, { request_percentage: Number.NaN }), /must be greater than 0/);
-  assert.match(refused({ user: 'a' }, { producer_byte_rate: 1.5 }), /cannot be a fractional value/);
-  assert.match(refused({ user: 'a' }, { producer_byte_rate: 1e30 }), /too large for a LONG/);
-  assert.match(refused({ ip: null }, { connection_creation_rate: 2 ** 31 }), /too large for an INT/);
+    assert.match(
+      rejectionMessage({ ip }, { connection_creation_rate: 1 }),
+      /is not a valid IP or resolvable host/,
+    );
+  assert.match(rejectionMessage({ ip: '::1' }, rate), /Invalid configuration key producer_byte_rate/);
+  assert.match(rejectionMessage({ user: 'a' }, { toString: 1 }), /Invalid configuration key toString/);
+  assert.match(rejectionMessage({ user: 'a' }, { producer_byte_rate: 0 }), /must be greater than 0/);
+  assert.match(rejectionMessage({ user: 'a' }, { request_percentage: Number.NaN }), /must be greater than 0/);
+  assert.match(rejectionMessage({ user: 'a' }, { producer_byte_rate: 1.5 }), /cannot be a fractional value/);
+  assert.match(rejectionMessage({ user: 'a' }, { producer_byte_rate: 1e30 }), /too large for a LONG/);
+  assert.match(rejectionMessage({ ip: null }, { connection_creation_rate: 2 ** 31 }), /too large for an INT/);
   assert.equal(alter(harness, { user: 'a' }, { request_percentage: 12.5 }).code, 0);
   for (const ip of ['127.0.0.1', '::1', 'localhost', null])
     assert.equal(alter(harness, { ip }, { connection_creation_rate: 5 }).code, 0);
@@ -86,7 +89,7 @@ test('invalid entities and quotas are rejected with an error message', () => {
 test('a rejected entity does not affect the others, and a duplicate entity is not changed', () => {
   const harness = new ControllerHarness();
   const rate = { consumer_byte_rate: 5 };
-  const { records, response } = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
+  const { records, response } = harness.send(ApiKey.ALTER_CLIENT_QUOTAS, {
     entries: [
       entryOf({ user: 'a' }, rate),
       entryOf({ user: 'b' }, { consumer_byte_rate: -1 }),
@@ -102,11 +105,11 @@ test('a rejected entity does not affect the others, and a duplicate entity is no
     ['b', INVALID_REQUEST],
     ['c', INVALID_REQUEST],
   ]);
-  const twice = entryOf({ user: 'd' }, rate);
-  const ops = [...twice.ops, ...twice.ops];
-  const answer = harness.ask(ApiKey.ALTER_CLIENT_QUOTAS, {
-    entries: [{ ...twice, ops }],
+  const entry = entryOf({ user: 'd' }, rate);
+  const ops = [...entry.ops, ...entry.ops];
+  const result = harness.send(ApiKey.ALTER_CLIENT_QUOTAS, {
+    entries: [{ ...entry, ops }],
     validateOnly: false,
   });
-  assert.equal(answer.response.entries[0]?.errorMessage, 'Duplicate quota key consumer_byte_rate');
+  assert.equal(result.response.entries[0]?.errorMessage, 'Duplicate quota key consumer_byte_rate');
 });

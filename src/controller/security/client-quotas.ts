@@ -17,7 +17,7 @@ const ENTITY_TYPES: readonly string[] = ['user', 'client-id', 'ip'];
 /** Maximum value of each integer config type. */
 const MAX_VALUES: Readonly<Partial<Record<ConfigType, number>>> = { INT: 2 ** 31 - 1, LONG: 2 ** 63 };
 /** Tolerance for accepting a floating-point value as an integer, as in Kafka. */
-const ROUNDING = 1e-6;
+const INTEGER_TOLERANCE = 1e-6;
 
 /** Handles AlterClientQuotas (KIP-546). Each entity is altered atomically and independently of the others. */
 export function alterClientQuotas(
@@ -28,16 +28,16 @@ export function alterClientQuotas(
   const keyOf = ({ entity }: Entry) => clientQuotaKey({ entity, key: '' });
   for (const entry of request.entries) counts.set(keyOf(entry), (counts.get(keyOf(entry)) ?? 0) + 1);
   const records: MetadataRecord[] = [];
-  const answered = new Set<string>();
+  const processed = new Set<string>();
   const entries: ControllerApis[typeof ApiKey.ALTER_CLIENT_QUOTAS]['response']['entries'][number][] = [];
   for (const entry of request.entries) {
     const key = keyOf(entry);
-    if (answered.has(key)) continue;
-    answered.add(key);
-    const isRepeated = (counts.get(key) ?? 0) > 1;
-    const changes = isRepeated
+    if (processed.has(key)) continue;
+    processed.add(key);
+    const isDuplicate = (counts.get(key) ?? 0) > 1;
+    const changes = isDuplicate
       ? invalid('The entity is listed more than once in the request; none of its quotas were changed')
-      : changesOf(context, entry);
+      : entityRecords(context, entry);
     const { entity } = entry;
     if ('errorCode' in changes) {
       entries.push({ ...changes, entity });
@@ -53,24 +53,24 @@ export function alterClientQuotas(
 }
 
 /** Returns the records that alter one entity, or an error if any operation is invalid. */
-function changesOf(context: ControllerContext, { entity, ops }: Entry): MetadataRecord[] | ApiError {
-  const problem = entityProblem(entity);
-  if (problem !== null) return invalid(problem);
+function entityRecords(context: ControllerContext, { entity, ops }: Entry): MetadataRecord[] | ApiError {
+  const entityError = validateEntity(entity);
+  if (entityError !== null) return invalid(entityError);
   const table: ConfigTable = entity[0]?.entityType === 'ip' ? ipQuotaConfigs : clientQuotaConfigs;
-  const present = context.state.image.clientQuotas.records;
+  const existing = context.state.image.clientQuotas.records;
   const records: MetadataRecord[] = [];
   const seen = new Set<string>();
   for (const { key, value, remove } of ops) {
     if (seen.has(key)) return invalid(`Duplicate quota key ${key}`);
     seen.add(key);
-    const current = present.get(clientQuotaKey({ entity, key }));
+    const current = existing.get(clientQuotaKey({ entity, key }));
     if (remove) {
       if (current !== undefined)
         records.push(metadataRecord('ClientQuotaRecord', { entity, key, value: 0, remove }));
       continue;
     }
-    const refusal = valueProblem(table, key, value);
-    if (refusal !== null) return invalid(refusal);
+    const valueError = validateQuotaValue(table, key, value);
+    if (valueError !== null) return invalid(valueError);
     if (current?.value.value !== value)
       records.push(metadataRecord('ClientQuotaRecord', { entity, key, value, remove }));
   }
@@ -78,7 +78,7 @@ function changesOf(context: ControllerContext, { entity, ops }: Entry): Metadata
 }
 
 /** Returns an error message if the entity is invalid, or null. */
-function entityProblem(entity: Entity): string | null {
+function validateEntity(entity: Entity): string | null {
   if (entity.length === 0) return 'Invalid empty client quota entity';
   const types = new Set<string>();
   for (const { entityType, entityName } of entity) {
@@ -95,7 +95,7 @@ function entityProblem(entity: Entity): string | null {
 }
 
 /** Returns an error message if the quota key or value is invalid, or null. */
-function valueProblem(table: ConfigTable, key: string, value: number): string | null {
+function validateQuotaValue(table: ConfigTable, key: string, value: number): string | null {
   const definition = Object.hasOwn(table, key) ? table[key] : undefined;
   if (definition === undefined) return `Invalid configuration key ${key}`;
   if (!(value > 0)) return `Quota ${key} must be greater than 0`;
@@ -104,7 +104,7 @@ function valueProblem(table: ConfigTable, key: string, value: number): string | 
   if (max === undefined) return null;
   if (value > max)
     return `Proposed value for ${key} is too large for ${type === 'INT' ? 'an' : 'a'} ${type}.`;
-  return value % 1 > ROUNDING ? `${key} cannot be a fractional value.` : null;
+  return value % 1 > INTEGER_TOLERANCE ? `${key} cannot be a fractional value.` : null;
 }
 
 function invalid(message: string): ApiError {

@@ -8,7 +8,7 @@ const HOUR_MS = 3_600_000;
 const ANNA = 'User:anna';
 
 /** Builds the context that the server attaches to a token request, using the harness clock. */
-function workOf(harness: ControllerHarness, changes: Readonly<Record<string, unknown>> = {}) {
+function tokenContext(harness: ControllerHarness, overrides: Readonly<Record<string, unknown>> = {}) {
   return {
     isEnabled: true,
     nowMs: harness.nowMs,
@@ -16,43 +16,43 @@ function workOf(harness: ControllerHarness, changes: Readonly<Record<string, unk
     tokenId: 't',
     maxLifetimeMs: 10 * HOUR_MS,
     renewLifetimeMs: HOUR_MS,
-    ...changes,
+    ...overrides,
   };
 }
 
-function create(harness: ControllerHarness, changes: Readonly<Record<string, unknown>> = {}) {
+function create(harness: ControllerHarness, overrides: Readonly<Record<string, unknown>> = {}) {
   const request = {
     ownerPrincipalType: null,
     ownerPrincipalName: null,
     renewers: [{ principalType: 'User', principalName: 'ben' }],
     maxLifetimeMs: -1,
-    work: workOf(harness, changes),
+    work: tokenContext(harness, overrides),
   };
-  return harness.ask(ApiKey.CREATE_DELEGATION_TOKEN, request).response;
+  return harness.send(ApiKey.CREATE_DELEGATION_TOKEN, request).response;
 }
 
 const hmac = Buffer.from('h');
 
-function renew(harness: ControllerHarness, renewPeriodMs: number, changes = {}) {
-  const request = { hmac, renewPeriodMs, work: workOf(harness, changes) };
-  const { errorCode, expiryTimestampMs } = harness.ask(ApiKey.RENEW_DELEGATION_TOKEN, request).response;
+function renew(harness: ControllerHarness, renewPeriodMs: number, overrides = {}) {
+  const request = { hmac, renewPeriodMs, work: tokenContext(harness, overrides) };
+  const { errorCode, expiryTimestampMs } = harness.send(ApiKey.RENEW_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }
 
-function expire(harness: ControllerHarness, expiryTimePeriodMs: number, changes = {}) {
-  const request = { hmac, expiryTimePeriodMs, work: workOf(harness, changes) };
-  const { errorCode, expiryTimestampMs } = harness.ask(ApiKey.EXPIRE_DELEGATION_TOKEN, request).response;
+function expire(harness: ControllerHarness, expiryTimePeriodMs: number, overrides = {}) {
+  const request = { hmac, expiryTimePeriodMs, work: tokenContext(harness, overrides) };
+  const { errorCode, expiryTimestampMs } = harness.send(ApiKey.EXPIRE_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }
 
-const countOf = (harness: ControllerHarness) => harness.controller.image.delegationTokens.records.size;
+const tokenCount = (harness: ControllerHarness) => harness.controller.image.delegationTokens.records.size;
 
 test("renewal extends a token's expiry up to its maximum lifetime", () => {
   const harness = new ControllerHarness();
   const { nowMs } = harness;
-  const made = create(harness);
+  const created = create(harness);
   assert.deepEqual(
-    [made.errorCode, made.principalName, made.expiryTimestampMs, made.maxTimestampMs],
+    [created.errorCode, created.principalName, created.expiryTimestampMs, created.maxTimestampMs],
     [ErrorCode.NONE, 'anna', nowMs + HOUR_MS, nowMs + 10 * HOUR_MS],
   );
   assert.deepEqual(renew(harness, -1), [ErrorCode.NONE, nowMs + HOUR_MS]);
@@ -61,7 +61,7 @@ test("renewal extends a token's expiry up to its maximum lifetime", () => {
   assert.deepEqual(renew(harness, 50 * HOUR_MS, long), [ErrorCode.NONE, nowMs + 10 * HOUR_MS]);
   assert.deepEqual(expire(harness, 7), [ErrorCode.NONE, nowMs + 7]);
   assert.deepEqual(expire(harness, -1), [ErrorCode.NONE, nowMs]);
-  assert.equal(countOf(harness), 0);
+  assert.equal(tokenCount(harness), 0);
 });
 
 test('requests are rejected for other principals, for expired tokens, and when no secret key is set', () => {

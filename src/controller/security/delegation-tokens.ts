@@ -6,12 +6,12 @@ import type { TableRecord } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import type { ControllerResult } from '../controller-request.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
-import { principalParts } from '../../protocol/principal-bytes.ts';
+import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 
 /**
  * Attached to each token request by the server, because the controller has no clock, secret key or principal.
  */
-interface TokenWork {
+interface TokenRequestContext {
   /** Whether `delegation.token.secret.key` is set. */
   readonly isEnabled: boolean;
   /** Wall-clock time in milliseconds since the Unix epoch. */
@@ -31,18 +31,18 @@ interface TokenWork {
 type Token = TableRecord<'DelegationTokenRecord'>['value'];
 
 /** Metadata version 3.6-IV2, which introduced delegation tokens. */
-const FIRST_METADATA_VERSION = 14;
+const MIN_METADATA_VERSION = 14;
 
 export function createDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['response']> {
-  const work = workOf(request);
+  const tokenContext = tokenContextOf(request);
   const { ownerPrincipalName, ownerPrincipalType, renewers } = request;
-  const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : work.requester;
-  const [principalType, principalName] = principalParts(owner);
-  const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = principalParts(work.requester);
-  const answer = {
+  const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : tokenContext.requester;
+  const [principalType, principalName] = splitPrincipal(owner);
+  const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = splitPrincipal(tokenContext.requester);
+  const baseResponse = {
     principalType,
     principalName,
     tokenRequesterPrincipalType,
@@ -55,15 +55,15 @@ export function createDelegationToken(
     throttleTimeMs: 0,
   };
   const errorCode =
-    refusalOf(context, work) ??
+    checkTokensSupported(context, tokenContext) ??
     (renewers.some((renewer) => renewer.principalType !== 'User') ? ErrorCode.INVALID_PRINCIPAL_TYPE : null);
-  if (errorCode !== null) return { records: [], response: { ...answer, errorCode } };
-  const { nowMs, tokenId } = work;
-  const maxTimestamp = nowMs + atMost(work.maxLifetimeMs, request.maxLifetimeMs);
-  const expirationTimestamp = Math.min(maxTimestamp, nowMs + work.renewLifetimeMs);
+  if (errorCode !== null) return { records: [], response: { ...baseResponse, errorCode } };
+  const { nowMs, tokenId } = tokenContext;
+  const maxTimestamp = nowMs + capPeriod(tokenContext.maxLifetimeMs, request.maxLifetimeMs);
+  const expirationTimestamp = Math.min(maxTimestamp, nowMs + tokenContext.renewLifetimeMs);
   const record = metadataRecord('DelegationTokenRecord', {
     owner,
-    requester: work.requester,
+    requester: tokenContext.requester,
     renewers: renewers.map((renewer) => `${renewer.principalType}:${renewer.principalName}`),
     issueTimestamp: nowMs,
     maxTimestamp,
@@ -71,7 +71,7 @@ export function createDelegationToken(
     tokenId,
   });
   const response = {
-    ...answer,
+    ...baseResponse,
     errorCode: ErrorCode.NONE,
     issueTimestampMs: nowMs,
     expiryTimestampMs: expirationTimestamp,
@@ -85,12 +85,15 @@ export function renewDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.RENEW_DELEGATION_TOKEN]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.RENEW_DELEGATION_TOKEN]['response']> {
-  const work = workOf(request);
-  const token = tokenOf(context, work);
-  if (typeof token === 'number') return changed(token, 0);
-  if (isExpired(token, work.nowMs)) return changed(ErrorCode.DELEGATION_TOKEN_EXPIRED, 0);
-  if (!mayRenew(token, work)) return changed(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0);
-  return expiringAt(token, work.nowMs + atMost(work.renewLifetimeMs, request.renewPeriodMs));
+  const tokenContext = tokenContextOf(request);
+  const token = findToken(context, tokenContext);
+  if (typeof token === 'number') return expiryResult(token, 0);
+  if (isExpired(token, tokenContext.nowMs)) return expiryResult(ErrorCode.DELEGATION_TOKEN_EXPIRED, 0);
+  if (!canRenew(token, tokenContext)) return expiryResult(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0);
+  return updateExpiry(
+    token,
+    tokenContext.nowMs + capPeriod(tokenContext.renewLifetimeMs, request.renewPeriodMs),
+  );
 }
 
 /** Handles ExpireDelegationToken. A negative period removes the token immediately. */
@@ -98,17 +101,17 @@ export function expireDelegationToken(
   context: ControllerContext,
   request: ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['request'],
 ): ControllerResult<ControllerApis[typeof ApiKey.EXPIRE_DELEGATION_TOKEN]['response']> {
-  const work = workOf(request);
-  const token = tokenOf(context, work);
-  if (typeof token === 'number') return changed(token, 0);
-  if (!mayRenew(token, work)) return changed(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0);
+  const tokenContext = tokenContextOf(request);
+  const token = findToken(context, tokenContext);
+  if (typeof token === 'number') return expiryResult(token, 0);
+  if (!canRenew(token, tokenContext)) return expiryResult(ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH, 0);
   const { expiryTimePeriodMs } = request;
   if (expiryTimePeriodMs < 0)
-    return changed(ErrorCode.NONE, work.nowMs, [
+    return expiryResult(ErrorCode.NONE, tokenContext.nowMs, [
       metadataRecord('RemoveDelegationTokenRecord', { tokenId: token.tokenId }),
     ]);
-  if (isExpired(token, work.nowMs)) return changed(ErrorCode.DELEGATION_TOKEN_EXPIRED, 0);
-  return expiringAt(token, work.nowMs + Number(expiryTimePeriodMs));
+  if (isExpired(token, tokenContext.nowMs)) return expiryResult(ErrorCode.DELEGATION_TOKEN_EXPIRED, 0);
+  return updateExpiry(token, tokenContext.nowMs + Number(expiryTimePeriodMs));
 }
 
 export function isExpired(
@@ -118,39 +121,52 @@ export function isExpired(
   return Math.min(Number(maxTimestamp), Number(expirationTimestamp)) < nowMs;
 }
 
-function workOf(request: object & { readonly work?: TokenWork }): TokenWork {
-  assert(request.work !== undefined, 'the server must attach the token context to the request');
-  return request.work;
+function tokenContextOf(
+  request: object & { readonly tokenContext?: TokenRequestContext },
+): TokenRequestContext {
+  assert(request.tokenContext !== undefined, 'the server must attach the token context to the request');
+  return request.tokenContext;
 }
 
-function refusalOf({ state }: ControllerContext, { isEnabled }: TokenWork): ErrorCode | null {
+function checkTokensSupported(
+  { state }: ControllerContext,
+  { isEnabled }: TokenRequestContext,
+): ErrorCode | null {
   if (!isEnabled) return ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED;
-  const isSupported = state.image.features.metadataVersion >= FIRST_METADATA_VERSION;
+  const isSupported = state.image.features.metadataVersion >= MIN_METADATA_VERSION;
   return isSupported ? null : ErrorCode.UNSUPPORTED_VERSION;
 }
 
 /** Returns the token that the request refers to, or an error code. */
-function tokenOf(context: ControllerContext, work: TokenWork): Token | ErrorCode {
+function findToken(context: ControllerContext, tokenContext: TokenRequestContext): Token | ErrorCode {
   const { records } = context.state.image.delegationTokens;
-  return refusalOf(context, work) ?? records.get(work.tokenId)?.value ?? ErrorCode.DELEGATION_TOKEN_NOT_FOUND;
+  return (
+    checkTokensSupported(context, tokenContext) ??
+    records.get(tokenContext.tokenId)?.value ??
+    ErrorCode.DELEGATION_TOKEN_NOT_FOUND
+  );
 }
 
-function mayRenew({ owner, renewers }: Token, { requester }: TokenWork): boolean {
+function canRenew({ owner, renewers }: Token, { requester }: TokenRequestContext): boolean {
   return owner === requester || renewers.includes(requester);
 }
 
-function expiringAt(token: Token, wantedMs: number): ReturnType<typeof changed> {
-  const expirationTimestamp = Math.min(Number(token.maxTimestamp), wantedMs);
-  return changed(ErrorCode.NONE, expirationTimestamp, [
+function updateExpiry(token: Token, requestedMs: number): ReturnType<typeof expiryResult> {
+  const expirationTimestamp = Math.min(Number(token.maxTimestamp), requestedMs);
+  return expiryResult(ErrorCode.NONE, expirationTimestamp, [
     metadataRecord('DelegationTokenRecord', { ...token, expirationTimestamp }),
   ]);
 }
 
-function changed(errorCode: ErrorCode, expiryTimestampMs: number, records: readonly MetadataRecord[] = []) {
+function expiryResult(
+  errorCode: ErrorCode,
+  expiryTimestampMs: number,
+  records: readonly MetadataRecord[] = [],
+) {
   return { records, response: { errorCode, expiryTimestampMs, throttleTimeMs: 0 } };
 }
 
 /** Caps the requested period at `maxMs`. A non-positive period selects the maximum. */
-function atMost(allowedMs: number, wantedMs: number | bigint): number {
-  return wantedMs > 0 ? Math.min(allowedMs, Number(wantedMs)) : allowedMs;
+function capPeriod(maxMs: number, requestedMs: number | bigint): number {
+  return requestedMs > 0 ? Math.min(maxMs, Number(requestedMs)) : maxMs;
 }

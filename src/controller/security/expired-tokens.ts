@@ -2,16 +2,16 @@ import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-rec
 import type { ControllerContext } from '../controller-context.ts';
 import { isExpired } from './delegation-tokens.ts';
 
-const INTERVAL_MS = 60_000;
-const MAX_REMOVED = 1000;
+const SWEEP_INTERVAL_MS = 60_000;
+const MAX_REMOVALS_PER_BATCH = 1000;
 
 /**
  * Removes expired delegation tokens. The controller has no wall clock, so it uses the timestamp of the
  * metadata log, to which the active controller writes continuously.
  */
-export class ExpiredTokens {
+export class ExpiredTokenSweeper {
   readonly #context: ControllerContext;
-  #dueMs = 0;
+  #nextSweepMs = 0;
 
   constructor(context: ControllerContext) {
     this.#context = context;
@@ -19,23 +19,23 @@ export class ExpiredTokens {
 
   /** Restarts the interval. Called on controller activation. */
   restart(nowMs: number): void {
-    this.#dueMs = nowMs + INTERVAL_MS;
+    this.#nextSweepMs = nowMs + SWEEP_INTERVAL_MS;
   }
 
   /** Monotonic time at which `run` is next due; Infinity if there are no tokens. */
   nextDeadlineMs(): number {
-    return this.#context.state.image.delegationTokens.records.size > 0 ? this.#dueMs : Infinity;
+    return this.#context.state.image.delegationTokens.records.size > 0 ? this.#nextSweepMs : Infinity;
   }
 
   /** Returns the next batch of removal records, or null if no sweep is due. */
   run(nowMs: number): MetadataRecord[] | null {
     if (this.nextDeadlineMs() > nowMs) return null;
     const { delegationTokens, provenance } = this.#context.state.image;
-    const removed: MetadataRecord[] = [];
+    const removals: MetadataRecord[] = [];
     for (const { value } of delegationTokens.records.values())
-      if (isExpired(value, provenance.timestampMs) && removed.length < MAX_REMOVED)
-        removed.push(metadataRecord('RemoveDelegationTokenRecord', { tokenId: value.tokenId }));
-    this.#dueMs = removed.length < MAX_REMOVED ? nowMs + INTERVAL_MS : nowMs;
-    return removed;
+      if (isExpired(value, provenance.timestampMs) && removals.length < MAX_REMOVALS_PER_BATCH)
+        removals.push(metadataRecord('RemoveDelegationTokenRecord', { tokenId: value.tokenId }));
+    this.#nextSweepMs = removals.length < MAX_REMOVALS_PER_BATCH ? nowMs + SWEEP_INTERVAL_MS : nowMs;
+    return removals;
   }
 }

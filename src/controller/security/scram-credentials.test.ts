@@ -8,17 +8,17 @@ const KEY = Buffer.from('key');
 
 function upsertion(
   name: string,
-  changes: { readonly mechanism?: number; readonly iterations?: number } = {},
+  overrides: { readonly mechanism?: number; readonly iterations?: number } = {},
 ) {
   const keys = { salt: KEY, saltedPassword: KEY, storedKey: KEY, serverKey: KEY };
-  return { name, mechanism: 1, iterations: 4096, ...keys, ...changes };
+  return { name, mechanism: 1, iterations: 4096, ...keys, ...overrides };
 }
 
 function codes(
   harness: ControllerHarness,
-  request: Parameters<typeof harness.ask<typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS>>[1],
+  request: Parameters<typeof harness.send<typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS>>[1],
 ) {
-  const { records, response } = harness.ask(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request);
+  const { records, response } = harness.send(ApiKey.ALTER_USER_SCRAM_CREDENTIALS, request);
   return [
     records.length,
     Object.fromEntries(response.results.map(({ user, errorCode }) => [user, errorCode])),

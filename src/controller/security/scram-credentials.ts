@@ -11,7 +11,7 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 type Request = ControllerApis[typeof ApiKey.ALTER_USER_SCRAM_CREDENTIALS]['request'];
 
 /** Keys that the server derives from the salted password before passing the request to the controller. */
-interface Keys {
+interface DerivedKeys {
   readonly storedKey?: Buffer;
   readonly serverKey?: Buffer;
 }
@@ -33,13 +33,13 @@ export function alterScramCredentials(
   const isSupported = hasScramCredentials(features.metadataVersion);
   const outcomes = new Map<string, MetadataRecord | ApiError>();
   const add = (name: string, mechanism: number, outcome: () => MetadataRecord | ApiError): void => {
-    const earlier = outcomes.get(name);
-    if (earlier !== undefined && 'errorCode' in earlier) return;
+    const previous = outcomes.get(name);
+    if (previous !== undefined && 'errorCode' in previous) return;
     outcomes.set(
       name,
-      (earlier === undefined ? null : apiError(ErrorCode.DUPLICATE_RESOURCE, TWICE)) ??
-        (isSupported ? null : apiError(ErrorCode.UNSUPPORTED_VERSION, TOO_OLD)) ??
-        problemOf(name, mechanism) ??
+      (previous === undefined ? null : apiError(ErrorCode.DUPLICATE_RESOURCE, DUPLICATE_USER_MESSAGE)) ??
+        (isSupported ? null : apiError(ErrorCode.UNSUPPORTED_VERSION, UNSUPPORTED_VERSION_MESSAGE)) ??
+        validateUserAndMechanism(name, mechanism) ??
         outcome(),
     );
   };
@@ -49,7 +49,8 @@ export function alterScramCredentials(
         ? apiError(ErrorCode.RESOURCE_NOT_FOUND, 'Attempt to delete a user credential that does not exist')
         : metadataRecord('RemoveUserScramCredentialRecord', { name, mechanism }),
     );
-  for (const upsertion of upsertions) add(upsertion.name, upsertion.mechanism, () => upserted(upsertion));
+  for (const upsertion of upsertions)
+    add(upsertion.name, upsertion.mechanism, () => upsertionRecord(upsertion));
   const results = [...outcomes].map(([user, outcome]) => ({
     user,
     ...('errorCode' in outcome ? outcome : apiError(ErrorCode.NONE)),
@@ -58,17 +59,17 @@ export function alterScramCredentials(
   return { records, isAtomic: true, response: { throttleTimeMs: 0, results } };
 }
 
-const TWICE = 'A user credential cannot be altered twice in the same request';
-const TOO_OLD = 'The current metadata.version does not support SCRAM';
+const DUPLICATE_USER_MESSAGE = 'A user credential cannot be altered twice in the same request';
+const UNSUPPORTED_VERSION_MESSAGE = 'The current metadata.version does not support SCRAM';
 
-function problemOf(name: string, mechanism: number): ApiError | null {
+function validateUserAndMechanism(name: string, mechanism: number): ApiError | null {
   if (name === '') return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Username must not be empty');
   if (!MECHANISMS.includes(mechanism))
     return apiError(ErrorCode.UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism');
   return null;
 }
 
-function upserted(upsertion: Request['upsertions'][number] & Keys): MetadataRecord | ApiError {
+function upsertionRecord(upsertion: Request['upsertions'][number] & DerivedKeys): MetadataRecord | ApiError {
   const { name, mechanism, salt, iterations, storedKey, serverKey } = upsertion;
   if (iterations < MIN_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too few iterations');
   if (iterations > MAX_ITERATIONS) return apiError(ErrorCode.UNACCEPTABLE_CREDENTIAL, 'Too many iterations');

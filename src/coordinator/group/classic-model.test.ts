@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
-import type { JoinAnswer, SyncAnswer } from './classic/classic-member.ts';
+import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
-import { type AppendMode, GroupBench } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
@@ -25,52 +25,52 @@ type Action =
 
 /** A model consumer that follows the classic protocol, with one request in flight at a time. */
 class Consumer {
-  readonly #bench: GroupBench;
+  readonly #harness: GroupHarness;
   readonly #name: string;
   readonly #instance: string | null;
   memberId = '';
   generationId = -1;
   /** Called when the consumer is elected leader of a generation. */
-  onLed: (generationId: number, members: readonly string[]) => void = () => {};
+  onElectedLeader: (generationId: number, members: readonly string[]) => void = () => {};
   /** The next request to send, once it is no longer `waiting` for a response. */
   next: 'join' | 'sync' | 'heartbeat' = 'join';
-  parked = false;
+  waiting = false;
   /** The partitions that the consumer believes it owns in its generation. */
   owned: readonly number[] = [];
   alive = true;
   /**
    * Time until which the last successful heartbeat guarantees membership, provided that no fault is injected.
    */
-  secureUntilMs = 0;
+  memberUntilMs = 0;
   #members: readonly string[] = [];
   /** Used to ignore responses to requests from an earlier incarnation. */
-  #life = 0;
+  #incarnation = 0;
 
-  constructor(bench: GroupBench, index: number) {
-    this.#bench = bench;
+  constructor(harness: GroupHarness, index: number) {
+    this.#harness = harness;
     this.#name = `c${index}`;
     this.#instance = index === 0 ? 'static' : null;
   }
 
   /** Stops without leaving the group. The next step starts a new incarnation. */
   crash(): void {
-    this.#life++;
-    this.#forget('');
+    this.#incarnation++;
+    this.#reset('');
   }
 
   /** Drops the connection and any pending request. */
   disconnected(): void {
-    this.#life++;
-    if (this.parked && this.next !== 'heartbeat') this.next = 'join';
-    this.parked = false;
+    this.#incarnation++;
+    if (this.waiting && this.next !== 'heartbeat') this.next = 'join';
+    this.waiting = false;
   }
 
-  #forget(memberId: string): void {
-    this.secureUntilMs = 0;
+  #reset(memberId: string): void {
+    this.memberUntilMs = 0;
     this.memberId = memberId;
     this.owned = [];
     this.next = 'join';
-    this.parked = false;
+    this.waiting = false;
   }
 
   /** Crashes and never restarts. */
@@ -80,17 +80,17 @@ class Consumer {
   }
 
   step(): void {
-    if (this.parked || !this.alive) return;
+    if (this.waiting || !this.alive) return;
     if (this.next === 'join') this.#join();
     else if (this.next === 'sync') this.#sync();
     else this.#heartbeat();
   }
 
   #join(): void {
-    this.secureUntilMs = 0;
-    this.parked = true;
+    this.memberUntilMs = 0;
+    this.waiting = true;
     this.owned = [];
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const request = {
       groupId: GROUP,
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
@@ -106,36 +106,36 @@ class Consumer {
       ],
       reason: null,
     };
-    const caller = { clientId: this.#name, clientHost: 'h', apiVersion: 9 };
-    const answer = (joined: JoinAnswer): void => {
-      if (life !== this.#life || !this.parked || this.next !== 'join') return;
-      this.#joined(joined);
+    const clientInfo = { clientId: this.#name, clientHost: 'h', apiVersion: 9 };
+    const respond = (response: JoinGroupResponseData): void => {
+      if (incarnation !== this.#incarnation || !this.waiting || this.next !== 'join') return;
+      this.#onJoinResponse(response);
     };
-    this.#bench.write(
-      (shard) => shard.join(caller, request, answer),
+    this.#harness.write(
+      (shard) => shard.join(clientInfo, request, respond),
       (errorCode) => {
-        if (errorCode !== ErrorCode.NONE && life === this.#life) this.parked = false;
+        if (errorCode !== ErrorCode.NONE && incarnation === this.#incarnation) this.waiting = false;
       },
     );
   }
 
-  #joined({ errorCode, memberId, generationId, members }: JoinAnswer): void {
-    this.parked = false;
+  #onJoinResponse({ errorCode, memberId, generationId, members }: JoinGroupResponseData): void {
+    this.waiting = false;
     if (errorCode === ErrorCode.NONE) {
       assert.ok(generationId !== undefined);
       this.memberId = memberId;
       this.generationId = generationId;
       this.#members = members.map((member) => member.memberId);
-      if (this.#members.length > 0) this.onLed(generationId, this.#members);
+      if (this.#members.length > 0) this.onElectedLeader(generationId, this.#members);
       this.next = 'sync';
     } else if (errorCode === ErrorCode.MEMBER_ID_REQUIRED) this.memberId = memberId;
     else if (errorCode === ErrorCode.UNKNOWN_MEMBER_ID || errorCode === ErrorCode.FENCED_INSTANCE_ID)
-      this.#forget('');
+      this.#reset('');
   }
 
   #sync(): void {
-    this.parked = true;
-    const life = this.#life;
+    this.waiting = true;
+    const incarnation = this.#incarnation;
     const request = {
       groupId: GROUP,
       generationId: this.generationId,
@@ -148,28 +148,28 @@ class Consumer {
         assignment: Buffer.from(PARTITIONS.filter((partition) => partition % this.#members.length === i)),
       })),
     };
-    const answer = ({ errorCode, assignment }: SyncAnswer): void => {
-      if (life !== this.#life || !this.parked || this.next !== 'sync') return;
-      this.parked = false;
+    const respond = ({ errorCode, assignment }: SyncGroupResponseData): void => {
+      if (incarnation !== this.#incarnation || !this.waiting || this.next !== 'sync') return;
+      this.waiting = false;
       if (errorCode === ErrorCode.NONE) {
         this.owned = [...assignment];
         this.next = 'heartbeat';
-      } else this.#rejected(errorCode ?? 0);
+      } else this.#onError(errorCode ?? 0);
     };
-    this.#bench.write(
-      (shard) => shard.sync(request, answer),
+    this.#harness.write(
+      (shard) => shard.sync(request, respond),
       (errorCode) => {
-        if (errorCode !== ErrorCode.NONE && life === this.#life) this.parked = false;
+        if (errorCode !== ErrorCode.NONE && incarnation === this.#incarnation) this.waiting = false;
       },
     );
   }
 
   #heartbeat(): void {
-    const life = this.#life;
-    this.parked = true;
+    const incarnation = this.#incarnation;
+    this.waiting = true;
     const { memberId, generationId } = this;
-    const askedMs = this.#bench.nowMs;
-    this.#bench.write(
+    const sentMs = this.#harness.nowMs;
+    this.#harness.write(
       (shard) =>
         shard.heartbeat({
           groupId: GROUP,
@@ -178,31 +178,31 @@ class Consumer {
           groupInstanceId: this.#instance,
         }),
       (errorCode, response) => {
-        if (life !== this.#life) return;
-        this.parked = false;
-        const told = response?.errorCode ?? errorCode;
-        if (told === ErrorCode.NONE)
-          this.secureUntilMs = askedMs + Math.min(SESSION_TIMEOUT_MS, REBALANCE_TIMEOUT_MS);
-        if (told === ErrorCode.UNKNOWN_MEMBER_ID || told === ErrorCode.ILLEGAL_GENERATION)
-          assert.ok(askedMs >= this.secureUntilMs, 'a member must not be removed before its timeout');
-        this.#rejected(told);
+        if (incarnation !== this.#incarnation) return;
+        this.waiting = false;
+        const outcome = response?.errorCode ?? errorCode;
+        if (outcome === ErrorCode.NONE)
+          this.memberUntilMs = sentMs + Math.min(SESSION_TIMEOUT_MS, REBALANCE_TIMEOUT_MS);
+        if (outcome === ErrorCode.UNKNOWN_MEMBER_ID || outcome === ErrorCode.ILLEGAL_GENERATION)
+          assert.ok(sentMs >= this.memberUntilMs, 'a member must not be removed before its timeout');
+        this.#onError(outcome);
       },
     );
   }
 
-  #rejected(errorCode: ErrorCode): void {
+  #onError(errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.REBALANCE_IN_PROGRESS) this.next = 'join';
     else if (errorCode === ErrorCode.ILLEGAL_GENERATION) this.next = 'join';
     else if (errorCode === ErrorCode.UNKNOWN_MEMBER_ID || errorCode === ErrorCode.FENCED_INSTANCE_ID)
-      this.#forget('');
+      this.#reset('');
     if (this.next === 'join') this.owned = [];
   }
 
   leave(): void {
     const { memberId } = this;
-    if (memberId === '' || this.parked) return;
+    if (memberId === '' || this.waiting) return;
     this.crash();
-    this.#bench.write(
+    this.#harness.write(
       (shard) =>
         shard.leave({
           groupId: GROUP,
@@ -210,7 +210,7 @@ class Consumer {
         }),
       (errorCode, response) => {
         if (errorCode !== ErrorCode.NONE || response?.members?.[0]?.errorCode !== ErrorCode.NONE) return;
-        const group = this.#bench.shard.coordinator.state.groups.get(GROUP);
+        const group = this.#harness.shard.coordinator.state.groups.get(GROUP);
         assert.ok(
           !(group instanceof ClassicGroup && group.members.has(memberId)),
           'a member that left must be removed',
@@ -220,7 +220,12 @@ class Consumer {
   }
 
   /** @param generationLag how many generations behind the commit claims to be */
-  commit(partition: number, offset: number, behind: number, done: (errorCode: ErrorCode) => void): void {
+  commit(
+    partition: number,
+    offset: number,
+    generationLag: number,
+    done: (errorCode: ErrorCode) => void,
+  ): void {
     const partitions = [
       {
         partitionIndex: partition,
@@ -231,13 +236,13 @@ class Consumer {
     ];
     const request = {
       groupId: GROUP,
-      generationIdOrMemberEpoch: Math.max(this.generationId - behind, 0),
+      generationIdOrMemberEpoch: Math.max(this.generationId - generationLag, 0),
       memberId: this.memberId,
       groupInstanceId: this.#instance,
       retentionTimeMs: -1,
       topics: [{ name: 't', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partitions }],
     };
-    this.#bench.write(
+    this.#harness.write(
       (shard) => shard.commitOffsets(request, 9),
       (errorCode, response) => done(response?.topics[0]?.partitions[0]?.errorCode ?? errorCode),
     );
@@ -246,34 +251,34 @@ class Consumer {
 
 /** A group, its consumers, and the responses they have received. */
 class Model {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   readonly consumers: readonly Consumer[];
   /**
    * For each partition, the last acknowledged offset and the later attempts, any of which may have succeeded.
    */
-  readonly #committed = new Map<number, { answered: number; tried: Set<number> }>();
+  readonly #committed = new Map<number, { acknowledged: number; attempted: Set<number> }>();
   #nextOffset = 1;
   #lastGeneration = 0;
   /** The member list that the leader received in each generation. */
   readonly #memberships = new Map<number, string>();
 
   constructor(seed: number) {
-    this.bench = new GroupBench({ initialRebalanceDelayMs: 100 }, { seed });
-    this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.bench, i));
+    this.harness = new GroupHarness({ initialRebalanceDelayMs: 100 }, { seed });
+    this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.harness, i));
     for (const consumer of this.consumers) {
-      consumer.onLed = (generationId, members) => this.#led(generationId, members);
+      consumer.onElectedLeader = (generationId, members) => this.#checkMembership(generationId, members);
     }
   }
 
   run(action: Action): void {
-    const { bench } = this;
+    const { harness } = this;
     switch (action.kind) {
       case 'advance':
-        bench.advance(action.ms);
+        harness.advance(action.ms);
         break;
       case 'round':
         for (const consumer of this.consumers) consumer.step();
-        bench.advance(150);
+        harness.advance(150);
         break;
       case 'loseWrites':
         // The writes of these rounds have not reached the log when the broker crashes.
@@ -287,18 +292,18 @@ class Model {
           this.run(next);
         break;
       case 'appendMode':
-        bench.appendMode = action.mode;
-        this.#disturb();
-        bench.settle();
-        if (action.mode === 'commit') bench.commit();
+        harness.appendMode = action.mode;
+        this.#voidMembershipGuarantees();
+        harness.settle();
+        if (action.mode === 'commit') harness.commit();
         break;
       case 'restart':
-        bench.restart({ graceful: action.graceful });
+        harness.restart({ graceful: action.graceful });
         for (const consumer of this.consumers) consumer.disconnected();
         // Generations that never reached the log may be reused with different members.
         this.#memberships.clear();
         this.#lastGeneration = this.#group()?.generationId ?? 0;
-        this.#disturb();
+        this.#voidMembershipGuarantees();
         break;
       case 'commit':
         this.#commit(this.consumers[action.client] as Consumer, 0);
@@ -318,14 +323,14 @@ class Model {
   /**
    * Checks that a generation's membership never changes. The static member is the same under any member id.
    */
-  #led(generationId: number, members: readonly string[]): void {
-    const told = members
+  #checkMembership(generationId: number, members: readonly string[]): void {
+    const membership = members
       .map((memberId) => (memberId.startsWith('static-') ? 'static' : memberId))
       .sort()
       .join(' ');
-    const before = this.#memberships.get(generationId) ?? told;
-    assert.equal(told, before, `membership of generation ${generationId} must not change`);
-    this.#memberships.set(generationId, told);
+    const before = this.#memberships.get(generationId) ?? membership;
+    assert.equal(membership, before, `membership of generation ${generationId} must not change`);
+    this.#memberships.set(generationId, membership);
   }
 
   get #alive(): Consumer[] {
@@ -333,40 +338,41 @@ class Model {
   }
 
   /** A failed write or a restart may undo a consumer's membership. */
-  #disturb(): void {
-    for (const consumer of this.consumers) consumer.secureUntilMs = 0;
+  #voidMembershipGuarantees(): void {
+    for (const consumer of this.consumers) consumer.memberUntilMs = 0;
   }
 
-  #commit(consumer: Consumer, behind: number): void {
+  #commit(consumer: Consumer, generationLag: number): void {
     const [partition] = consumer.owned;
     if (partition === undefined) return;
     const offset = this.#nextOffset++;
-    let known = this.#committed.get(partition);
-    if (known === undefined) this.#committed.set(partition, (known = { answered: -1, tried: new Set() }));
-    const entry = known;
-    entry.tried.add(offset);
-    const isOld = consumer.generationId - behind !== this.#group()?.generationId;
-    consumer.commit(partition, offset, behind, (errorCode) => {
-      assert.ok(!isOld || errorCode !== ErrorCode.NONE, 'a commit from an old generation must be rejected');
-      if (errorCode === ErrorCode.NONE && offset > entry.answered) {
-        entry.answered = offset;
-        for (const tried of entry.tried) if (tried <= offset) entry.tried.delete(tried);
+    let existing = this.#committed.get(partition);
+    if (existing === undefined)
+      this.#committed.set(partition, (existing = { acknowledged: -1, attempted: new Set() }));
+    const entry = existing;
+    entry.attempted.add(offset);
+    const isStale = consumer.generationId - generationLag !== this.#group()?.generationId;
+    consumer.commit(partition, offset, generationLag, (errorCode) => {
+      assert.ok(!isStale || errorCode !== ErrorCode.NONE, 'a commit from an old generation must be rejected');
+      if (errorCode === ErrorCode.NONE && offset > entry.acknowledged) {
+        entry.acknowledged = offset;
+        for (const attempted of entry.attempted) if (attempted <= offset) entry.attempted.delete(attempted);
       }
     });
   }
 
   #group(): ClassicGroup | null {
-    const group = this.bench.shard.coordinator.state.groups.get(GROUP);
+    const group = this.harness.shard.coordinator.state.groups.get(GROUP);
     return group instanceof ClassicGroup ? group : null;
   }
 
   check(): void {
-    this.bench.shard.checkInvariants();
+    this.harness.shard.checkInvariants();
     const group = this.#group();
     if (group !== null) {
       assert.ok(group.generationId >= this.#lastGeneration, 'the generation must never decrease');
       this.#lastGeneration = group.generationId;
-    } else if (this.bench.log.length === 0) {
+    } else if (this.harness.log.length === 0) {
       // The group never reached the log, so it starts over if it is recreated.
       this.#lastGeneration = 0;
       this.#memberships.clear();
@@ -402,13 +408,13 @@ class Model {
   }
 
   #checkCommits(): void {
-    const { offsets, context } = this.bench.shard.coordinator.state;
+    const { offsets, context } = this.harness.shard.coordinator.state;
     const committed = context.committed(offsets.byGroup).get(GROUP)?.get('t');
-    for (const [partition, { answered, tried }] of this.#committed) {
+    for (const [partition, { acknowledged, attempted }] of this.#committed) {
       const found = committed?.get(partition)?.committedOffset ?? -1;
       assert.ok(
-        found === answered || tried.has(found),
-        `partition ${partition}: found offset ${found}, but ${answered} was acknowledged`,
+        found === acknowledged || attempted.has(found),
+        `partition ${partition}: found offset ${found}, but ${acknowledged} was acknowledged`,
       );
     }
   }
@@ -416,10 +422,10 @@ class Model {
   /** Once faults stop, the group must stabilize within a few session and rebalance timeouts. */
   settle(): void {
     this.run({ kind: 'appendMode', mode: 'commit' });
-    const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
-    while (this.bench.nowMs < endMs && !this.#isSettled()) {
+    const endMs = this.harness.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
+    while (this.harness.nowMs < endMs && !this.#isSettled()) {
       for (const consumer of this.consumers) consumer.step();
-      this.bench.advance(500);
+      this.harness.advance(500);
       this.check();
     }
     assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
@@ -429,10 +435,10 @@ class Model {
     const group = this.#group();
     if (group?.state !== 'Stable' || group.members.size !== this.#alive.length) return false;
     const owned = this.consumers.flatMap((consumer) => [...consumer.owned]).sort((a, b) => a - b);
-    const inStep = this.#alive.every(
+    const allInGeneration = this.#alive.every(
       ({ generationId, next }) => next === 'heartbeat' && generationId === group.generationId,
     );
-    return inStep && String(owned) === String(PARTITIONS);
+    return allInGeneration && String(owned) === String(PARTITIONS);
   }
 }
 
@@ -493,7 +499,7 @@ test('a group whose first write failed is dropped and can be recreated', () => {
     { kind: 'appendMode', mode: 'commit' },
     { kind: 'step', client: 0 },
   ];
-  for (const each of [...before, ...after]) model.run(each);
+  for (const step of [...before, ...after]) model.run(step);
   model.settle();
 });
 
@@ -501,7 +507,7 @@ test('under random churn, write failures and restarts, partitions have one owner
   fc.assert(
     fc.property(fc.integer(), fc.array(action, { maxLength: 120 }), (seed, actions) => {
       const model = new Model(seed);
-      for (const each of actions) model.run(each);
+      for (const step of actions) model.run(step);
       model.settle();
       // A member that crashes along with the broker must time out, even though no new member triggers a
       // rebalance.

@@ -4,20 +4,24 @@ import type { GroupMetadataKey, GroupMetadataValue } from '../../protocol/record
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
-import type { JoinAnswer, MemberProtocol, SyncAnswer } from './classic/classic-member.ts';
+import type {
+  JoinGroupResponseData,
+  MemberProtocol,
+  SyncGroupResponseData,
+} from './classic/classic-member.ts';
 import type { GroupConfig } from './group-config.ts';
-import { type AppendMode, GroupBench } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness } from './group-harness.test.ts';
 import { GROUP_METADATA } from './group-records.ts';
-import type { FetchedGroupAnswer } from './offsets/offset-fetch.ts';
+import type { OffsetFetchGroupResponse } from './offsets/offset-fetch.ts';
 
 /** JoinGroup results that give the client its member id. */
-const LEARNED: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.MEMBER_ID_REQUIRED]);
+const RESULTS_WITH_MEMBER_ID: ReadonlySet<number> = new Set([ErrorCode.NONE, ErrorCode.MEMBER_ID_REQUIRED]);
 const UUID_LENGTH = 36;
 
 /** The `name=value` arguments of a command. */
 type Arguments = ReadonlyMap<string, string>;
 
-const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
+const ERROR_NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
 /**
  * Runs transcript commands against a shard and returns the resulting records, responses and group state
@@ -31,7 +35,7 @@ const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code
  *     advance MS                       append commit|write|fail|hold     committed      restart
  */
 export class ClassicScript {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   #lines: string[] = [];
   /**
    * The client that last joined with each client id or instance id. A member id starts with one of the two.
@@ -43,8 +47,8 @@ export class ClassicScript {
   #states = new Map<string, string>();
 
   constructor(config: Partial<GroupConfig>) {
-    this.bench = new GroupBench(config);
-    this.bench.onRecord = (record) => this.#lines.push(`  record ${this.#describeRecord(record)}`);
+    this.harness = new GroupHarness(config);
+    this.harness.onRecord = (record) => this.#lines.push(`  record ${this.#describeRecord(record)}`);
   }
 
   /** Runs one command and returns its output lines. */
@@ -52,39 +56,39 @@ export class ClassicScript {
     this.#lines = [];
     const words = command.split(/\s+/);
     const verb = words[0] ?? '';
-    const plain = words.slice(1).filter((word) => !word.includes('='));
+    const positional = words.slice(1).filter((word) => !word.includes('='));
     const named = new Map(
       words
         .filter((word) => word.includes('='))
         .map((word) => {
-          const at = word.indexOf('=');
-          return [word.slice(0, at), word.slice(at + 1)];
+          const separator = word.indexOf('=');
+          return [word.slice(0, separator), word.slice(separator + 1)];
         }),
     );
-    this.#do(verb, plain, named);
-    this.#tellStates();
+    this.#dispatch(verb, positional, named);
+    this.#printStateChanges();
     return this.#lines.length === 0 ? ['  -'] : this.#lines;
   }
 
-  #do(verb: string, plain: readonly string[], named: Arguments): void {
-    const { bench } = this;
-    const [first = ''] = plain;
-    if (verb === 'join') this.#join(first, plain.includes('new'), named);
+  #dispatch(verb: string, positional: readonly string[], named: Arguments): void {
+    const { harness } = this;
+    const [first = ''] = positional;
+    if (verb === 'join') this.#join(first, positional.includes('new'), named);
     else if (verb === 'sync') this.#sync(first, named);
     else if (verb === 'heartbeat') this.#heartbeat(first, named);
-    else if (verb === 'leave') this.#leave(plain, named);
+    else if (verb === 'leave') this.#leave(positional, named);
     else if (verb === 'commit') this.#commit(first, named);
-    else if (verb === 'offsets') this.#offsets(plain.includes('stable'), named);
-    else if (verb === 'delete-offsets') this.#forget(plain, named);
+    else if (verb === 'offsets') this.#offsets(positional.includes('stable'), named);
+    else if (verb === 'delete-offsets') this.#deleteOffsets(positional, named);
     else if (verb === 'list') this.#list(named);
     else if (verb === 'describe') this.#describe(named);
-    else if (verb === 'delete') this.#delete(plain);
-    else if (verb === 'advance') bench.advance(Number(first));
+    else if (verb === 'delete') this.#delete(positional);
+    else if (verb === 'advance') harness.advance(Number(first));
     else if (verb === 'append') {
-      bench.appendMode = first as AppendMode;
-      bench.settle();
-    } else if (verb === 'committed') bench.commit();
-    else if (verb === 'restart') bench.restart();
+      harness.appendMode = first as AppendMode;
+      harness.settle();
+    } else if (verb === 'committed') harness.commit();
+    else if (verb === 'restart') harness.restart();
     else throw new Error(`Unknown command: ${verb}`);
   }
 
@@ -112,20 +116,21 @@ export class ClassicScript {
       protocols,
       reason: null,
     };
-    const caller = { clientId: client, clientHost: '10.0.0.1', apiVersion: Number(named.get('v') ?? 9) };
-    let answered = false;
-    const answer = (joined: JoinAnswer): void => {
-      if (answered) return;
-      answered = true;
-      if (LEARNED.has(joined.errorCode ?? 0)) this.#learn(client, joined.memberId);
-      this.#lines.push(`  ${client} joined ${this.#describeJoin(joined)}`);
+    const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion: Number(named.get('v') ?? 9) };
+    let hasResponded = false;
+    const respond = (response: JoinGroupResponseData): void => {
+      if (hasResponded) return;
+      hasResponded = true;
+      if (RESULTS_WITH_MEMBER_ID.has(response.errorCode ?? 0))
+        this.#registerMemberId(client, response.memberId);
+      this.#lines.push(`  ${client} joined ${this.#describeJoin(response)}`);
     };
-    this.bench.write(
-      (shard) => shard.join(caller, request, answer),
+    this.harness.write(
+      (shard) => shard.join(clientInfo, request, respond),
       () => {},
     );
     // With no initial delay, the first rebalance completes on the next tick.
-    if (this.bench.config.initialRebalanceDelayMs === 0) this.bench.advance(1);
+    if (this.harness.config.initialRebalanceDelayMs === 0) this.harness.advance(1);
   }
 
   #sync(client: string, named: Arguments): void {
@@ -141,12 +146,12 @@ export class ClassicScript {
         .filter(([name]) => !reserved.has(name))
         .map(([name, text]) => ({ memberId: this.#ids.get(name) ?? name, assignment: Buffer.from(text) })),
     };
-    const answer = ({ errorCode, assignment }: SyncAnswer): void => {
+    const respond = ({ errorCode, assignment }: SyncGroupResponseData): void => {
       this.#lines.push(`  ${client} synced ${errorName(errorCode)} assignment=${assignment.toString()}`);
     };
-    this.bench.write(
-      (shard) => shard.sync(request, answer),
-      (errorCode) => this.#fail(client, errorCode),
+    this.harness.write(
+      (shard) => shard.sync(request, respond),
+      (errorCode) => this.#printFailure(client, errorCode),
     );
   }
 
@@ -157,7 +162,7 @@ export class ClassicScript {
       memberId: this.#ids.get(named.get('as') ?? client) ?? '?',
       groupInstanceId: named.get('instance') ?? null,
     };
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.heartbeat(request),
       (errorCode, response) =>
         this.#lines.push(`  ${client} heartbeat ${errorName(response?.errorCode ?? errorCode)}`),
@@ -174,7 +179,7 @@ export class ClassicScript {
             groupInstanceId: instance,
             reason: null,
           }));
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.leave({ groupId: groupOf(named), members }),
       (errorCode, response) => {
         const outcomes = (response?.members ?? []).map((member) => errorName(member.errorCode));
@@ -189,7 +194,7 @@ export class ClassicScript {
     const topics = [...named]
       .filter(([name]) => /-\d+$/.test(name))
       .map(([name, offset]) => {
-        const { topic, partition } = split(name);
+        const { topic, partition } = parseTopicPartition(name);
         const committed = {
           partitionIndex: partition,
           committedOffset: Number(offset),
@@ -209,11 +214,11 @@ export class ClassicScript {
       retentionTimeMs: Number(named.get('retention') ?? -1),
       topics,
     };
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.commitOffsets(request, Number(named.get('v') ?? 9)),
       (errorCode, response) => {
         const codes = response?.topics.flatMap(({ partitions }) =>
-          partitions.map((each) => errorName(each.errorCode)),
+          partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
         );
         this.#lines.push(`  committed ${codes?.join(' ') ?? errorName(errorCode)}`);
       },
@@ -222,42 +227,48 @@ export class ClassicScript {
 
   #offsets(stable: boolean, named: Arguments): void {
     const request = { groupId: groupOf(named), memberId: null, memberEpoch: -1, topics: null };
-    const tell = (answer: FetchedGroupAnswer | null): void => {
-      const topics = answer?.topics ?? [];
+    const print = (response: OffsetFetchGroupResponse | null): void => {
+      const topics = response?.topics ?? [];
       const offsets = topics.flatMap(({ name, partitions }) =>
-        (partitions ?? []).map((each) => {
-          const told =
-            each.errorCode === ErrorCode.NONE ? String(each.committedOffset) : errorName(each.errorCode);
-          return `${name}-${each.partitionIndex}=${told}`;
+        (partitions ?? []).map((partitionResult) => {
+          const value =
+            partitionResult.errorCode === ErrorCode.NONE
+              ? String(partitionResult.committedOffset)
+              : errorName(partitionResult.errorCode);
+          return `${name}-${partitionResult.partitionIndex}=${value}`;
         }),
       );
       this.#lines.push(`  offsets ${offsets.sort().join(' ')}`.trimEnd());
     };
     if (stable)
-      this.bench.write(
+      this.harness.write(
         (shard) => shard.fetchStableOffsets(request),
-        (_, answer) => tell(answer && finishSteps(answer)),
+        (_, response) => print(response && finishSteps(response)),
       );
     else {
-      this.bench.shard.read(
+      this.harness.shard.read(
         (shard) => shard.fetchCommittedOffsets(request),
-        this.bench.now,
+        this.harness.now,
         (_, outcome) =>
-          tell(outcome?.answer === undefined || outcome.answer === null ? null : finishSteps(outcome.answer)),
+          print(
+            outcome?.response === undefined || outcome.response === null
+              ? null
+              : finishSteps(outcome.response),
+          ),
       );
     }
   }
 
-  #forget(names: readonly string[], named: Arguments): void {
+  #deleteOffsets(names: readonly string[], named: Arguments): void {
     const topics = names.map((name) => {
-      const { topic, partition } = split(name);
+      const { topic, partition } = parseTopicPartition(name);
       return { name: topic, partitions: [{ partitionIndex: partition }] };
     });
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.deleteOffsets({ groupId: groupOf(named), topics }),
       (errorCode, response) => {
         const codes = (response?.topics ?? []).flatMap(({ partitions }) =>
-          partitions.map((each) => errorName(each.errorCode)),
+          partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
         );
         this.#lines.push(
           `  deleted offsets ${errorName(response?.errorCode ?? errorCode)} ${codes.join(' ')}`.trimEnd(),
@@ -271,9 +282,9 @@ export class ClassicScript {
       statesFilter: named.get('states')?.split(',') ?? [],
       typesFilter: named.get('types')?.split(',') ?? [],
     };
-    this.bench.shard.read(
+    this.harness.shard.read(
       (shard) => finishSteps(shard.list(filters)),
-      this.bench.now,
+      this.harness.now,
       (_, groups) => {
         for (const { groupId, protocolType, groupState, groupType } of groups ?? []) {
           this.#lines.push(`  ${groupId} ${groupType} ${groupState} protocolType=${protocolType}`);
@@ -284,9 +295,9 @@ export class ClassicScript {
 
   #describe(named: Arguments): void {
     const groupId = groupOf(named);
-    this.bench.shard.read(
+    this.harness.shard.read(
       (shard) => shard.describe(groupId, Number(named.get('v') ?? 6)),
-      this.bench.now,
+      this.harness.now,
       (_, group) => {
         if (group === null) return;
         const { errorCode, groupState, protocolType, protocolData } = group;
@@ -304,7 +315,7 @@ export class ClassicScript {
   }
 
   #delete(groupIds: readonly string[]): void {
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.delete(groupIds),
       (errorCode, progress) => {
         for (const result of progress?.results ?? [])
@@ -314,13 +325,13 @@ export class ClassicScript {
     );
   }
 
-  #fail(client: string, errorCode: ErrorCode): void {
+  #printFailure(client: string, errorCode: ErrorCode): void {
     if (errorCode !== ErrorCode.NONE) this.#lines.push(`  ${client} failed ${errorName(errorCode)}`);
   }
 
   // Output formatting.
 
-  #learn(client: string, memberId: string): void {
+  #registerMemberId(client: string, memberId: string): void {
     if (memberId === '') return;
     if (!this.#names.has(memberId)) {
       const base = client;
@@ -337,16 +348,16 @@ export class ClassicScript {
     if (known !== undefined) return known;
     if (memberId.length < UUID_LENGTH) return memberId;
     const prefix = memberId.slice(0, -UUID_LENGTH - 1);
-    this.#learn(this.#clients.get(prefix) ?? prefix, memberId);
+    this.#registerMemberId(this.#clients.get(prefix) ?? prefix, memberId);
     return this.#names.get(memberId) as string;
   }
 
-  #describeJoin(joined: JoinAnswer): string {
-    if (joined.errorCode !== ErrorCode.NONE)
-      return `${errorName(joined.errorCode)} as ${this.#name(joined.memberId)}`;
-    const members = joined.members.map(({ memberId }) => this.#name(memberId)).sort();
-    const skip = joined.skipAssignment === true ? ' skipAssignment' : '';
-    return `gen=${joined.generationId} ${joined.protocolName} as ${this.#name(joined.memberId)} leader=${this.#name(joined.leader)} members=[${members.join(' ')}]${skip}`;
+  #describeJoin(response: JoinGroupResponseData): string {
+    if (response.errorCode !== ErrorCode.NONE)
+      return `${errorName(response.errorCode)} as ${this.#name(response.memberId)}`;
+    const members = response.members.map(({ memberId }) => this.#name(memberId)).sort();
+    const skip = response.skipAssignment === true ? ' skipAssignment' : '';
+    return `gen=${response.generationId} ${response.protocolName} as ${this.#name(response.memberId)} leader=${this.#name(response.leader)} members=[${members.join(' ')}]${skip}`;
   }
 
   #describeRecord({ type, key, value }: CoordinatorRecord): string {
@@ -365,11 +376,11 @@ export class ClassicScript {
     return `offset ${group} ${topic}-${partition} ${offset === null ? 'tombstone' : offset.offset}`;
   }
 
-  #tellStates(): void {
+  #printStateChanges(): void {
     const states = new Map<string, string>();
-    for (const group of this.bench.shard.coordinator.state.groups.view().values()) {
+    for (const group of this.harness.shard.coordinator.state.groups.view().values()) {
       const generation = group instanceof ClassicGroup ? ` gen=${group.generationId}` : '';
-      states.set(group.groupId, `${group.stateText}${generation}`);
+      states.set(group.groupId, `${group.stateName}${generation}`);
     }
     for (const [groupId, text] of states) {
       if (this.#states.get(groupId) !== text) this.#lines.push(`  ${groupId} is ${text}`);
@@ -384,13 +395,13 @@ function groupOf(named: Arguments): string {
   return named.get('group') ?? 'g';
 }
 
-function split(name: string): { readonly topic: string; readonly partition: number } {
-  const at = name.lastIndexOf('-');
-  return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
+function parseTopicPartition(name: string): { readonly topic: string; readonly partition: number } {
+  const separator = name.lastIndexOf('-');
+  return { topic: name.slice(0, separator), partition: Number(name.slice(separator + 1)) };
 }
 
 function errorName(errorCode: number | undefined): string {
-  return NAMES.get(errorCode ?? 0) ?? String(errorCode);
+  return ERROR_NAMES.get(errorCode ?? 0) ?? String(errorCode);
 }
 
 /** Encodes a version 0 subscription to one topic. */

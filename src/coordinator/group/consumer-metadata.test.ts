@@ -36,16 +36,16 @@ export function metadataOf(topics: Readonly<Record<string, TopicSpec>>, offset =
     const {
       id = topicIdOf(name),
       partitions,
-      racks: own = [],
+      racks: topicRacks = [],
     } = typeof spec === 'number' ? { partitions: spec } : spec;
     const partition: Partial<PartitionRegistration> = {
-      replicas: own.map((rack) => racks.indexOf(rack)),
+      replicas: topicRacks.map((rack) => racks.indexOf(rack)),
     };
-    const all = Array.from(
+    const partitionEntries = Array.from(
       { length: partitions },
       (_, i) => [i, partition as PartitionRegistration] as const,
     );
-    return new TopicImage(name, id, PersistentMap.of(all));
+    return new TopicImage(name, id, PersistentMap.of(partitionEntries));
   });
   return new MetadataImage(
     { offset, epoch: 1, timestampMs: 0 },

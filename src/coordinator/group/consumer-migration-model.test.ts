@@ -6,10 +6,10 @@ import { ErrorCode } from '../../base/errors.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-protocol-assignment.ts';
 import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-protocol-subscription.ts';
-import type { JoinAnswer, SyncAnswer } from './classic/classic-member.ts';
+import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { metadataOf, topicIdOf } from './consumer-metadata.test.ts';
-import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness, TEST_CONFIG } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];
@@ -27,7 +27,7 @@ interface Member {
   readonly memberId: string;
   readonly owned: readonly number[];
   /** An inactive member sends no requests until it is started. */
-  isAway: boolean;
+  isInactive: boolean;
   readonly isSettled: boolean;
   step(): void;
   leave(): void;
@@ -37,25 +37,25 @@ interface Member {
 }
 
 /** A member that uses the consumer protocol. */
-class ModernMember implements Member {
-  readonly #bench: GroupBench;
+class ConsumerProtocolMember implements Member {
+  readonly #harness: GroupHarness;
   readonly #name: string;
-  #lives = 0;
+  #incarnation = 0;
   /** Sequence number of the latest request. Responses to older requests are ignored. */
-  #request = 0;
+  #requestSequence = 0;
   #epoch = 0;
   #target: readonly number[] = [];
   #waiting = false;
   owned: readonly number[] = [];
-  isAway = false;
+  isInactive = false;
 
-  constructor(bench: GroupBench, name: string) {
-    this.#bench = bench;
+  constructor(harness: GroupHarness, name: string) {
+    this.#harness = harness;
     this.#name = name;
   }
 
   get memberId(): string {
-    return `${this.#name}.${this.#lives}`;
+    return `${this.#name}.${this.#incarnation}`;
   }
 
   get isSettled(): boolean {
@@ -63,15 +63,15 @@ class ModernMember implements Member {
   }
 
   crash(): void {
-    this.#lives++;
-    this.#forget();
+    this.#incarnation++;
+    this.#reset();
   }
 
   disconnected(): void {
     this.#waiting = false;
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#epoch = 0;
     this.owned = [];
     this.#target = [];
@@ -84,17 +84,18 @@ class ModernMember implements Member {
   }
 
   step(): void {
-    if (this.#waiting || this.isAway) return;
+    if (this.#waiting || this.isInactive) return;
     this.#waiting = true;
     this.owned = this.owned.filter((partition) => this.#target.includes(partition));
     this.#send(this.#epoch);
   }
 
   #send(memberEpoch: number): void {
-    const request = ++this.#request;
+    const sequence = ++this.#requestSequence;
     const isJoining = memberEpoch === 0;
-    const held = this.owned.length === 0 ? [] : [{ topicId: topicIdOf('t'), partitions: [...this.owned] }];
-    const message = {
+    const topicPartitions =
+      this.owned.length === 0 ? [] : [{ topicId: topicIdOf('t'), partitions: [...this.owned] }];
+    const request = {
       groupId: GROUP,
       memberId: this.memberId,
       memberEpoch,
@@ -104,26 +105,26 @@ class ModernMember implements Member {
       subscribedTopicNames: ['t'],
       subscribedTopicRegex: null,
       serverAssignor: null,
-      topicPartitions: isJoining ? [] : held,
+      topicPartitions: isJoining ? [] : topicPartitions,
     };
-    const caller = {
+    const clientInfo = {
       clientId: this.#name,
       clientHost: 'h',
       mayDescribe: (topics: readonly string[]) => topics,
     };
-    this.#bench.write(
-      (shard) => shard.consumerHeartbeat(caller, message),
-      (errorCode, answer) => {
-        if (request !== this.#request || !this.#waiting) return;
+    this.#harness.write(
+      (shard) => shard.consumerHeartbeat(clientInfo, request),
+      (errorCode, response) => {
+        if (sequence !== this.#requestSequence || !this.#waiting) return;
         this.#waiting = false;
         if (errorCode === ErrorCode.FENCED_MEMBER_EPOCH || errorCode === ErrorCode.UNKNOWN_MEMBER_ID)
-          this.#forget();
+          this.#reset();
         // The group has been downgraded, so this member is no longer in it.
         else if (errorCode === ErrorCode.GROUP_ID_NOT_FOUND) this.crash();
-        if (errorCode !== ErrorCode.NONE || answer === null) return;
-        this.#epoch = answer.memberEpoch;
+        if (errorCode !== ErrorCode.NONE || response === null) return;
+        this.#epoch = response.memberEpoch;
         this.#target =
-          answer.assignment?.topicPartitions[0]?.partitions ?? (answer.assignment ? [] : this.#target);
+          response.assignment?.topicPartitions[0]?.partitions ?? (response.assignment ? [] : this.#target);
         this.owned = [...new Set([...this.owned, ...this.#target])];
       },
     );
@@ -132,57 +133,57 @@ class ModernMember implements Member {
 
 /** A classic consumer with eager rebalancing: it revokes all its partitions before it joins. */
 class ClassicConsumer implements Member {
-  readonly #bench: GroupBench;
+  readonly #harness: GroupHarness;
   readonly #name: string;
-  #life = 0;
+  #incarnation = 0;
   #generationId = -1;
   #members: readonly string[] = [];
   #next: 'join' | 'sync' | 'heartbeat' = 'join';
-  #parked = false;
+  #waiting = false;
   memberId = '';
   owned: readonly number[] = [];
-  isAway = false;
+  isInactive = false;
 
-  constructor(bench: GroupBench, name: string) {
-    this.#bench = bench;
+  constructor(harness: GroupHarness, name: string) {
+    this.#harness = harness;
     this.#name = name;
   }
 
   get isSettled(): boolean {
-    return this.#next === 'heartbeat' && !this.#parked;
+    return this.#next === 'heartbeat' && !this.#waiting;
   }
 
   crash(): void {
-    this.#life++;
+    this.#incarnation++;
     this.#rejoin('');
   }
 
   disconnected(): void {
-    this.#life++;
-    if (this.#parked && this.#next !== 'heartbeat') this.#next = 'join';
-    this.#parked = false;
+    this.#incarnation++;
+    if (this.#waiting && this.#next !== 'heartbeat') this.#next = 'join';
+    this.#waiting = false;
   }
 
   #rejoin(memberId: string = this.memberId): void {
     this.memberId = memberId;
     this.owned = [];
     this.#next = 'join';
-    this.#parked = false;
+    this.#waiting = false;
   }
 
   leave(): void {
     const { memberId } = this;
     this.crash();
     const members = [{ memberId, groupInstanceId: null, reason: null }];
-    this.#bench.write(
+    this.#harness.write(
       (shard) => shard.leave({ groupId: GROUP, members }),
       () => {},
     );
   }
 
   step(): void {
-    if (this.#parked || this.isAway) return;
-    this.#parked = true;
+    if (this.#waiting || this.isInactive) return;
+    this.#waiting = true;
     if (this.#next === 'join') this.#join();
     else if (this.#next === 'sync') this.#sync();
     else this.#heartbeat();
@@ -190,7 +191,7 @@ class ClassicConsumer implements Member {
 
   #join(): void {
     this.owned = [];
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const metadata = codecOf(ConsumerProtocolSubscription, 1).encode(
       { topics: ['t'], userData: null, ownedPartitions: [], generationId: -1, rackId: null },
       VERSION_BYTES,
@@ -206,26 +207,26 @@ class ClassicConsumer implements Member {
       protocols: [{ name: 'range', metadata }],
       reason: null,
     };
-    const caller = { clientId: this.#name, clientHost: 'h', apiVersion: 9 };
-    const answer = (joined: JoinAnswer): void => {
-      if (life !== this.#life || !this.#parked || this.#next !== 'join') return;
-      this.#parked = false;
-      if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) this.memberId = joined.memberId;
-      else if (joined.errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.memberId = '';
-      if (joined.errorCode !== ErrorCode.NONE) return;
-      this.memberId = joined.memberId;
-      this.#generationId = joined.generationId ?? -1;
-      this.#members = joined.members.map((member) => member.memberId);
+    const clientInfo = { clientId: this.#name, clientHost: 'h', apiVersion: 9 };
+    const respond = (response: JoinGroupResponseData): void => {
+      if (incarnation !== this.#incarnation || !this.#waiting || this.#next !== 'join') return;
+      this.#waiting = false;
+      if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) this.memberId = response.memberId;
+      else if (response.errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.memberId = '';
+      if (response.errorCode !== ErrorCode.NONE) return;
+      this.memberId = response.memberId;
+      this.#generationId = response.generationId ?? -1;
+      this.#members = response.members.map((member) => member.memberId);
       this.#next = 'sync';
     };
-    this.#bench.write(
-      (shard) => shard.join(caller, request, answer),
-      (errorCode) => this.#failed(life, errorCode),
+    this.#harness.write(
+      (shard) => shard.join(clientInfo, request, respond),
+      (errorCode) => this.#onWriteResult(incarnation, errorCode),
     );
   }
 
   #sync(): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const request = {
       groupId: GROUP,
       generationId: this.#generationId,
@@ -235,61 +236,63 @@ class ClassicConsumer implements Member {
       protocolName: 'range',
       assignments: this.#members.map((memberId, i) => ({
         memberId,
-        assignment: assignmentOf(PARTITIONS.filter((each) => each % this.#members.length === i)),
+        assignment: encodeAssignment(
+          PARTITIONS.filter((partition) => partition % this.#members.length === i),
+        ),
       })),
     };
-    const answer = ({ errorCode, assignment }: SyncAnswer): void => {
-      if (life !== this.#life || !this.#parked || this.#next !== 'sync') return;
-      this.#parked = false;
+    const respond = ({ errorCode, assignment }: SyncGroupResponseData): void => {
+      if (incarnation !== this.#incarnation || !this.#waiting || this.#next !== 'sync') return;
+      this.#waiting = false;
       if (errorCode !== ErrorCode.NONE) {
-        this.#rejected(errorCode ?? 0);
+        this.#onError(errorCode ?? 0);
         return;
       }
-      const read =
+      const decoded =
         assignment.length === 0
           ? null
           : codecOf(ConsumerProtocolAssignment, 1).decode(assignment, VERSION_BYTES);
-      this.owned = read?.assignedPartitions[0]?.partitions ?? [];
+      this.owned = decoded?.assignedPartitions[0]?.partitions ?? [];
       this.#next = 'heartbeat';
     };
-    this.#bench.write(
-      (shard) => shard.sync(request, answer),
-      (errorCode) => this.#failed(life, errorCode),
+    this.#harness.write(
+      (shard) => shard.sync(request, respond),
+      (errorCode) => this.#onWriteResult(incarnation, errorCode),
     );
   }
 
   #heartbeat(): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     const request = {
       groupId: GROUP,
       generationId: this.#generationId,
       memberId: this.memberId,
       groupInstanceId: null,
     };
-    this.#bench.write(
+    this.#harness.write(
       (shard) => shard.heartbeat(request),
       (errorCode, response) => {
-        if (life !== this.#life || !this.#parked) return;
-        this.#parked = false;
-        this.#rejected(response?.errorCode ?? errorCode);
+        if (incarnation !== this.#incarnation || !this.#waiting) return;
+        this.#waiting = false;
+        this.#onError(response?.errorCode ?? errorCode);
       },
     );
   }
 
-  #failed(life: number, errorCode: ErrorCode): void {
-    if (errorCode === ErrorCode.NONE || life !== this.#life) return;
-    this.#parked = false;
-    this.#rejected(errorCode);
+  #onWriteResult(incarnation: number, errorCode: ErrorCode): void {
+    if (errorCode === ErrorCode.NONE || incarnation !== this.#incarnation) return;
+    this.#waiting = false;
+    this.#onError(errorCode);
   }
 
-  #rejected(errorCode: ErrorCode): void {
+  #onError(errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.REBALANCE_IN_PROGRESS || errorCode === ErrorCode.ILLEGAL_GENERATION)
       this.#rejoin();
     else if (errorCode === ErrorCode.UNKNOWN_MEMBER_ID) this.#rejoin('');
   }
 }
 
-function assignmentOf(partitions: readonly number[]): Buffer {
+function encodeAssignment(partitions: readonly number[]): Buffer {
   const bytes = codecOf(ConsumerProtocolAssignment, 1).encode(
     { assignedPartitions: [{ topic: 't', partitions }], userData: null },
     VERSION_BYTES,
@@ -300,63 +303,63 @@ function assignmentOf(partitions: readonly number[]): Buffer {
 
 /** A group with members of both protocols. */
 class Model {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   readonly members: readonly Member[];
 
   /** @param assignmentWork work units per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
-    this.bench = new GroupBench({ initialRebalanceDelayMs: 100, consumer }, { seed });
-    this.bench.metadata = metadataOf({ t: PARTITIONS.length });
+    this.harness = new GroupHarness({ initialRebalanceDelayMs: 100, consumer }, { seed });
+    this.harness.metadata = metadataOf({ t: PARTITIONS.length });
     this.members = [
-      new ClassicConsumer(this.bench, 'k0'),
-      new ClassicConsumer(this.bench, 'k1'),
-      new ModernMember(this.bench, 'm0'),
-      new ModernMember(this.bench, 'm1'),
+      new ClassicConsumer(this.harness, 'k0'),
+      new ClassicConsumer(this.harness, 'k1'),
+      new ConsumerProtocolMember(this.harness, 'm0'),
+      new ConsumerProtocolMember(this.harness, 'm1'),
     ];
     // The group starts as a classic group.
-    for (const member of this.members.slice(2)) member.isAway = true;
+    for (const member of this.members.slice(2)) member.isInactive = true;
   }
 
   run(action: Action): void {
-    const { bench } = this;
+    const { harness } = this;
     switch (action.kind) {
       case 'advance':
-        bench.advance(action.ms);
+        harness.advance(action.ms);
         break;
       case 'round':
         for (const member of this.members) member.step();
-        bench.advance(150);
+        harness.advance(150);
         break;
       case 'appendMode':
-        bench.appendMode = action.mode;
-        bench.settle();
-        if (action.mode === 'commit') bench.commit();
+        harness.appendMode = action.mode;
+        harness.settle();
+        if (action.mode === 'commit') harness.commit();
         break;
       case 'restart':
-        bench.restart({ graceful: action.graceful });
+        harness.restart({ graceful: action.graceful });
         for (const member of this.members) member.disconnected();
         break;
       default:
-        this.#of(this.members[action.client] as Member, action.kind);
+        this.#runMemberAction(this.members[action.client] as Member, action.kind);
     }
     this.check();
   }
 
-  #of(member: Member, kind: 'step' | 'leave' | 'start' | 'crash'): void {
-    if (kind === 'start') member.isAway = false;
+  #runMemberAction(member: Member, kind: 'step' | 'leave' | 'start' | 'crash'): void {
+    if (kind === 'start') member.isInactive = false;
     else if (kind === 'leave') {
-      if (!member.isAway) member.leave();
-      member.isAway = true;
+      if (!member.isInactive) member.leave();
+      member.isInactive = true;
     } else member[kind]();
   }
 
   get group() {
-    return this.bench.shard.coordinator.state.groups.get(GROUP);
+    return this.harness.shard.coordinator.state.groups.get(GROUP);
   }
 
   check(): void {
-    this.bench.shard.checkInvariants();
+    this.harness.shard.checkInvariants();
     const { group } = this;
     if (!(group instanceof ConsumerGroup)) return;
     const owners = new Set<number>();
@@ -371,23 +374,24 @@ class Model {
 
   settle(): void {
     this.run({ kind: 'appendMode', mode: 'commit' });
-    const endMs = this.bench.nowMs + 200_000;
-    while (this.bench.nowMs < endMs && !this.#isSettled()) {
+    const endMs = this.harness.nowMs + 200_000;
+    while (this.harness.nowMs < endMs && !this.#isSettled()) {
       for (const member of this.members) member.step();
-      this.bench.advance(500);
+      this.harness.advance(500);
       this.check();
     }
     assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
   }
 
   #isSettled(): boolean {
-    const here = this.members.filter(({ isAway }) => !isAway);
-    if (here.length === 0) return true;
+    const active = this.members.filter(({ isInactive }) => !isInactive);
+    if (active.length === 0) return true;
     const { group } = this;
-    const isModern = here.some((member) => member instanceof ModernMember);
-    if (group?.stateText !== 'Stable' || group.type !== (isModern ? 'consumer' : 'classic')) return false;
-    const owned = here.flatMap((member) => [...member.owned]).sort((a, b) => a - b);
-    return here.every(({ isSettled }) => isSettled) && String(owned) === String(PARTITIONS);
+    const usesConsumerProtocol = active.some((member) => member instanceof ConsumerProtocolMember);
+    if (group?.stateName !== 'Stable' || group.type !== (usesConsumerProtocol ? 'consumer' : 'classic'))
+      return false;
+    const owned = active.flatMap((member) => [...member.owned]).sort((a, b) => a - b);
+    return active.every(({ isSettled }) => isSettled) && String(owned) === String(PARTITIONS);
   }
 }
 
@@ -458,7 +462,7 @@ test('a classic member still expires if its session times out during an upgrade 
   const model = new Model(0, 2_000);
   model.settle();
   const [crashed, survivor] = model.members as [Member, Member];
-  crashed.isAway = true;
+  crashed.isInactive = true;
   model.run({ kind: 'advance', ms: 9_000 });
   survivor.step();
   const actions: Action[] = [

@@ -5,10 +5,10 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import type { ConsumerHeartbeatAnswer } from './consumer/consumer-heartbeat.ts';
+import type { ConsumerHeartbeatResponseData } from './consumer/consumer-heartbeat.ts';
 import { topicPartitionsOf } from './consumer/partitions.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts';
-import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness, TEST_CONFIG } from './group-harness.test.ts';
 
 const GROUP = 'g';
 const CLIENTS = 5;
@@ -29,10 +29,10 @@ type Action =
 
 /** A model consumer that follows the consumer protocol, with one heartbeat in flight at a time. */
 class Consumer {
-  readonly #bench: GroupBench;
+  readonly #harness: GroupHarness;
   readonly #name: string;
   readonly #instanceId: string | null;
-  #lives = 0;
+  #incarnation = 0;
   memberId: string;
   memberEpoch = 0;
   owned: readonly string[] = [];
@@ -40,46 +40,46 @@ class Consumer {
   #target: readonly string[] = [];
   /** Null means a regex that matches all topics. */
   topics: readonly string[] | null = ['t'];
-  #hasNews = true;
+  #needsFullRequest = true;
   #waiting = false;
   /** Sequence number of the latest request. Responses to older requests are ignored. */
-  #request = 0;
+  #requestSequence = 0;
 
-  constructor(bench: GroupBench, index: number) {
-    this.#bench = bench;
+  constructor(harness: GroupHarness, index: number) {
+    this.#harness = harness;
     this.#name = `c${index}`;
     this.#instanceId = index < 2 ? `i${index}` : null;
     this.memberId = `${this.#name}.0`;
   }
 
   get isSettled(): boolean {
-    return !this.#hasNews && !this.#waiting && this.memberEpoch > 0;
+    return !this.#needsFullRequest && !this.#waiting && this.memberEpoch > 0;
   }
 
   /** Restarts with a new member id. */
   crash(): void {
-    this.#lives++;
-    this.memberId = `${this.#name}.${this.#lives}`;
-    this.#forget();
+    this.#incarnation++;
+    this.memberId = `${this.#name}.${this.#incarnation}`;
+    this.#reset();
   }
 
-  #forget(): void {
+  #reset(): void {
     this.memberEpoch = 0;
     this.owned = [];
     this.#target = [];
-    this.#hasNews = true;
+    this.#needsFullRequest = true;
     this.#waiting = false;
   }
 
   subscribe(topics: readonly string[] | null): void {
     this.topics = topics;
-    this.#hasNews = true;
+    this.#needsFullRequest = true;
   }
 
   /** Drops the connection. The next heartbeat is a full request. */
   disconnected(): void {
     this.#waiting = false;
-    this.#hasNews = true;
+    this.#needsFullRequest = true;
   }
 
   step(): void {
@@ -88,9 +88,9 @@ class Consumer {
     // Complete any revocation that the last response asked for.
     this.owned = this.owned.filter((partition) => this.#target.includes(partition));
     const isJoining = this.memberEpoch === 0;
-    const isFull = isJoining || this.#hasNews;
-    this.#hasNews = false;
-    const request = ++this.#request;
+    const isFull = isJoining || this.#needsFullRequest;
+    this.#needsFullRequest = false;
+    const sequence = ++this.#requestSequence;
     const epoch = this.memberEpoch;
     this.#send(
       {
@@ -98,47 +98,50 @@ class Consumer {
         rebalanceTimeoutMs: isFull ? REBALANCE_TIMEOUT_MS : -1,
         subscribedTopicNames: isFull ? [...(this.topics ?? [])] : null,
         subscribedTopicRegex: isFull ? (this.topics === null ? '[tu]' : '') : null,
-        topicPartitions: isJoining ? [] : listOf(this.owned),
+        topicPartitions: isJoining ? [] : toTopicPartitions(this.owned),
       },
-      (errorCode, answer) => {
-        if (request !== this.#request || !this.#waiting) return;
+      (errorCode, response) => {
+        if (sequence !== this.#requestSequence || !this.#waiting) return;
         this.#waiting = false;
-        this.#answered(errorCode, answer);
+        this.#onResponse(errorCode, response);
       },
     );
   }
 
-  #answered(errorCode: ErrorCode, answer: ConsumerHeartbeatAnswer | null): void {
+  #onResponse(errorCode: ErrorCode, response: ConsumerHeartbeatResponseData | null): void {
     if (errorCode === ErrorCode.FENCED_MEMBER_EPOCH || errorCode === ErrorCode.UNKNOWN_MEMBER_ID) {
-      this.#forget();
+      this.#reset();
     } else if (errorCode === ErrorCode.FENCED_INSTANCE_ID) {
       this.crash();
-    } else if (errorCode !== ErrorCode.NONE || answer === null) {
-      this.#hasNews = true;
+    } else if (errorCode !== ErrorCode.NONE || response === null) {
+      this.#needsFullRequest = true;
     } else {
-      assert.ok(answer.memberEpoch >= this.memberEpoch, 'the member epoch in responses must never decrease');
-      this.memberEpoch = answer.memberEpoch;
-      const { assignment } = answer;
+      assert.ok(
+        response.memberEpoch >= this.memberEpoch,
+        'the member epoch in responses must never decrease',
+      );
+      this.memberEpoch = response.memberEpoch;
+      const { assignment } = response;
       if (assignment === null || assignment === undefined) return;
-      this.#target = tell(assignment.topicPartitions);
+      this.#target = partitionNames(assignment.topicPartitions);
       // New partitions are taken immediately; revoked ones are released before the next heartbeat.
       this.owned = [...new Set([...this.owned, ...this.#target])];
     }
   }
 
   leave(): void {
-    this.#goodbye(-1);
-    this.#forget();
+    this.#sendLeave(-1);
+    this.#reset();
   }
 
   /** A static member leaves temporarily, and its next incarnation replaces it. */
   pause(): void {
     if (this.#instanceId === null) return;
-    this.#goodbye(-2);
+    this.#sendLeave(-2);
     this.crash();
   }
 
-  #goodbye(memberEpoch: number): void {
+  #sendLeave(memberEpoch: number): void {
     this.#send(
       {
         memberEpoch,
@@ -152,26 +155,26 @@ class Consumer {
   }
 
   #send(
-    said: Omit<
+    fields: Omit<
       ConsumerGroupHeartbeatRequest,
       'groupId' | 'memberId' | 'instanceId' | 'rackId' | 'serverAssignor'
     >,
-    done: (errorCode: ErrorCode, answer: ConsumerHeartbeatAnswer | null) => void,
+    done: (errorCode: ErrorCode, response: ConsumerHeartbeatResponseData | null) => void,
   ): void {
     const { memberId } = this;
-    const names = {
+    const identity = {
       groupId: GROUP,
       memberId,
       instanceId: this.#instanceId,
       rackId: null,
       serverAssignor: null,
     };
-    const caller = {
+    const clientInfo = {
       clientId: this.#name,
       clientHost: 'h',
       mayDescribe: (topics: readonly string[]) => topics,
     };
-    this.#bench.write((shard) => shard.consumerHeartbeat(caller, { ...said, ...names }), done);
+    this.#harness.write((shard) => shard.consumerHeartbeat(clientInfo, { ...fields, ...identity }), done);
   }
 
   commit(partition: string, offset: number, done: (errorCode: ErrorCode) => void): void {
@@ -192,35 +195,35 @@ class Consumer {
       retentionTimeMs: -1,
       topics: [{ name: topic, topicId: topicIdOf(topic), partitions }],
     };
-    this.#bench.write(
+    this.#harness.write(
       (shard) => shard.commitOffsets(request, 9),
       (errorCode, response) => done(response?.topics[0]?.partitions[0]?.errorCode ?? errorCode),
     );
   }
 }
 
-function tell(
-  held: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
+function partitionNames(
+  topicPartitions: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
 ): string[] {
-  return held.flatMap(({ topicId, partitions }) =>
+  return topicPartitions.flatMap(({ topicId, partitions }) =>
     partitions.map((partition) => `${topicNameOf(topicId)}-${partition}`),
   );
 }
 
-function listOf(partitions: readonly string[]): { topicId: string; partitions: number[] }[] {
+function toTopicPartitions(partitions: readonly string[]): { topicId: string; partitions: number[] }[] {
   const topics = new Map<string, number[]>();
-  for (const each of partitions) {
-    const [topic = '', index = ''] = each.split('-');
+  for (const name of partitions) {
+    const [topic = '', index = ''] = name.split('-');
     topics.set(topicIdOf(topic), [...(topics.get(topicIdOf(topic)) ?? []), Number(index)]);
   }
-  return [...topics].map(([topicId, numbers]) => ({ topicId, partitions: numbers }));
+  return [...topics].map(([topicId, partitionIds]) => ({ topicId, partitions: partitionIds }));
 }
 
 /** A group, its consumers, and the responses they have received. */
 class Model {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   readonly consumers: readonly Consumer[];
-  readonly #committed = new Map<string, { answered: number; tried: Set<number> }>();
+  readonly #committed = new Map<string, { acknowledged: number; attempted: Set<number> }>();
   readonly #epochs = new Map<string, number>();
   #nextOffset = 1;
   #version = 1;
@@ -229,31 +232,31 @@ class Model {
   /** @param assignmentWork work units per assignment step */
   constructor(seed: number, assignmentWork: number) {
     const consumer = { ...TEST_CONFIG.consumer, assignmentWork };
-    this.bench = new GroupBench({ consumer }, { seed });
-    this.bench.metadata = metadataOf(TOPIC_LAYOUTS[0] ?? {}, this.#version);
-    this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.bench, i));
+    this.harness = new GroupHarness({ consumer }, { seed });
+    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[0] ?? {}, this.#version);
+    this.consumers = Array.from({ length: CLIENTS }, (_, i) => new Consumer(this.harness, i));
   }
 
   run(action: Action): void {
-    const { bench } = this;
+    const { harness } = this;
     switch (action.kind) {
       case 'advance':
-        bench.advance(action.ms);
+        harness.advance(action.ms);
         break;
       case 'round':
         for (const consumer of this.consumers) consumer.step();
-        bench.advance(200);
+        harness.advance(200);
         break;
       case 'setTopics':
         this.#setTopics(action.choice);
         break;
       case 'appendMode':
-        bench.appendMode = action.mode;
-        bench.settle();
-        if (action.mode === 'commit') bench.commit();
+        harness.appendMode = action.mode;
+        harness.settle();
+        if (action.mode === 'commit') harness.commit();
         break;
       case 'restart':
-        bench.restart({ graceful: action.graceful });
+        harness.restart({ graceful: action.graceful });
         for (const consumer of this.consumers) consumer.disconnected();
         // Epochs that never reached the log may be reused.
         this.#epochs.clear();
@@ -273,8 +276,8 @@ class Model {
 
   #setTopics(choice: number): void {
     this.#version++;
-    this.bench.metadata = metadataOf(TOPIC_LAYOUTS[choice] ?? {}, this.#version);
-    this.bench.shard.coordinator.topicsChanged(this.#version);
+    this.harness.metadata = metadataOf(TOPIC_LAYOUTS[choice] ?? {}, this.#version);
+    this.harness.shard.coordinator.onTopicsChanged(this.#version);
   }
 
   #commit(consumer: Consumer): void {
@@ -282,25 +285,27 @@ class Model {
     if (partition === undefined) return;
     const offset = this.#nextOffset++;
     let entry = this.#committed.get(partition);
-    if (entry === undefined) this.#committed.set(partition, (entry = { answered: -1, tried: new Set() }));
-    const known = entry;
-    known.tried.add(offset);
+    if (entry === undefined)
+      this.#committed.set(partition, (entry = { acknowledged: -1, attempted: new Set() }));
+    const commits = entry;
+    commits.attempted.add(offset);
     consumer.commit(partition, offset, (errorCode) => {
-      if (errorCode === ErrorCode.NONE && offset > known.answered) {
-        known.answered = offset;
-        for (const tried of known.tried) if (tried <= offset) known.tried.delete(tried);
+      if (errorCode === ErrorCode.NONE && offset > commits.acknowledged) {
+        commits.acknowledged = offset;
+        for (const attempted of commits.attempted)
+          if (attempted <= offset) commits.attempted.delete(attempted);
       }
     });
   }
 
   #group(): ConsumerGroup | null {
-    const group = this.bench.shard.coordinator.state.groups.get(GROUP);
+    const group = this.harness.shard.coordinator.state.groups.get(GROUP);
     return group instanceof ConsumerGroup ? group : null;
   }
 
   check(): void {
     // Covers the group's own invariants: one owner per partition, and no member epoch above the group epoch.
-    this.bench.shard.checkInvariants();
+    this.harness.shard.checkInvariants();
     this.#checkEpochs();
     this.#checkOwners();
     this.#checkCommits();
@@ -308,8 +313,8 @@ class Model {
 
   /** Checks that epochs in the committed state never decrease. */
   #checkEpochs(): void {
-    const committed = this.bench.shard.coordinator.state.context.committed(
-      this.bench.shard.coordinator.state.groups,
+    const committed = this.harness.shard.coordinator.state.context.committed(
+      this.harness.shard.coordinator.state.groups,
     );
     const group = committed.get(GROUP);
     if (!(group instanceof ConsumerGroup)) return;
@@ -326,14 +331,14 @@ class Model {
   }
 
   #checkCommits(): void {
-    const { offsets, context } = this.bench.shard.coordinator.state;
+    const { offsets, context } = this.harness.shard.coordinator.state;
     const committed = context.committed(offsets.byGroup).get(GROUP);
-    for (const [partition, { answered, tried }] of this.#committed) {
+    for (const [partition, { acknowledged, attempted }] of this.#committed) {
       const [topic = '', index = ''] = partition.split('-');
       const found = committed?.get(topic)?.get(Number(index))?.committedOffset ?? -1;
       assert.ok(
-        found === answered || tried.has(found),
-        `${partition}: found offset ${found}, but ${answered} was acknowledged`,
+        found === acknowledged || attempted.has(found),
+        `${partition}: found offset ${found}, but ${acknowledged} was acknowledged`,
       );
     }
   }
@@ -357,19 +362,19 @@ class Model {
   /** Once faults stop, the group must converge within a few session and rebalance timeouts. */
   settle(): void {
     this.run({ kind: 'appendMode', mode: 'commit' });
-    const endMs = this.bench.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
-    while (this.bench.nowMs < endMs && !this.#isSettled()) {
+    const endMs = this.harness.nowMs + 2 * SESSION_TIMEOUT_MS + 2 * REBALANCE_TIMEOUT_MS;
+    while (this.harness.nowMs < endMs && !this.#isSettled()) {
       for (const consumer of this.consumers) consumer.step();
-      this.bench.advance(1_000);
+      this.harness.advance(1_000);
       this.check();
     }
     assert.ok(this.#isSettled(), 'the group must stabilize when churn stops');
   }
 
   /** Returns all partitions of the existing topics that have a subscriber. */
-  #wanted(): string[] {
+  #subscribedPartitions(): string[] {
     const topics = new Set(this.consumers.flatMap((consumer) => [...(consumer.topics ?? ['t', 'u'])]));
-    const { topics: image } = this.bench.metadata;
+    const { topics: image } = this.harness.metadata;
     return [...topics].flatMap((name) =>
       Array.from({ length: image.byName(name)?.partitionCount ?? 0 }, (_, i) => `${name}-${i}`),
     );
@@ -378,12 +383,17 @@ class Model {
   #isSettled(): boolean {
     const group = this.#group();
     if (group?.state !== 'Stable' || group.members.size !== CLIENTS) return false;
-    const given = [...group.members.values()].flatMap(({ assigned }) => tell(topicPartitionsOf(assigned)));
-    if (String(given.sort()) !== String(this.#wanted().sort())) return false;
+    const assignedNames = [...group.members.values()].flatMap(({ assigned }) =>
+      partitionNames(topicPartitionsOf(assigned)),
+    );
+    if (String(assignedNames.sort()) !== String(this.#subscribedPartitions().sort())) return false;
     return this.consumers.every((consumer) => {
       const member = group.members.get(consumer.memberId);
       if (member === undefined || !consumer.isSettled) return false;
-      return String([...consumer.owned].sort()) === String(tell(topicPartitionsOf(member.assigned)).sort());
+      return (
+        String([...consumer.owned].sort()) ===
+        String(partitionNames(topicPartitionsOf(member.assigned)).sort())
+      );
     });
   }
 }

@@ -4,21 +4,23 @@ import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/cons
 import { codecOf } from '../../protocol/codec.ts';
 import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-protocol-assignment.ts';
 import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-protocol-subscription.ts';
-import type { JoinAnswer } from './classic/classic-member.ts';
+import type { JoinGroupResponseData } from './classic/classic-member.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
-import type { ConsumerHeartbeatAnswer } from './consumer/consumer-heartbeat.ts';
-import { checkHeartbeat } from './consumer/heartbeat-check.ts';
+import type { ConsumerHeartbeatResponseData } from './consumer/consumer-heartbeat.ts';
+import { validateHeartbeat } from './consumer/heartbeat-check.ts';
 import { MemberState } from './consumer/consumer-member.ts';
 import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts';
-import { type AppendMode, GroupBench, TEST_CONFIG } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness, TEST_CONFIG } from './group-harness.test.ts';
 import type { ConsumerGroupConfig } from './group-config.ts';
 
 /** The `name=value` arguments of a command. */
 type Arguments = ReadonlyMap<string, string>;
-type Held = readonly { readonly topicId: string; readonly partitions: readonly number[] }[];
+type TopicPartitionList = readonly { readonly topicId: string; readonly partitions: readonly number[] }[];
 
-const NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
-const STATES = new Map<number, string>(Object.entries(MemberState).map(([name, state]) => [state, name]));
+const ERROR_NAMES = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
+const STATE_NAMES = new Map<number, string>(
+  Object.entries(MemberState).map(([name, state]) => [state, name]),
+);
 
 /**
  * Runs transcript commands against a shard with consumer groups and returns the resulting records, responses
@@ -38,7 +40,7 @@ const STATES = new Map<number, string>(Object.entries(MemberState).map(([name, s
  *     csync A [gen=2] [A=t-0,t-1]      cheartbeat A [gen=2]              cleave A [instance=i]
  */
 export class ConsumerScript {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   #lines: string[] = [];
   readonly #ids = new Map<string, string>();
   readonly #epochs = new Map<string, number>();
@@ -48,9 +50,9 @@ export class ConsumerScript {
 
   constructor(settings: Readonly<Record<string, number | boolean>>) {
     const consumer = { ...TEST_CONFIG.consumer, ...settings } as ConsumerGroupConfig;
-    this.bench = new GroupBench({ consumer });
-    this.bench.metadata = metadataOf({});
-    this.bench.onRecord = (record) => this.#lines.push(`  record ${describeRecord(record)}`);
+    this.harness = new GroupHarness({ consumer });
+    this.harness.metadata = metadataOf({});
+    this.harness.onRecord = (record) => this.#lines.push(`  record ${describeRecord(record)}`);
   }
 
   /** Runs one command and returns its output lines. */
@@ -58,56 +60,56 @@ export class ConsumerScript {
     this.#lines = [];
     const words = command.split(/\s+/);
     const verb = words[0] ?? '';
-    const plain = words.slice(1).filter((word) => !word.includes('='));
+    const positional = words.slice(1).filter((word) => !word.includes('='));
     const named = new Map(
       words
         .filter((word) => word.includes('='))
         .map((word) => [word.slice(0, word.indexOf('=')), word.slice(word.indexOf('=') + 1)] as const),
     );
-    this.#do(verb, plain, named);
+    this.#dispatch(verb, positional, named);
     // A downgrade completes on the next tick.
-    if (verb.endsWith('leave') || verb === 'cjoin') this.bench.advance(1);
-    this.#tellStates();
+    if (verb.endsWith('leave') || verb === 'cjoin') this.harness.advance(1);
+    this.#printStateChanges();
     return this.#lines.length === 0 ? ['  -'] : this.#lines.map((line) => this.#withNames(line));
   }
 
-  #do(verb: string, plain: readonly string[], named: Arguments): void {
-    const { bench } = this;
-    const [first = ''] = plain;
+  #dispatch(verb: string, positional: readonly string[], named: Arguments): void {
+    const { harness } = this;
+    const [first = ''] = positional;
     if (verb === 'topics') this.#topics(named);
     else if (verb === 'join') this.#join(first, named);
-    else if (verb === 'heartbeat') this.#beat(first, named);
+    else if (verb === 'heartbeat') this.#heartbeat(first, named);
     else if (verb === 'leave') this.#leave(first, named);
-    else if (verb === 'cjoin') this.#classicJoin(first, plain.includes('new'), named);
+    else if (verb === 'cjoin') this.#classicJoin(first, positional.includes('new'), named);
     else if (verb === 'csync') this.#classicSync(first, named);
-    else if (verb === 'cheartbeat') this.#classicBeat(first, named);
+    else if (verb === 'cheartbeat') this.#classicHeartbeat(first, named);
     else if (verb === 'cleave') this.#classicLeave(first, named);
     else if (verb === 'commit') this.#commit(first, named);
     else if (verb === 'offsets') this.#offsets(first, named);
-    else if (verb === 'delete-offsets') this.#forget(first);
+    else if (verb === 'delete-offsets') this.#deleteOffsets(first);
     else if (verb === 'describe') this.#describe();
     else if (verb === 'list') this.#list(named);
     else if (verb === 'delete') this.#delete();
-    else if (verb === 'advance') bench.advance(Number(first));
+    else if (verb === 'advance') harness.advance(Number(first));
     else if (verb === 'append') {
-      bench.appendMode = first as AppendMode;
-      bench.settle();
-    } else if (verb === 'committed') bench.commit();
+      harness.appendMode = first as AppendMode;
+      harness.settle();
+    } else if (verb === 'committed') harness.commit();
     else if (verb === 'restart') {
-      bench.restart();
-      bench.settle();
+      harness.restart();
+      harness.settle();
     } else throw new Error(`Unknown command: ${verb}`);
   }
 
   #topics(named: Arguments): void {
-    const before = this.bench.metadata;
+    const before = this.harness.metadata;
     this.#version++;
-    this.bench.metadata = metadataOf(
+    this.harness.metadata = metadataOf(
       Object.fromEntries([...named].map(([name, count]) => [name, Number(count)])),
       this.#version,
     );
     const isNew = [...named.keys()].some((name) => before.topics.byName(name) === undefined);
-    this.bench.shard.coordinator.topicsChanged(isNew ? this.#version : null);
+    this.harness.shard.coordinator.onTopicsChanged(isNew ? this.#version : null);
   }
 
   #join(client: string, named: Arguments): void {
@@ -117,18 +119,18 @@ export class ConsumerScript {
       memberEpoch: Number(named.get('epoch') ?? 0),
       rebalanceTimeoutMs: Number(named.get('rebalance') ?? 60_000),
       subscribedTopicNames:
-        named.has('topics') || !named.has('regex') ? list(named.get('topics') ?? 't') : null,
+        named.has('topics') || !named.has('regex') ? parseList(named.get('topics') ?? 't') : null,
       topicPartitions: [],
     });
   }
 
-  #beat(client: string, named: Arguments): void {
+  #heartbeat(client: string, named: Arguments): void {
     const owns = named.get('owns');
     this.#send(client, named, {
       memberEpoch: Number(named.get('epoch') ?? this.#epochs.get(client) ?? 0),
       rebalanceTimeoutMs: Number(named.get('rebalance') ?? -1),
-      subscribedTopicNames: named.has('topics') ? list(named.get('topics') ?? '') : null,
-      topicPartitions: owns === undefined ? null : held(owns),
+      subscribedTopicNames: named.has('topics') ? parseList(named.get('topics') ?? '') : null,
+      topicPartitions: owns === undefined ? null : parsePartitions(owns),
     });
   }
 
@@ -144,13 +146,13 @@ export class ConsumerScript {
   #send(
     client: string,
     named: Arguments,
-    said: Pick<
+    fields: Pick<
       ConsumerGroupHeartbeatRequest,
       'memberEpoch' | 'rebalanceTimeoutMs' | 'subscribedTopicNames' | 'topicPartitions'
     >,
   ): void {
     const request = {
-      ...said,
+      ...fields,
       groupId: named.get('group') ?? 'g',
       memberId: named.get('as') ?? client,
       instanceId: named.get('instance') ?? this.#instances.get(client) ?? null,
@@ -158,40 +160,44 @@ export class ConsumerScript {
       subscribedTopicRegex: named.get('regex') ?? null,
       serverAssignor: named.get('assignor') ?? null,
     } as ConsumerGroupHeartbeatRequest;
-    const refusal = checkHeartbeat(
+    const rejection = validateHeartbeat(
       request,
       Number(named.get('v') ?? 1),
-      this.bench.config.consumer.assignors,
+      this.harness.config.consumer.assignors,
     );
-    if (refusal !== null) {
-      this.#lines.push(`  ${client} ${errorName(refusal.errorCode)} ${refusal.message}`);
+    if (rejection !== null) {
+      this.#lines.push(`  ${client} ${errorName(rejection.errorCode)} ${rejection.message}`);
       return;
     }
-    const caller = {
+    const clientInfo = {
       clientId: client,
       clientHost: '10.0.0.1',
       mayDescribe: (topics: readonly string[]) => topics.filter((topic) => !topic.startsWith('secret')),
     };
-    this.bench.write(
-      (shard) => shard.consumerHeartbeat(caller, request),
-      (errorCode, answer) => this.#tell(client, errorCode, answer),
+    this.harness.write(
+      (shard) => shard.consumerHeartbeat(clientInfo, request),
+      (errorCode, response) => this.#printHeartbeatResponse(client, errorCode, response),
     );
     // Let regex resolution run, since it happens between heartbeats.
-    this.bench.advance(1);
+    this.harness.advance(1);
   }
 
-  #tell(client: string, errorCode: ErrorCode, answer: ConsumerHeartbeatAnswer | null): void {
-    if (answer === null || errorCode !== ErrorCode.NONE) {
-      this.#lines.push(`  ${client} ${errorName(errorCode)} ${answer?.errorMessage ?? ''}`.trimEnd());
+  #printHeartbeatResponse(
+    client: string,
+    errorCode: ErrorCode,
+    response: ConsumerHeartbeatResponseData | null,
+  ): void {
+    if (response === null || errorCode !== ErrorCode.NONE) {
+      this.#lines.push(`  ${client} ${errorName(errorCode)} ${response?.errorMessage ?? ''}`.trimEnd());
       return;
     }
-    this.#epochs.set(client, answer.memberEpoch);
-    const id = answer.memberId === client || answer.memberId === null ? '' : ' with a generated id';
+    this.#epochs.set(client, response.memberEpoch);
+    const id = response.memberId === client || response.memberId === null ? '' : ' with a generated id';
     const assignment =
-      answer.assignment === null || answer.assignment === undefined
+      response.assignment === null || response.assignment === undefined
         ? ''
-        : ` has [${tellPartitions(answer.assignment.topicPartitions)}]`;
-    this.#lines.push(`  ${client} epoch=${answer.memberEpoch}${assignment}${id}`);
+        : ` has [${formatPartitions(response.assignment.topicPartitions)}]`;
+    this.#lines.push(`  ${client} epoch=${response.memberEpoch}${assignment}${id}`);
   }
 
   // Classic protocol.
@@ -199,7 +205,7 @@ export class ConsumerScript {
   #classicJoin(client: string, isNew: boolean, named: Arguments): void {
     if (isNew) this.#ids.delete(client);
     const instance = named.get('instance') ?? null;
-    const topics = list(named.get('topics') ?? 't');
+    const topics = parseList(named.get('topics') ?? 't');
     const metadata = classicSubscription(topics, named.get('owns') ?? 'nothing');
     const request = {
       groupId: 'g',
@@ -208,30 +214,30 @@ export class ConsumerScript {
       memberId: this.#ids.get(client) ?? '',
       groupInstanceId: instance,
       protocolType: named.get('type') ?? 'consumer',
-      protocols: list(named.get('protocols') ?? 'range').map((name) => ({ name, metadata })),
+      protocols: parseList(named.get('protocols') ?? 'range').map((name) => ({ name, metadata })),
       reason: null,
     };
     const apiVersion = Number(named.get('v') ?? 9);
-    const caller = { clientId: client, clientHost: '10.0.0.1', apiVersion };
-    const answer = (joined: JoinAnswer): void => {
-      if (joined.memberId !== '') this.#ids.set(client, joined.memberId);
-      if (joined.errorCode === ErrorCode.MEMBER_ID_REQUIRED) return;
-      if (joined.errorCode === ErrorCode.NONE) this.#epochs.set(client, joined.generationId ?? -1);
-      const told =
-        joined.errorCode === ErrorCode.NONE
-          ? `gen=${joined.generationId} ${joined.protocolName} leader=${joined.leader}`.trimEnd()
-          : errorName(joined.errorCode);
-      this.#lines.push(`  ${client} joined ${told}`);
+    const clientInfo = { clientId: client, clientHost: '10.0.0.1', apiVersion };
+    const respond = (response: JoinGroupResponseData): void => {
+      if (response.memberId !== '') this.#ids.set(client, response.memberId);
+      if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) return;
+      if (response.errorCode === ErrorCode.NONE) this.#epochs.set(client, response.generationId ?? -1);
+      const outcome =
+        response.errorCode === ErrorCode.NONE
+          ? `gen=${response.generationId} ${response.protocolName} leader=${response.leader}`.trimEnd()
+          : errorName(response.errorCode);
+      this.#lines.push(`  ${client} joined ${outcome}`);
     };
-    this.bench.write(
-      (shard) => shard.join(caller, request, answer),
-      (errorCode) => this.#fail(client, errorCode),
+    this.harness.write(
+      (shard) => shard.join(clientInfo, request, respond),
+      (errorCode) => this.#printFailure(client, errorCode),
     );
     if (request.memberId === '' && instance === null && this.#ids.has(client)) {
-      const again = { ...request, memberId: this.#ids.get(client) as string };
-      this.bench.write(
-        (shard) => shard.join(caller, again, answer),
-        (errorCode) => this.#fail(client, errorCode),
+      const rejoinRequest = { ...request, memberId: this.#ids.get(client) as string };
+      this.harness.write(
+        (shard) => shard.join(clientInfo, rejoinRequest, respond),
+        (errorCode) => this.#printFailure(client, errorCode),
       );
     }
   }
@@ -251,25 +257,25 @@ export class ConsumerScript {
           assignment: classicAssignment(text),
         })),
     };
-    this.bench.write(
+    this.harness.write(
       (shard) =>
         shard.sync(request, ({ errorCode, assignment }) => {
-          const has =
-            errorCode === ErrorCode.NONE ? `has [${tellAssignment(assignment)}]` : errorName(errorCode);
-          this.#lines.push(`  ${client} synced ${has}`);
+          const outcome =
+            errorCode === ErrorCode.NONE ? `has [${formatAssignment(assignment)}]` : errorName(errorCode);
+          this.#lines.push(`  ${client} synced ${outcome}`);
         }),
-      (errorCode) => this.#fail(client, errorCode),
+      (errorCode) => this.#printFailure(client, errorCode),
     );
   }
 
-  #classicBeat(client: string, named: Arguments): void {
+  #classicHeartbeat(client: string, named: Arguments): void {
     const request = {
       groupId: 'g',
       generationId: Number(named.get('gen') ?? this.#epochs.get(client) ?? -1),
       memberId: this.#ids.get(client) ?? client,
       groupInstanceId: named.get('instance') ?? null,
     };
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.heartbeat(request),
       (errorCode, response) =>
         this.#lines.push(`  ${client} heartbeat ${errorName(response?.errorCode ?? errorCode)}`),
@@ -279,29 +285,29 @@ export class ConsumerScript {
   #classicLeave(client: string, named: Arguments): void {
     const groupInstanceId = named.get('instance') ?? null;
     const memberId = groupInstanceId === null ? (this.#ids.get(client) ?? client) : '';
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.leave({ groupId: 'g', members: [{ memberId, groupInstanceId, reason: null }] }),
       (errorCode, response) =>
         this.#lines.push(`  ${client} left ${errorName(response?.members?.[0]?.errorCode ?? errorCode)}`),
     );
   }
 
-  #fail(client: string, errorCode: ErrorCode): void {
+  #printFailure(client: string, errorCode: ErrorCode): void {
     if (errorCode !== ErrorCode.NONE) this.#lines.push(`  ${client} failed ${errorName(errorCode)}`);
   }
 
   /** Replaces generated member ids with the names of their clients. */
   #withNames(line: string): string {
-    let told = line;
-    for (const [client, memberId] of this.#ids) told = told.replaceAll(memberId, client);
-    return told;
+    let result = line;
+    for (const [client, memberId] of this.#ids) result = result.replaceAll(memberId, client);
+    return result;
   }
 
   #commit(client: string, named: Arguments): void {
     const topics = [...named]
       .filter(([name]) => /-\d+$/.test(name))
       .map(([name, offset]) => {
-        const [topic, partition] = split(name);
+        const [topic, partition] = parseTopicPartition(name);
         const committed = {
           committedOffset: Number(offset),
           committedLeaderEpoch: -1,
@@ -321,11 +327,11 @@ export class ConsumerScript {
       retentionTimeMs: -1,
       topics,
     };
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.commitOffsets(request, Number(named.get('v') ?? 9)),
       (errorCode, response) => {
         const codes = response?.topics.flatMap(({ partitions }) =>
-          partitions.map((each) => errorName(each.errorCode)),
+          partitions.map((partitionResult) => errorName(partitionResult.errorCode)),
         );
         this.#lines.push(`  committed ${codes?.join(' ') ?? errorName(errorCode)}`);
       },
@@ -335,26 +341,29 @@ export class ConsumerScript {
   #offsets(client: string, named: Arguments): void {
     const memberEpoch = Number(named.get('epoch') ?? (client === '' ? -1 : this.#epochs.get(client)));
     const request = { groupId: 'g', memberId: client === '' ? null : client, memberEpoch, topics: null };
-    this.bench.shard.read(
+    this.harness.shard.read(
       (shard) => shard.fetchCommittedOffsets(request),
-      this.bench.now,
+      this.harness.now,
       (_, outcome) => {
-        if (outcome === null || outcome.answer === null) {
+        if (outcome === null || outcome.response === null) {
           this.#lines.push(`  offsets ${errorName(outcome?.errorCode)}`);
           return;
         }
-        const offsets = (finishSteps(outcome.answer).topics ?? []).flatMap(({ name, partitions }) =>
-          (partitions ?? []).map((each) => `${name}-${each.partitionIndex}=${each.committedOffset}`),
+        const offsets = (finishSteps(outcome.response).topics ?? []).flatMap(({ name, partitions }) =>
+          (partitions ?? []).map(
+            (partitionResult) =>
+              `${name}-${partitionResult.partitionIndex}=${partitionResult.committedOffset}`,
+          ),
         );
         this.#lines.push(`  offsets ${offsets.sort().join(' ')}`.trimEnd());
       },
     );
   }
 
-  #forget(name: string): void {
-    const [topic, partition] = split(name);
+  #deleteOffsets(name: string): void {
+    const [topic, partition] = parseTopicPartition(name);
     const topics = [{ name: topic, partitions: [{ partitionIndex: partition }] }];
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.deleteOffsets({ groupId: 'g', topics }),
       (errorCode, response) =>
         this.#lines.push(
@@ -364,9 +373,9 @@ export class ConsumerScript {
   }
 
   #describe(): void {
-    this.bench.shard.read(
+    this.harness.shard.read(
       (shard) => shard.describeConsumer('g'),
-      this.bench.now,
+      this.harness.now,
       (_, group) => {
         if (group === null) return;
         const { errorCode, errorMessage, groupState, groupEpoch, assignmentEpoch, assignorName } = group;
@@ -377,11 +386,11 @@ export class ConsumerScript {
         this.#lines.push(`  ${groupState} epoch=${groupEpoch} target=${assignmentEpoch} by ${assignorName}`);
         for (const member of [...group.members].sort((a, b) => (a.memberId < b.memberId ? -1 : 1))) {
           const { memberId, memberEpoch, subscribedTopicNames: names, subscribedTopicRegex: regex } = member;
-          const has = tellPartitions(member.assignment.topicPartitions);
-          const target = tellPartitions(member.targetAssignment.topicPartitions);
+          const current = formatPartitions(member.assignment.topicPartitions);
+          const target = formatPartitions(member.targetAssignment.topicPartitions);
           const type = member.memberType === 0 ? ' classic' : '';
           this.#lines.push(
-            `    ${memberId}${type} epoch=${memberEpoch} instance=${member.instanceId ?? '-'} rack=${member.rackId ?? '-'} topics=${names.join(',')} regex=${regex ?? '-'} has [${has}] target [${target}]`,
+            `    ${memberId}${type} epoch=${memberEpoch} instance=${member.instanceId ?? '-'} rack=${member.rackId ?? '-'} topics=${names.join(',')} regex=${regex ?? '-'} has [${current}] target [${target}]`,
           );
         }
       },
@@ -390,12 +399,12 @@ export class ConsumerScript {
 
   #list(named: Arguments): void {
     const filters = {
-      statesFilter: list(named.get('states') ?? ''),
-      typesFilter: list(named.get('types') ?? ''),
+      statesFilter: parseList(named.get('states') ?? ''),
+      typesFilter: parseList(named.get('types') ?? ''),
     };
-    this.bench.shard.read(
+    this.harness.shard.read(
       (shard) => finishSteps(shard.list(filters)),
-      this.bench.now,
+      this.harness.now,
       (_, groups) => {
         for (const { groupId, protocolType, groupState, groupType } of groups ?? []) {
           this.#lines.push(`  ${groupId} ${groupType} ${groupState} protocolType=${protocolType}`);
@@ -405,17 +414,17 @@ export class ConsumerScript {
   }
 
   #delete(): void {
-    this.bench.write(
+    this.harness.write(
       (shard) => shard.delete(['g']),
       (errorCode, progress) =>
         this.#lines.push(`  deleted ${errorName(progress?.results[0]?.errorCode ?? errorCode)}`),
     );
   }
 
-  #tellStates(): void {
+  #printStateChanges(): void {
     const states = new Map<string, string>();
-    this.bench.shard.coordinator.state.groups.view().forEach((group, groupId) => {
-      states.set(groupId, `${group.type} ${group.stateText}`);
+    this.harness.shard.coordinator.state.groups.view().forEach((group, groupId) => {
+      states.set(groupId, `${group.type} ${group.stateName}`);
     });
     for (const [groupId, state] of states) {
       if (this.#states.get(groupId) !== state) this.#lines.push(`  ${groupId} is ${state}`);
@@ -446,23 +455,23 @@ type Fields = {
   readonly serverAssignor: string | null;
   readonly classicMemberMetadata: object | null;
   readonly topics: readonly string[];
-  readonly topicPartitions: Held;
-  readonly assignedPartitions: Held;
-  readonly partitionsPendingRevocation: Held;
+  readonly topicPartitions: TopicPartitionList;
+  readonly assignedPartitions: TopicPartitionList;
+  readonly partitionsPendingRevocation: TopicPartitionList;
   readonly generation: number;
   readonly members: readonly { readonly memberId: string; readonly assignment: Buffer }[];
 };
 
 /** Formats a record as one transcript line. */
 export function describeRecord({ type, key, value }: CoordinatorRecord): string {
-  const names = key as Fields;
+  const keyFields = key as Fields;
   const fields = value as Fields | null;
-  const told = (text: (value: Fields) => string): string => (fields === null ? 'tombstone' : text(fields));
+  const format = (text: (value: Fields) => string): string => (fields === null ? 'tombstone' : text(fields));
   switch (type.keySchema.name) {
     case 'ConsumerGroupMetadataKey':
-      return `group ${names.groupId} ${told(({ epoch }) => `epoch=${epoch}`)}`;
+      return `group ${keyFields.groupId} ${format(({ epoch }) => `epoch=${epoch}`)}`;
     case 'ConsumerGroupMemberMetadataKey':
-      return `member ${names.memberId} ${told((member) => {
+      return `member ${keyFields.memberId} ${format((member) => {
         const regex = member.subscribedTopicRegex ? ` regex=${member.subscribedTopicRegex}` : '';
         const instance = member.instanceId === null ? '' : ` instance=${member.instanceId}`;
         const assignor = member.serverAssignor === null ? '' : ` assignor=${member.serverAssignor}`;
@@ -470,30 +479,30 @@ export function describeRecord({ type, key, value }: CoordinatorRecord): string 
         return `topics=${member.subscribedTopicNames.join(',')}${regex}${instance}${assignor}${classic}`;
       })}`;
     case 'ConsumerGroupTargetAssignmentMetadataKey':
-      return `target ${told(({ assignmentEpoch }) => `epoch=${assignmentEpoch}`)}`;
+      return `target ${format(({ assignmentEpoch }) => `epoch=${assignmentEpoch}`)}`;
     case 'ConsumerGroupTargetAssignmentMemberKey':
-      return `target ${names.memberId} ${told(({ topicPartitions }) => `[${tellPartitions(topicPartitions)}]`)}`;
+      return `target ${keyFields.memberId} ${format(({ topicPartitions }) => `[${formatPartitions(topicPartitions)}]`)}`;
     case 'ConsumerGroupCurrentMemberAssignmentKey':
-      return `current ${names.memberId} ${told((now) => {
-        const revoking = tellPartitions(now.partitionsPendingRevocation);
+      return `current ${keyFields.memberId} ${format((current) => {
+        const revoking = formatPartitions(current.partitionsPendingRevocation);
         const pending = revoking === '' ? '' : ` revoking [${revoking}]`;
-        return `${STATES.get(now.state)} epoch=${now.memberEpoch} before=${now.previousMemberEpoch} has [${tellPartitions(now.assignedPartitions)}]${pending}`;
+        return `${STATE_NAMES.get(current.state)} epoch=${current.memberEpoch} before=${current.previousMemberEpoch} has [${formatPartitions(current.assignedPartitions)}]${pending}`;
       })}`;
     case 'ConsumerGroupRegularExpressionKey':
-      return `regex ${names.regularExpression} ${told(({ topics }) => `[${topics.join(' ')}]`)}`;
+      return `regex ${keyFields.regularExpression} ${format(({ topics }) => `[${topics.join(' ')}]`)}`;
     case 'ConsumerGroupPartitionMetadataKey':
       return 'partition metadata tombstone';
     case 'OffsetCommitKey':
-      return `offset ${names.group} ${names.topic}-${names.partition} ${told(({ offset }) => String(offset))}`;
+      return `offset ${keyFields.group} ${keyFields.topic}-${keyFields.partition} ${format(({ offset }) => String(offset))}`;
     case 'GroupMetadataKey':
-      return `classic ${names.group} ${told((group) => `gen=${group.generation} [${(group.members ?? []).map(({ memberId, assignment }) => `${memberId}: ${tellAssignment(assignment)}`).join(', ')}]`)}`;
+      return `classic ${keyFields.group} ${format((group) => `gen=${group.generation} [${(group.members ?? []).map(({ memberId, assignment }) => `${memberId}: ${formatAssignment(assignment)}`).join(', ')}]`)}`;
     default:
-      return `${type.keySchema.name} ${names.group} ${fields === null ? 'tombstone' : ''}`.trimEnd();
+      return `${type.keySchema.name} ${keyFields.group} ${fields === null ? 'tombstone' : ''}`.trimEnd();
   }
 }
 
-function tellPartitions(held: Held): string {
-  return held
+function formatPartitions(topics: TopicPartitionList): string {
+  return topics
     .flatMap(({ topicId, partitions }) =>
       partitions.map((partition) => `${topicNameOf(topicId)}-${partition}`),
     )
@@ -501,61 +510,61 @@ function tellPartitions(held: Held): string {
     .join(' ');
 }
 
-const HELD_VERSION = 1;
+const EMBEDDED_PROTOCOL_VERSION = 1;
 
 function classicSubscription(topics: readonly string[], owns: string): Buffer {
-  const ownedPartitions = held(owns).map(({ topicId, partitions }) => ({
+  const ownedPartitions = parsePartitions(owns).map(({ topicId, partitions }) => ({
     topic: topicNameOf(topicId),
     partitions,
   }));
-  const bytes = codecOf(ConsumerProtocolSubscription, HELD_VERSION).encode(
+  const bytes = codecOf(ConsumerProtocolSubscription, EMBEDDED_PROTOCOL_VERSION).encode(
     { topics, userData: null, ownedPartitions, generationId: -1, rackId: null },
     2,
   );
-  bytes.writeInt16BE(HELD_VERSION, 0);
+  bytes.writeInt16BE(EMBEDDED_PROTOCOL_VERSION, 0);
   return bytes;
 }
 
 function classicAssignment(text: string): Buffer {
-  const assignedPartitions = held(text).map(({ topicId, partitions }) => ({
+  const assignedPartitions = parsePartitions(text).map(({ topicId, partitions }) => ({
     topic: topicNameOf(topicId),
     partitions,
   }));
-  const bytes = codecOf(ConsumerProtocolAssignment, HELD_VERSION).encode(
+  const bytes = codecOf(ConsumerProtocolAssignment, EMBEDDED_PROTOCOL_VERSION).encode(
     { assignedPartitions, userData: null },
     2,
   );
-  bytes.writeInt16BE(HELD_VERSION, 0);
+  bytes.writeInt16BE(EMBEDDED_PROTOCOL_VERSION, 0);
   return bytes;
 }
 
-function tellAssignment(assignment: Buffer): string {
+function formatAssignment(assignment: Buffer): string {
   if (assignment.length === 0) return '';
-  const read = codecOf(ConsumerProtocolAssignment, HELD_VERSION).decode(assignment, 2);
-  return tellPartitions(
-    read.assignedPartitions.map(({ topic, partitions }) => ({ topicId: topicIdOf(topic), partitions })),
+  const decoded = codecOf(ConsumerProtocolAssignment, EMBEDDED_PROTOCOL_VERSION).decode(assignment, 2);
+  return formatPartitions(
+    decoded.assignedPartitions.map(({ topic, partitions }) => ({ topicId: topicIdOf(topic), partitions })),
   );
 }
 
-function held(text: string): { topicId: string; partitions: number[] }[] {
+function parsePartitions(text: string): { topicId: string; partitions: number[] }[] {
   if (text === 'nothing') return [];
   const topics = new Map<string, number[]>();
   for (const name of text.split(',')) {
-    const [topic, partition] = split(name);
+    const [topic, partition] = parseTopicPartition(name);
     topics.set(topic, [...(topics.get(topic) ?? []), partition]);
   }
   return [...topics].map(([topic, partitions]) => ({ topicId: topicIdOf(topic), partitions }));
 }
 
-function list(text: string): string[] {
+function parseList(text: string): string[] {
   return text === '' ? [] : text.split(',');
 }
 
-function split(name: string): readonly [topic: string, partition: number] {
-  const at = name.lastIndexOf('-');
-  return [name.slice(0, at), Number(name.slice(at + 1))];
+function parseTopicPartition(name: string): readonly [topic: string, partition: number] {
+  const separator = name.lastIndexOf('-');
+  return [name.slice(0, separator), Number(name.slice(separator + 1))];
 }
 
 function errorName(errorCode: number | undefined): string {
-  return NAMES.get(errorCode ?? 0) ?? String(errorCode);
+  return ERROR_NAMES.get(errorCode ?? 0) ?? String(errorCode);
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { ConsumerScript } from './consumer-script.test.ts';
 
-const FOLDER = join(import.meta.dirname, '../../../testdata/consumer-groups');
+const TRANSCRIPT_DIR = join(import.meta.dirname, '../../../testdata/consumer-groups');
 /** Overwrites the transcripts with the actual output, so that the diff can be reviewed. */
 const REWRITE = process.env['ODRADEK_REWRITE'] === '1';
 
@@ -12,7 +12,7 @@ const REWRITE = process.env['ODRADEK_REWRITE'] === '1';
  * Runs a transcript and returns it with the actual output. Leading `set name value` lines are settings, other
  * unindented lines are commands, and indented lines are output.
  */
-function play(text: string): string {
+function runTranscript(text: string): string {
   const settings: Record<string, number | boolean> = {};
   let script: ConsumerScript | null = null;
   const out: string[] = [];
@@ -29,14 +29,14 @@ function play(text: string): string {
   return out.join('\n');
 }
 
-for (const name of readdirSync(FOLDER)
+for (const name of readdirSync(TRANSCRIPT_DIR)
   .filter((file) => file.endsWith('.txt'))
   .sort()) {
   test(`consumer group transcript ${name} matches`, () => {
-    const path = join(FOLDER, name);
+    const path = join(TRANSCRIPT_DIR, name);
     const text = readFileSync(path, 'utf8');
-    const played = play(text);
-    if (REWRITE) writeFileSync(path, played);
-    assert.equal(played, text);
+    const actual = runTranscript(text);
+    if (REWRITE) writeFileSync(path, actual);
+    assert.equal(actual, text);
   });
 }

@@ -15,7 +15,7 @@ export type DescribedGroup = InputOf<typeof DescribeGroupsResponse>['groups'][nu
 
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
 /** Number of groups scanned between yields. */
-const GROUPS_A_SLICE = 512;
+const GROUPS_PER_SLICE = 512;
 
 /**
  * Lists the shard's groups that match the filters, from a snapshot of the committed state. An empty filter
@@ -25,24 +25,24 @@ export function listGroups(
   state: GroupState,
   { statesFilter, typesFilter }: Pick<ListGroupsRequest, 'statesFilter' | 'typesFilter'>,
 ): Steps<ListedGroup[]> {
-  const states = new Set(statesFilter.map((text) => text.toLowerCase().trim()));
-  const types = new Set(typesFilter.map((text) => text.toLowerCase()));
-  const passes = (group: Group): boolean =>
-    (states.size === 0 || states.has(group.stateText.toLowerCase())) &&
+  const states = new Set(statesFilter.map((filter) => filter.toLowerCase().trim()));
+  const types = new Set(typesFilter.map((filter) => filter.toLowerCase()));
+  const matches = (group: Group): boolean =>
+    (states.size === 0 || states.has(group.stateName.toLowerCase())) &&
     (types.size === 0 || types.has(group.type));
-  return list(state.context.committed(state.groups), passes);
+  return list(state.context.committed(state.groups), matches);
 }
 
-function* list(groups: Iterable<[string, Group]>, passes: (group: Group) => boolean): Steps<ListedGroup[]> {
+function* list(groups: Iterable<[string, Group]>, matches: (group: Group) => boolean): Steps<ListedGroup[]> {
   const listed: ListedGroup[] = [];
-  let looked = 0;
+  let scanned = 0;
   for (const [groupId, group] of groups) {
-    if (++looked % GROUPS_A_SLICE === 0) yield;
-    if (!passes(group)) continue;
+    if (++scanned % GROUPS_PER_SLICE === 0) yield;
+    if (!matches(group)) continue;
     listed.push({
       groupId,
-      protocolType: group.protocolTypeText,
-      groupState: group.stateText,
+      protocolType: group.protocolTypeName,
+      groupState: group.stateName,
       groupType: group.type,
     });
   }
@@ -53,13 +53,13 @@ function* list(groups: Iterable<[string, Group]>, passes: (group: Group) => bool
 export function describeGroup(state: GroupState, groupId: string, apiVersion: number): DescribedGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ClassicGroup)) {
-    const unknown = apiVersion >= FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND;
-    const why =
+    const reportsNotFound = apiVersion >= FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND;
+    const message =
       group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a classic group.`;
     return {
-      errorCode: unknown ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE,
+      errorCode: reportsNotFound ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE,
       // `errorMessage` was added in the same version.
-      ...(unknown ? { errorMessage: why } : {}),
+      ...(reportsNotFound ? { errorMessage: message } : {}),
       groupId,
       groupState: 'Dead',
       protocolType: '',
@@ -71,8 +71,8 @@ export function describeGroup(state: GroupState, groupId: string, apiVersion: nu
   return {
     errorCode: ErrorCode.NONE,
     groupId,
-    groupState: group.stateText,
-    protocolType: group.protocolTypeText,
+    groupState: group.stateName,
+    protocolType: group.protocolTypeName,
     protocolData: protocol ?? '',
     members: [...group.members.values()].map((member) => ({
       memberId: member.memberId,

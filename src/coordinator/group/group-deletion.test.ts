@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
-import { GroupBench } from './group-harness.test.ts';
+import { GroupHarness } from './group-harness.test.ts';
 
-function commit(bench: GroupBench, groupId: string, partitions: readonly number[]): ErrorCode {
+function commit(harness: GroupHarness, groupId: string, partitions: readonly number[]): ErrorCode {
   const committed = partitions.map((partitionIndex) => ({
     partitionIndex,
     committedOffset: 7,
@@ -20,7 +20,7 @@ function commit(bench: GroupBench, groupId: string, partitions: readonly number[
     topics: [{ name: 't', topicId: ZERO_UUID, partitions: committed }],
   };
   let outcome: ErrorCode = ErrorCode.REQUEST_TIMED_OUT;
-  bench.write(
+  harness.write(
     (shard) => shard.commitOffsets(request, 9),
     (errorCode) => {
       outcome = errorCode;
@@ -29,7 +29,7 @@ function commit(bench: GroupBench, groupId: string, partitions: readonly number[
   return outcome;
 }
 
-function join(bench: GroupBench, groupId: string): ErrorCode | undefined {
+function join(harness: GroupHarness, groupId: string): ErrorCode | undefined {
   const request = {
     groupId,
     sessionTimeoutMs: 10_000,
@@ -40,12 +40,12 @@ function join(bench: GroupBench, groupId: string): ErrorCode | undefined {
     protocols: [{ name: 'range', metadata: Buffer.alloc(0) }],
     reason: null,
   };
-  const caller = { clientId: 'c', clientHost: 'h', apiVersion: 9 };
+  const clientInfo = { clientId: 'c', clientHost: 'h', apiVersion: 9 };
   let outcome: ErrorCode | undefined;
-  bench.write(
+  harness.write(
     (shard) =>
-      shard.join(caller, request, (answer) => {
-        outcome = answer.errorCode as ErrorCode;
+      shard.join(clientInfo, request, (response) => {
+        outcome = response.errorCode as ErrorCode;
       }),
     () => {},
   );
@@ -53,48 +53,48 @@ function join(bench: GroupBench, groupId: string): ErrorCode | undefined {
 }
 
 test('a group with many offsets is deleted in steps, and rejects commits and joins in the meantime', () => {
-  const bench = new GroupBench();
+  const harness = new GroupHarness();
   const groupId = `${'long name '.repeat(500)}0`;
   for (let from = 0; from < 1_200; from += 100) {
     const partitions = Array.from({ length: 100 }, (_, i) => from + i);
-    assert.equal(commit(bench, groupId, partitions), ErrorCode.NONE);
+    assert.equal(commit(harness, groupId, partitions), ErrorCode.NONE);
   }
   const outcomes: (ErrorCode | undefined)[] = [];
-  for (let left: readonly string[] = [groupId], steps = 0; left.length > 0; steps++) {
+  for (let remaining: readonly string[] = [groupId], steps = 0; remaining.length > 0; steps++) {
     assert.ok(steps < 10);
-    bench.write(
-      (shard) => shard.delete(left),
+    harness.write(
+      (shard) => shard.delete(remaining),
       (errorCode, progress) => {
         assert.equal(errorCode, ErrorCode.NONE);
-        left = progress?.left ?? [];
+        remaining = progress?.remaining ?? [];
         outcomes.push(...(progress?.results ?? []).map((result) => result.errorCode));
       },
     );
-    if (left.length === 0) break;
-    assert.equal(commit(bench, groupId, [0]), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
-    assert.equal(join(bench, groupId), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    if (remaining.length === 0) break;
+    assert.equal(commit(harness, groupId, [0]), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    assert.equal(join(harness, groupId), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
   }
   assert.deepEqual(outcomes, [ErrorCode.NONE]);
-  assert.equal(commit(bench, groupId, [0]), ErrorCode.NONE, 'the group can be recreated');
-  bench.write(
+  assert.equal(commit(harness, groupId, [0]), ErrorCode.NONE, 'the group can be recreated');
+  harness.write(
     (shard) => shard.delete([groupId]),
     () => {},
   );
-  bench.restart();
-  const { groups, offsets } = bench.shard.coordinator.state;
+  harness.restart();
+  const { groups, offsets } = harness.shard.coordinator.state;
   assert.equal(groups.has(groupId), false);
-  assert.equal(offsets.ofGroup(groupId), undefined);
+  assert.equal(offsets.groupOffsets(groupId), undefined);
 });
 
 test('a partially deleted group is unlocked if the deletion is not resumed', () => {
-  const bench = new GroupBench();
+  const harness = new GroupHarness();
   const partitions = Array.from({ length: 1_200 }, (_, i) => i);
-  assert.equal(commit(bench, 'g', partitions), ErrorCode.NONE);
-  bench.write(
+  assert.equal(commit(harness, 'g', partitions), ErrorCode.NONE);
+  harness.write(
     (shard) => shard.delete(['g']),
     () => {},
   );
-  assert.equal(commit(bench, 'g', [0]), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
-  bench.advance(10_100);
-  assert.equal(commit(bench, 'g', [0]), ErrorCode.NONE);
+  assert.equal(commit(harness, 'g', [0]), ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+  harness.advance(10_100);
+  assert.equal(commit(harness, 'g', [0]), ErrorCode.NONE);
 });

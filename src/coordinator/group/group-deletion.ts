@@ -3,7 +3,7 @@ import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { DeleteGroupsResponse } from '../../protocol/messages/delete-groups.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
-import { type CoordinatorResult, writtenInParts } from '../runtime/coordinator-result.ts';
+import { type CoordinatorResult, nonAtomicWriteResult } from '../runtime/coordinator-result.ts';
 import type { GroupState } from './group-state.ts';
 import { addOffsetTombstones } from './offsets/offset-delete.ts';
 
@@ -13,13 +13,13 @@ export type DeletedGroup = InputOf<typeof DeleteGroupsResponse>['results'][numbe
 export interface DeletionProgress {
   readonly results: readonly DeletedGroup[];
   /** Groups still to be deleted. The caller passes them to the next call. */
-  readonly left: readonly string[];
+  readonly remaining: readonly string[];
 }
 
 /** About two milliseconds of work. */
-const RECORDS_AT_ONCE = 500;
+const RECORDS_PER_STEP = 500;
 /** How long a partially deleted group stays locked if no request resumes the deletion. */
-const MAX_PAUSE_MS = 10_000;
+const LOCK_TIMEOUT_MS = 10_000;
 
 /**
  * Deletes empty groups of any type, along with their offsets, in bounded steps. While a group is partially
@@ -29,15 +29,15 @@ const MAX_PAUSE_MS = 10_000;
 export class GroupDeletion {
   readonly #state: GroupState;
   /** Partially deleted groups, each with the timer that releases its lock. */
-  readonly #half = new Map<string, CallbackTimer>();
+  readonly #locks = new Map<string, CallbackTimer>();
 
   constructor(state: GroupState) {
     this.#state = state;
   }
 
   /** True while the group is partially deleted. */
-  holds(groupId: string): boolean {
-    return this.#half.has(groupId);
+  isLocked(groupId: string): boolean {
+    return this.#locks.has(groupId);
   }
 
   /**
@@ -49,42 +49,42 @@ export class GroupDeletion {
     const records: CoordinatorRecord[] = [];
     const results: DeletedGroup[] = [];
     let done = 0;
-    for (; done < groupIds.length && records.length < RECORDS_AT_ONCE; done++) {
+    for (; done < groupIds.length && records.length < RECORDS_PER_STEP; done++) {
       const groupId = groupIds[done] as string;
       const group = groups.get(groupId);
       // A partially deleted group may have expired in the meantime.
-      const whyNot = this.holds(groupId) ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND;
-      const errorCode = group === undefined ? whyNot : group.deleteRefusal();
+      const missingGroupError = this.isLocked(groupId) ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND;
+      const errorCode = group === undefined ? missingGroupError : group.validateDeleteGroup();
       if (group !== undefined && errorCode === ErrorCode.NONE) {
-        if (!addOffsetTombstones(this.#state, groupId, { records, most: RECORDS_AT_ONCE })) {
-          this.#hold(groupId);
+        if (!addOffsetTombstones(this.#state, groupId, { records, maxRecords: RECORDS_PER_STEP })) {
+          this.#lock(groupId);
           break;
         }
         group.delete(records);
       }
-      this.#release(groupId);
+      this.#unlock(groupId);
       results.push({ groupId, errorCode });
     }
-    const left = groupIds.slice(done);
+    const remaining = groupIds.slice(done);
     return {
-      ...writtenInParts(records, { results, left }),
+      ...nonAtomicWriteResult(records, { results, remaining }),
       onSettled: (errorCode) => {
-        if (errorCode !== ErrorCode.NONE) for (const groupId of left) this.#release(groupId);
+        if (errorCode !== ErrorCode.NONE) for (const groupId of remaining) this.#unlock(groupId);
       },
     };
   }
 
-  #hold(groupId: string): void {
+  #lock(groupId: string): void {
     const { context } = this.#state;
-    const timer = this.#half.get(groupId) ?? new CallbackTimer(() => this.#half.delete(groupId));
-    this.#half.set(groupId, timer);
-    context.schedule(timer, MAX_PAUSE_MS);
+    const timer = this.#locks.get(groupId) ?? new CallbackTimer(() => this.#locks.delete(groupId));
+    this.#locks.set(groupId, timer);
+    context.schedule(timer, LOCK_TIMEOUT_MS);
   }
 
-  #release(groupId: string): void {
-    const timer = this.#half.get(groupId);
+  #unlock(groupId: string): void {
+    const timer = this.#locks.get(groupId);
     if (timer === undefined) return;
     this.#state.context.cancel(timer);
-    this.#half.delete(groupId);
+    this.#locks.delete(groupId);
   }
 }

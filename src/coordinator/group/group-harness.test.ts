@@ -35,7 +35,7 @@ interface LoggedBatch {
   readonly endOffset: number;
   readonly records: ShardBatch['records'];
   readonly producer: ShardBatch['producer'];
-  readonly end: ShardBatch['end'];
+  readonly marker: ShardBatch['marker'];
 }
 
 /**
@@ -45,7 +45,7 @@ interface LoggedBatch {
 export type AppendMode = 'commit' | 'write' | 'fail' | 'hold';
 
 /** Runs a group coordinator shard on an in-memory log with a manual clock. */
-export class GroupBench {
+export class GroupHarness {
   readonly config: GroupConfig;
   readonly log: LoggedBatch[] = [];
   metadata: MetadataImage = MetadataImage.EMPTY;
@@ -57,7 +57,7 @@ export class GroupBench {
   failure: ErrorCode = ErrorCode.NOT_ENOUGH_REPLICAS;
   shard: Shard<GroupShard>;
   /** The batch kept in flight while `appendMode` is `hold`. */
-  #held: ShardBatch | null = null;
+  #heldBatch: ShardBatch | null = null;
   readonly #random: Random;
   readonly #lingerMs: number;
 
@@ -89,26 +89,26 @@ export class GroupBench {
   /** Processes pending batches according to `appendMode` until none are left or one is held. */
   settle(): void {
     for (;;) {
-      const batch = this.#held ?? this.shard.takeBatch(this.nowMs);
-      this.#held = null;
+      const batch = this.#heldBatch ?? this.shard.takeBatch(this.nowMs);
+      this.#heldBatch = null;
       if (batch === null) return;
       if (this.appendMode === 'hold') {
-        this.#held = batch;
+        this.#heldBatch = batch;
         return;
       }
-      this.#end(batch);
+      this.#append(batch);
       this.shard.checkInvariants();
     }
   }
 
-  #end(batch: ShardBatch): void {
+  #append(batch: ShardBatch): void {
     if (this.appendMode === 'fail') {
       this.shard.appendFailed(this.failure, this.now);
       return;
     }
     assert.equal(batch.baseOffset, this.endOffset);
-    const { baseOffset, endOffset, producer, end } = batch;
-    this.log.push({ baseOffset, endOffset, producer, end, records: [...batch.records] });
+    const { baseOffset, endOffset, producer, marker } = batch;
+    this.log.push({ baseOffset, endOffset, producer, marker, records: [...batch.records] });
     batch.records.forEach(({ key, value }, i) => {
       const record = GROUP_RECORD_TYPES.decode(key, value);
       assert.ok(record !== null);
@@ -140,7 +140,7 @@ export class GroupBench {
   /** Simulates a graceful restart or a crash, then loads a new shard from the log. */
   restart(options: { readonly graceful: boolean } = { graceful: true }): void {
     if (options.graceful) this.shard.close(ErrorCode.NOT_COORDINATOR);
-    this.#held = null;
+    this.#heldBatch = null;
     this.shard = this.#newShard();
     this.settle();
   }
@@ -165,8 +165,8 @@ export class GroupBench {
 
   #newShard(): Shard<GroupShard> {
     const shard = this.newLoadingShard();
-    for (const { baseOffset, records, producer, end } of this.log) {
-      if (end !== null) shard.replayTransactionEnd(end.producerId, end.isCommitted);
+    for (const { baseOffset, records, producer, marker } of this.log) {
+      if (marker !== null) shard.replayTransactionEnd(marker.producerId, marker.isCommitted);
       records.forEach(({ key, value }, i) => {
         const record = GROUP_RECORD_TYPES.decode(key, value);
         assert.ok(record !== null);

@@ -14,24 +14,24 @@ import type { OffsetDeleteRequest } from '../../protocol/messages/offset-delete.
 import type { SyncGroupRequest } from '../../protocol/messages/sync-group.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import {
-  type Answer,
+  type ResponseCallback,
   type CoordinatorResult,
-  NOTHING,
-  refused,
+  EMPTY_RESULT,
+  errorResult,
   type TransactionalProducer,
-  written,
+  writeResult,
 } from '../runtime/coordinator-result.ts';
 import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
 import { ClassicGroups } from './classic/classic-groups.ts';
-import type { Caller } from './classic/classic-join.ts';
-import { type HeartbeatAnswer, heartbeat } from './classic/classic-heartbeat.ts';
-import type { LeaveAnswer } from './classic/classic-leave.ts';
-import type { JoinAnswer, SyncAnswer } from './classic/classic-member.ts';
-import { type ClassicResult, failedJoin } from './classic/classic-rebalance.ts';
+import type { ClientInfo } from './classic/classic-join.ts';
+import { type HeartbeatResponseData, handleHeartbeat } from './classic/classic-heartbeat.ts';
+import type { LeaveGroupResponseData } from './classic/classic-leave.ts';
+import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
+import { type ClassicResult, joinErrorResponse } from './classic/classic-rebalance.ts';
 import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/consumer-describe.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { ConsumerGroups } from './consumer/consumer-groups.ts';
-import type { ConsumerCaller, ConsumerHeartbeatAnswer } from './consumer/consumer-heartbeat.ts';
+import type { HeartbeatClientInfo, ConsumerHeartbeatResponseData } from './consumer/consumer-heartbeat.ts';
 import { type DescribedGroup, describeGroup, type ListedGroup, listGroups } from './group-administration.ts';
 import type { GroupConfig } from './group-config.ts';
 import { type DeletionProgress, GroupDeletion } from './group-deletion.ts';
@@ -43,13 +43,13 @@ import {
   offsetTombstone,
 } from './group-records.ts';
 import { type GroupState, newGroupState } from './group-state.ts';
-import { commitOffsets, type OffsetCommitAnswer } from './offsets/offset-commit.ts';
-import { DeletedTopics } from './offsets/deleted-topics.ts';
-import { deleteOffsets, type OffsetDeleteAnswer } from './offsets/offset-delete.ts';
+import { commitOffsets, type OffsetCommitResponseData } from './offsets/offset-commit.ts';
+import { DeletedTopicCleaner } from './offsets/deleted-topics.ts';
+import { deleteOffsets, type OffsetDeleteResponseData } from './offsets/offset-delete.ts';
 import { OffsetExpiry } from './offsets/offset-expiry.ts';
 import {
-  type FetchedGroup,
-  type FetchedGroupAnswer,
+  type OffsetFetchGroupRequest,
+  type OffsetFetchGroupResponse,
   fetchCommittedOffsets,
   fetchStableOffsets,
   type OffsetFetchOutcome,
@@ -57,7 +57,7 @@ import {
 
 const NO_PRODUCER = -1;
 /** A key that no group ever commits. */
-const NO_OFFSET = { groupId: '', topic: '', partition: -1 };
+const UNUSED_OFFSET_KEY = { groupId: '', topic: '', partition: -1 };
 
 /**
  * The group coordinator for one partition of `__consumer_offsets`. Routes each request and each replayed
@@ -68,7 +68,7 @@ export class GroupShard implements Coordinator {
   readonly #classic: ClassicGroups;
   readonly #consumer: ConsumerGroups;
   readonly #expiry: OffsetExpiry;
-  readonly #deletedTopics: DeletedTopics;
+  readonly #deletedTopicCleaner: DeletedTopicCleaner;
   readonly #deletion: GroupDeletion;
 
   /** @param metadata returns the latest metadata image */
@@ -77,7 +77,7 @@ export class GroupShard implements Coordinator {
     this.#classic = new ClassicGroups(this.state);
     this.#consumer = new ConsumerGroups(this.state, this.#classic);
     this.#expiry = new OffsetExpiry(this.state);
-    this.#deletedTopics = new DeletedTopics(this.state);
+    this.#deletedTopicCleaner = new DeletedTopicCleaner(this.state);
     this.#deletion = new GroupDeletion(this.state);
   }
 
@@ -133,74 +133,78 @@ export class GroupShard implements Coordinator {
     request: OffsetCommitRequest,
     apiVersion: number,
     producer: TransactionalProducer | null = null,
-  ): CoordinatorResult<OffsetCommitAnswer> {
-    if (this.#deletion.holds(request.groupId)) return refused(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+  ): CoordinatorResult<OffsetCommitResponseData> {
+    if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
     return commitOffsets(this.state, request, apiVersion, producer);
   }
 
-  fetchCommittedOffsets(request: FetchedGroup): OffsetFetchOutcome {
+  fetchCommittedOffsets(request: OffsetFetchGroupRequest): OffsetFetchOutcome {
     return fetchCommittedOffsets(this.state, request);
   }
 
-  fetchStableOffsets(request: FetchedGroup): CoordinatorResult<Steps<FetchedGroupAnswer>> {
+  fetchStableOffsets(request: OffsetFetchGroupRequest): CoordinatorResult<Steps<OffsetFetchGroupResponse>> {
     return fetchStableOffsets(this.state, request);
   }
 
   /** Writes a no-op record. Committing it proves that this broker is still the coordinator. */
-  writeNothing(): CoordinatorResult<null> {
-    return written([offsetTombstone(NO_OFFSET)], null);
+  writeNoOp(): CoordinatorResult<null> {
+    return writeResult([offsetTombstone(UNUSED_OFFSET_KEY)], null);
   }
 
-  deleteOffsets(request: OffsetDeleteRequest): CoordinatorResult<OffsetDeleteAnswer> {
+  deleteOffsets(request: OffsetDeleteRequest): CoordinatorResult<OffsetDeleteResponseData> {
     return deleteOffsets(this.state, request);
   }
 
   /** Deletes the committed offsets of deleted topics. */
-  topicsDeleted(topics: readonly string[]): CoordinatorResult<null> {
-    return this.#deletedTopics.add(topics);
+  onTopicsDeleted(topics: readonly string[]): CoordinatorResult<null> {
+    return this.#deletedTopicCleaner.add(topics);
   }
 
   /** @param createdVersion the metadata image version if topics were created, otherwise null */
-  topicsChanged(createdVersion: number | null): void {
-    this.#consumer.topicsChanged(createdVersion);
+  onTopicsChanged(createdVersion: number | null): void {
+    this.#consumer.onTopicsChanged(createdVersion);
   }
 
   // Consumer protocol.
 
   /** The request must already have passed `validateHeartbeat`. */
   consumerHeartbeat(
-    caller: ConsumerCaller,
+    client: HeartbeatClientInfo,
     request: ConsumerGroupHeartbeatRequest,
-  ): CoordinatorResult<ConsumerHeartbeatAnswer> {
-    if (this.#deletion.holds(request.groupId)) return refused(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
-    return this.#consumer.heartbeat(caller, request);
+  ): CoordinatorResult<ConsumerHeartbeatResponseData> {
+    if (this.#deletion.isLocked(request.groupId)) return errorResult(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+    return this.#consumer.heartbeat(client, request);
   }
 
   // Classic protocol.
 
-  join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
-    if (this.#deletion.holds(request.groupId)) {
-      answer(failedJoin(request.memberId, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS));
-      return NOTHING;
+  join(
+    client: ClientInfo,
+    request: JoinGroupRequest,
+    respond: ResponseCallback<JoinGroupResponseData>,
+  ): ClassicResult {
+    if (this.#deletion.isLocked(request.groupId)) {
+      respond(joinErrorResponse(request.memberId, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS));
+      return EMPTY_RESULT;
     }
     const group = this.#consumerGroup(request.groupId);
-    if (group?.isEmpty === false) return this.#consumer.classicMembers.join(group, caller, request, answer);
-    return this.#classic.join(caller, request, answer);
+    if (group?.isEmpty === false) return this.#consumer.classicMembers.join(group, client, request, respond);
+    return this.#classic.join(client, request, respond);
   }
 
-  sync(request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
+  sync(request: SyncGroupRequest, respond: ResponseCallback<SyncGroupResponseData>): ClassicResult {
     const group = this.#consumerGroup(request.groupId);
-    if (group !== null) return this.#consumer.classicMembers.sync(group, request, answer);
-    return this.#classic.sync(request, answer);
+    if (group !== null) return this.#consumer.classicMembers.sync(group, request, respond);
+    return this.#classic.sync(request, respond);
   }
 
-  heartbeat(request: HeartbeatRequest): CoordinatorResult<HeartbeatAnswer> {
+  heartbeat(request: HeartbeatRequest): CoordinatorResult<HeartbeatResponseData> {
     const group = this.#consumerGroup(request.groupId);
     if (group !== null) return this.#consumer.classicMembers.heartbeat(group, request);
-    return heartbeat(this.state, request);
+    return handleHeartbeat(this.state, request);
   }
 
-  leave(request: Pick<LeaveGroupRequest, 'groupId' | 'members'>): CoordinatorResult<LeaveAnswer> {
+  leave(request: Pick<LeaveGroupRequest, 'groupId' | 'members'>): CoordinatorResult<LeaveGroupResponseData> {
     const group = this.#consumerGroup(request.groupId);
     if (group !== null) return this.#consumer.classicMembers.leave(group, request);
     return this.#classic.leave(request);

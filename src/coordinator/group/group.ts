@@ -23,22 +23,22 @@ export interface Group {
   readonly groupId: string;
   readonly type: GroupType;
   /** The members' protocol type; empty for a simple group. */
-  readonly protocolTypeText: string;
+  readonly protocolTypeName: string;
   /** The state as reported to clients, such as `Stable`. */
-  readonly stateText: string;
+  readonly stateName: string;
   /** True if the group has no members and may be deleted. */
   readonly isEmpty: boolean;
   /**
    * Returns the error that fails the entire commit, or `NONE`. For some group types a valid commit also
    * restarts the member's session timeout.
    */
-  commitRefusal(committer: Committer): ErrorCode;
+  validateOffsetCommit(committer: Committer): ErrorCode;
   /** Returns the error for a member's OffsetFetch, or `NONE`. */
-  fetchRefusal(memberId: string | null, memberEpoch: number): ErrorCode;
+  validateOffsetFetch(memberId: string | null, memberEpoch: number): ErrorCode;
   /** Returns the error that fails the entire OffsetDelete, or `NONE`. */
-  offsetDeleteRefusal(): ErrorCode;
+  validateOffsetDelete(): ErrorCode;
   /** Returns the error that prevents deleting the group, or `NONE`. */
-  deleteRefusal(): ErrorCode;
+  validateDeleteGroup(): ErrorCode;
   /** True if the group's offsets for the topic are in use. */
   isSubscribedTo(topic: string): boolean;
   /**

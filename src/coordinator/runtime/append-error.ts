@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 
-const ANSWERS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
+const RESPONSE_ERRORS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
   [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.COORDINATOR_NOT_AVAILABLE],
   [ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.COORDINATOR_NOT_AVAILABLE],
   [ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, ErrorCode.COORDINATOR_NOT_AVAILABLE],
@@ -13,8 +13,8 @@ const ANSWERS: ReadonlyMap<ErrorCode, ErrorCode> = new Map([
 ]);
 
 /** Maps a log append error to an error code that group and transaction clients can handle. */
-export function appendErrorToAnswer(errorCode: ErrorCode): ErrorCode {
-  return ANSWERS.get(errorCode) ?? errorCode;
+export function appendErrorToResponseError(errorCode: ErrorCode): ErrorCode {
+  return RESPONSE_ERRORS.get(errorCode) ?? errorCode;
 }
 
 /** Errors that apply to the whole partition rather than to one batch. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RE2JS } from 're2js';
-import { boundedPattern } from './bounded-pattern.ts';
+import { compileBoundedPattern } from './bounded-pattern.ts';
 
 const BOUNDS = { maxLength: 100, maxProgramSize: 1000 };
 
@@ -16,7 +16,7 @@ test('patterns within the limits compile, including those with unusual syntax', 
     'a{1000',
     ')',
   ]) {
-    const compiled = boundedPattern(text, BOUNDS);
+    const compiled = compileBoundedPattern(text, BOUNDS);
     if (text === ')') assert.equal(typeof compiled, 'string');
     else assert.ok(compiled instanceof RE2JS, `${text}: ${String(compiled)}`);
   }
@@ -25,8 +25,8 @@ test('patterns within the limits compile, including those with unusual syntax', 
 test('an oversized pattern is rejected without being compiled', (t) => {
   const compile = t.mock.method(RE2JS, 'compile');
   for (const text of ['(a{1000}){1000}', '((a{0,100}b){100}){100}', '(?:[a-z]{999}|b){999,}'])
-    assert.equal(boundedPattern(text, BOUNDS), 'its compiled program is too large', text);
+    assert.equal(compileBoundedPattern(text, BOUNDS), 'its compiled program is too large', text);
   assert.equal(compile.mock.callCount(), 0);
-  assert.equal(boundedPattern('a{1000}', BOUNDS), 'its compiled program is too large');
-  assert.equal(boundedPattern('a'.repeat(101), BOUNDS), 'it has more than 100 characters');
+  assert.equal(compileBoundedPattern('a{1000}', BOUNDS), 'its compiled program is too large');
+  assert.equal(compileBoundedPattern('a'.repeat(101), BOUNDS), 'it has more than 100 characters');
 });

@@ -8,16 +8,19 @@ export interface PatternBounds {
 }
 
 /** Matches one regex token: an escape, a character class, a counted repetition, or a single character. */
-const PART = /\\[\s\S]|\[\^?\]?(?:\\[\s\S]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
+const TOKEN = /\\[\s\S]|\[\^?\]?(?:\\[\s\S]|[^\]\\])*\]|\{(\d+)(?:,(\d*))?\}|[\s\S]/g;
 
 /**
  * Compiles an RE2 regex within the limits. On failure, returns the reason as a fragment of an error message.
  */
-export function boundedPattern(text: string, { maxLength, maxProgramSize }: PatternBounds): RE2JS | string {
+export function compileBoundedPattern(
+  text: string,
+  { maxLength, maxProgramSize }: PatternBounds,
+): RE2JS | string {
   if (text.length > maxLength) return `it has more than ${maxLength} characters`;
   const tooLarge = 'its compiled program is too large';
   // Estimate the size first, because compiling a million instructions would take a second.
-  if (roughSize(text) > 2 * maxProgramSize) return tooLarge;
+  if (estimateProgramSize(text) > 2 * maxProgramSize) return tooLarge;
   let pattern: RE2JS;
   try {
     pattern = RE2JS.compile(text);
@@ -30,26 +33,26 @@ export function boundedPattern(text: string, { maxLength, maxProgramSize }: Patt
 /**
  * Estimates the number of compiled instructions by counting tokens, multiplied by their repetition counts.
  */
-function roughSize(pattern: string): number {
+function estimateProgramSize(pattern: string): number {
   /** Sizes of the unclosed groups, innermost last. */
-  const open = [0];
-  let last = 0;
+  const groupSizes = [0];
+  let lastSize = 0;
   const add = (size: number): void => {
-    open.push((open.pop() ?? 0) + size);
+    groupSizes.push((groupSizes.pop() ?? 0) + size);
   };
-  for (const [part, min, max] of pattern.matchAll(PART)) {
-    if (part === '(') open.push(0);
-    else if (part === ')' && open.length > 1) {
-      last = open.pop() ?? 0;
-      add(last);
+  for (const [token, min, max] of pattern.matchAll(TOKEN)) {
+    if (token === '(') groupSizes.push(0);
+    else if (token === ')' && groupSizes.length > 1) {
+      lastSize = groupSizes.pop() ?? 0;
+      add(lastSize);
     } else if (min === undefined) {
-      last = 1;
+      lastSize = 1;
       add(1);
     } else {
       const times = Math.max(1, Number(min), Number(max ?? 0));
-      add(last * (times - 1));
-      last *= times;
+      add(lastSize * (times - 1));
+      lastSize *= times;
     }
   }
-  return open.reduce((sum, size) => sum + size, 0);
+  return groupSizes.reduce((sum, size) => sum + size, 0);
 }

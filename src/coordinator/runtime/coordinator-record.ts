@@ -70,13 +70,13 @@ export function encodeCoordinatorRecord(record: CoordinatorRecord): EncodedRecor
 
 /** The record types of one internal topic, by type id. */
 export class RecordTypes {
-  readonly #byNumber = new Map<number, RecordType>();
+  readonly #byTypeId = new Map<number, RecordType>();
 
   constructor(types: readonly RecordType[]) {
     for (const type of types) {
-      const number = type.keySchema.apiKey as number;
-      assert(!this.#byNumber.has(number), `duplicate record type ${number}`);
-      this.#byNumber.set(number, type);
+      const typeId = type.keySchema.apiKey as number;
+      assert(!this.#byTypeId.has(typeId), `duplicate record type ${typeId}`);
+      this.#byTypeId.set(typeId, type);
     }
   }
 
@@ -88,7 +88,7 @@ export class RecordTypes {
   decode(key: Buffer, value: Buffer | null): CoordinatorRecord | null {
     if (key.length < TYPE_BYTES)
       throw new ProtocolError('length', 'coordinator record key is too short to contain a type');
-    const type = this.#byNumber.get(key.readInt16BE(0));
+    const type = this.#byTypeId.get(key.readInt16BE(0));
     if (type === undefined) return null;
     const decodedKey = codecOf(type.keySchema, 0).decode(key, TYPE_BYTES);
     if (value === null) return { type, key: decodedKey, value: null, version: type.writtenVersion };

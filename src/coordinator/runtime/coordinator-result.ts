@@ -18,7 +18,7 @@ export interface CoordinatorResult<R> {
   /** If not `NONE`, the whole operation was rejected without changing any state. */
   readonly errorCode: ErrorCode;
   /** False if the operation has already applied the records' changes, so they must not be replayed. */
-  readonly replayed: boolean;
+  readonly shouldReplay: boolean;
   /** False if the records may be split across batches, because any prefix of them is valid on its own. */
   readonly atomic: boolean;
   /** If set, the records belong to this producer's transaction and take effect when it commits. */
@@ -31,47 +31,50 @@ export interface CoordinatorResult<R> {
 }
 
 /** Completes a pending request. Called at most once. */
-export type Answer<R> = (response: R) => void;
+export type ResponseCallback<R> = (response: R) => void;
 
 const NO_RECORDS: readonly CoordinatorRecord[] = [];
 
 /** A result with no records and no response. */
-export const NOTHING: CoordinatorResult<never> = {
+export const EMPTY_RESULT: CoordinatorResult<never> = {
   records: NO_RECORDS,
   response: null,
   errorCode: ErrorCode.NONE,
-  replayed: true,
+  shouldReplay: true,
   atomic: true,
   producer: null,
   onSettled: null,
 };
 
-export function refused(errorCode: ErrorCode): CoordinatorResult<never> {
-  return { ...NOTHING, errorCode };
+export function errorResult(errorCode: ErrorCode): CoordinatorResult<never> {
+  return { ...EMPTY_RESULT, errorCode };
 }
 
 /** A response without records. It is sent once the state it was read from is committed. */
-export function answered<R>(response: R): CoordinatorResult<R> {
-  return { ...NOTHING, response };
+export function responseResult<R>(response: R): CoordinatorResult<R> {
+  return { ...EMPTY_RESULT, response };
 }
 
 /** Records to append and replay, and a response to send once they are committed. */
-export function written<R>(records: readonly CoordinatorRecord[], response: R | null): CoordinatorResult<R> {
-  return { ...NOTHING, records, response };
-}
-
-/** Like `writeResult`, but the records may be split across batches, so there can be any number of them. */
-export function writtenInParts<R>(
+export function writeResult<R>(
   records: readonly CoordinatorRecord[],
   response: R | null,
 ): CoordinatorResult<R> {
-  return { ...NOTHING, records, response, atomic: false };
+  return { ...EMPTY_RESULT, records, response };
+}
+
+/** Like `writeResult`, but the records may be split across batches, so there can be any number of them. */
+export function nonAtomicWriteResult<R>(
+  records: readonly CoordinatorRecord[],
+  response: R | null,
+): CoordinatorResult<R> {
+  return { ...EMPTY_RESULT, records, response, atomic: false };
 }
 
 /** Records whose changes are already applied. `onSettled` must revert the changes if the write fails. */
-export function recorded(
+export function appliedWriteResult(
   records: readonly CoordinatorRecord[],
   onSettled: (errorCode: ErrorCode) => void,
 ): CoordinatorResult<never> {
-  return { ...NOTHING, records, replayed: false, onSettled };
+  return { ...EMPTY_RESULT, records, shouldReplay: false, onSettled };
 }

@@ -22,7 +22,7 @@ export interface PendingOperation {
 }
 
 /** A transaction marker, which is written as a separate batch. */
-export interface TransactionEnd extends TransactionalProducer {
+export interface TransactionMarker extends TransactionalProducer {
   readonly coordinatorEpoch: number;
   readonly isCommitted: boolean;
   /** The `transaction.version` under which the transaction was ended. */
@@ -41,7 +41,7 @@ export class ShardBatch {
   /** The transactional producer of the records; null for a non-transactional batch. */
   readonly producer: TransactionalProducer | null;
   /** Set if the batch is a transaction marker, in which case it has no records. */
-  readonly end: TransactionEnd | null;
+  readonly marker: TransactionMarker | null;
   sizeBytes = BATCH_HEADER_BYTES;
   #pending: PendingOperation[] = [];
   #settledUpTo = 0;
@@ -51,10 +51,10 @@ export class ShardBatch {
     timestampMs: number;
     dueMs: number;
     producer?: TransactionalProducer | null;
-    end?: TransactionEnd;
+    marker?: TransactionMarker;
   }) {
     this.producer = init.producer ?? null;
-    this.end = init.end ?? null;
+    this.marker = init.marker ?? null;
     this.baseOffset = init.baseOffset;
     this.timestampMs = init.timestampMs;
     this.dueMs = init.dueMs;
@@ -62,7 +62,7 @@ export class ShardBatch {
 
   /** Offset after the last record (exclusive). */
   get endOffset(): number {
-    return this.baseOffset + (this.end === null ? this.records.length : 1);
+    return this.baseOffset + (this.marker === null ? this.records.length : 1);
   }
 
   add(record: EncodedRecord): void {
@@ -70,7 +70,7 @@ export class ShardBatch {
     this.sizeBytes += recordBytes(record);
   }
 
-  wait(operation: PendingOperation): void {
+  addPending(operation: PendingOperation): void {
     this.#pending.push(operation);
   }
 
@@ -90,14 +90,14 @@ export class ShardBatch {
    * Completes all pending operations.
    * @param readOnlyErrorCode the outcome for operations that have no records in this batch
    */
-  settle(errorCode: ErrorCode, readersCode: ErrorCode = errorCode): void {
+  settle(errorCode: ErrorCode, readOnlyErrorCode: ErrorCode = errorCode): void {
     const pending = this.#pending;
     const from = this.#settledUpTo;
     this.#pending = [];
     this.#settledUpTo = 0;
     for (let i = from; i < pending.length; i++) {
       const operation = pending[i] as PendingOperation;
-      operation.settle(operation.hasRecords ? errorCode : readersCode);
+      operation.settle(operation.hasRecords ? errorCode : readOnlyErrorCode);
     }
   }
 }

@@ -1,7 +1,7 @@
 import { type Timer, TimerWheel, type WheelClock } from '../../base/timer-wheel.ts';
 
 /** A manually advanced clock that reports the time of the last event. */
-class HeldClock implements WheelClock {
+class ManualClock implements WheelClock {
   nowMs = 0;
   deadlineMs = Number.POSITIVE_INFINITY;
   #callback: (() => void) | null = null;
@@ -30,7 +30,7 @@ class HeldClock implements WheelClock {
 
 /** A shard's timers, on a timer wheel that advances only when the caller supplies the time. */
 export class ShardTimers {
-  readonly #clock = new HeldClock();
+  readonly #clock = new ManualClock();
   readonly #wheel: TimerWheel;
 
   constructor(nowMs: number) {

@@ -8,13 +8,19 @@ import type { TimelineMap } from '../../base/timeline.ts';
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
 import { offsetCommitRecord } from '../group/group-records.ts';
 import type { CoordinatorRecord } from './coordinator-record.ts';
-import { answered, NOTHING, refused, written, writtenInParts } from './coordinator-result.ts';
+import {
+  responseResult,
+  EMPTY_RESULT,
+  errorResult,
+  writeResult,
+  nonAtomicWriteResult,
+} from './coordinator-result.ts';
 import type { Coordinator, ShardContext } from './coordinator.ts';
 import { partitionFor } from './partition-for.ts';
 import { Shard, type ShardOptions } from './shard.ts';
 
 /** A minimal coordinator that stores numbers by name. */
-class Numbers implements Coordinator {
+class NumberCoordinator implements Coordinator {
   readonly context: ShardContext;
   readonly values: TimelineMap<string, number>;
   loaded = false;
@@ -45,7 +51,7 @@ class Numbers implements Coordinator {
 const NOW = { monotonicMs: 0, wallMs: 1_000 };
 const at = (monotonicMs: number) => ({ monotonicMs, wallMs: 1_000 + monotonicMs });
 
-function set(name: string, value: number, metadata = ''): CoordinatorRecord {
+function setRecord(name: string, value: number, metadata = ''): CoordinatorRecord {
   return offsetCommitRecord(
     { groupId: 'g', topic: name, partition: 0 },
     {
@@ -60,10 +66,10 @@ function set(name: string, value: number, metadata = ''): CoordinatorRecord {
   );
 }
 
-function bench(options: Partial<ShardOptions<Numbers>> = {}) {
-  const shard = new Shard<Numbers>(
+function createFixture(options: Partial<ShardOptions<NumberCoordinator>> = {}) {
+  const shard = new Shard<NumberCoordinator>(
     {
-      create: (context) => new Numbers(context),
+      create: (context) => new NumberCoordinator(context),
       random: new Random(1),
       maxBatchBytes: () => 1_000,
       lingerMs: -1,
@@ -79,7 +85,7 @@ function bench(options: Partial<ShardOptions<Numbers>> = {}) {
   const outcomes: string[] = [];
   const put = (name: string, value: number, nowMs = 0): void =>
     shard.write(
-      () => written([set(name, value)], value),
+      () => writeResult([setRecord(name, value)], value),
       at(nowMs),
       (errorCode, response) => outcomes.push(`${name}:${errorCode}:${response}`),
     );
@@ -87,14 +93,14 @@ function bench(options: Partial<ShardOptions<Numbers>> = {}) {
 }
 
 /** Creates a shard that has been loaded from an empty log. */
-function activeBench(options: Partial<ShardOptions<Numbers>> = {}) {
-  const made = bench(options);
-  made.shard.loaded(0, 0, NOW);
-  return made;
+function createActiveFixture(options: Partial<ShardOptions<NumberCoordinator>> = {}) {
+  const fixture = createFixture(options);
+  fixture.shard.loaded(0, 0, NOW);
+  return fixture;
 }
 
 test('operations in one event loop iteration share a batch, apply immediately, and complete on commit', () => {
-  const { shard, outcomes, put, values } = activeBench();
+  const { shard, outcomes, put, values } = createActiveFixture();
   put('a', 1);
   put('b', 2);
   assert.deepEqual(values(), { a: 1, b: 2 });
@@ -113,14 +119,14 @@ test('operations in one event loop iteration share a batch, apply immediately, a
 });
 
 test('reads see only committed state, even after newer batches are written', () => {
-  const { shard, put } = activeBench();
+  const { shard, put } = createActiveFixture();
   const read = (): Record<string, number> => {
     let seen = {};
     shard.read(
-      (numbers) => Object.fromEntries(numbers.context.committed(numbers.values)),
+      (coordinator) => Object.fromEntries(coordinator.context.committed(coordinator.values)),
       NOW,
-      (_, found) => {
-        seen = found ?? {};
+      (_, result) => {
+        seen = result ?? {};
       },
     );
     return seen;
@@ -140,7 +146,7 @@ test('reads see only committed state, even after newer batches are written', () 
 });
 
 test('a failed append rolls back its batch and all later ones, but no earlier ones', () => {
-  const { shard, outcomes, put, values } = activeBench();
+  const { shard, outcomes, put, values } = createActiveFixture();
   put('a', 1);
   shard.takeBatch(0);
   shard.appended(0);
@@ -163,10 +169,10 @@ test('a failed append rolls back its batch and all later ones, but no earlier on
 });
 
 test('only the writers of a rejected batch get its error; other operations get a retriable one', () => {
-  const { shard, outcomes, put } = activeBench();
+  const { shard, outcomes, put } = createActiveFixture();
   put('fenced', 1);
   shard.write(
-    () => answered('seen'),
+    () => responseResult('seen'),
     NOW,
     (errorCode) => outcomes.push(`reader:${errorCode}`),
   );
@@ -182,12 +188,12 @@ test('only the writers of a rejected batch get its error; other operations get a
 
 test('a record that cannot be replayed never reaches the log', () => {
   const errors: unknown[] = [];
-  const { shard, outcomes, put, values } = activeBench({ onError: (error) => errors.push(error) });
+  const { shard, outcomes, put, values } = createActiveFixture({ onError: (error) => errors.push(error) });
   put('a', 1);
   // `NumberCoordinator` cannot replay a tombstone.
-  const records = [set('b', 2), { ...set('c', 3), value: null }];
+  const records = [setRecord('b', 2), { ...setRecord('c', 3), value: null }];
   shard.write(
-    () => written(records, null),
+    () => writeResult(records, null),
     NOW,
     (errorCode) => outcomes.push(`bad:${errorCode}`),
   );
@@ -204,10 +210,10 @@ test('a record that cannot be replayed never reaches the log', () => {
 
 test('an operation or callback that throws is reported and does not affect the others', () => {
   const errors: unknown[] = [];
-  const { shard, outcomes, put } = activeBench({ onError: (error) => errors.push(error) });
+  const { shard, outcomes, put } = createActiveFixture({ onError: (error) => errors.push(error) });
   const bug = (): never => assert.fail('bug');
   shard.write(bug, NOW, (errorCode) => outcomes.push(`bad:${errorCode}`));
-  shard.write(() => written([set('a', 1)], null), NOW, bug);
+  shard.write(() => writeResult([setRecord('a', 1)], null), NOW, bug);
   put('b', 2);
   shard.takeBatch(0);
   shard.appended(0);
@@ -217,17 +223,17 @@ test('an operation or callback that throws is reported and does not affect the o
 });
 
 test('an operation without records waits only until the state it read is committed', () => {
-  const { shard, outcomes, put } = activeBench();
-  const look = (): void =>
+  const { shard, outcomes, put } = createActiveFixture();
+  const runReadOnly = (): void =>
     shard.write(
-      () => answered('seen'),
+      () => responseResult('seen'),
       NOW,
       (errorCode, response) => outcomes.push(`${errorCode}:${response}`),
     );
-  look();
+  runReadOnly();
   assert.deepEqual(outcomes, ['0:seen']);
   put('a', 1);
-  look();
+  runReadOnly();
   shard.takeBatch(0);
   shard.appended(0);
   assert.deepEqual(outcomes, ['0:seen']);
@@ -236,9 +242,9 @@ test('an operation without records waits only until the state it read is committ
 });
 
 test('a rejected operation writes nothing and completes immediately', () => {
-  const { shard, outcomes } = activeBench();
+  const { shard, outcomes } = createActiveFixture();
   shard.write(
-    () => refused(ErrorCode.UNKNOWN_MEMBER_ID),
+    () => errorResult(ErrorCode.UNKNOWN_MEMBER_ID),
     NOW,
     (errorCode) => outcomes.push(String(errorCode)),
   );
@@ -247,7 +253,7 @@ test('a rejected operation writes nothing and completes immediately', () => {
 });
 
 test('a full batch rolls over to a new one, and records too large for any batch are rejected', () => {
-  const { shard, outcomes, put } = activeBench();
+  const { shard, outcomes, put } = createActiveFixture();
   for (let i = 0; i < 20; i++) put(`n${i}`, i);
   const sizes: number[] = [];
   let endOffset = 0;
@@ -261,7 +267,7 @@ test('a full batch rolls over to a new one, and records too large for any batch 
   assert.ok(sizes.length > 1);
   assert.equal(endOffset, 20);
   shard.write(
-    () => written([set('x', 1, 'y'.repeat(2_000))], 1),
+    () => writeResult([setRecord('x', 1, 'y'.repeat(2_000))], 1),
     NOW,
     (errorCode) => outcomes.push(String(errorCode)),
   );
@@ -270,19 +276,19 @@ test('a full batch rolls over to a new one, and records too large for any batch 
 });
 
 test('a batch waits for the linger time, and with zero linger each operation gets its own batch', () => {
-  const lingering = activeBench({ lingerMs: 10 });
+  const lingering = createActiveFixture({ lingerMs: 10 });
   lingering.put('a', 1);
   assert.equal(lingering.shard.takeBatch(9), null);
   assert.equal(lingering.shard.nextDeadlineMs(), 10);
   assert.equal(lingering.shard.takeBatch(10)?.records.length, 1);
-  const immediate = activeBench({ lingerMs: 0 });
+  const immediate = createActiveFixture({ lingerMs: 0 });
   immediate.put('a', 1);
   immediate.put('b', 2);
   assert.equal(immediate.shard.takeBatch(0)?.records.length, 1);
 });
 
 test('a timed-out operation fails exactly once, and its record may still be committed', () => {
-  const { shard, outcomes, put, values } = activeBench();
+  const { shard, outcomes, put, values } = createActiveFixture();
   put('a', 1, 100);
   shard.takeBatch(100);
   shard.appended(0);
@@ -297,9 +303,9 @@ test('a timed-out operation fails exactly once, and its record may still be comm
 });
 
 test('a loading or closed shard rejects operations', () => {
-  const { shard, outcomes, put } = bench();
+  const { shard, outcomes, put } = createFixture();
   put('a', 1);
-  shard.replay(set('old', 9), 0, -1);
+  shard.replay(setRecord('old', 9), 0, -1);
   shard.loaded(1, 1, NOW);
   assert.ok(shard.coordinator.loaded);
   put('b', 2);
@@ -315,25 +321,25 @@ test('a loading or closed shard rejects operations', () => {
 });
 
 test('an append at an unexpected offset is reported as a concurrent writer', () => {
-  const { shard, put } = activeBench();
+  const { shard, put } = createActiveFixture();
   put('a', 1);
   shard.takeBatch(0);
   assert.equal(shard.appended(5), false);
 });
 
 test('a timer runs its operation in the shard, and no timer fires after the shard is closed', () => {
-  const { shard, outcomes } = activeBench();
+  const { shard, outcomes } = createActiveFixture();
   const { context } = shard.coordinator;
   const timer = new CallbackTimer(() =>
     context.perform(() => {
       outcomes.push('due');
-      return written([set('late', 1)], null);
+      return writeResult([setRecord('late', 1)], null);
     }),
   );
   shard.write(
     () => {
       context.schedule(timer, 50);
-      return NOTHING;
+      return EMPTY_RESULT;
     },
     NOW,
     () => {},
@@ -362,23 +368,23 @@ test('partitionFor matches the Java test vectors', () => {
 });
 
 test('until the loaded records are committed, reads are rejected and operations wait', () => {
-  const { shard, outcomes, put } = bench();
+  const { shard, outcomes, put } = createFixture();
   const read = (): string => {
-    let found = '';
+    let result = '';
     shard.read(
       ({ context, values }) => context.committed(values).get('a') ?? null,
       NOW,
-      (errorCode, value) => (found = `${errorCode}:${value}`),
+      (errorCode, value) => (result = `${errorCode}:${value}`),
     );
-    return found;
+    return result;
   };
-  const refused = `${ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}:null`;
-  for (let offset = 0; offset < 4; offset++) shard.replay(set('a', offset + 1), offset, -1);
+  const loadInProgress = `${ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}:null`;
+  for (let offset = 0; offset < 4; offset++) shard.replay(setRecord('a', offset + 1), offset, -1);
   shard.loaded(4, 0, NOW);
   // These records may have been acknowledged before the restart, under a high watermark that was lost.
-  assert.equal(read(), refused);
+  assert.equal(read(), loadInProgress);
   shard.write(
-    ({ values }) => answered(values.get('a') ?? 0),
+    ({ values }) => responseResult(values.get('a') ?? 0),
     NOW,
     (errorCode, value) => outcomes.push(`seen:${errorCode}:${value}`),
   );
@@ -386,7 +392,7 @@ test('until the loaded records are committed, reads are rejected and operations 
   shard.takeBatch(0);
   assert.ok(shard.appended(4));
   shard.committed(3, NOW);
-  assert.equal(read(), refused);
+  assert.equal(read(), loadInProgress);
   assert.deepEqual(outcomes, []);
   shard.committed(4, NOW);
   assert.equal(read(), '0:4');
@@ -398,10 +404,10 @@ test('until the loaded records are committed, reads are rejected and operations 
 });
 
 test('the coordinator sees loaded records as committed, and they are never rolled back', () => {
-  const { shard, put } = bench();
+  const { shard, put } = createFixture();
   const { context, values } = shard.coordinator;
-  shard.replay(set('a', 1), 0, -1);
-  shard.replay(set('a', 2), 1, -1);
+  shard.replay(setRecord('a', 1), 0, -1);
+  shard.replay(setRecord('a', 2), 1, -1);
   shard.loaded(2, 1, NOW);
   put('a', 3);
   assert.equal(context.committed(values).get('a'), 2);
@@ -415,17 +421,17 @@ test('the coordinator sees loaded records as committed, and they are never rolle
 });
 
 test('non-atomic records are split across as many batches as needed', () => {
-  const { shard, outcomes, values } = activeBench();
-  const records = Array.from({ length: 20 }, (_, i) => set('a', i, 'x'.repeat(300)));
-  const put = (what: readonly CoordinatorRecord[], make: typeof written): void =>
+  const { shard, outcomes, values } = createActiveFixture();
+  const records = Array.from({ length: 20 }, (_, i) => setRecord('a', i, 'x'.repeat(300)));
+  const put = (toWrite: readonly CoordinatorRecord[], toResult: typeof writeResult): void =>
     shard.write(
-      () => make(what, 0),
+      () => toResult(toWrite, 0),
       NOW,
-      (errorCode) => outcomes.push(`${what.length}:${errorCode}`),
+      (errorCode) => outcomes.push(`${toWrite.length}:${errorCode}`),
     );
-  put(records, written);
+  put(records, writeResult);
   assert.deepEqual(outcomes, [`20:${ErrorCode.RECORD_LIST_TOO_LARGE}`]);
-  put(records, writtenInParts);
+  put(records, nonAtomicWriteResult);
   assert.deepEqual(values(), { a: 19 });
   let endOffset = 0;
   for (let batch = shard.takeBatch(0); batch !== null; batch = shard.takeBatch(0)) {
@@ -441,7 +447,7 @@ test('non-atomic records are split across as many batches as needed', () => {
     );
   }
   assert.deepEqual(outcomes.slice(1), ['20:0']);
-  put([set('b', 1), set('b', 2, 'x'.repeat(2_000))], writtenInParts);
+  put([setRecord('b', 1), setRecord('b', 2, 'x'.repeat(2_000))], nonAtomicWriteResult);
   assert.deepEqual(outcomes.slice(2), [`2:${ErrorCode.RECORD_LIST_TOO_LARGE}`]);
   shard.checkInvariants();
 });

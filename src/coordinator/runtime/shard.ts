@@ -10,7 +10,7 @@ import { rollbackError } from './append-error.ts';
 import { type CoordinatorRecord, type EncodedRecord, encodeCoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult, TransactionalProducer } from './coordinator-result.ts';
 import type { Coordinator, ShardContext } from './coordinator.ts';
-import { type PendingOperation, recordBytes, ShardBatch, type TransactionEnd } from './shard-batch.ts';
+import { type PendingOperation, recordBytes, ShardBatch, type TransactionMarker } from './shard-batch.ts';
 import { ShardTimers } from './shard-timers.ts';
 
 export interface ShardOptions<C extends Coordinator> {
@@ -71,7 +71,7 @@ export class Shard<C extends Coordinator> {
   readonly #written: ShardBatch[] = [];
   #appending: ShardBatch | null = null;
   /** Sealed batches waiting for the in-flight append to finish. */
-  readonly #full: ShardBatch[] = [];
+  readonly #sealed: ShardBatch[] = [];
   #open: ShardBatch | null = null;
   #queuedBytes = 0;
   /** Offset of the next record to be replayed. */
@@ -145,7 +145,7 @@ export class Shard<C extends Coordinator> {
     this.#timers.close();
     const batches = [...this.#written, ...this.#unwritten()];
     this.#written.length = 0;
-    this.#forgetUnwritten();
+    this.#clearUnwritten();
     for (const batch of batches) batch.settle(errorCode);
     if (wasActive) this.#guard(() => this.coordinator.onUnloaded());
   }
@@ -157,8 +157,8 @@ export class Shard<C extends Coordinator> {
    * failure.
    */
   write<R>(operation: (coordinator: C) => CoordinatorResult<R>, now: Now, done: OperationCallback<R>): void {
-    const refusal = this.#refusal();
-    if (refusal !== ErrorCode.NONE) return done(refusal, null);
+    const errorCode = this.#admissionError();
+    if (errorCode !== ErrorCode.NONE) return done(errorCode, null);
     this.#setNow(now);
     return this.#run(() => operation(this.coordinator), done);
   }
@@ -166,15 +166,15 @@ export class Shard<C extends Coordinator> {
   /**
    * Reads committed state. Fails with `COORDINATOR_LOAD_IN_PROGRESS` until all loaded records are committed.
    */
-  read<R>(look: (coordinator: C) => R, now: Now, done: OperationCallback<R>): void {
-    if (this.#state !== 'active') return done(this.#refusal(), null);
+  read<R>(query: (coordinator: C) => R, now: Now, done: OperationCallback<R>): void {
+    if (this.#state !== 'active') return done(this.#admissionError(), null);
     if (this.#committedEndOffset < this.#loadedEndOffset)
       return done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, null);
     this.#setNow(now);
-    return done(ErrorCode.NONE, look(this.coordinator));
+    return done(ErrorCode.NONE, query(this.coordinator));
   }
 
-  #refusal(): ErrorCode {
+  #admissionError(): ErrorCode {
     if (this.#state === 'loading') return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (this.#state === 'closed') return ErrorCode.NOT_COORDINATOR;
     return this.#queuedBytes < MAX_QUEUED_BYTES ? ErrorCode.NONE : ErrorCode.COORDINATOR_NOT_AVAILABLE;
@@ -211,7 +211,7 @@ export class Shard<C extends Coordinator> {
         batch = added;
       }
     }
-    batch?.wait(pending);
+    batch?.addPending(pending);
     if (this.#options.lingerMs === 0 && records.length > 0) this.#seal();
     this.#options.onWork();
     return undefined;
@@ -233,7 +233,7 @@ export class Shard<C extends Coordinator> {
    */
   #add(
     records: readonly CoordinatorRecord[],
-    { replayed, producer }: Pick<CoordinatorResult<unknown>, 'replayed' | 'producer'>,
+    { shouldReplay, producer }: Pick<CoordinatorResult<unknown>, 'shouldReplay' | 'producer'>,
   ): ShardBatch | ErrorCode {
     let batch: ShardBatch | null = null;
     try {
@@ -242,7 +242,7 @@ export class Shard<C extends Coordinator> {
       if (batch === null) return ErrorCode.RECORD_LIST_TOO_LARGE;
       for (const record of encoded) batch.add(record);
       const producerId = producer?.producerId ?? -1;
-      if (replayed)
+      if (shouldReplay)
         records.forEach((record, i) => this.coordinator.replay(record, this.#nextOffset + i, producerId));
       this.#nextOffset += records.length;
       return batch;
@@ -267,7 +267,7 @@ export class Shard<C extends Coordinator> {
 
   /** Returns the newest uncommitted batch, or null. */
   #newestBatch(): ShardBatch | null {
-    return this.#open ?? this.#full.at(-1) ?? this.#appending ?? this.#written.at(-1) ?? null;
+    return this.#open ?? this.#sealed.at(-1) ?? this.#appending ?? this.#written.at(-1) ?? null;
   }
 
   /** Returns a batch with room for the records, or null if they exceed the maximum batch size. */
@@ -275,8 +275,9 @@ export class Shard<C extends Coordinator> {
     const maxBytes = this.#options.maxBatchBytes();
     let addedBytes = 0;
     for (const record of encoded) addedBytes += recordBytes(record);
-    const isOthers = !isSame(this.#open?.producer ?? null, producer);
-    if (this.#open !== null && (isOthers || this.#open.sizeBytes + addedBytes > maxBytes)) this.#seal();
+    const isDifferentProducer = !isSameProducer(this.#open?.producer ?? null, producer);
+    if (this.#open !== null && (isDifferentProducer || this.#open.sizeBytes + addedBytes > maxBytes))
+      this.#seal();
     if (this.#open === null) {
       const { lingerMs } = this.#options;
       const batch = new ShardBatch({
@@ -296,18 +297,18 @@ export class Shard<C extends Coordinator> {
    * Writes a transaction marker, which commits or discards the producer's records in this shard. `done` is
    * called as in `write`.
    */
-  endTransaction(end: TransactionEnd, now: Now, done: OperationCallback<null>): void {
-    const refusal = this.#refusal();
-    if (refusal !== ErrorCode.NONE) return done(refusal, null);
+  endTransaction(marker: TransactionMarker, now: Now, done: OperationCallback<null>): void {
+    const errorCode = this.#admissionError();
+    if (errorCode !== ErrorCode.NONE) return done(errorCode, null);
     this.#setNow(now);
     this.#seal();
     const times = { timestampMs: this.#now.wallMs, dueMs: this.#now.monotonicMs };
-    const batch = new ShardBatch({ baseOffset: this.#nextOffset, ...times, end });
-    this.coordinator.replayTransactionEnd(end.producerId, end.isCommitted);
+    const batch = new ShardBatch({ baseOffset: this.#nextOffset, ...times, marker });
+    this.coordinator.replayTransactionEnd(marker.producerId, marker.isCommitted);
     this.#nextOffset++;
-    this.#full.push(batch);
+    this.#sealed.push(batch);
     this.#timeline.snapshot(batch.endOffset);
-    batch.wait({
+    batch.addPending({
       deadlineMs: this.#now.monotonicMs + this.#options.writeTimeoutMs,
       hasRecords: true,
       settle: (outcome) => this.#guard(() => done(outcome, null)),
@@ -317,14 +318,14 @@ export class Shard<C extends Coordinator> {
 
   /** True if a marker for this producer is queued or being appended. */
   hasUnwrittenMarker(producerId: number): boolean {
-    return this.#unwritten().some(({ end }) => end?.producerId === producerId);
+    return this.#unwritten().some(({ marker }) => marker?.producerId === producerId);
   }
 
   #seal(): void {
     const batch = this.#open;
     if (batch === null) return;
     this.#open = null;
-    this.#full.push(batch);
+    this.#sealed.push(batch);
     this.#timeline.snapshot(batch.endOffset);
   }
 
@@ -335,8 +336,8 @@ export class Shard<C extends Coordinator> {
    */
   takeBatch(nowMs: number): ShardBatch | null {
     if (this.#appending !== null) return null;
-    if (this.#full.length === 0 && this.#open !== null && this.#open.dueMs <= nowMs) this.#seal();
-    const batch = this.#full.shift() ?? null;
+    if (this.#sealed.length === 0 && this.#open !== null && this.#open.dueMs <= nowMs) this.#seal();
+    const batch = this.#sealed.shift() ?? null;
     this.#appending = batch;
     return batch;
   }
@@ -353,7 +354,7 @@ export class Shard<C extends Coordinator> {
     this.#queuedBytes -= batch.sizeBytes - EMPTY_BATCH_BYTES;
     this.#written.push(batch);
     this.#writtenEndOffset = batch.endOffset;
-    if (this.#full.length > 0 || this.#open !== null) this.#options.onWork();
+    if (this.#sealed.length > 0 || this.#open !== null) this.#options.onWork();
     return baseOffset === batch.baseOffset;
   }
 
@@ -363,12 +364,12 @@ export class Shard<C extends Coordinator> {
     this.#setNow(now);
     const [rejected, ...later] = this.#unwritten();
     const { baseOffset } = this.#appending;
-    this.#forgetUnwritten();
+    this.#clearUnwritten();
     this.#timeline.rollbackTo(baseOffset);
     this.#nextOffset = baseOffset;
-    const othersCode = rollbackError(errorCode);
-    rejected?.settle(errorCode, othersCode);
-    for (const batch of later) batch.settle(othersCode);
+    const rollbackErrorCode = rollbackError(errorCode);
+    rejected?.settle(errorCode, rollbackErrorCode);
+    for (const batch of later) batch.settle(rollbackErrorCode);
   }
 
   /** Called whenever the partition's high watermark changes. */
@@ -385,14 +386,14 @@ export class Shard<C extends Coordinator> {
   }
 
   #unwritten(): ShardBatch[] {
-    const batches = this.#appending === null ? [...this.#full] : [this.#appending, ...this.#full];
+    const batches = this.#appending === null ? [...this.#sealed] : [this.#appending, ...this.#sealed];
     if (this.#open !== null) batches.push(this.#open);
     return batches;
   }
 
-  #forgetUnwritten(): void {
+  #clearUnwritten(): void {
     this.#appending = null;
-    this.#full.length = 0;
+    this.#sealed.length = 0;
     this.#open = null;
     this.#queuedBytes = 0;
   }
@@ -404,7 +405,7 @@ export class Shard<C extends Coordinator> {
     if (this.#state !== 'active') return null;
     let next = this.#timers.nextDeadlineMs ?? Number.POSITIVE_INFINITY;
     if (this.#appending === null && this.#open !== null) next = Math.min(next, this.#open.dueMs);
-    for (const batch of this.#inOrder()) {
+    for (const batch of this.#uncommittedBatches()) {
       const deadlineMs = batch.firstDeadlineMs;
       if (deadlineMs === null) continue;
       next = Math.min(next, deadlineMs);
@@ -417,14 +418,14 @@ export class Shard<C extends Coordinator> {
   tick(now: Now): void {
     if (this.#state !== 'active') return;
     this.#setNow(now);
-    for (const batch of this.#inOrder()) batch.expire(now.monotonicMs);
+    for (const batch of this.#uncommittedBatches()) batch.expire(now.monotonicMs);
     this.#timers.advance(now.monotonicMs);
   }
 
-  *#inOrder(): IterableIterator<ShardBatch> {
+  *#uncommittedBatches(): IterableIterator<ShardBatch> {
     yield* this.#written;
     if (this.#appending !== null) yield this.#appending;
-    yield* this.#full;
+    yield* this.#sealed;
     if (this.#open !== null) yield this.#open;
   }
 
@@ -486,6 +487,6 @@ export class Shard<C extends Coordinator> {
 
 const EMPTY_BATCH_BYTES = new ShardBatch({ baseOffset: 0, timestampMs: 0, dueMs: 0 }).sizeBytes;
 
-function isSame(a: TransactionalProducer | null, b: TransactionalProducer | null): boolean {
+function isSameProducer(a: TransactionalProducer | null, b: TransactionalProducer | null): boolean {
   return a?.producerId === b?.producerId && a?.producerEpoch === b?.producerEpoch;
 }

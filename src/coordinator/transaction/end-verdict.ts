@@ -6,61 +6,62 @@ import {
   isExhausted,
   type Transaction,
   TransactionState,
-  VERSION_WITH_NEW_EPOCHS,
+  FIRST_VERSION_WITH_EPOCH_BUMP,
 } from './transaction.ts';
 
 /** `end`: end the transaction now. `done`: the request is a retry of one that already succeeded. */
-export type Verdict = 'end' | 'done' | ErrorCode;
+export type EndTxnDecision = 'end' | 'done' | ErrorCode;
 
 /** Returns true for a commit state, false for an abort state, and null otherwise. */
-function decisionOf(state: TransactionState): boolean | null {
+function isCommitState(state: TransactionState): boolean | null {
   if (state === TransactionState.PREPARE_COMMIT || state === TransactionState.COMPLETE_COMMIT) return true;
   if (state === TransactionState.PREPARE_ABORT || state === TransactionState.COMPLETE_ABORT) return false;
   return null;
 }
 
 /** Validates EndTxn from a producer that keeps its epoch across transactions. */
-export function verdictOnEnd(
-  known: Transaction,
+export function validateEndTxn(
+  transaction: Transaction,
   producer: TransactionalProducer,
   isCommitted: boolean,
-): Verdict {
-  if (known.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  if (known.producerEpoch !== producer.producerEpoch) return ErrorCode.PRODUCER_FENCED;
-  if (known.state === TransactionState.ONGOING) return 'end';
-  if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
-  return decisionOf(known.state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
+): EndTxnDecision {
+  if (transaction.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+  if (transaction.producerEpoch !== producer.producerEpoch) return ErrorCode.PRODUCER_FENCED;
+  if (transaction.state === TransactionState.ONGOING) return 'end';
+  if (isEnding(transaction)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+  return isCommitState(transaction.state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
 }
 
 /**
  * Validates EndTxn from a producer whose epoch is bumped by every transaction (KIP-890). A retry is
  * recognized by its previous epoch (docs/formats.md §28).
  */
-export function verdictOnEndWithNewEpoch(
-  known: Transaction,
+export function validateEndTxnWithEpochBump(
+  transaction: Transaction,
   producer: TransactionalProducer,
   isCommitted: boolean,
-): Verdict {
-  if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
-  const { state, producerEpoch } = known;
+): EndTxnDecision {
+  if (isEnding(transaction)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+  const { state, producerEpoch } = transaction;
   const isCurrent = producer.producerEpoch === producerEpoch;
   const isRetryAfterRotation =
-    known.previousProducerId === producer.producerId &&
-    known.producerId !== producer.producerId &&
+    transaction.previousProducerId === producer.producerId &&
+    transaction.producerId !== producer.producerId &&
     isExhausted(producer.producerEpoch) &&
     producerEpoch === 0;
   // Accept the previous epoch only if an EndTxn caused the bump. Under the old protocol it belongs to a
   // fenced producer, which would otherwise learn the current epoch and keep writing.
-  const isBumped = known.version >= VERSION_WITH_NEW_EPOCHS && producerEpoch === producer.producerEpoch + 1;
+  const isBumped =
+    transaction.version >= FIRST_VERSION_WITH_EPOCH_BUMP && producerEpoch === producer.producerEpoch + 1;
   const isRetry = isRetryAfterRotation || isBumped;
-  if (known.producerId !== producer.producerId && !isRetryAfterRotation)
+  if (transaction.producerId !== producer.producerId && !isRetryAfterRotation)
     return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
   if (state === TransactionState.ONGOING) return isCurrent ? 'end' : ErrorCode.PRODUCER_FENCED;
   if (state === TransactionState.EMPTY) {
     if (!isCurrent) return ErrorCode.PRODUCER_FENCED;
     return isCommitted ? ErrorCode.INVALID_TXN_STATE : 'end';
   }
-  if (isRetry) return decisionOf(state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
+  if (isRetry) return isCommitState(state) === isCommitted ? 'done' : ErrorCode.INVALID_TXN_STATE;
   if (!isCurrent) return ErrorCode.PRODUCER_FENCED;
   // There is nothing to commit, but an abort without an open transaction still bumps the epoch.
   return isCommitted ? ErrorCode.INVALID_TXN_STATE : 'end';

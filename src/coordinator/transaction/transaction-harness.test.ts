@@ -8,7 +8,7 @@ import type { ShardBatch } from '../runtime/shard-batch.ts';
 import { TRANSACTION_RECORD_TYPES } from './transaction-records.ts';
 import {
   type EndedTransaction,
-  type ProducerAnswer,
+  type ProducerIdResult,
   type ProducerIdentity,
   TransactionShard,
 } from './transaction-shard.ts';
@@ -18,11 +18,11 @@ const DAY_MS = 86_400_000;
 export const TIMEOUT_MS = 60_000;
 
 /** Runs a transaction coordinator shard on an in-memory log with a manual clock. */
-export class TransactionBench {
+export class TransactionHarness {
   version = 2;
   nowMs = 1_000;
   /** If false, batches are appended but not committed. */
-  commits = true;
+  autoCommit = true;
   readonly markers: EndedTransaction[] = [];
   readonly #log: { readonly baseOffset: number; readonly records: ShardBatch['records'] }[] = [];
   #endOffset = 0;
@@ -31,51 +31,58 @@ export class TransactionBench {
 
   /** Runs an operation and returns its response, or null if it has not completed yet. */
   run<R>(operation: (shard: TransactionShard) => CoordinatorResult<R>): R | null {
-    let answer: R | null = null;
+    let result: R | null = null;
     this.#shard.write(operation, this.#now, (errorCode, response) => {
       // While commits are disabled, an operation can complete only by timing out.
-      assert.equal(errorName(errorCode), this.commits ? 'NONE' : 'REQUEST_TIMED_OUT');
-      answer = response;
+      assert.equal(errorName(errorCode), this.autoCommit ? 'NONE' : 'REQUEST_TIMED_OUT');
+      result = response;
     });
     this.#settle();
-    return answer;
+    return result;
   }
 
   /** Runs InitProducerId and returns `id/epoch` or the error name. */
   init(id: string, expected: ProducerIdentity | null = null, timeoutMs = TIMEOUT_MS): string {
-    const ask = (newProducerId: number | null): ProducerAnswer | null =>
+    const attempt = (newProducerId: number | null): ProducerIdResult | null =>
       this.run((shard) => shard.initProducerId({ transactionalId: id, timeoutMs, expected, newProducerId }));
-    const first = ask(null);
-    return textOf(first?.errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ? ask(this.#nextProducerId++) : first);
+    const first = attempt(null);
+    return formatResult(
+      first?.errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ? attempt(this.#nextProducerId++) : first,
+    );
   }
 
   add(id: string, producer: ProducerIdentity, topics: Readonly<Record<string, readonly number[]>>): string {
-    const partitions = new Map(Object.entries(topics).map(([topic, all]) => [topic, new Set(all)]));
+    const partitions = new Map(
+      Object.entries(topics).map(([topic, partitionIds]) => [topic, new Set(partitionIds)]),
+    );
     return errorName(
       this.run((shard) => shard.addPartitions(id, producer, partitions, this.version)) ?? ErrorCode.NONE,
     );
   }
 
   end(id: string, producer: ProducerIdentity, isCommitted: boolean, version = this.version): string {
-    const ask = (newProducerId: number | null): ProducerAnswer | null =>
+    const attempt = (newProducerId: number | null): ProducerIdResult | null =>
       this.run((shard) => shard.endTransaction(id, producer, isCommitted, version, newProducerId));
-    const first = ask(null);
-    return textOf(first?.errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ? ask(this.#nextProducerId++) : first);
+    const first = attempt(null);
+    return formatResult(
+      first?.errorCode === ErrorCode.UNKNOWN_PRODUCER_ID ? attempt(this.#nextProducerId++) : first,
+    );
   }
 
   /** Completes all pending marker writes. */
   writeMarkers(): void {
-    for (const ended of this.markers.splice(0)) this.run((shard) => shard.markersWritten(ended));
+    for (const ended of this.markers.splice(0)) this.run((shard) => shard.onMarkersWritten(ended));
   }
 
   /** Returns the committed state formatted as `State id/epoch`. */
   stateOf(id: string): string {
     let text = 'unknown';
     this.#shard.read(
-      (shard) => shard.committedOf(id),
+      (shard) => shard.committedTransaction(id),
       this.#now,
-      (_errorCode, found) => {
-        if (found) text = `${STATE_NAMES[found.state]} ${found.producerId}/${found.producerEpoch}`;
+      (_errorCode, transaction) => {
+        if (transaction)
+          text = `${STATE_NAMES[transaction.state]} ${transaction.producerId}/${transaction.producerEpoch}`;
       },
     );
     return text;
@@ -99,7 +106,7 @@ export class TransactionBench {
   }
 
   /** Closes the shard and loads a new one from the log. */
-  move(): void {
+  failOver(): void {
     this.#shard.close(ErrorCode.NOT_COORDINATOR);
     this.markers.length = 0;
     this.#shard = this.#load();
@@ -115,7 +122,7 @@ export class TransactionBench {
       this.#log.push({ baseOffset: batch.baseOffset, records: [...batch.records] });
       this.#endOffset = batch.endOffset;
       assert.ok(this.#shard.appended(batch.baseOffset));
-      if (this.commits) this.commit();
+      if (this.autoCommit) this.commit();
       batch = this.#shard.takeBatch(this.nowMs);
     }
     this.#shard.checkInvariants();
@@ -163,8 +170,8 @@ export class TransactionBench {
   }
 }
 
-function textOf(answer: ProducerAnswer | null): string {
-  if (answer === null) return 'pending';
-  const { errorCode, producerId, producerEpoch } = answer;
+function formatResult(result: ProducerIdResult | null): string {
+  if (result === null) return 'pending';
+  const { errorCode, producerId, producerEpoch } = result;
   return errorCode === ErrorCode.NONE ? `${producerId}/${producerEpoch}` : errorName(errorCode);
 }

@@ -10,12 +10,17 @@ import { CallbackTimer } from '../../base/timer-wheel.ts';
 import type { TimelineMap } from '../../base/timeline.ts';
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
-import { answered, type CoordinatorResult, NOTHING, written } from '../runtime/coordinator-result.ts';
+import {
+  responseResult,
+  type CoordinatorResult,
+  EMPTY_RESULT,
+  writeResult,
+} from '../runtime/coordinator-result.ts';
 import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
-import { verdictOnEnd, verdictOnEndWithNewEpoch } from './end-verdict.ts';
+import { validateEndTxn, validateEndTxnWithEpochBump } from './end-verdict.ts';
 import {
   fromValue,
-  hasAll,
+  containsAll,
   isEnding,
   isExhausted,
   NO_PARTITIONS,
@@ -24,7 +29,7 @@ import {
   type TransactionPartitions,
   TransactionState,
   union,
-  VERSION_WITH_NEW_EPOCHS,
+  FIRST_VERSION_WITH_EPOCH_BUMP,
 } from './transaction.ts';
 import { TRANSACTION_LOG, transactionRecord } from './transaction-records.ts';
 
@@ -69,11 +74,11 @@ export interface ProducerIdentity {
 }
 
 /** A producer id and epoch, or an error. */
-export interface ProducerAnswer extends ProducerIdentity {
+export interface ProducerIdResult extends ProducerIdentity {
   readonly errorCode: ErrorCode;
 }
 
-export interface InitRequest {
+export interface InitProducerIdParams {
   readonly transactionalId: string;
   readonly timeoutMs: number;
   /** The client's current producer id and epoch; null for a new producer. */
@@ -83,7 +88,7 @@ export interface InitRequest {
 }
 
 /** Tells the caller to allocate a producer id and retry the operation. */
-export const NEEDS_PRODUCER_ID: ProducerAnswer = {
+export const NEEDS_PRODUCER_ID: ProducerIdResult = {
   errorCode: ErrorCode.UNKNOWN_PRODUCER_ID,
   producerId: NONE,
   producerEpoch: NONE,
@@ -113,7 +118,7 @@ export class TransactionShard implements Coordinator {
   /** The transaction state for which each set of markers was requested. */
   readonly #decisions = new WeakMap<EndedTransaction, Transaction>();
   readonly #abortTimer = new CallbackTimer(() => this.#abortTimedOut());
-  readonly #expiryTimer = new CallbackTimer(() => this.#expire());
+  readonly #expiryTimer = new CallbackTimer(() => this.#expireTransactionalIds());
 
   constructor(context: ShardContext, config: TransactionConfig, host: TransactionHost) {
     this.#context = context;
@@ -134,12 +139,12 @@ export class TransactionShard implements Coordinator {
   }
 
   /** Returns the committed state of all transactional ids. */
-  committed(): Iterable<readonly [string, Transaction]> {
+  committedTransactions(): Iterable<readonly [string, Transaction]> {
     return this.#context.committed(this.#transactions);
   }
 
   /** Returns the committed state of a transactional id, or undefined if it is unknown. */
-  committedOf(transactionalId: string): Transaction | undefined {
+  committedTransaction(transactionalId: string): Transaction | undefined {
     return this.#context.committed(this.#transactions).get(transactionalId);
   }
 
@@ -149,48 +154,56 @@ export class TransactionShard implements Coordinator {
    * Assigns a producer id and epoch, fencing earlier producers with the same transactional id. If a
    * transaction is still open, it is aborted first and the client must retry.
    */
-  initProducerId(request: InitRequest): CoordinatorResult<ProducerAnswer> {
+  initProducerId(request: InitProducerIdParams): CoordinatorResult<ProducerIdResult> {
     const { transactionalId, timeoutMs, expected, newProducerId } = request;
-    const known = this.#transactions.get(transactionalId);
-    if (known === undefined) {
-      if (newProducerId === null) return answered(NEEDS_PRODUCER_ID);
-      return this.#initialized(transactionalId, { ...this.#blank(timeoutMs), producerId: newProducerId });
+    const current = this.#transactions.get(transactionalId);
+    if (current === undefined) {
+      if (newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
+      return this.#writeProducerState(transactionalId, {
+        ...this.#emptyTransaction(timeoutMs),
+        producerId: newProducerId,
+      });
     }
-    if (isEnding(known)) return this.#failed(ErrorCode.CONCURRENT_TRANSACTIONS);
-    if (expected !== null && !isSuccessor(known, expected)) return this.#failed(ErrorCode.PRODUCER_FENCED);
-    if (known.state === TransactionState.ONGOING)
-      return this.#fence(transactionalId, known, ErrorCode.CONCURRENT_TRANSACTIONS);
-    const begun = { ...this.#blank(timeoutMs), producerId: known.producerId, version: known.version };
-    const { producerEpoch } = known;
+    if (isEnding(current)) return this.#producerError(ErrorCode.CONCURRENT_TRANSACTIONS);
+    if (expected !== null && !isValidProducerId(current, expected))
+      return this.#producerError(ErrorCode.PRODUCER_FENCED);
+    if (current.state === TransactionState.ONGOING)
+      return this.#fence(transactionalId, current, ErrorCode.CONCURRENT_TRANSACTIONS);
+    const initial = {
+      ...this.#emptyTransaction(timeoutMs),
+      producerId: current.producerId,
+      version: current.version,
+    };
+    const { producerEpoch } = current;
     const isCurrent = expected === null || expected.producerEpoch === producerEpoch;
-    const wasTimedOut = producerEpoch === MAX_EPOCH && expected?.producerEpoch === known.lastProducerEpoch;
+    const wasTimedOut = producerEpoch === MAX_EPOCH && expected?.producerEpoch === current.lastProducerEpoch;
     if (isExhausted(producerEpoch) && (isCurrent || wasTimedOut)) {
-      if (newProducerId === null) return answered(NEEDS_PRODUCER_ID);
+      if (newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
       const lastProducerEpoch = expected?.producerEpoch ?? NONE;
-      const previousProducerId = known.producerId;
-      return this.#initialized(transactionalId, {
-        ...begun,
+      const previousProducerId = current.producerId;
+      return this.#writeProducerState(transactionalId, {
+        ...initial,
         producerId: newProducerId,
         previousProducerId,
         lastProducerEpoch,
       });
     }
     if (expected === null || expected.producerEpoch === producerEpoch)
-      return this.#initialized(transactionalId, {
-        ...begun,
-        previousProducerId: known.producerId,
+      return this.#writeProducerState(transactionalId, {
+        ...initial,
+        previousProducerId: current.producerId,
         producerEpoch: producerEpoch + 1,
         lastProducerEpoch: expected === null ? NONE : producerEpoch,
       });
     // A retry after the response to the first attempt was lost.
-    if (expected.producerEpoch === known.lastProducerEpoch)
-      return this.#initialized(transactionalId, {
-        ...begun,
-        previousProducerId: known.producerId,
+    if (expected.producerEpoch === current.lastProducerEpoch)
+      return this.#writeProducerState(transactionalId, {
+        ...initial,
+        previousProducerId: current.producerId,
         producerEpoch,
-        lastProducerEpoch: known.lastProducerEpoch,
+        lastProducerEpoch: current.lastProducerEpoch,
       });
-    return this.#failed(ErrorCode.PRODUCER_FENCED);
+    return this.#producerError(ErrorCode.PRODUCER_FENCED);
   }
 
   /** Adds partitions to the producer's transaction, starting a new one if none is open. */
@@ -200,37 +213,40 @@ export class TransactionShard implements Coordinator {
     partitions: TransactionPartitions,
     version: number,
   ): CoordinatorResult<ErrorCode> {
-    const known = this.#transactions.get(transactionalId);
-    const problem = problemOf(known, producer);
-    if (known === undefined || problem !== ErrorCode.NONE) return this.#rejected(problem, problem);
-    const isOngoing = known.state === TransactionState.ONGOING;
-    if (!isOngoing && known.producerEpoch === MAX_EPOCH) return this.#confirmed(ErrorCode.PRODUCER_FENCED);
-    if (isOngoing && hasAll(known.partitions, partitions)) return answered(ErrorCode.NONE);
+    const current = this.#transactions.get(transactionalId);
+    const errorCode = validateProducer(current, producer);
+    if (current === undefined || errorCode !== ErrorCode.NONE) return this.#reject(errorCode, errorCode);
+    const isOngoing = current.state === TransactionState.ONGOING;
+    if (!isOngoing && current.producerEpoch === MAX_EPOCH)
+      return this.#respondAfterLeadershipCheck(ErrorCode.PRODUCER_FENCED);
+    if (isOngoing && containsAll(current.partitions, partitions)) return responseResult(ErrorCode.NONE);
     const { wallMs } = this.#context;
-    const changed: Transaction = {
-      ...known,
-      previousProducerId: known.producerId,
+    const updated: Transaction = {
+      ...current,
+      previousProducerId: current.producerId,
       state: TransactionState.ONGOING,
-      partitions: isOngoing ? union(known.partitions, partitions) : partitions,
-      startMs: isOngoing ? known.startMs : wallMs,
+      partitions: isOngoing ? union(current.partitions, partitions) : partitions,
+      startMs: isOngoing ? current.startMs : wallMs,
       updatedMs: wallMs,
       version,
     };
-    return written([this.#record(transactionalId, changed)], ErrorCode.NONE);
+    return writeResult([this.#record(transactionalId, updated)], ErrorCode.NONE);
   }
 
   /** Returns the partitions of the producer's open transaction, or an error if the producer is not valid. */
   verifyPartitions(
     transactionalId: string,
     producer: ProducerIdentity,
-    wanted: TransactionPartitions,
+    requested: TransactionPartitions,
   ): CoordinatorResult<{ readonly errorCode: ErrorCode; readonly partitions: TransactionPartitions }> {
-    const known = this.#transactions.get(transactionalId);
-    const errorCode = problemOf(known, producer);
-    const partitions = known?.state === TransactionState.ONGOING ? known.partitions : NO_PARTITIONS;
-    const found = { errorCode, partitions };
-    if (errorCode !== ErrorCode.NONE) return this.#rejected(errorCode, found);
-    return hasAll(partitions, wanted) ? answered(found) : this.#confirmed(found);
+    const current = this.#transactions.get(transactionalId);
+    const errorCode = validateProducer(current, producer);
+    const partitions = current?.state === TransactionState.ONGOING ? current.partitions : NO_PARTITIONS;
+    const result = { errorCode, partitions };
+    if (errorCode !== ErrorCode.NONE) return this.#reject(errorCode, result);
+    return containsAll(partitions, requested)
+      ? responseResult(result)
+      : this.#respondAfterLeadershipCheck(result);
   }
 
   /**
@@ -245,30 +261,30 @@ export class TransactionShard implements Coordinator {
     isCommitted: boolean,
     version: number,
     newProducerId: number | null,
-  ): CoordinatorResult<ProducerAnswer> {
-    const known = this.#transactions.get(transactionalId);
-    if (known === undefined) return this.#failed(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
-    const bumps = version >= VERSION_WITH_NEW_EPOCHS;
-    const verdict = bumps
-      ? verdictOnEndWithNewEpoch(known, producer, isCommitted)
-      : verdictOnEnd(known, producer, isCommitted);
-    if (verdict === 'done' && bumps && known.producerEpoch === MAX_EPOCH)
-      return this.#rotate(transactionalId, known, newProducerId);
-    if (verdict === 'done') {
-      const { producerId, producerEpoch } = bumps ? known : { producerId: NONE, producerEpoch: NONE };
-      return this.#confirmed({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
+  ): CoordinatorResult<ProducerIdResult> {
+    const current = this.#transactions.get(transactionalId);
+    if (current === undefined) return this.#producerError(ErrorCode.INVALID_PRODUCER_ID_MAPPING);
+    const bumpsEpoch = version >= FIRST_VERSION_WITH_EPOCH_BUMP;
+    const decision = bumpsEpoch
+      ? validateEndTxnWithEpochBump(current, producer, isCommitted)
+      : validateEndTxn(current, producer, isCommitted);
+    if (decision === 'done' && bumpsEpoch && current.producerEpoch === MAX_EPOCH)
+      return this.#rotateProducerId(transactionalId, current, newProducerId);
+    if (decision === 'done') {
+      const { producerId, producerEpoch } = bumpsEpoch ? current : { producerId: NONE, producerEpoch: NONE };
+      return this.#respondAfterLeadershipCheck({ errorCode: ErrorCode.NONE, producerId, producerEpoch });
     }
-    if (verdict !== 'end') return this.#failed(verdict);
-    const needsId = bumps && isExhausted(known.producerEpoch);
-    if (needsId && newProducerId === null) return answered(NEEDS_PRODUCER_ID);
+    if (decision !== 'end') return this.#producerError(decision);
+    const needsId = bumpsEpoch && isExhausted(current.producerEpoch);
+    if (needsId && newProducerId === null) return responseResult(NEEDS_PRODUCER_ID);
     const nextProducerId = needsId ? (newProducerId as number) : NONE;
-    const ended = this.#ended(known, isCommitted, { version, nextProducerId, bumps });
-    const next = completed(ended);
-    const answer = bumps ? next : { producerId: NONE, producerEpoch: NONE };
-    return this.#end(transactionalId, ended, {
+    const ended = this.#prepareEnd(current, isCommitted, { version, nextProducerId, bumpsEpoch });
+    const next = completeTransaction(ended);
+    const response = bumpsEpoch ? next : { producerId: NONE, producerEpoch: NONE };
+    return this.#writePrepareRecord(transactionalId, ended, {
       errorCode: ErrorCode.NONE,
-      producerId: answer.producerId,
-      producerEpoch: answer.producerEpoch,
+      producerId: response.producerId,
+      producerEpoch: response.producerEpoch,
     });
   }
 
@@ -277,12 +293,12 @@ export class TransactionShard implements Coordinator {
    * next transaction, which may have the same producer id and epoch.
    * @param ended the object that was passed to `writeMarkers`
    */
-  markersWritten(ended: EndedTransaction): CoordinatorResult<null> {
+  onMarkersWritten(ended: EndedTransaction): CoordinatorResult<null> {
     const { transactionalId } = ended;
-    const known = this.#transactions.get(transactionalId);
-    if (known === undefined || known !== this.#decisions.get(ended)) return answered(null);
-    const done = { ...completed(known), updatedMs: this.#context.wallMs };
-    return written([this.#record(transactionalId, done)], null);
+    const current = this.#transactions.get(transactionalId);
+    if (current === undefined || current !== this.#decisions.get(ended)) return responseResult(null);
+    const completedTransaction = { ...completeTransaction(current), updatedMs: this.#context.wallMs };
+    return writeResult([this.#record(transactionalId, completedTransaction)], null);
   }
 
   // Responses that do not change state.
@@ -291,18 +307,20 @@ export class TransactionShard implements Coordinator {
    * Delays a fatal error or a repeated EndTxn response until a no-op record is committed. A deposed
    * coordinator cannot commit one, so it never sends such a response from stale state.
    */
-  #confirmed<R>(response: R): CoordinatorResult<R> {
+  #respondAfterLeadershipCheck<R>(response: R): CoordinatorResult<R> {
     return this.#host.hasOtherReplicas()
-      ? written([this.#record(UNUSED_ID, null)], response)
-      : answered(response);
+      ? writeResult([this.#record(UNUSED_ID, null)], response)
+      : responseResult(response);
   }
 
-  #rejected<R>(errorCode: ErrorCode, response: R): CoordinatorResult<R> {
-    return errorCode === ErrorCode.CONCURRENT_TRANSACTIONS ? answered(response) : this.#confirmed(response);
+  #reject<R>(errorCode: ErrorCode, response: R): CoordinatorResult<R> {
+    return errorCode === ErrorCode.CONCURRENT_TRANSACTIONS
+      ? responseResult(response)
+      : this.#respondAfterLeadershipCheck(response);
   }
 
-  #failed(errorCode: ErrorCode): CoordinatorResult<ProducerAnswer> {
-    return this.#rejected(errorCode, { errorCode, producerId: NONE, producerEpoch: NONE });
+  #producerError(errorCode: ErrorCode): CoordinatorResult<ProducerIdResult> {
+    return this.#reject(errorCode, { errorCode, producerId: NONE, producerEpoch: NONE });
   }
 
   // Ending transactions.
@@ -310,63 +328,67 @@ export class TransactionShard implements Coordinator {
   /** Aborts the producer's open transaction and bumps the epoch to fence the producer. */
   #fence(
     transactionalId: string,
-    known: Transaction,
+    current: Transaction,
     errorCode: ErrorCode,
-  ): CoordinatorResult<ProducerAnswer> {
+  ): CoordinatorResult<ProducerIdResult> {
     const version = this.#host.version();
-    const fenced = this.#ended(known, false, { version, nextProducerId: NONE, bumps: true });
-    const ended = version < VERSION_WITH_NEW_EPOCHS ? { ...fenced, lastProducerEpoch: NONE } : fenced;
-    return this.#end(transactionalId, ended, { errorCode, producerId: NONE, producerEpoch: NONE });
+    const fenced = this.#prepareEnd(current, false, { version, nextProducerId: NONE, bumpsEpoch: true });
+    const ended = version < FIRST_VERSION_WITH_EPOCH_BUMP ? { ...fenced, lastProducerEpoch: NONE } : fenced;
+    return this.#writePrepareRecord(transactionalId, ended, {
+      errorCode,
+      producerId: NONE,
+      producerEpoch: NONE,
+    });
   }
 
   /**
    * Assigns a new producer id after a timed-out transaction exhausted the epochs. The timeout handler does
    * not rotate the id itself, so that it never has to wait for the controller.
    */
-  #rotate(
+  #rotateProducerId(
     transactionalId: string,
-    known: Transaction,
+    current: Transaction,
     producerId: number | null,
-  ): CoordinatorResult<ProducerAnswer> {
-    if (producerId === null) return answered(NEEDS_PRODUCER_ID);
-    return this.#initialized(transactionalId, {
-      ...known,
+  ): CoordinatorResult<ProducerIdResult> {
+    if (producerId === null) return responseResult(NEEDS_PRODUCER_ID);
+    return this.#writeProducerState(transactionalId, {
+      ...current,
       producerId,
-      previousProducerId: known.producerId,
+      previousProducerId: current.producerId,
       producerEpoch: 0,
       updatedMs: this.#context.wallMs,
     });
   }
 
-  #ended(
-    known: Transaction,
+  #prepareEnd(
+    current: Transaction,
     isCommitted: boolean,
-    { version, nextProducerId, bumps }: { version: number; nextProducerId: number; bumps: boolean },
+    { version, nextProducerId, bumpsEpoch }: { version: number; nextProducerId: number; bumpsEpoch: boolean },
   ): Transaction {
     const { wallMs } = this.#context;
-    const isOngoing = known.state === TransactionState.ONGOING;
+    const isOngoing = current.state === TransactionState.ONGOING;
     return {
-      ...known,
-      previousProducerId: known.producerId,
+      ...current,
+      previousProducerId: current.producerId,
       nextProducerId,
-      producerEpoch: Math.min(known.producerEpoch + (bumps ? 1 : 0), MAX_EPOCH),
-      lastProducerEpoch: bumps ? known.producerEpoch : known.lastProducerEpoch,
+      producerEpoch: Math.min(current.producerEpoch + (bumpsEpoch ? 1 : 0), MAX_EPOCH),
+      lastProducerEpoch: bumpsEpoch ? current.producerEpoch : current.lastProducerEpoch,
       state: isCommitted ? TransactionState.PREPARE_COMMIT : TransactionState.PREPARE_ABORT,
-      partitions: isOngoing ? known.partitions : NO_PARTITIONS,
-      startMs: isOngoing ? known.startMs : wallMs,
+      partitions: isOngoing ? current.partitions : NO_PARTITIONS,
+      startMs: isOngoing ? current.startMs : wallMs,
       updatedMs: wallMs,
       version,
     };
   }
 
-  #end(
+  #writePrepareRecord(
     transactionalId: string,
     ended: Transaction,
-    answer: ProducerAnswer,
-  ): CoordinatorResult<ProducerAnswer> {
+    response: ProducerIdResult,
+  ): CoordinatorResult<ProducerIdResult> {
     return {
-      ...written([this.#record(transactionalId, ended)], answer),
-      onSettled: (errorCode) => this.#settled(transactionalId, ended, errorCode),
+      ...writeResult([this.#record(transactionalId, ended)], response),
+      onSettled: (errorCode) => this.#onPrepareSettled(transactionalId, ended, errorCode),
     };
   }
 
@@ -374,21 +396,21 @@ export class TransactionShard implements Coordinator {
    * Writes the markers once the decision is committed. The client's request may time out first, but a
    * decision that reached the log is final, so keep waiting for it.
    */
-  #settled(transactionalId: string, ended: Transaction, errorCode: ErrorCode): void {
+  #onPrepareSettled(transactionalId: string, ended: Transaction, errorCode: ErrorCode): void {
     if (errorCode === ErrorCode.NONE) return this.#writeMarkers(transactionalId, ended);
-    const known = this.#transactions.get(transactionalId);
+    const current = this.#transactions.get(transactionalId);
     const isDecided =
-      known !== undefined &&
-      isEnding(known) &&
-      known.producerId === ended.producerId &&
-      known.producerEpoch === ended.producerEpoch;
+      current !== undefined &&
+      isEnding(current) &&
+      current.producerId === ended.producerId &&
+      current.producerEpoch === ended.producerEpoch;
     return isDecided ? this.#writeMarkersOnceCommitted(transactionalId, ended) : undefined;
   }
 
   #writeMarkersOnceCommitted(transactionalId: string, ended: Transaction): void {
     this.#context.perform(() => ({
-      ...NOTHING,
-      onSettled: (errorCode) => this.#settled(transactionalId, ended, errorCode),
+      ...EMPTY_RESULT,
+      onSettled: (errorCode) => this.#onPrepareSettled(transactionalId, ended, errorCode),
     }));
   }
 
@@ -404,7 +426,7 @@ export class TransactionShard implements Coordinator {
 
   // Records.
 
-  #blank(timeoutMs: number): Transaction {
+  #emptyTransaction(timeoutMs: number): Transaction {
     return {
       producerId: NONE,
       previousProducerId: NONE,
@@ -420,9 +442,9 @@ export class TransactionShard implements Coordinator {
     };
   }
 
-  #initialized(transactionalId: string, begun: Transaction): CoordinatorResult<ProducerAnswer> {
-    const { producerId, producerEpoch } = begun;
-    return written([this.#record(transactionalId, begun)], {
+  #writeProducerState(transactionalId: string, initial: Transaction): CoordinatorResult<ProducerIdResult> {
+    const { producerId, producerEpoch } = initial;
+    return writeResult([this.#record(transactionalId, initial)], {
       errorCode: ErrorCode.NONE,
       producerId,
       producerEpoch,
@@ -476,21 +498,21 @@ export class TransactionShard implements Coordinator {
       const { startMs, timeoutMs } = this.#transactions.get(transactionalId) as Transaction;
       if (startMs + timeoutMs >= wallMs) continue;
       this.#context.perform(() => {
-        const known = this.#transactions.get(transactionalId);
-        const isOpen = known?.state === TransactionState.ONGOING;
-        return isOpen ? this.#fence(transactionalId, known, ErrorCode.NONE) : NOTHING;
+        const current = this.#transactions.get(transactionalId);
+        const isOpen = current?.state === TransactionState.ONGOING;
+        return isOpen ? this.#fence(transactionalId, current, ErrorCode.NONE) : EMPTY_RESULT;
       });
     }
   }
 
   /** Deletes transactional ids that have been idle for `transactional.id.expiration.ms`. */
-  #expire(): void {
+  #expireTransactionalIds(): void {
     this.#context.schedule(this.#expiryTimer, this.#config.expiryIntervalMs);
     const { wallMs } = this.#context;
     for (const [transactionalId, transaction] of this.#transactions.view()) {
       const isIdle = transaction.state !== TransactionState.ONGOING && !isEnding(transaction);
       if (!isIdle || transaction.updatedMs + this.#config.idExpirationMs > wallMs) continue;
-      this.#context.perform(() => written([this.#record(transactionalId, null)], null));
+      this.#context.perform(() => writeResult([this.#record(transactionalId, null)], null));
     }
   }
 
@@ -504,8 +526,8 @@ export class TransactionShard implements Coordinator {
 }
 
 /** Returns the transaction's state after all its markers are written. */
-function completed(ended: Transaction): Transaction {
-  const rotates = ended.version >= VERSION_WITH_NEW_EPOCHS && ended.nextProducerId !== NONE;
+function completeTransaction(ended: Transaction): Transaction {
+  const rotates = ended.version >= FIRST_VERSION_WITH_EPOCH_BUMP && ended.nextProducerId !== NONE;
   return {
     ...ended,
     producerId: rotates ? ended.nextProducerId : ended.producerId,
@@ -523,9 +545,10 @@ function completed(ended: Transaction): Transaction {
 /**
  * True if the request has the current producer id, or is a retry with the id from before the last rotation.
  */
-function isSuccessor(known: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
+function isValidProducerId(current: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   return (
-    producerId === known.producerId || (producerId === known.previousProducerId && isExhausted(producerEpoch))
+    producerId === current.producerId ||
+    (producerId === current.previousProducerId && isExhausted(producerEpoch))
   );
 }
 
@@ -533,9 +556,9 @@ function isSuccessor(known: Transaction, { producerId, producerEpoch }: Producer
  * The producer is checked only after the previous transaction has completed, because completion may rotate
  * the producer id.
  */
-function problemOf(known: Transaction | undefined, producer: ProducerIdentity): ErrorCode {
-  if (known === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  if (isEnding(known)) return ErrorCode.CONCURRENT_TRANSACTIONS;
-  if (known.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
-  return known.producerEpoch === producer.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
+function validateProducer(current: Transaction | undefined, producer: ProducerIdentity): ErrorCode {
+  if (current === undefined) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+  if (isEnding(current)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+  if (current.producerId !== producer.producerId) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+  return current.producerEpoch === producer.producerEpoch ? ErrorCode.NONE : ErrorCode.PRODUCER_FENCED;
 }

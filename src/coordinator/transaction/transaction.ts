@@ -33,7 +33,7 @@ export const NONE = -1;
 const LAST_EPOCH = 0x7ffe;
 
 /** First `transaction.version` in which every commit or abort bumps the producer epoch. */
-export const VERSION_WITH_NEW_EPOCHS = 2;
+export const FIRST_VERSION_WITH_EPOCH_BUMP = 2;
 
 /** Partitions by topic. */
 export type TransactionPartitions = ReadonlyMap<string, ReadonlySet<number>>;
@@ -71,19 +71,19 @@ export function isEnding({ state }: Transaction): boolean {
   return state === TransactionState.PREPARE_COMMIT || state === TransactionState.PREPARE_ABORT;
 }
 
-export function hasAll(all: TransactionPartitions, some: TransactionPartitions): boolean {
-  for (const [topic, partitions] of some) {
-    const known = all.get(topic);
-    if (known === undefined) return false;
-    for (const partition of partitions) if (!known.has(partition)) return false;
+export function containsAll(superset: TransactionPartitions, subset: TransactionPartitions): boolean {
+  for (const [topic, partitions] of subset) {
+    const contained = superset.get(topic);
+    if (contained === undefined) return false;
+    for (const partition of partitions) if (!contained.has(partition)) return false;
   }
   return true;
 }
 
 export function union(a: TransactionPartitions, b: TransactionPartitions): TransactionPartitions {
-  const all = new Map(a);
-  for (const [topic, partitions] of b) all.set(topic, new Set([...(a.get(topic) ?? []), ...partitions]));
-  return all;
+  const merged = new Map(a);
+  for (const [topic, partitions] of b) merged.set(topic, new Set([...(a.get(topic) ?? []), ...partitions]));
+  return merged;
 }
 
 /**
@@ -91,11 +91,11 @@ export function union(a: TransactionPartitions, b: TransactionPartitions): Trans
  * @param recordVersion version 0 omits the previous and next producer ids
  */
 export function toValue(transaction: Transaction, recordVersion: number): TransactionLogValue {
-  const isOld = recordVersion === 0;
+  const isVersion0 = recordVersion === 0;
   return {
     producerId: transaction.producerId,
-    previousProducerId: isOld ? NONE : transaction.previousProducerId,
-    nextProducerId: isOld ? NONE : transaction.nextProducerId,
+    previousProducerId: isVersion0 ? NONE : transaction.previousProducerId,
+    nextProducerId: isVersion0 ? NONE : transaction.nextProducerId,
     producerEpoch: transaction.producerEpoch,
     nextProducerEpoch: NONE,
     transactionTimeoutMs: transaction.timeoutMs,
@@ -109,7 +109,7 @@ export function toValue(transaction: Transaction, recordVersion: number): Transa
           })),
     transactionLastUpdateTimestampMs: transaction.updatedMs,
     transactionStartTimestampMs: transaction.startMs,
-    clientTransactionVersion: isOld ? 0 : transaction.version,
+    clientTransactionVersion: isVersion0 ? 0 : transaction.version,
   };
 }
 

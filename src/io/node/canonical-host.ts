@@ -5,14 +5,14 @@ import { lookup, lookupService } from 'node:dns/promises';
 const MAX_LOOKUP_MS = 1000;
 
 /** Forward and reverse DNS lookups. */
-export interface HostResolver {
-  addressOf(name: string): Promise<string>;
-  nameOf(address: string): Promise<string>;
+export interface DnsResolver {
+  lookup(name: string): Promise<string>;
+  reverseLookup(address: string): Promise<string>;
 }
 
-const SYSTEM: HostResolver = {
-  addressOf: async (name) => (await lookup(name)).address,
-  nameOf: async (address) => (await lookupService(address, 0)).hostname,
+const SYSTEM_RESOLVER: DnsResolver = {
+  lookup: async (name) => (await lookup(name)).address,
+  reverseLookup: async (address) => (await lookupService(address, 0)).hostname,
 };
 
 /**
@@ -20,13 +20,13 @@ const SYSTEM: HostResolver = {
  * such as `broker1.example.com` for `broker1`. Falls back to `name` if the lookup fails, times out, returns a
  * loopback name or returns a name that resolves to a different address.
  */
-export async function canonicalHostName(name: string, resolver = SYSTEM): Promise<string> {
+export async function canonicalHostName(name: string, resolver = SYSTEM_RESOLVER): Promise<string> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string>((resolve) => {
+  const timeout = new Promise<string>((resolve) => {
     timer = setTimeout(resolve, MAX_LOOKUP_MS, name);
   });
   try {
-    return await Promise.race([resolveCanonical(name, resolver), late]);
+    return await Promise.race([resolveCanonical(name, resolver), timeout]);
   } catch {
     return name;
   } finally {
@@ -34,9 +34,9 @@ export async function canonicalHostName(name: string, resolver = SYSTEM): Promis
   }
 }
 
-async function resolveCanonical(name: string, resolver: HostResolver): Promise<string> {
-  const address = await resolver.addressOf(name);
-  const found = await resolver.nameOf(address);
-  if (found === address || /^(localhost|ip6-)/.test(found)) return name;
-  return (await resolver.addressOf(found)) === address ? found : name;
+async function resolveCanonical(name: string, resolver: DnsResolver): Promise<string> {
+  const address = await resolver.lookup(name);
+  const canonicalName = await resolver.reverseLookup(address);
+  if (canonicalName === address || /^(localhost|ip6-)/.test(canonicalName)) return name;
+  return (await resolver.lookup(canonicalName)) === address ? canonicalName : name;
 }

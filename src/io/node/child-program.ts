@@ -6,7 +6,7 @@ import childProcess, { type ChildProcess } from 'node:child_process';
 import process from 'node:process';
 
 /** Exit code or terminating signal of a process. Both are null if it failed to start. */
-export interface ProgramEnd {
+export interface ExitStatus {
   readonly code: number | null;
   readonly signal: string | null;
 }
@@ -15,9 +15,9 @@ export interface ChildOptions {
   /** Command-line arguments. */
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly onWord: (word: string) => void;
+  readonly onMessage: (message: string) => void;
   /** Called once, even if the process fails to start. */
-  readonly onEnd: (end: ProgramEnd) => void;
+  readonly onExit: (status: ExitStatus) => void;
 }
 
 export class ChildProgram {
@@ -27,23 +27,23 @@ export class ChildProgram {
    * Spawns the child. It shares this process's stdout and stderr but is detached from the terminal, so Ctrl-C
    * reaches only the parent, which then instructs the child.
    */
-  constructor({ args, environment, onWord, onEnd }: ChildOptions) {
+  constructor({ args, environment, onMessage, onExit }: ChildOptions) {
     const program = [...process.execArgv, process.argv[1] ?? '', ...args];
     this.#child = childProcess.spawn(process.execPath, program, {
       env: environment,
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
       detached: true,
     });
-    let ended = false;
-    const end = (code: number | null, signal: string | null): void => {
-      if (!ended) onEnd({ code, signal });
-      ended = true;
+    let exited = false;
+    const reportExit = (code: number | null, signal: string | null): void => {
+      if (!exited) onExit({ code, signal });
+      exited = true;
     };
-    this.#child.on('message', (word) => {
-      if (typeof word === 'string') onWord(word);
+    this.#child.on('message', (message) => {
+      if (typeof message === 'string') onMessage(message);
     });
-    this.#child.once('error', () => end(null, null));
-    this.#child.once('exit', end);
+    this.#child.once('error', () => reportExit(null, null));
+    this.#child.once('exit', reportExit);
   }
 
   /** 0 if the process failed to start. */
@@ -52,8 +52,8 @@ export class ChildProgram {
   }
 
   /** Has no effect if the child has exited. */
-  tell(word: string): void {
-    if (this.#child.connected) this.#child.send(word, () => undefined);
+  send(message: string): void {
+    if (this.#child.connected) this.#child.send(message, () => undefined);
   }
 
   kill(): void {
@@ -63,23 +63,26 @@ export class ChildProgram {
 
 /** The process that spawned this one as a `ChildProgram`. */
 export interface ParentProgram {
-  tell(word: string): void;
+  send(message: string): void;
 }
 
 /**
  * Connects to the parent process. Returns null if this process has no IPC channel.
  * @param onDisconnect called when the parent exits for any reason
  */
-export function parentProgram(onWord: (word: string) => void, onLost: () => void): ParentProgram | null {
+export function connectToParent(
+  onMessage: (message: string) => void,
+  onDisconnect: () => void,
+): ParentProgram | null {
   if (process.send === undefined) return null;
-  process.on('message', (word) => {
-    if (typeof word === 'string') onWord(word);
+  process.on('message', (message) => {
+    if (typeof message === 'string') onMessage(message);
   });
-  process.once('disconnect', onLost);
-  if (!process.connected) setImmediate(onLost);
+  process.once('disconnect', onDisconnect);
+  if (!process.connected) setImmediate(onDisconnect);
   return {
-    tell: (word) => {
-      if (process.connected) process.send?.(word, undefined, undefined, () => undefined);
+    send: (message) => {
+      if (process.connected) process.send?.(message, undefined, undefined, () => undefined);
     },
   };
 }

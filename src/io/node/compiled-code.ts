@@ -5,6 +5,6 @@ declare const odradekKeepCode: (() => void) | undefined;
  * Asks the launcher to save V8's code cache for the next startup, unless this process was already started
  * from it. Call it once all startup code has run. Has no effect when running from source or as a library.
  */
-export function keepCompiledCode(): void {
+export function saveCodeCache(): void {
   if (typeof odradekKeepCode === 'function') odradekKeepCode();
 }

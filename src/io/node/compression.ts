@@ -1,13 +1,13 @@
 import { runStep } from '../../base/steps.ts';
 import { type CompressionCodec, ComputeError, type ComputeCallback } from '../compute.ts';
-import { LargeJobs, MAX_LARGE_JOBS } from './codecs/large-jobs.ts';
+import { ConcurrencyLimiter, MAX_LARGE_JOBS } from './codecs/large-jobs.ts';
 import { compressLz4, decompressLz4 } from './codecs/lz4-frame.ts';
 import { compressSnappy, decompressRaw, decompressSnappy, isRaw } from './codecs/snappy-xerial.ts';
 import {
   asComputeError,
   codecCallback,
-  runInTurns,
-  runNow,
+  runIncrementally,
+  runSync,
   type CodecSteps,
   tooLarge,
 } from './codecs/steps.ts';
@@ -52,34 +52,34 @@ export function decompress(
 ): void {
   const codec = CODECS[id];
   if (id === SNAPPY && input.length > INLINE_INPUT_BYTES && isRaw(input)) {
-    large(done, (ended) => decompressRaw(input, maxOutputBytes, ended));
+    runLargeJob(done, (finish) => decompressRaw(input, maxOutputBytes, finish));
     return;
   }
   if (codec?.kind === 'steps') {
-    inTurns(codec.decompress(input, maxOutputBytes), done);
+    runCodecSteps(codec.decompress(input, maxOutputBytes), done);
     return;
   }
   if (codec?.kind !== 'zlib')
-    return tell(
-      attempt(() => decompressNow(id, input, maxOutputBytes)),
+    return complete(
+      catchComputeError(() => decompressSync(id, input, maxOutputBytes)),
       done,
     );
   if (input.length <= INLINE_INPUT_BYTES) {
-    const boundBytes = Math.min(maxOutputBytes, INLINE_OUTPUT_BYTES);
-    const result = attempt(() => codec.zlib.decompressNow(input, boundBytes, INLINE_FRAMES));
-    if (!(result instanceof ComputeError) || result.reason !== 'bounded') return tell(result, done);
+    const limitBytes = Math.min(maxOutputBytes, INLINE_OUTPUT_BYTES);
+    const result = catchComputeError(() => codec.zlib.decompressSync(input, limitBytes, INLINE_FRAMES));
+    if (!(result instanceof ComputeError) || result.reason !== 'bounded') return complete(result, done);
   }
-  large(done, (ended) => codec.zlib.decompress(input, maxOutputBytes, ended));
+  runLargeJob(done, (finish) => codec.zlib.decompress(input, maxOutputBytes, finish));
 }
 
 /**
  * Decompresses synchronously, regardless of size.
  * @throws ComputeError
  */
-export function decompressNow(id: CompressionCodec, input: Buffer, maxOutputBytes: number): Buffer {
+export function decompressSync(id: CompressionCodec, input: Buffer, maxOutputBytes: number): Buffer {
   const codec = codecOf(id);
-  if (codec.kind === 'zlib') return codec.zlib.decompressNow(input, maxOutputBytes);
-  if (codec.kind === 'steps') return runNow(codec.decompress(input, maxOutputBytes));
+  if (codec.kind === 'zlib') return codec.zlib.decompressSync(input, maxOutputBytes);
+  if (codec.kind === 'steps') return runSync(codec.decompress(input, maxOutputBytes));
   if (input.length > maxOutputBytes) throw tooLarge(maxOutputBytes);
   return input;
 }
@@ -92,12 +92,12 @@ export function compress(
   done: ComputeCallback,
 ): void {
   const codec = CODECS[id];
-  if (codec?.kind === 'steps') inTurns(codec.compress(input, level), done);
+  if (codec?.kind === 'steps') runCodecSteps(codec.compress(input, level), done);
   else if (codec?.kind === 'zlib' && input.length > INLINE_INPUT_BYTES)
-    large(done, (ended) => codec.zlib.compress(input, level, ended));
+    runLargeJob(done, (finish) => codec.zlib.compress(input, level, finish));
   else
-    tell(
-      attempt(() => compressNow(id, input, level)),
+    complete(
+      catchComputeError(() => compressSync(id, input, level)),
       done,
     );
 }
@@ -106,25 +106,26 @@ export function compress(
  * Compresses synchronously.
  * @throws ComputeError
  */
-export function compressNow(id: CompressionCodec, input: Buffer, level: number | null): Buffer {
+export function compressSync(id: CompressionCodec, input: Buffer, level: number | null): Buffer {
   const codec = codecOf(id);
-  if (codec.kind === 'zlib') return codec.zlib.compressNow(input, level);
-  return codec.kind === 'steps' ? runNow(codec.compress(input, level)) : input;
+  if (codec.kind === 'zlib') return codec.zlib.compressSync(input, level);
+  return codec.kind === 'steps' ? runSync(codec.compress(input, level)) : input;
 }
 
-const largeJobs = new LargeJobs(MAX_LARGE_JOBS);
+const largeJobs = new ConcurrencyLimiter(MAX_LARGE_JOBS);
 
 /** Runs the first step immediately. If more steps remain, queues them as a large job. */
-function inTurns(steps: CodecSteps, done: ComputeCallback): void {
-  if (runStep(steps, codecCallback(done)) !== 'done') large(done, (ended) => runInTurns(steps, ended));
+function runCodecSteps(steps: CodecSteps, done: ComputeCallback): void {
+  if (runStep(steps, codecCallback(done)) !== 'done')
+    runLargeJob(done, (finish) => runIncrementally(steps, finish));
 }
 
-function large(done: ComputeCallback, start: (ended: ComputeCallback) => void): void {
-  largeJobs.run((ended) =>
+function runLargeJob(done: ComputeCallback, start: (finish: ComputeCallback) => void): void {
+  largeJobs.run((finish) =>
     start((error, output) => {
       // Release the slot first, so that the next job starts even if `done` throws, and ahead of any job that
       // `done` submits.
-      ended();
+      finish();
       done(error, output);
     }),
   );
@@ -136,7 +137,7 @@ function codecOf(id: CompressionCodec): Codec {
   return codec;
 }
 
-function attempt<T>(work: () => T): T | ComputeError {
+function catchComputeError<T>(work: () => T): T | ComputeError {
   try {
     return work();
   } catch (error) {
@@ -144,7 +145,7 @@ function attempt<T>(work: () => T): T | ComputeError {
   }
 }
 
-function tell(result: Buffer | ComputeError, done: ComputeCallback): void {
+function complete(result: Buffer | ComputeError, done: ComputeCallback): void {
   if (result instanceof ComputeError) done(result, null);
   else done(null, result);
 }

@@ -28,14 +28,14 @@ export abstract class CachedDescriptor {
  */
 export class DescriptorCache {
   readonly #maxDescriptors: number;
-  #open = 0;
+  #openCount = 0;
   /** LRU list of the open, unpinned files. */
   #oldest: CachedDescriptor | null = null;
   #newest: CachedDescriptor | null = null;
 
   /** Number of writes and flushes in flight, and the operations waiting for one to finish. */
-  #working = 0;
-  readonly #delayed: (() => void)[] = [];
+  #inFlight = 0;
+  readonly #waiters: (() => void)[] = [];
 
   constructor(maxDescriptors: number) {
     assert(maxDescriptors > 0, 'maxDescriptors must be positive');
@@ -43,15 +43,15 @@ export class DescriptorCache {
   }
 
   get openDescriptors(): number {
-    return this.#open;
+    return this.#openCount;
   }
 
   /** Returns the file's descriptor, which is only valid until the next call to the cache. */
   acquire(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
     else if (file.pins === 0 && this.#newest !== file) {
-      this.#unlist(file);
-      this.#list(file);
+      this.#unlink(file);
+      this.#link(file);
     }
     return file.descriptor;
   }
@@ -59,14 +59,14 @@ export class DescriptorCache {
   /** Returns the file's descriptor and keeps it open until `unpin`. */
   pin(file: CachedDescriptor): number {
     if (file.descriptor < 0) this.#openFile(file);
-    if (file.pins++ === 0) this.#unlist(file);
+    if (file.pins++ === 0) this.#unlink(file);
     return file.descriptor;
   }
 
   unpin(file: CachedDescriptor): void {
     assert(file.pins > 0 && file.descriptor >= 0, 'file unpinned more often than pinned');
     if (--file.pins > 0) return;
-    this.#list(file);
+    this.#link(file);
     this.#evict(this.#maxDescriptors);
   }
 
@@ -80,14 +80,14 @@ export class DescriptorCache {
    * Calls `open`, evicting cached files and retrying while it fails for lack of descriptors. Rethrows other
    * errors, and the last one if nothing is left to evict.
    */
-  makingRoom<T>(open: () => T): T {
+  openWithEviction<T>(open: () => T): T {
     for (;;) {
       try {
         return open();
       } catch (error) {
-        if (!isTableFull(error) || this.#oldest === null) throw error;
+        if (!isOutOfDescriptors(error) || this.#oldest === null) throw error;
         // Evict half, because other code in this process needs descriptors too.
-        this.#evict(this.#open >> 1);
+        this.#evict(this.#openCount >> 1);
       }
     }
   }
@@ -96,62 +96,62 @@ export class DescriptorCache {
    * Whether another write or flush may take a descriptor while leaving enough for opening other files. If
    * not, `retry` is called after other operations finish.
    */
-  mayWork(again: () => void): boolean {
-    if (this.#working < Math.max(4, this.#maxDescriptors / 2)) return true;
-    this.#delayed.push(again);
+  admitIo(retry: () => void): boolean {
+    if (this.#inFlight < Math.max(4, this.#maxDescriptors / 2)) return true;
+    this.#waiters.push(retry);
     return false;
   }
 
   /** Called when a write or flush has pinned its descriptor. Must be paired with `endIo`. */
-  beginWork(): void {
-    this.#working++;
+  beginIo(): void {
+    this.#inFlight++;
   }
 
-  endWork(): void {
-    this.#working--;
+  endIo(): void {
+    this.#inFlight--;
     // Each completion frees about one descriptor. The last one wakes all waiters, since no later completion
     // will.
-    const count = this.#working === 0 ? this.#delayed.length : 2;
-    for (const again of this.#delayed.splice(0, count)) setImmediate(again);
+    const count = this.#inFlight === 0 ? this.#waiters.length : 2;
+    for (const retry of this.#waiters.splice(0, count)) setImmediate(retry);
   }
 
   /**
    * If `error` is a descriptor shortage and other I/O is in flight, schedules `retry` for when that finishes
    * and returns true.
    */
-  delay(error: unknown, again: () => void): boolean {
-    if (!isTableFull(error) || this.#working === 0) return false;
-    this.#delayed.push(again);
+  retryOnShortage(error: unknown, retry: () => void): boolean {
+    if (!isOutOfDescriptors(error) || this.#inFlight === 0) return false;
+    this.#waiters.push(retry);
     return true;
   }
 
   #openFile(file: CachedDescriptor): void {
     this.#evict(this.#maxDescriptors - 1);
-    file.descriptor = this.makingRoom(() => file.openDescriptor());
-    this.#open++;
-    this.#list(file);
+    file.descriptor = this.openWithEviction(() => file.openDescriptor());
+    this.#openCount++;
+    this.#link(file);
   }
 
-  #evict(keep: number): void {
-    while (this.#open > keep && this.#oldest !== null) this.#close(this.#oldest);
+  #evict(maxOpen: number): void {
+    while (this.#openCount > maxOpen && this.#oldest !== null) this.#close(this.#oldest);
   }
 
   #close(file: CachedDescriptor): void {
-    this.#unlist(file);
+    this.#unlink(file);
     const { descriptor } = file;
     file.descriptor = -1;
-    this.#open--;
+    this.#openCount--;
     file.closeDescriptor(descriptor);
   }
 
-  #list(file: CachedDescriptor): void {
+  #link(file: CachedDescriptor): void {
     file.older = this.#newest;
     if (this.#newest === null) this.#oldest = file;
     else this.#newest.newer = file;
     this.#newest = file;
   }
 
-  #unlist(file: CachedDescriptor): void {
+  #unlink(file: CachedDescriptor): void {
     if (file.older === null) this.#oldest = file.newer;
     else file.older.newer = file.newer;
     if (file.newer === null) this.#newest = file.older;
@@ -162,7 +162,7 @@ export class DescriptorCache {
 }
 
 /** Whether the error means that the process or system has run out of file descriptors. */
-function isTableFull(error: unknown): boolean {
+function isOutOfDescriptors(error: unknown): boolean {
   const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
   return code === 'EMFILE' || code === 'ENFILE';
 }

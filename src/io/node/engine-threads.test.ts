@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { loadAddon } from './addon/loader.ts';
 
 /** Linux's `SCHED_BATCH` policy, under which a thread does not preempt others when it wakes. */
-const BATCH = 3;
+const SCHED_BATCH = 3;
 
 /** Child process that prints the name, niceness and scheduling policy of each of its threads. */
 const PROGRAM = `
@@ -32,8 +32,8 @@ test('V8 threads use batch scheduling and keep the same niceness as the event lo
   // The event loop waits for them at the end of a GC, so they must not lose priority to other processes.
   for (const [, niceness] of workers) assert.equal(niceness, getPriority());
   const policies = threads.map(([name, , policy]) => [name === 'V8Worker', policy]);
-  const batch = loadAddon().binding !== null;
-  for (const [isEngine, policy] of policies) assert.equal(policy, isEngine && batch ? BATCH : 0);
-  assert.equal(lowered, batch ? workers.length : 0);
+  const hasAddon = loadAddon().binding !== null;
+  for (const [isV8Thread, policy] of policies) assert.equal(policy, isV8Thread && hasAddon ? SCHED_BATCH : 0);
+  assert.equal(lowered, hasAddon ? workers.length : 0);
   if (process.platform === 'linux') assert.ok(workers.length > 0, JSON.stringify(threads));
 });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { loadAddon } from './addon/loader.ts';
 
-const OWN_THREADS = '/proc/self/task';
+const TASK_DIRECTORY = '/proc/self/task';
 
 /**
  * Prevents V8's compiler and GC threads from preempting the event loop when it wakes them, since clients are
@@ -10,17 +10,17 @@ const OWN_THREADS = '/proc/self/task';
  * without the addon.
  * @returns the number of threads changed
  */
-export function lowerEngineThreads(): number {
+export function deprioritizeV8Threads(): number {
   const { binding } = loadAddon();
-  let lowered = 0;
-  if (binding === null) return lowered;
+  let count = 0;
+  if (binding === null) return count;
   try {
-    for (const thread of readdirSync(OWN_THREADS)) {
-      if (readFileSync(`${OWN_THREADS}/${thread}/comm`, 'utf8').trim() !== 'V8Worker') continue;
-      if (binding.threadYields(Number(thread), 0) === 0) lowered++;
+    for (const thread of readdirSync(TASK_DIRECTORY)) {
+      if (readFileSync(`${TASK_DIRECTORY}/${thread}/comm`, 'utf8').trim() !== 'V8Worker') continue;
+      if (binding.threadYields(Number(thread), 0) === 0) count++;
     }
   } catch {
     // /proc is missing or inaccessible. Leaving the threads unchanged only affects latency.
   }
-  return lowered;
+  return count;
 }

@@ -5,11 +5,11 @@ import { closeSync, openSync, readSync } from 'node:fs';
  * would load OpenSSL just for this.
  */
 export function entropy(words: number): Uint32Array<ArrayBuffer> {
-  const found = new Uint32Array(words);
-  return fromDevice(found) ? found : crypto.getRandomValues(found);
+  const result = new Uint32Array(words);
+  return readUrandom(result) ? result : crypto.getRandomValues(result);
 }
 
-function fromDevice(target: Uint32Array): boolean {
+function readUrandom(target: Uint32Array): boolean {
   try {
     const device = openSync('/dev/urandom', 'r');
     try {

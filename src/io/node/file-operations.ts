@@ -1,4 +1,4 @@
-import type { DirectoryEntry, ListedDirectories, OpenMode } from '../disk.ts';
+import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../disk.ts';
 
 /** Lane for the directories passed to `Disk.prioritize`. Devices use the higher lane numbers. */
 export const PRIORITY_LANE = 0;
@@ -37,7 +37,7 @@ export interface FileOperations {
   ): void;
 
   /** Synchronously writes all of `data` at `position`. */
-  writeNow(descriptor: number, data: Buffer, position: number): void;
+  writeSync(descriptor: number, data: Buffer, position: number): void;
 
   /** Returns the number of bytes read, or 0 at end of file. */
   read(
@@ -75,7 +75,7 @@ export interface FileOperations {
   list(path: string): DirectoryEntry[];
 
   /** Like `Disk.listSubdirectories`, but entries are in unspecified order. */
-  listInside(path: string, done: (found: ListedDirectories) => void): void;
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void;
 
   /** Grows the descriptor table to `count` entries in the background, on systems where growing it is slow. */
   reserveDescriptors(count: number): void;
@@ -84,7 +84,7 @@ export interface FileOperations {
    * Disables kernel read-ahead, which would run on the reading thread. `warm` and the network's threads load
    * the data instead.
    */
-  noReadAhead(descriptor: number): void;
+  disableReadAhead(descriptor: number): void;
 
   truncate(descriptor: number, sizeBytes: number): void;
 

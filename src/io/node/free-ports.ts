@@ -15,7 +15,7 @@ export async function freePorts(count: number): Promise<number[]> {
     for (let attempt = 0; ports.length < count; attempt++) {
       if (attempt === MAX_ATTEMPTS) throw new Error(`cannot find ${count} free ports on 127.0.0.1`);
       port = port + 1 < END_PORT ? port + 1 : FIRST_PORT;
-      const server = await listening(port);
+      const server = await tryListen(port);
       if (server === null) continue;
       servers.push(server);
       ports.push(port);
@@ -27,7 +27,7 @@ export async function freePorts(count: number): Promise<number[]> {
 }
 
 /** Resolves to null if the port cannot be bound. */
-function listening(port: number): Promise<Server | null> {
+function tryListen(port: number): Promise<Server | null> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(null));

@@ -2,7 +2,7 @@
  * Asynchronously resolves a host name or IP literal to its first address, formatted like peer addresses, or
  * to null if it has none.
  */
-export function addressOf(host: string, done: (address: string | null) => void): void {
+export function resolveHost(host: string, done: (address: string | null) => void): void {
   const { isIPv6 } = process.getBuiltinModule('node:net');
   process.getBuiltinModule('node:dns').lookup(host, (error, address) => {
     if (error !== null) done(null);

@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises';
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-const MAX_LOOKUP_MS = 3000;
+const LOOKUP_TIMEOUT_MS = 3000;
 
 /** Path of the quorum state file, relative to the metadata log directory. */
 const QUORUM_STATE = '__cluster_metadata-0/quorum-state';
@@ -27,21 +27,21 @@ export function hasSoleVoter(metadataLogDir: string): boolean {
 }
 
 /** Whether any address of `host` belongs to this machine. Returns null if the name cannot be resolved. */
-export async function isOwnHost(host: string): Promise<boolean | null> {
-  const own = new Set(
+export async function isLocalHost(host: string): Promise<boolean | null> {
+  const localAddresses = new Set(
     Object.values(networkInterfaces()).flatMap((interfaces) =>
       (interfaces ?? []).map(({ address }) => address),
     ),
   );
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<null>((resolve) => {
-    timer = setTimeout(resolve, MAX_LOOKUP_MS, null);
+  const timeout = new Promise<null>((resolve) => {
+    timer = setTimeout(resolve, LOOKUP_TIMEOUT_MS, null);
   });
   try {
-    const found = await Promise.race([lookup(host, { all: true }), late]);
-    return found === null
+    const addresses = await Promise.race([lookup(host, { all: true }), timeout]);
+    return addresses === null
       ? null
-      : found.some(({ address }) => own.has(address) || address.startsWith('127.'));
+      : addresses.some(({ address }) => localAddresses.has(address) || address.startsWith('127.'));
   } catch {
     return null;
   } finally {

@@ -5,13 +5,13 @@ import { KeyedQueue } from '../keyed-queue.ts';
 /** Time for a connection attempt before the host's next address is tried. Covers one lost SYN. */
 export const ADDRESS_ATTEMPT_MS = 1500;
 /** Maximum number of host names for which failures are tracked. */
-const MAX_REMEMBERED_NAMES = 4096;
+const MAX_TRACKED_NAMES = 4096;
 
 /** Receives a host's addresses in the order in which they should be tried. */
-export type Resolved = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
+export type ResolveCallback = (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void;
 
 /** Looks up a host name with the system resolver. */
-export type Lookup = (host: string, done: Resolved) => void;
+export type Lookup = (host: string, done: ResolveCallback) => void;
 
 /** Options of `net.connect` and `tls.connect` that try each address of a host in turn. */
 export interface LookupOptions {
@@ -20,7 +20,7 @@ export interface LookupOptions {
   readonly autoSelectFamilyAttemptTimeout: number;
 }
 
-function systemLookup(host: string, done: Resolved): void {
+function systemLookup(host: string, done: ResolveCallback): void {
   process.getBuiltinModule('node:dns').lookup(host, { all: true }, done);
 }
 
@@ -37,7 +37,7 @@ export class HostResolver {
     autoSelectFamilyAttemptTimeout: ADDRESS_ATTEMPT_MS,
   };
   readonly #lookup: Lookup;
-  readonly #waiting = new Map<string, Resolved[]>();
+  readonly #waiting = new Map<string, ResolveCallback[]>();
   readonly #failedNames = new Set<string>();
   readonly #retries = new KeyedQueue();
   /** Per host name, the addresses that failed to connect, most recent last. */
@@ -48,11 +48,12 @@ export class HostResolver {
   }
 
   /** Calls `done` in a later event loop iteration. */
-  resolve(host: string, done: Resolved): void {
+  resolve(host: string, done: ResolveCallback): void {
     const waiting = this.#waiting.get(host);
     if (waiting !== undefined) return void waiting.push(done);
     this.#waiting.set(host, [done]);
-    if (this.#failedNames.has(host)) return this.#retries.run('', (ended) => this.#start(host, ended));
+    if (this.#failedNames.has(host))
+      return this.#retries.run('', (onFinished) => this.#start(host, onFinished));
     return this.#start(host, () => {});
   }
 
@@ -61,7 +62,7 @@ export class HostResolver {
    */
   demote(host: string, address: string): void {
     const others = this.#unreachable.get(host)?.filter((other) => other !== address) ?? [];
-    if (this.#unreachable.size >= MAX_REMEMBERED_NAMES) this.#unreachable.clear();
+    if (this.#unreachable.size >= MAX_TRACKED_NAMES) this.#unreachable.clear();
     this.#unreachable.set(host, [...others, address]);
   }
 
@@ -77,24 +78,24 @@ export class HostResolver {
     socket.once('close', () => endAttempt(host));
   }
 
-  #start(host: string, ended: () => void): void {
-    this.#lookup(host, (error, found) => {
-      if (this.#failedNames.size >= MAX_REMEMBERED_NAMES) this.#failedNames.clear();
+  #start(host: string, onFinished: () => void): void {
+    this.#lookup(host, (error, resolved) => {
+      if (this.#failedNames.size >= MAX_TRACKED_NAMES) this.#failedNames.clear();
       if (error === null) this.#failedNames.delete(host);
       else this.#failedNames.add(host);
       const waiting = this.#waiting.get(host) ?? [];
       this.#waiting.delete(host);
-      ended();
-      const addresses = error === null ? this.#ordered(host, found) : [];
+      onFinished();
+      const addresses = error === null ? this.#sortByReachability(host, resolved) : [];
       for (const done of waiting) done(error, [...addresses]);
     });
   }
 
-  #ordered(host: string, found: readonly LookupAddress[]): LookupAddress[] {
-    const isCurrent = (one: string): boolean => found.some(({ address }) => address === one);
+  #sortByReachability(host: string, resolved: readonly LookupAddress[]): LookupAddress[] {
+    const isCurrent = (candidate: string): boolean => resolved.some(({ address }) => address === candidate);
     const unreachable = this.#unreachable.get(host)?.filter(isCurrent);
-    if (unreachable === undefined) return [...found];
+    if (unreachable === undefined) return [...resolved];
     this.#unreachable.set(host, unreachable);
-    return found.toSorted((a, b) => unreachable.indexOf(a.address) - unreachable.indexOf(b.address));
+    return resolved.toSorted((a, b) => unreachable.indexOf(a.address) - unreachable.indexOf(b.address));
   }
 }

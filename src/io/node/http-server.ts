@@ -38,18 +38,18 @@ export class NodeHttpServer implements HttpServer {
       server.on('connection', (socket) => socket.unref());
     }
     server.on('request', (request, response) => serve(handler, request, response));
-    const failed = (error: NodeJS.ErrnoException): void => {
-      const where = `${host || 'all addresses'}, port ${port}`;
+    const onListenError = (error: NodeJS.ErrnoException): void => {
+      const endpoint = `${host || 'all addresses'}, port ${port}`;
       done(
-        new BrokerError('LISTEN_FAILED', `cannot listen for HTTP on ${where}: ${error.code}`, {
+        new BrokerError('LISTEN_FAILED', `cannot listen for HTTP on ${endpoint}: ${error.code}`, {
           cause: error,
         }),
         null,
       );
     };
-    server.once('error', failed);
+    server.once('error', onListenError);
     server.listen({ port, ...(host === '' ? {} : { host }) }, () => {
-      server.off('error', failed);
+      server.off('error', onListenError);
       // Later errors only affect a single accept, and the client sees that failure.
       server.on('error', () => {});
       const address = server.address();
@@ -69,11 +69,11 @@ function serve(handler: HttpHandler, request: http.IncomingMessage, response: ht
   request.resume();
   const method = request.method ?? 'GET';
   const path = (request.url ?? '/').replace(/[?#].*$/s, '');
-  handler({ method, path }, (answer: HttpResponse) => {
+  handler({ method, path }, (result: HttpResponse) => {
     if (response.destroyed) return;
-    const body = Buffer.from(answer.body);
-    response.writeHead(answer.status, {
-      'content-type': answer.contentType,
+    const body = Buffer.from(result.body);
+    response.writeHead(result.status, {
+      'content-type': result.contentType,
       'content-length': body.length,
       'cache-control': 'no-store',
       'x-content-type-options': 'nosniff',

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WorkWatch } from './idle-memory.ts';
+import { IdleDetector } from './idle-memory.ts';
 
 test('reports idleness once after startup and once after each busy period', () => {
-  const watch = new WorkWatch();
+  const detector = new IdleDetector();
   const periods = [0.9, 0.2, 0.01, 0, 0.02, 0.4, 0.01, 0];
   assert.deepEqual(
-    periods.map((share) => watch.ended(share)),
+    periods.map((utilization) => detector.becameIdle(utilization)),
     [false, false, true, false, false, false, true, false],
   );
-  assert.equal(new WorkWatch().ended(0), true);
+  assert.equal(new IdleDetector().becameIdle(0), true);
 });

@@ -2,20 +2,20 @@ import { loadAddon } from './addon/loader.ts';
 
 const PERIOD_MS = 1000;
 /** The process counts as idle at or below this event loop utilization. */
-const IDLE_SHARE = 0.05;
+const IDLE_UTILIZATION = 0.05;
 
 /** Detects transitions from busy to idle. */
-export class WorkWatch {
-  #worked = true;
+export class IdleDetector {
+  #isBusy = true;
 
   /**
    * Takes the utilization (0 to 1) of the last period. Returns true for the first idle period after a busy
    * one.
    */
-  ended(share: number): boolean {
-    const worked = this.#worked;
-    this.#worked = share > IDLE_SHARE;
-    return worked && !this.#worked;
+  becameIdle(utilization: number): boolean {
+    const wasBusy = this.#isBusy;
+    this.#isBusy = utilization > IDLE_UTILIZATION;
+    return wasBusy && !this.#isBusy;
   }
 }
 
@@ -24,15 +24,15 @@ export class WorkWatch {
  * memory freed by V8's compiler threads, about 10 MB after startup and initial load. Has no effect without
  * the addon, and does not keep the process alive.
  */
-export function returnIdleMemory(): void {
+export function trimMemoryWhenIdle(): void {
   const { binding } = loadAddon();
   if (binding === null) return;
-  const watch = new WorkWatch();
+  const detector = new IdleDetector();
   let last = performance.eventLoopUtilization();
-  const look = (): void => {
+  const check = (): void => {
     const now = performance.eventLoopUtilization();
-    if (watch.ended(performance.eventLoopUtilization(now, last).utilization)) binding.memoryTrim();
+    if (detector.becameIdle(performance.eventLoopUtilization(now, last).utilization)) binding.memoryTrim();
     last = now;
   };
-  setInterval(look, PERIOD_MS).unref();
+  setInterval(check, PERIOD_MS).unref();
 }

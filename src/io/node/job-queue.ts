@@ -2,7 +2,7 @@
 export type JobCallback = (code: string | null) => void;
 
 /** Starts a job in the given slot. The job must call `onFinished` once. */
-export type StartJob = (slot: number, ended: JobCallback) => void;
+export type StartJob = (slot: number, onFinished: JobCallback) => void;
 
 /** Runs a limited number of disk jobs concurrently and queues the rest in FIFO order. */
 export class JobQueue {

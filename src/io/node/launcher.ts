@@ -21,15 +21,15 @@ declare const ODRADEK_PROGRAM_ID: string;
  */
 const CHECKSUM_BYTES = 4;
 /** Delay before saving the code cache, so that it does not compete with the first requests. */
-const KEEP_DELAY_MS = 1000;
+const SAVE_DELAY_MS = 1000;
 /** Prefix of all cache file names. */
 const NAME_PREFIX = 'odradek-';
 /** Maximum cache files per user and Node version. Each program version has up to two. */
-const MAX_KEPT = 8;
+const MAX_CACHE_FILES = 8;
 
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
-const [oldestMajor = 0, oldestMinor = 0] = ODRADEK_ENGINE.split('.').map(Number);
-if (major > oldestMajor || (major === oldestMajor && minor >= oldestMinor)) {
+const [minMajor = 0, minMinor = 0] = ODRADEK_ENGINE.split('.').map(Number);
+if (major > minMajor || (major === minMajor && minor >= minMinor)) {
   run(`${import.meta.dirname}/program.js`);
 } else {
   console.error(
@@ -50,71 +50,78 @@ function run(path: string): void {
   enableCompileCache();
   // Node's compile cache directory, which is specific to the version, flags and user. Undefined if caching is
   // disabled.
-  const folder = getCompileCacheDir();
-  const started = folder === undefined ? null : `${folder}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
-  const called = started === null ? null : `${started}-called`;
-  const code = readCode(fs, started) ?? readCode(fs, called);
+  const cacheDir = getCompileCacheDir();
+  const brokerCachePath = cacheDir === undefined ? null : `${cacheDir}/${NAME_PREFIX}${ODRADEK_PROGRAM_ID}`;
+  const commandCachePath = brokerCachePath === null ? null : `${brokerCachePath}-called`;
+  const code = readCodeCache(fs, brokerCachePath) ?? readCodeCache(fs, commandCachePath);
   const script = new vm.Script(fs.readFileSync(path, 'latin1'), { filename: path, cachedData: code?.bytes });
-  const found = script.cachedDataRejected === false ? code?.path : null;
+  const loadedPath = script.cachedDataRejected === false ? code?.path : null;
   // Other commands compile only part of the startup code, so they use a separate cache file until a broker
   // saves the full one.
-  let target = found === null ? called : null;
-  const keep = (): void => {
-    if (target !== null && folder !== undefined) {
-      writeCode(fs, target, script);
-      removeOldest(fs, folder);
+  let target = loadedPath === null ? commandCachePath : null;
+  const save = (): void => {
+    if (target !== null && cacheDir !== undefined) {
+      writeCodeCache(fs, target, script);
+      removeOldest(fs, cacheDir);
     }
     target = null;
   };
-  process.once('exit', keep);
-  const keepCode = (): void => {
-    if (found === started) return;
-    target = started;
-    setTimeout(keep, KEEP_DELAY_MS).unref();
+  process.once('exit', save);
+  const scheduleSave = (): void => {
+    if (loadedPath === brokerCachePath) return;
+    target = brokerCachePath;
+    setTimeout(save, SAVE_DELAY_MS).unref();
   };
   const module = { exports: {} };
   const builtinOrPackage = (name: string): unknown =>
     process.getBuiltinModule(name) ?? createRequire(path)(name);
-  script.runInThisContext()(module.exports, builtinOrPackage, module, path, import.meta.dirname, keepCode);
+  script.runInThisContext()(
+    module.exports,
+    builtinOrPackage,
+    module,
+    path,
+    import.meta.dirname,
+    scheduleSave,
+  );
 }
 
 /**
  * Reads a file saved by `writeCodeCache`. Returns null if it is missing, corrupt or writable by another user.
  * The last check matters because the code is executed and the cache lives under a world-writable directory.
  */
-function readCode(
+function readCodeCache(
   fs: typeof Fs,
   path: string | null,
 ): { readonly path: string; readonly bytes: Buffer } | null {
   if (path === null) return null;
-  let kept: Buffer;
+  let content: Buffer;
   let file = -1;
   try {
     file = fs.openSync(path, 'r');
     const { uid, mode } = fs.fstatSync(file);
     if (process.getuid !== undefined && (uid !== process.getuid() || (mode & 0o022) !== 0)) return null;
-    kept = fs.readFileSync(file);
+    content = fs.readFileSync(file);
   } catch {
     return null;
   } finally {
     if (file >= 0) fs.closeSync(file);
   }
-  const end = kept.length - CHECKSUM_BYTES;
-  const bytes = kept.subarray(0, Math.max(end, 0));
-  return end > 0 && checksum(bytes) === kept.readUInt32LE(end) ? { path, bytes } : null;
+  const end = content.length - CHECKSUM_BYTES;
+  const bytes = content.subarray(0, Math.max(end, 0));
+  return end > 0 && checksum(bytes) === content.readUInt32LE(end) ? { path, bytes } : null;
 }
 
 /** Saves the code compiled so far. Write errors are ignored, since this is only a cache. */
-function writeCode(fs: typeof Fs, path: string, script: Vm.Script): void {
+function writeCodeCache(fs: typeof Fs, path: string, script: Vm.Script): void {
   const bytes = script.createCachedData();
-  const end = Buffer.alloc(CHECKSUM_BYTES);
-  end.writeUInt32LE(checksum(bytes));
-  const part = `${path}.${process.pid}`;
+  const trailer = Buffer.alloc(CHECKSUM_BYTES);
+  trailer.writeUInt32LE(checksum(bytes));
+  const tempPath = `${path}.${process.pid}`;
   try {
-    fs.writeFileSync(part, Buffer.concat([bytes, end]), { mode: 0o600 });
-    fs.renameSync(part, path);
+    fs.writeFileSync(tempPath, Buffer.concat([bytes, trailer]), { mode: 0o600 });
+    fs.renameSync(tempPath, path);
   } catch {
-    fs.rmSync(part, { force: true });
+    fs.rmSync(tempPath, { force: true });
   }
 }
 
@@ -122,14 +129,14 @@ function writeCode(fs: typeof Fs, path: string, script: Vm.Script): void {
  * Deletes the oldest cache files, including leftovers of interrupted writes. A program still in use recreates
  * its file.
  */
-function removeOldest(fs: typeof Fs, folder: string): void {
+function removeOldest(fs: typeof Fs, cacheDir: string): void {
   try {
-    const kept = fs
-      .readdirSync(folder)
+    const files = fs
+      .readdirSync(cacheDir)
       .filter((name) => name.startsWith(NAME_PREFIX))
-      .map((name) => ({ path: `${folder}/${name}`, writtenMs: fs.statSync(`${folder}/${name}`).mtimeMs }))
+      .map((name) => ({ path: `${cacheDir}/${name}`, writtenMs: fs.statSync(`${cacheDir}/${name}`).mtimeMs }))
       .sort((a, b) => b.writtenMs - a.writtenMs);
-    for (const { path } of kept.slice(MAX_KEPT)) fs.rmSync(path, { force: true });
+    for (const { path } of files.slice(MAX_CACHE_FILES)) fs.rmSync(path, { force: true });
   } catch {
     // Another process is cleaning up concurrently, or the directory is gone.
   }

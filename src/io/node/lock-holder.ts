@@ -5,11 +5,11 @@ import fs from 'node:fs';
  * broker takes its lock at startup, so the descriptor is among its lowest; higher ones are mostly connections
  * and can be very numerous.
  */
-const MAX_DESCRIPTORS_LOOKED_AT = 50_000;
-const MAX_DESCRIPTORS_OF_A_PROCESS = 1_000;
+const MAX_SCANNED_DESCRIPTORS = 50_000;
+const MAX_DESCRIPTORS_PER_PROCESS = 1_000;
 /** `/proc` listings are not atomic and can miss the holder, so the search is retried after a short delay. */
 const MAX_SEARCHES = 10;
-const SEARCH_AGAIN_MS = 20;
+const RETRY_DELAY_MS = 20;
 
 /**
  * Describes the holder of a record lock on a file, such as `process 4711 (java)`. Returns null if `/proc` is
@@ -20,10 +20,10 @@ export function describeLockHolder(path: string): string | null {
     const stat = fs.statSync(path, { bigint: true });
     const inode = String(stat.ino);
     for (let search = 1; ; search++) {
-      const pid = readable(() => pidFromLocks(inode), null) ?? pidFromDescriptors(inode);
+      const pid = readOrDefault(() => pidFromLocks(inode), null) ?? pidFromDescriptors(inode);
       if (pid !== null) return describeProcess(pid);
       if (search === MAX_SEARCHES) return null;
-      pause(SEARCH_AGAIN_MS);
+      sleepSync(RETRY_DELAY_MS);
     }
   } catch {
     return null;
@@ -31,7 +31,7 @@ export function describeLockHolder(path: string): string | null {
 }
 
 /** Blocks the thread, which is acceptable because startup is about to fail. */
-function pause(ms: number): void {
+function sleepSync(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
@@ -49,14 +49,14 @@ function pidFromLocks(inode: string): number | null {
 
 /** Searches `fdinfo` for the descriptor that holds the lock. */
 function pidFromDescriptors(inode: string): number | null {
-  let left = MAX_DESCRIPTORS_LOOKED_AT;
+  let remaining = MAX_SCANNED_DESCRIPTORS;
   for (const pid of fs.readdirSync('/proc')) {
     if (!/^\d+$/.test(pid)) continue;
-    const descriptors = readable(() => fs.readdirSync(`/proc/${pid}/fdinfo`), []);
+    const descriptors = readOrDefault(() => fs.readdirSync(`/proc/${pid}/fdinfo`), []);
     descriptors.sort((a, b) => Number(a) - Number(b));
-    for (const info of descriptors.slice(0, MAX_DESCRIPTORS_OF_A_PROCESS)) {
-      if (--left < 0) return null;
-      const text = readable(() => fs.readFileSync(`/proc/${pid}/fdinfo/${info}`, 'utf8'), '');
+    for (const info of descriptors.slice(0, MAX_DESCRIPTORS_PER_PROCESS)) {
+      if (--remaining < 0) return null;
+      const text = readOrDefault(() => fs.readFileSync(`/proc/${pid}/fdinfo/${info}`, 'utf8'), '');
       if (!text.includes('lock:')) continue;
       if (text.split('\n').some((line) => line.startsWith('lock:') && holderInLine(line, inode) !== null)) {
         return Number(pid);
@@ -76,15 +76,15 @@ function holderInLine(line: string, inode: string): number | null {
 }
 
 function describeProcess(pid: number): string {
-  const name = readable(() => fs.readFileSync(`/proc/${pid}/comm`, 'utf8').trim(), '');
+  const name = readOrDefault(() => fs.readFileSync(`/proc/${pid}/comm`, 'utf8').trim(), '');
   return name === '' ? `process ${pid}` : `process ${pid} (${name})`;
 }
 
 /** Reads can fail because a process has exited or belongs to another user. */
-function readable<T>(read: () => T, otherwise: T): T {
+function readOrDefault<T>(read: () => T, fallback: T): T {
   try {
     return read();
   } catch {
-    return otherwise;
+    return fallback;
   }
 }

@@ -5,34 +5,34 @@ const PERIOD_MS = 0x7fff_ffff;
  * A reference count that keeps the process alive while it is positive. Needed with `PortsOptions.background`,
  * whose handles do not.
  */
-export class LoopHold {
-  #reasons = 0;
-  #isKept = false;
+export class ProcessKeepAlive {
+  #references = 0;
+  #isHeld = false;
   #timer: NodeJS.Timeout | null = null;
 
   /** Each call must be paired with a `release`. */
-  take(): void {
-    this.#reasons++;
+  acquire(): void {
+    this.#references++;
     this.#timer ??= setInterval(() => {}, PERIOD_MS);
   }
 
   release(): void {
-    if (--this.#reasons > 0 || this.#timer === null) return;
+    if (--this.#references > 0 || this.#timer === null) return;
     clearInterval(this.#timer);
     this.#timer = null;
   }
 
   /** Holds or drops one additional reference. Idempotent. */
-  keep(isKept: boolean): void {
-    if (isKept === this.#isKept) return;
-    this.#isKept = isKept;
-    if (isKept) this.take();
+  setHeld(isHeld: boolean): void {
+    if (isHeld === this.#isHeld) return;
+    this.#isHeld = isHeld;
+    if (isHeld) this.acquire();
     else this.release();
   }
 
   /** Keeps the process alive until `work` settles. */
-  async during<T>(work: () => Promise<T>): Promise<T> {
-    this.take();
+  async holdWhile<T>(work: () => Promise<T>): Promise<T> {
+    this.acquire();
     try {
       return await work();
     } finally {

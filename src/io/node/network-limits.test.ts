@@ -21,11 +21,11 @@ function factoryOf(makeNetwork: () => Network): NetworkFactory {
   return nodeNetworkFactory({ makeNetwork, makeOperations: () => new PortableFileOperations() });
 }
 
-const own = { debugPoison: true };
+const portsOptions = { debugPoison: true };
 const FACTORIES: Readonly<Record<string, NetworkFactory>> = {
-  preferred: factoryOf(() => createPorts(own).network),
-  portable: factoryOf(() => createPorts({ ...own, prefer: 'portable' }).network),
-  secured: factoryOf(() => overTls(createPorts(own).network, tlsServer(), tlsClient())),
+  preferred: factoryOf(() => createPorts(portsOptions).network),
+  portable: factoryOf(() => createPorts({ ...portsOptions, prefer: 'portable' }).network),
+  secured: factoryOf(() => overTls(createPorts(portsOptions).network, tlsServer(), tlsClient())),
   virtual: virtualNetworkFactory(3),
 };
 const SMALL = { maxFrameBytes: 1000 };
@@ -38,11 +38,11 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const send = (...frames: Buffer[]) => world.client.send(clientId, [framed(...frames)]);
       send(pattern(1000));
       await world.until(() => server.frames.length === 1, 'a small frame');
-      server.outside(() => world.server.setLimits?.(serverId, limits(LARGE)));
+      server.withoutCallbacks(() => world.server.setLimits?.(serverId, limits(LARGE)));
       send(pattern(2_000_000));
       await world.until(() => server.frames.length === 2, 'a large frame');
       assert.ok(server.received[1]?.equals(pattern(2_000_000)));
-      server.outside(() => world.server.setLimits?.(serverId, limits(SMALL)));
+      server.withoutCallbacks(() => world.server.setLimits?.(serverId, limits(SMALL)));
       world.client.send(clientId, [sizePrefix(1001)]);
       await world.until(() => server.closed.size === 1, 'the connection to close');
       assert.match(server.closed.get(serverId)?.detail ?? '', /size 1001 .* range of 0 to 1000 bytes/);
@@ -56,7 +56,7 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
       const frame = pattern(500_000);
       world.client.send(clientId, [sizePrefix(frame.length), frame.subarray(0, 100_000)]);
       await world.until(() => first.budget.usedBytes >= 100_000, 'the first bytes');
-      server.outside(() => world.server.setLimits?.(serverId, next));
+      server.withoutCallbacks(() => world.server.setLimits?.(serverId, next));
       await world.until(() => next.budget.usedBytes >= 100_000, 'the bytes to move to the new budget');
       assert.equal(first.budget.usedBytes, 0);
       world.client.send(clientId, [frame.subarray(100_000)]);
@@ -67,23 +67,23 @@ for (const [name, factory] of Object.entries(FACTORIES)) {
 
   test(`${name} network: a connection that is waiting for memory resumes when given a new budget`, (context) =>
     withNetwork(context, factory, async (world) => {
-      const crowded = limits({ budget: { maxBytes: 1000, usedBytes: 0 } });
-      const { server, client, clientId, listener } = await connectPair(world, { serverLimits: crowded });
-      const to = { host: world.host, port: listener.port, limits: limits(), handler: client };
+      const tightLimits = limits({ budget: { maxBytes: 1000, usedBytes: 0 } });
+      const { server, client, clientId, listener } = await connectPair(world, { serverLimits: tightLimits });
+      const target = { host: world.host, port: listener.port, limits: limits(), handler: client };
       const frame = pattern(500_000);
-      const beginning = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
+      const partialFrame = [sizePrefix(frame.length), frame.subarray(0, 200_000)];
       // The first connection starts within the budget; the second is then exempt from it.
-      world.client.send(clientId, beginning);
-      await world.until(() => crowded.budget.usedBytes >= 200_000, 'the first connection to hold memory');
-      world.client.send(world.client.connect(to), beginning);
+      world.client.send(clientId, partialFrame);
+      await world.until(() => tightLimits.budget.usedBytes >= 200_000, 'the first connection to hold memory');
+      world.client.send(world.client.connect(target), partialFrame);
       await world.until(() => server.opened.size === 2, 'the second connection');
-      await world.pass(20);
-      world.client.send(world.client.connect(to), [framed(frame)]);
+      await world.advance(20);
+      world.client.send(world.client.connect(target), [framed(frame)]);
       await world.until(() => server.opened.size === 3, 'the third connection');
-      await world.pass(20);
+      await world.advance(20);
       assert.equal(server.frames.length, 0, 'the third connection is waiting for memory');
       const third = [...server.opened.keys()][2] ?? 0;
-      server.outside(() => world.server.setLimits?.(third, limits()));
+      server.withoutCallbacks(() => world.server.setLimits?.(third, limits()));
       await world.until(() => server.frames.length === 1, "the third connection's frame");
       assert.equal(server.frames[0]?.connection, third);
       assert.ok(server.received[0]?.equals(frame));

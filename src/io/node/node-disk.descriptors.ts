@@ -16,7 +16,7 @@ const disk = new NodeDisk({
 });
 
 /** Uses up all descriptors, leaving the disk exactly one that it can evict. */
-function fillTable(): void {
+function exhaustDescriptors(): void {
   disk.open(`${root}/log`, 'open-or-create');
   try {
     for (;;) fs.openSync('/dev/null', 'r');
@@ -33,7 +33,7 @@ const calls: Record<string, () => unknown> = {
 };
 fs.mkdirSync(`${root}/tree/inner`, { recursive: true });
 for (const [name, call] of Object.entries(calls)) {
-  fillTable();
+  exhaustDescriptors();
   try {
     call();
   } catch (error) {

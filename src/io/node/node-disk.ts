@@ -8,7 +8,7 @@ import {
   type DiskCallback,
   DiskError,
   type DiskLock,
-  type ListedDirectories,
+  type SubdirectoryListing,
   type OpenMode,
 } from '../disk.ts';
 import { callThen, KeyedQueue } from '../keyed-queue.ts';
@@ -25,7 +25,7 @@ import { systemCode } from './system-code.ts';
  * By default the disk keeps at most this many files open, and at most this fraction of the process's limit.
  */
 const DEFAULT_MAX_DESCRIPTORS = 1024;
-const SHARE_OF_DESCRIPTORS = 1 / 4;
+const DESCRIPTOR_LIMIT_FRACTION = 1 / 4;
 /** A lease this old is assumed to belong to a stuck reader and is revoked. */
 const DEFAULT_MAX_LEASE_AGE_MS = 10 * 60_000;
 
@@ -43,7 +43,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
   readonly paths = new OpenPaths<NodeFile>();
-  waitless = false;
+  isNonBlocking = false;
   readonly bootId = readBootId();
   readonly #files = new Set<NodeFile>();
   /** Lane of each device, assigned in order of first use. */
@@ -77,23 +77,23 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   list(path: string): DirectoryEntry[] {
-    return this.#open(path, 'list', () => inByteOrder(this.operations.list(path)));
+    return this.#withDescriptor(path, 'list', () => sortByName(this.operations.list(path)));
   }
 
-  listInside(path: string, done: (found: ListedDirectories) => void): void {
-    this.operations.listInside(path, (found) =>
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
+    this.operations.listSubdirectories(path, (listing) =>
       done((name) => {
-        const entries = found(name);
-        return entries === null ? null : inByteOrder(entries);
+        const entries = listing(name);
+        return entries === null ? null : sortByName(entries);
       }),
     );
   }
 
   makeDirectory(path: string): void {
-    call(path, 'make directory', () => fs.mkdirSync(path, { recursive: true }));
+    wrapErrors(path, 'make directory', () => fs.mkdirSync(path, { recursive: true }));
   }
 
-  makeDirectoryLater(path: string, done: DiskCallback): void {
+  makeDirectoryAsync(path: string, done: DiskCallback): void {
     fs.mkdir(path, (error) => {
       if (error === null || error.code === 'EEXIST') return done(null);
       return done(new DiskError(systemCode(error), path, 'make directory', { cause: error }));
@@ -101,22 +101,22 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   rename(from: string, to: string): void {
-    call(from, 'rename', () => fs.renameSync(from, to));
-    for (const file of this.paths.rename(from, to)) file.lostName();
+    wrapErrors(from, 'rename', () => fs.renameSync(from, to));
+    for (const file of this.paths.rename(from, to)) file.markUnlinked();
   }
 
   remove(path: string): void {
-    call(path, 'remove', () => fs.unlinkSync(path));
-    for (const file of this.paths.detach(path)) file.lostName();
+    wrapErrors(path, 'remove', () => fs.unlinkSync(path));
+    for (const file of this.paths.detach(path)) file.markUnlinked();
   }
 
   removeTree(path: string): void {
-    if (fs.existsSync(path)) this.#open(path, 'remove tree', () => removeTree(path));
-    for (const file of this.paths.detach(path)) file.lostName();
+    if (fs.existsSync(path)) this.#withDescriptor(path, 'remove tree', () => removeTree(path));
+    for (const file of this.paths.detach(path)) file.markUnlinked();
   }
 
   readFile(path: string): Buffer {
-    return this.#open(path, 'read', () => fs.readFileSync(path));
+    return this.#withDescriptor(path, 'read', () => fs.readFileSync(path));
   }
 
   flushDirectory(path: string, done: DiskCallback): void {
@@ -126,56 +126,56 @@ export class NodeDisk implements Disk, NodeFileOwner {
       return;
     }
     this.#directoryFlushes.set(path, [done]);
-    this.#tasks.run(path, (ended) => {
-      const served = this.#directoryFlushes.get(path) ?? [];
+    this.#tasks.run(path, (onFinished) => {
+      const callbacks = this.#directoryFlushes.get(path) ?? [];
       this.#directoryFlushes.delete(path);
       this.#syncPath(path, 'flush directory', (error) => {
-        for (const one of served) one(error);
-        ended();
+        for (const callback of callbacks) callback(error);
+        onFinished();
       });
     });
   }
 
   replaceFile(path: string, content: Buffer, done: DiskCallback): void {
-    this.#tasks.run(path, (ended) => this.#replace(path, content, callThen(done, ended)));
+    this.#tasks.run(path, (onFinished) => this.#replace(path, content, callThen(done, onFinished)));
   }
 
   lock(path: string): DiskLock {
     const registry = processLocks();
     // Check the registry before opening the file: closing any descriptor for it would drop this process's
     // record lock.
-    const known = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
-    if (known !== undefined && registry.has(`${known.dev}:${known.ino}`)) {
+    const existing = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+    if (existing !== undefined && registry.has(`${existing.dev}:${existing.ino}`)) {
       throw new DiskError('ELOCKED', path, 'lock', { detail: `held by this process (PID ${process.pid})` });
     }
-    const lock = this.#open(path, 'lock', () => this.operations.lock(path));
+    const lock = this.#withDescriptor(path, 'lock', () => this.operations.lock(path));
     if (lock === null) {
       const holder = describeLockHolder(path);
       throw new DiskError('ELOCKED', path, 'lock', { detail: `held by ${holder ?? 'another process'}` });
     }
     const { dev, ino } = fs.statSync(path, { bigint: true });
-    return registered(registry, `${dev}:${ino}`, lock);
+    return registerLock(registry, `${dev}:${ino}`, lock);
   }
 
-  withoutWaiting<T>(work: () => T): T {
-    assert(!this.waitless, 'nonBlocking calls must not be nested');
-    this.waitless = true;
+  nonBlocking<T>(work: () => T): T {
+    assert(!this.isNonBlocking, 'nonBlocking calls must not be nested');
+    this.isNonBlocking = true;
     try {
       return work();
     } finally {
-      this.waitless = false;
+      this.isNonBlocking = false;
     }
   }
 
   freeBytes(path: string): number {
-    return call(path, 'statfs', () => {
+    return wrapErrors(path, 'statfs', () => {
       const { bavail, bsize } = fs.statfsSync(path);
       return bavail * bsize;
     });
   }
 
   totalBytes(path: string): number {
-    return call(path, 'statfs', () => {
+    return wrapErrors(path, 'statfs', () => {
       const { blocks, bsize } = fs.statfsSync(path);
       return blocks * bsize;
     });
@@ -184,15 +184,15 @@ export class NodeDisk implements Disk, NodeFileOwner {
   close(done: () => void): void {
     const files = [...this.#files];
     let waiting = files.length + 1;
-    const one = (): void => {
+    const onIdle = (): void => {
       if (--waiting > 0) return;
       for (const file of files) file.close();
       this.leases.close();
       this.operations.shutdown();
       done();
     };
-    for (const file of files) file.whenIdle(one);
-    this.#tasks.whenIdle(one);
+    for (const file of files) file.whenIdle(onIdle);
+    this.#tasks.whenIdle(onIdle);
   }
 
   /** Number of handles that are open or have calls in flight. Used by tests to detect leaks. */
@@ -210,7 +210,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
     return { sizeBytes: size, lane };
   }
 
-  forget(file: NodeFile): void {
+  unregister(file: NodeFile): void {
     this.#files.delete(file);
   }
 
@@ -219,16 +219,16 @@ export class NodeDisk implements Disk, NodeFileOwner {
   }
 
   /** Runs a call that briefly needs a descriptor, evicting cached files if necessary. */
-  #open<T>(path: string, operation: string, operate: () => T): T {
-    return call(path, operation, () => this.descriptors.makingRoom(operate));
+  #withDescriptor<T>(path: string, operation: string, action: () => T): T {
+    return wrapErrors(path, operation, () => this.descriptors.openWithEviction(action));
   }
 
   #replace(path: string, content: Buffer, done: DiskCallback): void {
     const temporary = `${path}.tmp`;
     try {
-      this.descriptors.makingRoom(() => fs.writeFileSync(temporary, content, { mode: 0o666 }));
+      this.descriptors.openWithEviction(() => fs.writeFileSync(temporary, content, { mode: 0o666 }));
     } catch (error) {
-      if (this.descriptors.delay(error, () => this.#replace(path, content, done))) return;
+      if (this.descriptors.retryOnShortage(error, () => this.#replace(path, content, done))) return;
       try {
         fs.unlinkSync(temporary);
       } catch {
@@ -250,20 +250,20 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   /** Syncs a file or directory through a temporary descriptor. */
   #syncPath(path: string, operation: string, done: DiskCallback): void {
-    const again = (): void => this.#syncPath(path, operation, done);
-    if (!this.#isPrioritized(path) && !this.descriptors.mayWork(again)) return;
+    const retry = (): void => this.#syncPath(path, operation, done);
+    if (!this.#isPrioritized(path) && !this.descriptors.admitIo(retry)) return;
     let descriptor: number;
     try {
-      descriptor = this.descriptors.makingRoom(() => this.operations.open(path, 'read'));
+      descriptor = this.descriptors.openWithEviction(() => this.operations.open(path, 'read'));
     } catch (error) {
-      if (this.descriptors.delay(error, again)) return;
+      if (this.descriptors.retryOnShortage(error, retry)) return;
       done(new DiskError(systemCode(error), path, operation, { cause: error }));
       return;
     }
-    this.descriptors.beginWork();
+    this.descriptors.beginIo();
     this.operations.sync(descriptor, this.inspect(descriptor, path).lane, (code) => {
       this.operations.close(descriptor);
-      this.descriptors.endWork();
+      this.descriptors.endIo();
       done(code === null ? null : new DiskError(code, path, operation));
     });
   }
@@ -278,7 +278,7 @@ function readBootId(): string {
   }
 }
 
-function registered(registry: Map<string, object>, key: string, lock: FileLock): DiskLock {
+function registerLock(registry: Map<string, object>, key: string, lock: FileLock): DiskLock {
   registry.set(key, lock);
   let released = false;
   return {
@@ -294,14 +294,14 @@ function registered(registry: Map<string, object>, key: string, lock: FileLock):
 /** Avoids `fs.rmSync`, which throws an error without a `code` when there are too many open files. */
 function removeTree(path: string): void {
   for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
-    const inner = `${path}/${entry.name}`;
-    if (entry.isDirectory()) removeTree(inner);
-    else fs.unlinkSync(inner);
+    const childPath = `${path}/${entry.name}`;
+    if (entry.isDirectory()) removeTree(childPath);
+    else fs.unlinkSync(childPath);
   }
   fs.rmdirSync(path);
 }
 
-function inByteOrder(entries: DirectoryEntry[]): DirectoryEntry[] {
+function sortByName(entries: DirectoryEntry[]): DirectoryEntry[] {
   // UTF-16 code unit order matches UTF-8 byte order, except for surrogates.
   if (entries.some(({ name }) => SURROGATE.test(name)))
     return entries.sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
@@ -310,9 +310,9 @@ function inByteOrder(entries: DirectoryEntry[]): DirectoryEntry[] {
 
 const SURROGATE = /[\ud800-\udfff]/;
 
-function call<T>(path: string, operation: string, operate: () => T): T {
+function wrapErrors<T>(path: string, operation: string, action: () => T): T {
   try {
-    return operate();
+    return action();
   } catch (error) {
     throw new DiskError(systemCode(error), path, operation, { cause: error });
   }
@@ -326,5 +326,5 @@ function defaultMaxDescriptors(): number {
   } catch {
     // Not Linux. The limit on other systems is rarely below the default.
   }
-  return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * SHARE_OF_DESCRIPTORS)));
+  return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * DESCRIPTOR_LIMIT_FRACTION)));
 }

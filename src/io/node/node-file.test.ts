@@ -18,7 +18,7 @@ class CountingOperations extends PortableFileOperations {
 }
 
 /** Creates a disk with a ten-byte file named `log`, and returns its directory entry. */
-function prepared(t: TestContext) {
+function setUp(t: TestContext) {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-listed-'));
   const path = `${root}/log`;
   fs.writeFileSync(path, '0123456789');
@@ -32,7 +32,7 @@ function prepared(t: TestContext) {
 }
 
 test('a lazily opened file knows its size immediately and is opened on first read', (t) => {
-  const { disk, operations, path, listed } = prepared(t);
+  const { disk, operations, path, listed } = setUp(t);
   const file = disk.open(path, 'read-write', listed);
   assert.equal(file.sizeBytes, 10);
   assert.equal(operations.opened, 0);
@@ -44,7 +44,7 @@ test('a lazily opened file knows its size immediately and is opened on first rea
 });
 
 test('a lazily opened file can be appended to, leased and flushed', async (t) => {
-  const { disk, path, listed } = prepared(t);
+  const { disk, path, listed } = setUp(t);
   const file = disk.open(path, 'read-write', listed);
   const appended = await new Promise((done) => file.append([Buffer.from('ab')], done));
   assert.equal(appended, null);
@@ -58,7 +58,7 @@ test('a lazily opened file can be appended to, leased and flushed', async (t) =>
 });
 
 test('a lazily opened file follows a rename, and can be closed without being opened', (t) => {
-  const { disk, operations, path, listed } = prepared(t);
+  const { disk, operations, path, listed } = setUp(t);
   const file = disk.open(path, 'read-write', listed);
   disk.rename(path, `${path}-2`);
   assert.equal(file.path, `${path}-2`);
@@ -70,7 +70,7 @@ test('a lazily opened file follows a rename, and can be closed without being ope
 });
 
 test('a lazily opened file whose size has changed rejects reads and writes', async (t) => {
-  const { disk, path, listed } = prepared(t);
+  const { disk, path, listed } = setUp(t);
   const file = disk.open(path, 'read-write', listed);
   fs.truncateSync(path, 4);
   assert.throws(() => file.read(0, Buffer.alloc(1), 0, 1), { name: 'DiskError', code: 'ESTALE' });
@@ -81,7 +81,7 @@ test('a lazily opened file whose size has changed rejects reads and writes', asy
 });
 
 test('a lazily opened file that was deleted fails on first use', (t) => {
-  const { disk, path, listed } = prepared(t);
+  const { disk, path, listed } = setUp(t);
   const file = disk.open(path, 'read-write', listed);
   fs.unlinkSync(path);
   assert.throws(() => file.read(0, Buffer.alloc(1), 0, 1), { name: 'DiskError', code: 'ENOENT' });

@@ -36,17 +36,17 @@ export interface NodeFileOwner {
    */
   remove(path: string): void;
   /** Whether reads must throw `ColdRead` instead of blocking. */
-  readonly waitless: boolean;
+  readonly isNonBlocking: boolean;
   /** See `Disk.nonBlocking`. */
-  withoutWaiting<T>(work: () => T): T;
+  nonBlocking<T>(work: () => T): T;
   /** Called once the handle is closed and has nothing in flight. */
-  forget(file: NodeFile): void;
+  unregister(file: NodeFile): void;
 }
 
 /** A lease on a `NodeFile`. It pins the file's descriptor, so the network can send directly from it. */
 class NodeRange extends Lease implements DescriptorRange {
   /** Index in the file's lease array. Only the file may modify it. */
-  place = 0;
+  index = 0;
 
   acquireDescriptor(): number {
     return (this.file as NodeFile).pinnedDescriptor();
@@ -58,8 +58,8 @@ class NodeRange extends Lease implements DescriptorRange {
 }
 
 /** A range on a system that can detect a page cache miss. */
-class CacheAwareRange extends NodeRange {
-  readWithoutWaiting(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
+class CacheAwareNodeRange extends NodeRange {
+  readNonBlocking(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
     const windowBytes = Math.min(Math.max(lengthBytes, WARM_WINDOW_BYTES), this.lengthBytes - offset);
     const read = (): void => this.read(target, targetStart, offset, lengthBytes);
     (this.file as NodeFile).readWindow(read, this.position + offset, windowBytes);
@@ -67,7 +67,7 @@ class CacheAwareRange extends NodeRange {
 }
 
 /** A range on a system where any read may block. */
-class AsyncRange extends NodeRange {
+class AsyncNodeRange extends NodeRange {
   readAsync(target: Buffer, offset: number, done: DiskCallback): void {
     assert(offset >= 0 && offset + target.length <= this.lengthBytes, 'read past the end of a lease');
     // The extra reference keeps the descriptor open, and lets a truncation during the read revoke the lease.
@@ -88,11 +88,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   /** -1 until the file is first opened. */
   #lane = -1;
   /** Whether the current descriptor has been passed to the network, which disables read-ahead on it. */
-  #isSentFrom = false;
+  #isUsedForSend = false;
   /** Whether the file is only known from a directory listing and has not been opened yet. */
-  #unopened = false;
+  #isLazy = false;
   readonly #owner: NodeFileOwner;
-  readonly #place: PathNode<NodeFile>;
+  readonly #pathNode: PathNode<NodeFile>;
   #mode: OpenMode;
   readonly #writer: FileWriter;
   /**
@@ -101,9 +101,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    */
   readonly #leases: NodeRange[] = [];
   #path: string;
-  #pathAt: number;
-  #open = true;
-  #named = true;
+  #pathVersion: number;
+  #isOpen = true;
+  #isLinked = true;
 
   /**
    * @param listed directory entry of a file to open lazily
@@ -113,7 +113,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     super();
     this.#owner = owner;
     this.#path = path;
-    this.#pathAt = owner.paths.renames;
+    this.#pathVersion = owner.paths.version;
     this.#mode = mode;
     if (listed === undefined) {
       const descriptor = this.#acquire('open');
@@ -127,10 +127,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
         mode === 'read' || mode === 'read-write',
         'a lazily opened file cannot use a mode that creates it',
       );
-      this.#unopened = true;
+      this.#isLazy = true;
       this.#writer = new FileWriter(this, listed.sizeBytes);
     }
-    this.#place = owner.paths.add(path, this);
+    this.#pathNode = owner.paths.add(path, this);
   }
 
   get lane(): number {
@@ -140,9 +140,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   get path(): string {
     const { paths } = this.#owner;
-    if (this.#named && this.#pathAt !== paths.renames) {
-      this.#path = paths.pathOf(this.#place);
-      this.#pathAt = paths.renames;
+    if (this.#isLinked && this.#pathVersion !== paths.version) {
+      this.#path = paths.pathOf(this.#pathNode);
+      this.#pathVersion = paths.version;
     }
     return this.#path;
   }
@@ -152,74 +152,79 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   append(parts: readonly Buffer[], done: DiskCallback): void {
-    this.#check(true);
+    this.#assertUsable(true);
     this.#writer.append(parts, done);
   }
 
   write(position: number, data: Buffer): void {
-    this.#check(true);
+    this.#assertUsable(true);
     assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
-    this.#call('write', (descriptor) => this.#owner.operations.writeNow(descriptor, data, position));
+    this.#withDescriptor('write', (descriptor) =>
+      this.#owner.operations.writeSync(descriptor, data, position),
+    );
   }
 
   read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
-    this.#check(false);
+    this.#assertUsable(false);
     assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
     return this.#read(position, target, targetStart, lengthBytes);
   }
 
   truncate(sizeBytes: number): void {
-    this.#check(true);
+    this.#assertUsable(true);
     assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
-    const cut = this.#leases.filter(
-      ({ position, lengthBytes, zerosBehind }) => position + lengthBytes + zerosBehind > sizeBytes,
+    const affectedLeases = this.#leases.filter(
+      ({ position, lengthBytes, trailingZeroBytes }) =>
+        position + lengthBytes + trailingZeroBytes > sizeBytes,
     );
-    for (const lease of cut) lease.revoke();
-    this.#call('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
-    this.#writer.resized(sizeBytes);
+    for (const lease of affectedLeases) lease.revoke();
+    this.#withDescriptor('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
+    this.#writer.resetSize(sizeBytes);
   }
 
   preallocate(lengthBytes: number): void {
-    this.#check(true);
+    this.#assertUsable(true);
     assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
     assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
-    this.#call('preallocate', (descriptor) => this.#owner.operations.truncate(descriptor, lengthBytes));
+    this.#withDescriptor('preallocate', (descriptor) =>
+      this.#owner.operations.truncate(descriptor, lengthBytes),
+    );
   }
 
   flush(done: DiskCallback): void {
-    this.#check(false);
+    this.#assertUsable(false);
     this.#writer.flush(done);
   }
 
   lease(position: number, lengthBytes: number): NodeRange {
-    this.#check(false);
+    this.#assertUsable(false);
     assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
     this.#acquire('open');
     this.#owner.descriptors.pin(this);
-    const Range = this.#owner.operations.readAsync === undefined ? CacheAwareRange : AsyncRange;
+    const Range = this.#owner.operations.readAsync === undefined ? CacheAwareNodeRange : AsyncNodeRange;
     const range = new Range(this.#owner.leases, this, position, lengthBytes);
-    range.place = this.#leases.push(range) - 1;
+    range.index = this.#leases.push(range) - 1;
     return range;
   }
 
   renameTo(path: string): void {
-    this.#check(false);
+    this.#assertUsable(false);
     this.#owner.rename(this.path, path);
   }
 
   unlink(): void {
-    this.#check(false);
-    if (this.#named) this.#owner.remove(this.path);
+    this.#assertUsable(false);
+    if (this.#isLinked) this.#owner.remove(this.path);
     this.close();
   }
 
   close(): void {
-    if (!this.#open) return;
+    if (!this.#isOpen) return;
     assert(!this.#writer.appending, 'cannot close a file with appends in flight');
-    this.#open = false;
-    if (this.#named) this.#owner.paths.remove(this.#place, this);
+    this.#isOpen = false;
+    if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
     this.#writer.whenIdle(() => {
-      this.#owner.forget(this);
+      this.#owner.unregister(this);
       this.#closeIfDone();
     });
   }
@@ -227,9 +232,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   /**
    * Called when the file is unlinked or replaced by a rename. From then on it is only readable while pinned.
    */
-  lostName(): void {
+  markUnlinked(): void {
     this.#path = this.path;
-    this.#named = false;
+    this.#isLinked = false;
   }
 
   /** Calls `callback` once no append or flush is in flight. */
@@ -242,8 +247,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   /** Returns the descriptor to send from. The caller must hold a lease. */
   pinnedDescriptor(): number {
     assert(this.pins > 0, 'a leased file must be pinned');
-    if (!this.#isSentFrom) this.#owner.operations.noReadAhead(this.descriptor);
-    this.#isSentFrom = true;
+    if (!this.#isUsedForSend) this.#owner.operations.disableReadAhead(this.descriptor);
+    this.#isUsedForSend = true;
     return this.descriptor;
   }
 
@@ -270,7 +275,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    */
   readWindow(read: () => void, position: number, lengthBytes: number): void {
     try {
-      this.#owner.withoutWaiting(read);
+      this.#owner.nonBlocking(read);
     } catch (error) {
       if (!(error instanceof ColdRead)) throw error;
       throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
@@ -278,11 +283,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   leaseEnded(lease: NodeRange): void {
-    assert(this.#leases[lease.place] === lease, 'lease ended more than once');
+    assert(this.#leases[lease.index] === lease, 'lease ended more than once');
     const last = this.#leases.pop() as NodeRange;
     if (last !== lease) {
-      this.#leases[lease.place] = last;
-      last.place = lease.place;
+      this.#leases[lease.index] = last;
+      last.index = lease.index;
     }
     this.#unpin();
   }
@@ -294,34 +299,34 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     position: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
-    const again = (): void => this.writeParts(parts, position, done);
-    const descriptor = this.#mayWork(again) ? this.#tryPin(done, again) : -1;
+    const retry = (): void => this.writeParts(parts, position, done);
+    const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
-    this.#owner.descriptors.beginWork();
+    this.#owner.descriptors.beginIo();
     this.#owner.operations.write(descriptor, parts, position, this.lane, (code, writtenBytes) => {
       this.#unpin();
-      this.#owner.descriptors.endWork();
+      this.#owner.descriptors.endIo();
       done(code, writtenBytes);
     });
   }
 
   sync(done: (code: string | null) => void): void {
-    const again = (): void => this.sync(done);
-    const descriptor = this.#mayWork(again) ? this.#tryPin(done, again) : -1;
+    const retry = (): void => this.sync(done);
+    const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
-    this.#owner.descriptors.beginWork();
+    this.#owner.descriptors.beginIo();
     this.#owner.operations.sync(descriptor, this.lane, (code) => {
       this.#unpin();
-      this.#owner.descriptors.endWork();
+      this.#owner.descriptors.endIo();
       done(code);
     });
   }
 
-  #mayWork(again: () => void): boolean {
-    return this.#lane === PRIORITY_LANE || this.#owner.descriptors.mayWork(again);
+  #admitIo(retry: () => void): boolean {
+    return this.#lane === PRIORITY_LANE || this.#owner.descriptors.admitIo(retry);
   }
 
-  cut(sizeBytes: number): string | null {
+  rollbackTo(sizeBytes: number): string | null {
     try {
       this.#owner.operations.truncate(this.#owner.descriptors.acquire(this), sizeBytes);
       return null;
@@ -333,9 +338,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   // --- CachedDescriptor ---
 
   openDescriptor(): number {
-    if (!this.#named) throw new DiskError('ENOENT', this.path, 'reopen');
+    if (!this.#isLinked) throw new DiskError('ENOENT', this.path, 'reopen');
     const descriptor = this.#owner.operations.open(this.path, this.#mode);
-    if (this.#unopened) this.#checkListed(descriptor);
+    if (this.#isLazy) this.#verifyListedSize(descriptor);
     return descriptor;
   }
 
@@ -343,11 +348,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * Verifies on first open that the file still has the size from the directory listing.
    * @throws DiskError
    */
-  #checkListed(descriptor: number): void {
+  #verifyListedSize(descriptor: number): void {
     const { sizeBytes, lane } = this.#owner.inspect(descriptor, this.path);
     if (sizeBytes === this.sizeBytes) {
       this.#lane = lane;
-      this.#unopened = false;
+      this.#isLazy = false;
       return;
     }
     this.#owner.operations.close(descriptor);
@@ -357,15 +362,15 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   closeDescriptor(descriptor: number): void {
-    this.#isSentFrom = false;
+    this.#isUsedForSend = false;
     this.#owner.operations.close(descriptor);
   }
 
   #read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
     const descriptor = this.#acquire('read');
-    const { operations, waitless } = this.#owner;
+    const { operations, isNonBlocking } = this.#owner;
     try {
-      if (!waitless) return operations.read(descriptor, target, targetStart, lengthBytes, position);
+      if (!isNonBlocking) return operations.read(descriptor, target, targetStart, lengthBytes, position);
       const read = operations.readCached(descriptor, target, targetStart, lengthBytes, position);
       if (read >= 0) return read;
     } catch (error) {
@@ -384,10 +389,10 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     });
   }
 
-  #call(operation: string, call: (descriptor: number) => void): void {
+  #withDescriptor(operation: string, action: (descriptor: number) => void): void {
     const descriptor = this.#acquire(operation);
     try {
-      call(descriptor);
+      action(descriptor);
     } catch (error) {
       throw this.#diskError(error, operation);
     }
@@ -405,12 +410,12 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * Pins the descriptor, or returns -1 and calls `onError`. If `retry` is provided and descriptors ran out,
    * schedules it instead of failing.
    */
-  #tryPin(failed: (code: string, writtenBytes: number) => void, again?: () => void): number {
+  #tryPin(onError: (code: string, writtenBytes: number) => void, retry?: () => void): number {
     try {
       return this.#owner.descriptors.pin(this);
     } catch (error) {
-      if (again !== undefined && this.#owner.descriptors.delay(error, again)) return -1;
-      failed(systemCode(error), 0);
+      if (retry !== undefined && this.#owner.descriptors.retryOnShortage(error, retry)) return -1;
+      onError(systemCode(error), 0);
       return -1;
     }
   }
@@ -422,11 +427,11 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
 
   /** Releases the descriptor of a closed handle once it is unpinned and idle. */
   #closeIfDone(): void {
-    if (!this.#open && this.pins === 0 && !this.#writer.busy) this.#owner.descriptors.drop(this);
+    if (!this.#isOpen && this.pins === 0 && !this.#writer.busy) this.#owner.descriptors.drop(this);
   }
 
-  #check(writing: boolean): void {
-    assert(this.#open, `${this.#path} is closed`);
+  #assertUsable(writing: boolean): void {
+    assert(this.#isOpen, `${this.#path} is closed`);
     assert(!writing || this.#mode !== 'read', `${this.#path} is open read-only`);
   }
 

@@ -16,34 +16,35 @@ test('matches a plain list of paths under arbitrary renames and removals', () =>
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
       const paths = new OpenPaths<number>();
-      const places = new Map<number, PathNode<number>>();
+      const nodes = new Map<number, PathNode<number>>();
       const expected = new Map<number, string>();
       const below = (parent: string) =>
-        [...expected].filter(([, at]) => at === parent || at.startsWith(`${parent}/`));
-      const lose = (lost: number[], parent: string): void => {
+        [...expected].filter(([, filePath]) => filePath === parent || filePath.startsWith(`${parent}/`));
+      const expectDetached = (detached: number[], parent: string): void => {
         assert.deepEqual(
-          lost.toSorted((a, b) => a - b),
+          detached.toSorted((a, b) => a - b),
           below(parent).map(([file]) => file),
         );
-        for (const file of lost) expected.delete(file);
+        for (const file of detached) expected.delete(file);
       };
       steps.forEach(({ kind, from, to }, file) => {
         if (kind === 'add') {
-          places.set(file, paths.add(from, file));
+          nodes.set(file, paths.add(from, file));
           expected.set(file, from);
         } else if (kind === 'detach') {
-          lose(paths.detach(from), from);
+          expectDetached(paths.detach(from), from);
         } else if (kind === 'close') {
           const [first] = below(from);
           if (first === undefined) return;
-          paths.remove(places.get(first[0]) as PathNode<number>, first[0]);
+          paths.remove(nodes.get(first[0]) as PathNode<number>, first[0]);
           expected.delete(first[0]);
         } else if (!to.startsWith(`${from}/`) && !from.startsWith(`${to}/`) && from !== to) {
           const moved = below(from);
-          lose(paths.rename(from, to), to);
-          for (const [one, at] of moved) expected.set(one, to + at.slice(from.length));
+          expectDetached(paths.rename(from, to), to);
+          for (const [id, filePath] of moved) expected.set(id, to + filePath.slice(from.length));
         }
-        for (const [one, at] of expected) assert.equal(paths.pathOf(places.get(one) as PathNode<number>), at);
+        for (const [id, filePath] of expected)
+          assert.equal(paths.pathOf(nodes.get(id) as PathNode<number>), filePath);
       });
     }),
   );

@@ -20,11 +20,11 @@ export class PathNode<F> {
 export class OpenPaths<F> {
   readonly #root = new PathNode<F>('', null);
   /** Incremented on every rename, so that callers can tell when a cached path may be stale. */
-  renames = 0;
+  version = 0;
 
   /** Registers an open file and returns the node that tracks its path. */
   add(path: string, file: F): PathNode<F> {
-    const node = this.#reach(path);
+    const node = this.#findOrCreate(path);
     node.files.add(file);
     return node;
   }
@@ -38,7 +38,8 @@ export class OpenPaths<F> {
   /** Returns the absolute path of a node. */
   pathOf(node: PathNode<F>): string {
     const names: string[] = [];
-    for (let at: PathNode<F> | null = node; at !== null; at = at.parent) names.push(at.name);
+    for (let current: PathNode<F> | null = node; current !== null; current = current.parent)
+      names.push(current.name);
     return names.reverse().join('/');
   }
 
@@ -47,16 +48,16 @@ export class OpenPaths<F> {
     const node = this.#find(from);
     const replaced = this.detach(to);
     if (node === null) return replaced;
-    this.renames++;
-    const formerParent = node.parent;
-    assert(formerParent !== null, 'cannot rename the root');
-    formerParent.children.delete(node.name);
+    this.version++;
+    const oldParent = node.parent;
+    assert(oldParent !== null, 'cannot rename the root');
+    oldParent.children.delete(node.name);
     const slash = to.lastIndexOf('/');
-    const parent = this.#reach(to.slice(0, slash));
+    const parent = this.#findOrCreate(to.slice(0, slash));
     node.name = to.slice(slash + 1);
     node.parent = parent;
     parent.children.set(node.name, node);
-    prune(formerParent);
+    prune(oldParent);
     return replaced;
   }
 
@@ -74,16 +75,16 @@ export class OpenPaths<F> {
 
   #find(path: string): PathNode<F> | null {
     let node: PathNode<F> | undefined = this.#root;
-    for (const name of namesOf(path)) {
+    for (const name of splitPath(path)) {
       node = node.children.get(name);
       if (node === undefined) return null;
     }
     return node;
   }
 
-  #reach(path: string): PathNode<F> {
+  #findOrCreate(path: string): PathNode<F> {
     let node = this.#root;
-    for (const name of namesOf(path)) {
+    for (const name of splitPath(path)) {
       let next = node.children.get(name);
       if (next === undefined) node.children.set(name, (next = new PathNode(name, node)));
       node = next;
@@ -94,10 +95,10 @@ export class OpenPaths<F> {
 
 /** Removes the node and its ancestors while they are empty. */
 function prune<F>(node: PathNode<F>): void {
-  let at = node;
-  while (at.parent !== null && at.files.size === 0 && at.children.size === 0) {
-    if (at.parent.children.get(at.name) === at) at.parent.children.delete(at.name);
-    at = at.parent;
+  let current = node;
+  while (current.parent !== null && current.files.size === 0 && current.children.size === 0) {
+    if (current.parent.children.get(current.name) === current) current.parent.children.delete(current.name);
+    current = current.parent;
   }
 }
 
@@ -106,6 +107,6 @@ function* filesBelow<F>(node: PathNode<F>): Generator<F> {
   for (const child of node.children.values()) yield* filesBelow(child);
 }
 
-function namesOf(path: string): string[] {
+function splitPath(path: string): string[] {
   return path.split('/').filter((name) => name !== '');
 }

@@ -85,10 +85,11 @@ export function createPorts(options: PortsOptions = {}): Ports {
     disk: new NodeDisk({ clock, operations: new AddonFileOperations(binding), ...limits }),
     network: new AddonNetwork({
       binding,
-      scribble: debugPoison,
+      poison: debugPoison,
       resolver,
       background,
-      secured: (firstId) => new PortableNetwork({ clock, debugPoison, background, firstId, resolver }),
+      createTlsNetwork: (firstId) =>
+        new PortableNetwork({ clock, debugPoison, background, firstId, resolver }),
     }),
     compute: new AddonCompute(binding),
     implementation: 'addon',

@@ -9,10 +9,10 @@ import { clearStatus } from './status-line.ts';
 export type OutputStream = 'stdout' | 'stderr';
 
 /** Signals that request termination. */
-export type EndSignal = 'SIGHUP' | 'SIGINT' | 'SIGTERM';
+export type TerminationSignal = 'SIGHUP' | 'SIGINT' | 'SIGTERM';
 
 /** A process terminated by a signal exits with 128 plus the signal number. */
-export const SIGNAL_NUMBERS: Readonly<Record<EndSignal, number>> = {
+export const SIGNAL_NUMBERS: Readonly<Record<TerminationSignal, number>> = {
   SIGHUP: 1,
   SIGINT: 2,
   SIGTERM: 15,
@@ -36,7 +36,7 @@ export function isTerminal(stream: OutputStream): boolean {
 }
 
 /** Whether to use color: the stream is a terminal, `NO_COLOR` is not set and `TERM` is not `dumb`. */
-export function wantsColour(stream: OutputStream): boolean {
+export function supportsColor(stream: OutputStream): boolean {
   const { NO_COLOR, TERM } = process.env;
   return isTerminal(stream) && (NO_COLOR === undefined || NO_COLOR === '') && TERM !== 'dumb';
 }
@@ -82,7 +82,7 @@ export function readSmallFile(path: string): Buffer {
  * Sets the process name shown by `ps` and in the error that another process reports when a directory is
  * locked.
  */
-export function nameProcess(name: string): void {
+export function setProcessTitle(name: string): void {
   process.title = name;
 }
 
@@ -91,7 +91,7 @@ export function nameProcess(name: string): void {
  * terminal, because programs started by `nohup` or a service manager must outlive it. Node resets signal
  * dispositions at startup, so an inherited `SIG_IGN` cannot be detected.
  */
-export function onEndSignal(handler: (signal: EndSignal) => void): void {
+export function onTerminationSignal(handler: (signal: TerminationSignal) => void): void {
   const hasTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor));
   process.on('SIGHUP', () => {
     if (hasTerminal) handler('SIGHUP');

@@ -11,10 +11,10 @@ export function providerSources(): {
     environment: process.env,
     readFile: (path) => readFileSync(path),
     kindOf: (path) => {
-      const found = statSync(path, { throwIfNoEntry: false });
-      if (found === undefined) return 'missing';
-      if (found.isFile()) return 'file';
-      return found.isDirectory() ? 'directory' : 'other';
+      const stats = statSync(path, { throwIfNoEntry: false });
+      if (stats === undefined) return 'missing';
+      if (stats.isFile()) return 'file';
+      return stats.isDirectory() ? 'directory' : 'other';
     },
   };
 }

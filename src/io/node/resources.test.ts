@@ -17,7 +17,7 @@ test('an HTTPS request to the default port has no port in its Host header', asyn
   const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
   const socket = new TlsConnector().connect(tlsClient(), address);
   t.mock.method(TlsConnector.prototype, 'connect', () => socket);
-  const timeouts = { connectTimeoutMs: 30_000, answerTimeoutMs: 30_000, retryMs: 0, maxRetryMs: 0 };
+  const timeouts = { connectTimeoutMs: 30_000, readTimeoutMs: 30_000, retryBackoffMs: 0, maxRetryMs: 0 };
   const request = { url: 'https://localhost/keys', form: null, authorization: null, tls: null, ...timeouts };
   const response = await new Promise((done) => nodeResources.read(request, done));
   assert.deepEqual(response, { status: 200, text: 'localhost' });

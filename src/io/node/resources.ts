@@ -32,9 +32,9 @@ const connector = new TlsConnector();
 export const nodeResources: Resources = {
   read(request, done) {
     const url = new URL(request.url);
-    const answer = url.protocol === 'file:' ? readFile(url) : askAgain(url, request);
-    answer.then(done, (error: NodeJS.ErrnoException) =>
-      done(new ResourceError(`${nameOf(url)} ${error.message || error.code}`, { cause: error })),
+    const result = url.protocol === 'file:' ? readFile(url) : fetchWithRetries(url, request);
+    result.then(done, (error: NodeJS.ErrnoException) =>
+      done(new ResourceError(`${redactUrl(url)} ${error.message || error.code}`, { cause: error })),
     );
   },
 
@@ -51,7 +51,7 @@ export const nodeResources: Resources = {
 };
 
 /** Formats a URL without its credentials and query string, which may contain secrets. */
-function nameOf({ protocol, host, pathname }: URL): string {
+function redactUrl({ protocol, host, pathname }: URL): string {
   return `${protocol}//${host}${pathname}`;
 }
 
@@ -67,7 +67,7 @@ async function readFile(url: URL): Promise<Resource> {
     for (;;) {
       const { bytesRead } = await file.read(buffer, length, buffer.length - length);
       length += bytesRead;
-      if (length > MAX_RESOURCE_BYTES) throw new Error(TOO_LONG);
+      if (length > MAX_RESOURCE_BYTES) throw new Error(TOO_LARGE_MESSAGE);
       if (bytesRead === 0) return { status: 200, text: buffer.toString('utf8', 0, length) };
     }
   } finally {
@@ -75,26 +75,26 @@ async function readFile(url: URL): Promise<Resource> {
   }
 }
 
-const TOO_LONG = `is larger than ${MAX_RESOURCE_BYTES} bytes`;
+const TOO_LARGE_MESSAGE = `is larger than ${MAX_RESOURCE_BYTES} bytes`;
 
 /** HTTP statuses that indicate a transient failure. */
-const PASSING: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
+const RETRIABLE_STATUSES: ReadonlySet<number> = new Set([408, 429, 500, 502, 503, 504]);
 
-async function askAgain(url: URL, request: ResourceRequest): Promise<Resource> {
-  const endMs = monotonicMs() + request.maxRetryMs;
-  for (let pauseMs = request.retryMs; ; pauseMs *= 2) {
-    const isLast = pauseMs <= 0 || monotonicMs() + pauseMs > endMs;
+async function fetchWithRetries(url: URL, request: ResourceRequest): Promise<Resource> {
+  const deadlineMs = monotonicMs() + request.maxRetryMs;
+  for (let backoffMs = request.retryBackoffMs; ; backoffMs *= 2) {
+    const isLastAttempt = backoffMs <= 0 || monotonicMs() + backoffMs > deadlineMs;
     try {
-      const answer = await ask(url, request);
-      if (isLast || !PASSING.has(answer.status)) return answer;
+      const response = await fetchOnce(url, request);
+      if (isLastAttempt || !RETRIABLE_STATUSES.has(response.status)) return response;
     } catch (error) {
-      if (isLast) throw error;
+      if (isLastAttempt) throw error;
     }
-    await new Promise((resolve) => setTimeout(resolve, pauseMs));
+    await new Promise((resolve) => setTimeout(resolve, backoffMs));
   }
 }
 
-function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceRequest): Promise<Resource> {
+function fetchOnce(url: URL, { form, authorization, tls, ...timeouts }: ResourceRequest): Promise<Resource> {
   const isSecure = url.protocol === 'https:';
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(url.port) || (isSecure ? 443 : 80) };
@@ -110,52 +110,52 @@ function ask(url: URL, { form, authorization, tls, ...timeouts }: ResourceReques
     }),
   };
   return new Promise((resolve, reject) => {
-    let problem: string | null = null;
-    const fail = (error: Error) => reject(problem === null ? error : new Error(problem));
+    let timeoutMessage: string | null = null;
+    const fail = (error: Error) => reject(timeoutMessage === null ? error : new Error(timeoutMessage));
     const createConnection = () => {
       const socket = isSecure
         ? connector.connect(tls ?? PUBLIC_TLS, address)
         : process.getBuiltinModule('node:net').connect(address);
       socket.on('error', fail);
       socket.once(isSecure ? 'secureConnect' : 'connect', () =>
-        limit(timeouts.answerTimeoutMs, 'did not respond in time'),
+        startTimeout(timeouts.readTimeoutMs, 'did not respond in time'),
       );
       return socket;
     };
     let timer: NodeJS.Timeout | undefined;
-    const limit = (ms: number, text: string) => {
+    const startTimeout = (ms: number, text: string) => {
       clearTimeout(timer);
       timer = setTimeout(() => {
-        problem = text;
+        timeoutMessage = text;
         request.destroy(new Error(text));
       }, ms);
     };
-    limit(timeouts.connectTimeoutMs, 'did not accept the connection in time');
+    startTimeout(timeouts.connectTimeoutMs, 'did not accept the connection in time');
     const method = form === null ? 'GET' : 'POST';
-    const { request: begin } = process.getBuiltinModule('node:http');
-    const request = begin(httpUrl(url), { method, headers, createConnection });
+    const { request: httpRequest } = process.getBuiltinModule('node:http');
+    const request = httpRequest(httpUrl(url), { method, headers, createConnection });
     request.on('error', fail);
     request.once('close', () => clearTimeout(timer));
-    request.once('response', (response) => void collect(response).then(resolve, fail));
+    request.once('response', (response) => void readResponse(response).then(resolve, fail));
     request.end(form ?? undefined);
   });
 }
 
 /** `node:http` rejects other protocols. TLS is still used, because `createConnection` supplies the socket. */
 function httpUrl(url: URL): URL {
-  const plain = new URL(url);
-  plain.protocol = 'http:';
-  return plain;
+  const result = new URL(url);
+  result.protocol = 'http:';
+  return result;
 }
 
-async function collect(response: http.IncomingMessage): Promise<Resource> {
+async function readResponse(response: http.IncomingMessage): Promise<Resource> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {
     length += chunk.length;
     if (length > MAX_RESOURCE_BYTES) {
       response.destroy();
-      throw new Error(TOO_LONG);
+      throw new Error(TOO_LARGE_MESSAGE);
     }
     chunks.push(chunk);
   }

@@ -31,10 +31,10 @@ export function clearStatus(): void {
  * is not piped to another program that might write to the same terminal.
  * @param writesToStdout whether the command also writes to stdout, which then must not be a terminal
  */
-export function canShowStatus(printing: boolean): boolean {
+export function canShowStatus(writesToStdout: boolean): boolean {
   const { stdout, stderr, env } = process;
   if (stderr.isTTY !== true || env['TERM'] === 'dumb') return false;
-  if (stdout.isTTY === true) return !printing;
+  if (stdout.isTTY === true) return !writesToStdout;
   const output = fstatSync(STDOUT, { throwIfNoEntry: false });
   return output !== undefined && !output.isFIFO() && !output.isSocket();
 }

@@ -2,18 +2,18 @@
 import { createInterface } from 'node:readline/promises';
 
 /** Whether the user can be prompted, which requires both stdin and stderr to be terminals. */
-export function canAsk(): boolean {
+export function canPrompt(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true;
 }
 
 /** Prints the question to stderr and returns the line that the user enters, or null at end of input. */
-export async function ask(question: string): Promise<string | null> {
+export async function prompt(question: string): Promise<string | null> {
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  const ended = new Promise<null>((resolve) => {
+  const closed = new Promise<null>((resolve) => {
     lines.once('close', () => resolve(null));
   });
   try {
-    return await Promise.race([lines.question(question), ended]);
+    return await Promise.race([lines.question(question), closed]);
   } finally {
     lines.close();
   }

@@ -22,12 +22,12 @@ export function readUserFile(path: string): Buffer | null {
 /** Writes a file atomically, creating missing directories. Throws the system error on failure. */
 export function writeUserFile(path: string, content: string): void {
   mkdirSync(dirname(path), { recursive: true, mode: OWNER_ONLY.directory });
-  const partial = `${path}.${process.pid}.tmp`;
+  const tempPath = `${path}.${process.pid}.tmp`;
   try {
-    writeFileSync(partial, content, { mode: OWNER_ONLY.file, flag: 'wx' });
-    renameSync(partial, path);
+    writeFileSync(tempPath, content, { mode: OWNER_ONLY.file, flag: 'wx' });
+    renameSync(tempPath, path);
   } catch (error) {
-    rmSync(partial, { force: true });
+    rmSync(tempPath, { force: true });
     throw error;
   }
 }

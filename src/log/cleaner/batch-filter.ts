@@ -9,27 +9,27 @@ import {
   isKnownCodec,
   NONE,
 } from '../../records/batch.ts';
-import { MAX_BLOCK_BYTES_HELD } from '../../records/block-budget.ts';
+import { BLOCK_BUDGET_BYTES } from '../../records/block-budget.ts';
 import { replaceBlock } from '../../records/builder.ts';
 import { RecordCursor } from '../../records/record-cursor.ts';
 import type { Steps } from '../../base/steps.ts';
-import { UncleanableLog } from './cleaning-error.ts';
+import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Records processed between yields. */
 const RECORDS_PER_STEP = 64;
 const NO_BLOCK = Buffer.alloc(0);
 
 /** Batch-level decisions, made before the records are examined. */
-export interface BatchFate {
+export interface BatchRetention {
   /** Whether to drop all records without examining them. */
-  readonly discards: boolean;
+  readonly discardRecords: boolean;
   /**
    * Whether to keep the header if no record remains, because its offsets or producer sequence are still
    * needed.
    */
-  readonly staysEmpty: boolean;
+  readonly retainIfEmpty: boolean;
   /** Whether this is a marker whose transaction has no data left. It is removed after its delete horizon. */
-  readonly isMarkerOfNothing: boolean;
+  readonly isObsoleteMarker: boolean;
 }
 
 export interface FilterRules {
@@ -37,7 +37,7 @@ export interface FilterRules {
    * Whether to retain the record at the cursor.
    * @param horizonMs the batch's delete horizon, or null if it has none yet
    */
-  keeps(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean;
+  shouldRetain(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean;
   /** The delete horizon to assign to batches in this pass. */
   readonly newHorizonMs: number;
 }
@@ -62,20 +62,20 @@ export function deleteHorizonOf(batch: BatchView): number | null {
  * Returns the uncompressed records of a batch as `[start, end)` of `buffer`.
  * @throws UncleanableLogError if the batch is corrupt
  */
-export function* openBlock(
+export function* decompressRecords(
   batch: BatchView,
   compute: Compute,
 ): Steps<{ readonly buffer: Buffer; readonly start: number; readonly end: number }> {
   const { buffer, start, codec, sizeBytes } = batch;
   const from = start + BATCH_HEADER_BYTES;
   const end = start + sizeBytes;
-  if (!isCrcValid(compute, buffer, start, sizeBytes)) throw unsound(batch, 'invalid CRC');
+  if (!isCrcValid(compute, buffer, start, sizeBytes)) throw corruptBatchError(batch, 'invalid CRC');
   if (codec === 0) return { buffer, start: from, end };
-  if (!isKnownCodec(codec)) throw unsound(batch, `unknown compression codec ${codec}`);
+  if (!isKnownCodec(codec)) throw corruptBatchError(batch, `unknown compression codec ${codec}`);
   const block = yield* awaitBytes((done) =>
-    compute.decompress(codec, buffer, from, end, MAX_BLOCK_BYTES_HELD, done),
+    compute.decompress(codec, buffer, from, end, BLOCK_BUDGET_BYTES, done),
   );
-  if (block instanceof Error) throw unsound(batch, block.message);
+  if (block instanceof Error) throw corruptBatchError(batch, block.message);
   return { buffer: block, start: 0, end: block.length };
 }
 
@@ -85,27 +85,28 @@ export function* openBlock(
  */
 export function* filterBatch(
   batch: BatchView,
-  fate: BatchFate,
+  retention: BatchRetention,
   rules: FilterRules,
   compute: Compute,
 ): Steps<FilteredBatch> {
   const { recordCount } = batch;
-  const kept = fate.discards || recordCount === 0 ? null : yield* keptRecords(batch, rules, compute);
+  const kept =
+    retention.discardRecords || recordCount === 0 ? null : yield* selectRecords(batch, rules, compute);
   if (kept === null || kept.count === 0) {
     const counts = { recordsRead: recordCount, recordsKept: 0 };
-    if (!fate.staysEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
+    if (!retention.retainIfEmpty) return { kind: 'dropped', bytes: NO_BLOCK, ...counts };
     if (recordCount === 0) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
     return { kind: 'replaced', bytes: emptyBatch(batch, compute), ...counts };
   }
   const counts = { recordsRead: recordCount, recordsKept: kept.count };
-  const horizonIsDue = (kept.hasTombstone || fate.isMarkerOfNothing) && deleteHorizonOf(batch) === null;
-  if (!horizonIsDue && kept.count === recordCount) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
+  const needsHorizon = (kept.hasTombstone || retention.isObsoleteMarker) && deleteHorizonOf(batch) === null;
+  if (!needsHorizon && kept.count === recordCount) return { kind: 'kept', bytes: NO_BLOCK, ...counts };
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + BATCH_HEADER_BYTES));
   header.writeInt32BE(kept.count, BatchField.recordCount);
   if (kept.maxTimestamp !== null && !batch.isLogAppendTime)
     header.writeBigInt64BE(kept.maxTimestamp, BatchField.maxTimestamp);
   let block: Buffer = Buffer.concat(kept.parts);
-  if (horizonIsDue) {
+  if (needsHorizon) {
     const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
     const horizon = BigInt(Math.min(Math.trunc(rules.newHorizonMs), Number.MAX_SAFE_INTEGER));
     header.writeBigInt64BE(horizon, BatchField.baseTimestamp);
@@ -114,15 +115,15 @@ export function* filterBatch(
   }
   const codec = batch.codec as CompressionCodec;
   if (codec !== 0) {
-    const plain = block;
-    const packed = yield* awaitBytes((done) => compute.compress(codec, plain, null, done));
-    if (packed instanceof Error) throw unsound(batch, packed.message);
-    block = packed;
+    const uncompressed = block;
+    const compressed = yield* awaitBytes((done) => compute.compress(codec, uncompressed, null, done));
+    if (compressed instanceof Error) throw corruptBatchError(batch, compressed.message);
+    block = compressed;
   }
   return { kind: 'replaced', bytes: replaceBlock(header, 0, block, codec, compute), ...counts };
 }
 
-interface KeptRecords {
+interface RetainedRecords {
   /** The bytes of the retained records, with adjacent records merged into one slice. */
   readonly parts: Buffer[];
   readonly count: number;
@@ -131,11 +132,11 @@ interface KeptRecords {
   readonly maxTimestamp: bigint | null;
 }
 
-function* keptRecords(batch: BatchView, rules: FilterRules, compute: Compute): Steps<KeptRecords> {
-  const block = yield* openBlock(batch, compute);
+function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute): Steps<RetainedRecords> {
+  const block = yield* decompressRecords(batch, compute);
   const { baseOffset, recordCount } = batch;
   const horizonMs = deleteHorizonOf(batch);
-  const cursor = new RecordCursor().over(block.buffer, block.start, block.end);
+  const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
   const parts: Buffer[] = [];
   let from = -1;
   let to = -1;
@@ -145,7 +146,7 @@ function* keptRecords(batch: BatchView, rules: FilterRules, compute: Compute): S
   let maxDelta = Number.NEGATIVE_INFINITY;
   let isWide = false;
   while (cursor.next()) {
-    if (rules.keeps(cursor, baseOffset + cursor.offsetDelta, horizonMs)) {
+    if (rules.shouldRetain(cursor, baseOffset + cursor.offsetDelta, horizonMs)) {
       count++;
       if (cursor.valueStart < 0) hasTombstone = true;
       if (cursor.wideTimestampDelta !== null) isWide = true;
@@ -158,7 +159,7 @@ function* keptRecords(batch: BatchView, rules: FilterRules, compute: Compute): S
     }
     if (++read % RECORDS_PER_STEP === 0) yield;
   }
-  if (cursor.corrupt || read !== recordCount) throw unsound(batch, 'malformed records');
+  if (cursor.corrupt || read !== recordCount) throw corruptBatchError(batch, 'malformed records');
   if (from >= 0) parts.push(block.buffer.subarray(from, to));
   const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
   return {
@@ -180,18 +181,18 @@ function emptyBatch(batch: BatchView, compute: Compute): Buffer {
 
 /** Adds `shift` to each record's timestamp delta, to compensate for a changed base timestamp. */
 function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffer>> {
-  const out = Buffer.allocUnsafeSlow(block.length + countRoom(block));
-  const cursor = new RecordCursor().over(block, 0, block.length);
+  const out = Buffer.allocUnsafeSlow(block.length + maxGrowthBytes(block));
+  const cursor = new RecordCursor().reset(block, 0, block.length);
   const scratch = Buffer.alloc(10);
   let position = 0;
   let read = 0;
   while (cursor.next()) {
     const delta = (cursor.wideTimestampDelta ?? BigInt(cursor.timestampDelta)) + shift;
-    const rest = cursor.recordEnd - cursor.offsetDeltaStart;
-    const deltaBytes = isSafe(delta)
+    const remainingBytes = cursor.recordEnd - cursor.offsetDeltaStart;
+    const deltaBytes = isSafeInteger(delta)
       ? writeVarlong(scratch, 0, Number(delta))
       : writeVarlongWide(scratch, 0, BigInt.asIntN(64, delta));
-    position = writeVarint(out, position, 1 + deltaBytes + rest);
+    position = writeVarint(out, position, 1 + deltaBytes + remainingBytes);
     out[position++] = attributesOf(cursor);
     position += scratch.copy(out, position, 0, deltaBytes);
     position += block.copy(out, position, cursor.offsetDeltaStart, cursor.recordEnd);
@@ -207,12 +208,12 @@ function attributesOf(cursor: RecordCursor): number {
 }
 
 /** Returns an upper bound on how much the block can grow when its timestamp deltas are rewritten. */
-function countRoom(block: Buffer): number {
+function maxGrowthBytes(block: Buffer): number {
   // The shortest record takes 7 bytes; a delta grows by at most 9, a length by at most 4.
   return Math.ceil(block.length / 7) * 13;
 }
 
-function isSafe(value: bigint): boolean {
+function isSafeInteger(value: bigint): boolean {
   return value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER);
 }
 
@@ -230,6 +231,6 @@ export function* awaitBytes(
   return result as Buffer | ComputeError;
 }
 
-function unsound(batch: BatchView, why: string): UncleanableLog {
-  return new UncleanableLog(`Cannot clean the batch at offset ${batch.baseOffset}: ${why}`);
+function corruptBatchError(batch: BatchView, reason: string): UncleanableLogError {
+  return new UncleanableLogError(`Cannot clean the batch at offset ${batch.baseOffset}: ${reason}`);
 }

@@ -9,7 +9,7 @@ import {
   MIN_LEGACY_LENGTH,
 } from '../../records/batch.ts';
 import type { Steps } from '../../base/steps.ts';
-import { UncleanableLog } from './cleaning-error.ts';
+import { UncleanableLogError } from './cleaning-error.ts';
 
 /**
  * How often to retry a read whose pages were evicted again after read-ahead, before falling back to a
@@ -30,7 +30,7 @@ export class ChunkReader {
   sizeBytes = 0;
   magic = CURRENT_MAGIC;
   readonly #disk: Disk;
-  readonly #own: Buffer;
+  readonly #defaultBuffer: Buffer;
   readonly #check: () => void;
   #file: DiskFile | null = null;
   #position = 0;
@@ -44,8 +44,8 @@ export class ChunkReader {
    */
   constructor(disk: Disk, bufferBytes: number, check: () => void) {
     this.#disk = disk;
-    this.#own = Buffer.allocUnsafeSlow(Math.max(bufferBytes, BATCH_HEADER_BYTES));
-    this.buffer = this.#own;
+    this.#defaultBuffer = Buffer.allocUnsafeSlow(Math.max(bufferBytes, BATCH_HEADER_BYTES));
+    this.buffer = this.#defaultBuffer;
     this.#check = check;
   }
 
@@ -73,14 +73,14 @@ export class ChunkReader {
     this.#filled = 0;
     const available = this.#end - this.#position;
     if (available === 0) return false;
-    this.buffer = this.#own;
-    yield* this.#read(Math.min(available, this.#own.length));
+    this.buffer = this.#defaultBuffer;
+    yield* this.#read(Math.min(available, this.#defaultBuffer.length));
     const sizeBytes = this.#filled < HEADER_BYTES_TO_MAGIC ? 0 : this.#sizeAt(0);
-    if (sizeBytes === 0 || sizeBytes > available) throw this.#unsound();
+    if (sizeBytes === 0 || sizeBytes > available) throw this.#corruptBatchError();
     if (sizeBytes > this.#filled) {
       this.buffer = Buffer.allocUnsafeSlow(sizeBytes);
       yield* this.#read(sizeBytes);
-      if (this.#filled < sizeBytes) throw this.#unsound();
+      if (this.#filled < sizeBytes) throw this.#corruptBatchError();
     }
     return true;
   }
@@ -93,7 +93,7 @@ export class ChunkReader {
     const start = this.#next;
     if (this.#filled - start < HEADER_BYTES_TO_MAGIC) return false;
     const sizeBytes = this.#sizeAt(start);
-    if (sizeBytes === 0) throw this.#unsound();
+    if (sizeBytes === 0) throw this.#corruptBatchError();
     if (start + sizeBytes > this.#filled) return false;
     this.start = start;
     this.sizeBytes = sizeBytes;
@@ -107,17 +107,17 @@ export class ChunkReader {
   #sizeAt(start: number): number {
     const length = this.buffer.readInt32BE(start + BatchField.batchLength);
     const magic = this.buffer.readInt8(start + BatchField.magic);
-    const least = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES : MIN_LEGACY_LENGTH;
-    return magic < 0 || magic > CURRENT_MAGIC || length < least ? 0 : length + BATCH_OVERHEAD_BYTES;
+    const minLength = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES : MIN_LEGACY_LENGTH;
+    return magic < 0 || magic > CURRENT_MAGIC || length < minLength ? 0 : length + BATCH_OVERHEAD_BYTES;
   }
 
   *#read(lengthBytes: number): Steps<void> {
     const file = this.#file as DiskFile;
-    for (let tries = 0; ; tries++) {
+    for (let attempt = 0; ; attempt++) {
       this.#check();
       const read = (): number => file.read(this.#position, this.buffer, 0, lengthBytes);
       try {
-        this.#filled = tries < MAX_COLD_READS ? this.#disk.withoutWaiting(read) : read();
+        this.#filled = attempt < MAX_COLD_READS ? this.#disk.nonBlocking(read) : read();
         return;
       } catch (error) {
         if (!(error instanceof ColdRead)) throw error;
@@ -126,8 +126,10 @@ export class ChunkReader {
     }
   }
 
-  #unsound(): UncleanableLog {
+  #corruptBatchError(): UncleanableLogError {
     const position = this.#position + this.#next;
-    return new UncleanableLog(`Incomplete or malformed batch at position ${position} of ${this.#file?.path}`);
+    return new UncleanableLogError(
+      `Incomplete or malformed batch at position ${position} of ${this.#file?.path}`,
+    );
   }
 }

@@ -28,10 +28,10 @@ export class CleanedSegment {
     const { disk } = core.resources.environment;
     const { baseOffset } = sources[0];
     const pathOf = (suffix: string): string =>
-      `${core.place.path}/${offsetFileName(baseOffset, suffix)}${CLEANED_SUFFIX}`;
+      `${core.location.path}/${offsetFileName(baseOffset, suffix)}${CLEANED_SUFFIX}`;
     const offsetIndex = OffsetIndex.create(disk, pathOf(OFFSET_INDEX_SUFFIX), baseOffset);
     const timeIndex = TimeIndex.create(disk, pathOf(TIME_INDEX_SUFFIX), baseOffset);
-    const txnIndex = TransactionIndex.none(disk, pathOf(TXN_INDEX_SUFFIX));
+    const txnIndex = TransactionIndex.empty(disk, pathOf(TXN_INDEX_SUFFIX));
     if (disk.exists(txnIndex.path)) disk.remove(txnIndex.path);
     const file = disk.open(pathOf(LOG_SUFFIX), 'open-or-create');
     if (file.sizeBytes > 0) file.truncate(0);
@@ -41,7 +41,7 @@ export class CleanedSegment {
   }
 
   /** Queues the batch at `start` of `buffer`. The bytes must stay valid until `write` returns. */
-  take(buffer: Buffer, start: number, sizeBytes: number): void {
+  addBatch(buffer: Buffer, start: number, sizeBytes: number): void {
     const view = this.#view.at(buffer, start);
     this.segment.add(
       {
@@ -70,11 +70,14 @@ export class CleanedSegment {
   }
 
   /** Queues corrupt bytes unchanged, as a placeholder for the batches up to `lastOffset`. */
-  keep(bytes: Buffer, lastOffset: number): void {
+  addCorruptBytes(bytes: Buffer, lastOffset: number): void {
     if (bytes.length === 0) return;
     const { sizeBytes: position } = this.segment;
-    const times = { maxTimestampHigh: -1, maxTimestampLow: 0xffffffff };
-    this.segment.add({ lastOffset, position, sizeBytes: bytes.length, ...times }, this.#indexIntervalBytes);
+    const timestamps = { maxTimestampHigh: -1, maxTimestampLow: 0xffffffff };
+    this.segment.add(
+      { lastOffset, position, sizeBytes: bytes.length, ...timestamps },
+      this.#indexIntervalBytes,
+    );
     this.#parts.push(bytes);
     this.#partsBytes += bytes.length;
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
 import { rounds } from '../../../test/harness/rounds.ts';
-import { CompactionHistory, type FoundRecord } from '../../../sim/actors/compaction-history.ts';
+import { CompactionHistory, type ReadRecord } from '../../../sim/actors/compaction-history.ts';
 import { Random } from '../../base/random.ts';
 import type { CompressionCodec } from '../../io/compute.ts';
 import { BatchView } from '../../records/batch.ts';
@@ -16,7 +16,7 @@ import { DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';
 const KEYS = 12;
 const DELETE_RETENTION_MS = 5_000;
 
-class Run {
+class ModelRun {
   readonly random: Random;
   readonly harness: LogHarness;
   readonly #history = new CompactionHistory();
@@ -25,7 +25,7 @@ class Run {
    * The maximum high watermark so far. A restart may load a lower one, but the test never truncates below
    * this.
    */
-  #replicated = 0;
+  #maxHighWatermark = 0;
 
   constructor(seed: number) {
     this.random = new Random(seed);
@@ -59,12 +59,12 @@ class Run {
   }
 
   step(): void {
-    this.#replicated = Math.max(this.#replicated, this.log.highWatermark);
+    this.#maxHighWatermark = Math.max(this.#maxHighWatermark, this.log.highWatermark);
     const roll = this.random.below(100);
     if (roll < 45) this.produce();
     else if (roll < 60) this.transact();
     else if (roll < 70) this.endTransaction();
-    else if (roll < 82) this.rest(this.random.pick([10, 100, 1000, 8000]));
+    else if (roll < 82) this.advanceTime(this.random.pick([10, 100, 1000, 8000]));
     else if (roll < 90) this.log.highWatermark = this.log.logEndOffset;
     else if (roll < 94) this.crash(this.random.pick(['power', 'process'] as const));
     else if (roll < 96) this.restart();
@@ -139,16 +139,16 @@ class Run {
       origin: 'coordinator',
       transactionVersion: 0,
     });
-    this.#history.end(producerId, baseOffset, aborted);
+    this.#history.endTransaction(producerId, baseOffset, aborted);
   }
 
-  rest(ms: number): void {
+  advanceTime(ms: number): void {
     this.harness.clock.runFor(ms);
     this.log.checkInvariants();
   }
 
-  #learnEnd(): void {
-    this.#history.cut(this.log.logEndOffset);
+  #syncModelWithLog(): void {
+    this.#history.truncateTo(this.log.logEndOffset);
     this.#sequences.clear();
     for (const producer of this.log.producers()) {
       if (producer.lastBatch !== null) this.#sequences.set(producer.producerId, producer.lastSequence + 1);
@@ -157,32 +157,32 @@ class Run {
   }
 
   crash(kind: 'power' | 'process'): void {
-    if (this.random.below(2) === 0) this.rest(this.random.below(60));
+    if (this.random.below(2) === 0) this.advanceTime(this.random.below(60));
     const { highWatermark } = this.log;
     // Flush first, because a crash could otherwise lose records that the model treats as replicated.
     this.harness.flush(this.log);
     this.harness.crash(kind);
     this.harness.open();
     assert.ok(this.log.logEndOffset >= highWatermark);
-    this.#learnEnd();
+    this.#syncModelWithLog();
   }
 
   restart(): void {
     this.harness.close();
     this.harness.open();
-    this.#learnEnd();
+    this.#syncModelWithLog();
   }
 
   truncate(): void {
-    const bases = this.#history.basesFrom(this.#replicated);
-    if (bases.length === 0) return;
+    const baseOffsets = this.#history.baseOffsetsFrom(this.#maxHighWatermark);
+    if (baseOffsets.length === 0) return;
     let done = false;
-    this.log.truncateTo(this.random.pick(bases), (error) => {
+    this.log.truncateTo(this.random.pick(baseOffsets), (error) => {
       assert.equal(error, null);
       done = true;
     });
     assert.ok(this.harness.clock.runUntilTrue(() => done));
-    this.#learnEnd();
+    this.#syncModelWithLog();
   }
 
   /** Compares the log's contents with the write history. */
@@ -200,8 +200,8 @@ class Run {
   }
 }
 
-function readEverything(harness: LogHarness, log: PartitionLog): FoundRecord[] {
-  const records: FoundRecord[] = [];
+function readEverything(harness: LogHarness, log: PartitionLog): ReadRecord[] {
+  const records: ReadRecord[] = [];
   for (let next = log.logStartOffset; next < log.logEndOffset; ) {
     const before = next;
     const options = { maxBytes: 2000, upperBoundOffset: log.logEndOffset, minOneBatch: true };
@@ -229,10 +229,10 @@ function readEverything(harness: LogHarness, log: PartitionLog): FoundRecord[] {
 test('compaction retains the latest value of every key across crashes, truncations and transactions', () => {
   fc.assert(
     fc.property(fc.nat(), (seed) => {
-      const run = new Run(seed);
+      const run = new ModelRun(seed);
       for (let i = 0; i < 120; i++) run.step();
       run.log.highWatermark = run.log.logEndOffset;
-      run.rest(2000);
+      run.advanceTime(2000);
       run.check();
     }),
     { numRuns: rounds(30) },

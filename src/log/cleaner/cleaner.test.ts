@@ -63,7 +63,7 @@ function batches(log: PartitionLog): BatchView[] {
 }
 
 /** Returns `key=value` for every record except the filler. */
-function contents(log: PartitionLog): string[] {
+function keyValues(log: PartitionLog): string[] {
   return batches(log)
     .filter((view) => !view.isControl)
     .flatMap((view) => readRecords(view.buffer, 0))
@@ -78,7 +78,7 @@ test('the latest record of each key is retained at its original offset', () => {
   const last = put(harness, 'a', '2');
   roll(harness);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['b=1', 'a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['b=1', 'a=2']);
   const found = batches(harness.log()).find((view) => String(readRecords(view.buffer, 0)[0]?.key) === 'a');
   assert.equal(found?.baseOffset, last);
 });
@@ -87,22 +87,22 @@ test('a compressed batch with trailing bytes is cleaned normally', () => {
   const harness = openHarness();
   const log = harness.log();
   put(harness, 'a', '1');
-  const plain = harness.batch(
+  const uncompressed = harness.batch(
     ['a', 'b', 'a'].map((key, i) => ({
       key: Buffer.from(key),
       value: Buffer.from(`zipped ${i}`),
       timestampMs: harness.clock.wallMs(),
     })),
   );
-  const records = gzipSync(plain.subarray(BATCH_HEADER_BYTES));
-  const batch = Buffer.concat([plain.subarray(0, BATCH_HEADER_BYTES), records, Buffer.from('junk')]);
+  const records = gzipSync(uncompressed.subarray(BATCH_HEADER_BYTES));
+  const batch = Buffer.concat([uncompressed.subarray(0, BATCH_HEADER_BYTES), records, Buffer.from('junk')]);
   batch.writeInt32BE(batch.length - 12, BatchField.batchLength);
   batch.writeInt16BE(1, BatchField.attributes);
   batch.writeUInt32BE(computeBatchCrc(harness.compute, batch, 0, batch.length), BatchField.crc);
   harness.produce(log, batch);
   roll(harness);
   clean(harness);
-  const left = batches(log).flatMap((view) => {
+  const remaining = batches(log).flatMap((view) => {
     let found: string[] = [];
     openRecords(view.buffer, 0, harness.compute, (error, opened) => {
       assert.equal(error, null);
@@ -110,7 +110,7 @@ test('a compressed batch with trailing bytes is cleaned normally', () => {
     });
     return found;
   });
-  assert.deepEqual(left.slice(0, 2), ['b=zipped 1', 'a=zipped 2']);
+  assert.deepEqual(remaining.slice(0, 2), ['b=zipped 1', 'a=zipped 2']);
 });
 
 test('a tombstone gets a delete horizon on its first cleaning and is removed after the horizon', () => {
@@ -120,7 +120,7 @@ test('a tombstone gets a delete horizon on its first cleaning and is removed aft
   roll(harness);
   const nowMs = harness.clock.wallMs();
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=null']);
+  assert.deepEqual(keyValues(harness.log()), ['a=null']);
   const [tombstone] = batches(harness.log());
   const horizonMs = deleteHorizonOf(tombstone as BatchView) ?? 0;
   assert.ok(
@@ -129,10 +129,14 @@ test('a tombstone gets a delete horizon on its first cleaning and is removed aft
   );
   assert.ok(Math.abs((readRecords((tombstone as BatchView).buffer, 0)[0]?.timestampMs ?? 0) - nowMs) <= 1);
   harness.clock.runFor(1_200);
-  assert.deepEqual(contents(harness.log()), ['a=null'], 'an expired horizon alone does not trigger cleaning');
+  assert.deepEqual(
+    keyValues(harness.log()),
+    ['a=null'],
+    'an expired horizon alone does not trigger cleaning',
+  );
   roll(harness);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), []);
+  assert.deepEqual(keyValues(harness.log()), []);
 });
 
 test('aborted records are removed immediately, and their marker after its delete horizon', () => {
@@ -157,7 +161,7 @@ test('aborted records are removed immediately, and their marker after its delete
   roll(harness);
   clean(harness);
   const markers = (): number => batches(log).filter((view) => view.isControl && view.recordCount > 0).length;
-  assert.deepEqual(contents(log), ['a=last']);
+  assert.deepEqual(keyValues(log), ['a=last']);
   assert.equal(markers(), 1);
   for (let i = 0; i < 2; i++) {
     roll(harness);
@@ -178,7 +182,7 @@ test("a producer's last batch keeps its header, so a duplicate is detected after
   put(harness, 'a', '2');
   roll(harness);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
   harness.crash('process');
   harness.disk.list('/data/t-0').forEach(({ name }) => {
     if (name.endsWith('.snapshot')) harness.disk.remove(`/data/t-0/${name}`);
@@ -223,7 +227,7 @@ test('a corrupt log is marked uncleanable while other logs are still cleaned', (
   }
   for (const topic of ['bad', 'worse', 'good']) roll(harness, topic);
   harness.clock.runFor(300);
-  assert.deepEqual(contents(harness.log('good')), ['a=2']);
+  assert.deepEqual(keyValues(harness.log('good')), ['a=2']);
   for (const topic of ['bad', 'worse']) assert.equal(harness.log(topic).offsets.cleaned, 0);
   assert.equal(harness.manager?.cleaner?.gauges.uncleanablePartitions, 2);
   assert.ok((harness.manager?.cleaner?.gauges.uncleanableBytes ?? 0) > 0);
@@ -235,15 +239,15 @@ test('cleanup.policy can be changed on an open log', () => {
   put(harness, 'a', '2');
   roll(harness);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2']);
   harness.log().updateConfig({ ...harness.config, cleanupPolicy: ['compact', 'delete'] });
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
   harness.log().updateConfig({ ...harness.config, cleanupPolicy: ['delete'] });
   put(harness, 'a', '3');
   roll(harness);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=2', 'a=3']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2', 'a=3']);
 });
 
 test('min.compaction.lag.ms delays compaction, and max.compaction.lag.ms forces it regardless of the dirty ratio', () => {
@@ -256,11 +260,15 @@ test('min.compaction.lag.ms delays compaction, and max.compaction.lag.ms forces 
   put(harness, 'a', '2');
   roll(harness);
   clean(harness, 400);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2']);
   clean(harness, 1_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'a dirty ratio of 1 does not exceed the minimum');
+  assert.deepEqual(
+    keyValues(harness.log()),
+    ['a=1', 'a=2'],
+    'a dirty ratio of 1 does not exceed the minimum',
+  );
   clean(harness, 1_000);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
 });
 
 test('cleaning stops at the high watermark and at the first open transaction', () => {
@@ -273,7 +281,7 @@ test('cleaning stops at the high watermark and at the first open transaction', (
   harness.crash('process');
   harness.open();
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2']);
   const record = { key: Buffer.from('x'), value: Buffer.from('open'), timestampMs: harness.clock.wallMs() };
   const open = openHarness();
   open.produce(
@@ -284,7 +292,7 @@ test('cleaning stops at the high watermark and at the first open transaction', (
   put(open, 'a', '2');
   roll(open);
   clean(open);
-  assert.deepEqual(contents(open.log()), ['x=open', 'a=1', 'a=2']);
+  assert.deepEqual(keyValues(open.log()), ['x=open', 'a=1', 'a=2']);
 });
 
 test('a lease acquired before a segment is replaced still reads the original bytes', () => {
@@ -296,7 +304,7 @@ test('a lease acquired before a segment is replaced still reads the original byt
   const before = Buffer.alloc(read.lengthBytes);
   read.range?.read(before, 0, 0, before.length);
   clean(harness);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
   const after = Buffer.alloc(read.lengthBytes);
   read.range?.read(after, 0, 0, after.length);
   assert.deepEqual(after, before);
@@ -335,7 +343,7 @@ test('cleaning takes several passes if the dirty keys do not fit in the offset m
   roll(harness);
   clean(harness, 1_000);
   const expected = Array.from({ length: 30 }, (_, i) => `k${i}=2`);
-  assert.deepEqual(contents(harness.log()), expected);
+  assert.deepEqual(keyValues(harness.log()), expected);
 });
 
 test('cleaner I/O is throttled', () => {
@@ -345,12 +353,12 @@ test('cleaner I/O is throttled', () => {
   roll(harness);
   clean(harness, 100);
   assert.deepEqual(
-    contents(harness.log()),
+    keyValues(harness.log()),
     ['a=1', 'a=2'],
     'building the offset map for 500 bytes takes 500 ms',
   );
   clean(harness, 2_000);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
 });
 
 test('reconfiguration takes effect during a backoff and during a throttle delay', () => {
@@ -360,15 +368,15 @@ test('reconfiguration takes effect during a backoff and during a throttle delay'
   put(harness, 'a', '2');
   roll(harness);
   clean(harness, 10_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'the cleaner backs off for a day');
+  assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2'], 'the cleaner backs off for a day');
   const cleaner = harness.manager?.cleaner ?? null;
   assert.ok(cleaner !== null);
   cleaner.reconfigure({ ...settings, backoffMs: 10 });
   clean(harness, 10_000);
-  assert.deepEqual(contents(harness.log()), ['a=1', 'a=2'], 'the cleaner is throttled for an hour');
+  assert.deepEqual(keyValues(harness.log()), ['a=1', 'a=2'], 'the cleaner is throttled for an hour');
   cleaner.reconfigure({ ...settings, backoffMs: 10, maxBytesPerSecond: 1e9, threads: 3 });
   clean(harness, 10_000);
-  assert.deepEqual(contents(harness.log()), ['a=2']);
+  assert.deepEqual(keyValues(harness.log()), ['a=2']);
 });
 
 test('legacy message sets are converted to the current format at the same offsets', () => {
@@ -378,7 +386,7 @@ test('legacy message sets are converted to the current format at the same offset
   // Replace the log with one that contains only messages of magic 0 and 1.
   harness.disk.removeTree('/data/t-0');
   harness.disk.makeDirectory('/data/t-0');
-  const old = Buffer.concat([
+  const legacy = Buffer.concat([
     message({ magic: 0, offset: 0, key: 'a', value: '0' }),
     message({ magic: 1, offset: 1, key: 'b', value: '1', timestampMs: 1_000 }),
     message({ magic: 1, offset: 2, key: 'a', value: '2', timestampMs: 2_000 }),
@@ -388,7 +396,7 @@ test('legacy message sets are converted to the current format at the same offset
     ]),
   ]);
   const file = harness.disk.open('/data/t-0/00000000000000000000.log', 'create');
-  file.append([old], () => {});
+  file.append([legacy], () => {});
   file.close();
   harness.disk.open('/data/t-0/00000000000000000006.log', 'create').close();
   harness.crash('process');
@@ -408,7 +416,7 @@ test('legacy message sets are converted to the current format at the same offset
   assert.deepEqual(found.slice(0, 3), ['2 a=2 2000', '3 b=3 3000', '5 c=5 3001']);
 });
 
-interface OldMessage {
+interface LegacyMessage {
   readonly magic: 0 | 1;
   readonly offset: number;
   readonly key: string;
@@ -416,7 +424,7 @@ interface OldMessage {
   readonly timestampMs?: number;
 }
 
-function message({ magic, offset, key, value, timestampMs = 0 }: OldMessage, attributes = 0): Buffer {
+function message({ magic, offset, key, value, timestampMs = 0 }: LegacyMessage, attributes = 0): Buffer {
   const keyBytes = Buffer.from(key);
   const valueBytes = Buffer.from(value as string);
   const head = Buffer.alloc(magic === 0 ? 18 : 26);
@@ -436,7 +444,7 @@ function message({ magic, offset, key, value, timestampMs = 0 }: OldMessage, att
 }
 
 /** Builds a gzip wrapper message whose inner messages have relative offsets. */
-function wrapper(offset: number, messages: readonly OldMessage[]): Buffer {
-  const value = gzipSync(Buffer.concat(messages.map((one) => message(one))));
+function wrapper(offset: number, messages: readonly LegacyMessage[]): Buffer {
+  const value = gzipSync(Buffer.concat(messages.map((inner) => message(inner))));
   return message({ magic: 1, offset, key: '', value, timestampMs: 3_001 }, 1);
 }

@@ -2,7 +2,7 @@
  * Thrown when a pass is abandoned because the log was truncated, closed or moved, or is no longer compacted.
  * It does not indicate corruption.
  */
-export class CleaningAborted extends Error {
+export class CleaningAbortedError extends Error {
   override readonly name = 'CleaningAbortedError';
 }
 
@@ -10,6 +10,6 @@ export class CleaningAborted extends Error {
  * Thrown when corruption prevents cleaning: an incomplete batch, an invalid CRC, or records that cannot be
  * decompressed.
  */
-export class UncleanableLog extends Error {
+export class UncleanableLogError extends Error {
   override readonly name = 'UncleanableLogError';
 }

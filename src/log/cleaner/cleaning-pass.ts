@@ -8,11 +8,17 @@ import type { Segment } from '../segment.ts';
 import type { SegmentDeleter } from '../segment-deleter.ts';
 import type { Steps } from '../../base/steps.ts';
 import type { AbortedTransaction } from '../transaction-index.ts';
-import { type BatchFate, deleteHorizonOf, filterBatch, type FilterRules, openBlock } from './batch-filter.ts';
+import {
+  type BatchRetention,
+  deleteHorizonOf,
+  filterBatch,
+  type FilterRules,
+  decompressRecords,
+} from './batch-filter.ts';
 import { ChunkReader } from './chunk-reader.ts';
 import { CleanedSegment } from './cleaned-segment.ts';
 import { CleanedTransactions } from './cleaned-transactions.ts';
-import { CleaningAborted, UncleanableLog } from './cleaning-error.ts';
+import { CleaningAbortedError, UncleanableLogError } from './cleaning-error.ts';
 import type { CleaningRange } from './cleaning-range.ts';
 import type { CleaningStats } from './cleaning-stats.ts';
 import type { IoThrottle } from './io-throttle.ts';
@@ -24,7 +30,7 @@ import { swapSegments } from './segment-swap.ts';
 const MIN_MAP_BYTES = 64 * SLOT_BYTES;
 const RECORDS_PER_STEP = 64;
 
-export interface CleaningTools {
+export interface CleaningContext {
   /** Maximum size of the offset map. */
   readonly mapBytes: number;
   /** Fraction of the offset map's slots that may be used. */
@@ -47,9 +53,9 @@ export class CleaningPass {
   readonly #core: LogCore;
   readonly #deleter: SegmentDeleter;
   readonly #range: CleaningRange;
-  readonly #tools: CleaningTools;
+  readonly #context: CleaningContext;
   readonly #nowMs: number;
-  readonly #cuts: number;
+  readonly #truncationCount: number;
   readonly #map: OffsetMap;
   readonly #reader: ChunkReader;
   /** The current batch. */
@@ -62,27 +68,31 @@ export class CleaningPass {
   #source: Segment | null = null;
   #sources: readonly Segment[] = [];
 
-  constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, tools: CleaningTools) {
+  constructor(core: LogCore, deleter: SegmentDeleter, range: CleaningRange, context: CleaningContext) {
     const { disk, clock, random } = core.resources.environment;
     this.#core = core;
     this.#deleter = deleter;
     this.#range = range;
-    this.#tools = tools;
+    this.#context = context;
     this.#nowMs = clock.wallMs();
-    this.#cuts = core.cuts;
-    const keys = range.firstUncleanableOffset - range.firstDirtyOffset;
-    const wanted = Math.max(Math.ceil((keys + 1) / tools.loadFactor) * SLOT_BYTES, MIN_MAP_BYTES);
-    this.#map = new OffsetMap(Math.min(wanted, tools.mapBytes), tools.loadFactor, random.bytes(16));
-    this.#reader = new ChunkReader(disk, tools.bufferBytes, () => this.#check());
+    this.#truncationCount = core.truncationCount;
+    const maxKeys = range.firstUncleanableOffset - range.firstDirtyOffset;
+    const requiredBytes = Math.max(Math.ceil((maxKeys + 1) / context.loadFactor) * SLOT_BYTES, MIN_MAP_BYTES);
+    this.#map = new OffsetMap(
+      Math.min(requiredBytes, context.mapBytes),
+      context.loadFactor,
+      random.bytes(16),
+    );
+    this.#reader = new ChunkReader(disk, context.bufferBytes, () => this.#checkNotAborted());
     this.#rules = {
-      keeps: (cursor, offset, horizonMs) => this.#keeps(cursor, offset, horizonMs),
+      shouldRetain: (cursor, offset, horizonMs) => this.#shouldRetain(cursor, offset, horizonMs),
       newHorizonMs: this.#nowMs + core.config.deleteRetentionMs,
     };
   }
 
   /** Returns the new first dirty offset. @throws DiskError, CleaningAbortedError, UncleanableLogError */
   *run(): Steps<number> {
-    if (this.#core.isRepairing) throw new CleaningAborted('the log is being repaired');
+    if (this.#core.isRepairing) throw new CleaningAbortedError('the log is being repaired');
     this.#core.isBeingCleaned = true;
     try {
       return yield* this.#clean();
@@ -92,11 +102,11 @@ export class CleaningPass {
   }
 
   *#clean(): Steps<number> {
-    const { stats } = this.#tools;
+    const { stats } = this.#context;
     const { segments, config } = this.#core;
     yield* this.#buildMap();
     const endOffset = this.#map.latestOffset + 1;
-    stats.mapped(this.#map.utilization, this.#core.resources.environment.clock.monotonicMs());
+    stats.onMapCompleted(this.#map.utilization, this.#core.resources.environment.clock.monotonicMs());
     const count = segments.floor(endOffset - 1) + 1;
     const cleaned = segments.all().slice(0, Math.min(count, segments.count - 1));
     const groups = groupSegments(cleaned, {
@@ -104,15 +114,15 @@ export class CleaningPass {
       indexBytes: config.indexSizeMaxBytes,
       endOffset: segments.at(cleaned.length)?.baseOffset ?? endOffset,
     });
-    let transactions: CleanedSegment | null = null;
-    const followed = new CleanedTransactions((aborted) => transactions?.segment.addAborted(aborted));
+    let output: CleanedSegment | null = null;
+    const tracker = new CleanedTransactions((aborted) => output?.segment.addAborted(aborted));
     for (const group of groups) {
-      this.#check();
-      transactions = new CleanedSegment(this.#core, group as [Segment, ...Segment[]]);
+      this.#checkNotAborted();
+      output = new CleanedSegment(this.#core, group as [Segment, ...Segment[]]);
       try {
-        yield* this.#cleanGroup(group, transactions, followed);
+        yield* this.#cleanGroup(group, output, tracker);
       } catch (error) {
-        this.#discard(transactions.segment);
+        this.#discard(output.segment);
         throw error;
       }
     }
@@ -132,18 +142,18 @@ export class CleaningPass {
       .filter(({ baseOffset }) => baseOffset < firstUncleanableOffset);
     for (const [i, segment] of dirty.entries()) {
       this.#source = segment;
-      this.#check();
+      this.#checkNotAborted();
       const end = dirty[i + 1]?.baseOffset ?? firstUncleanableOffset;
       transactions.enterSegment(this.#abortedIn(Math.max(firstDirtyOffset, segment.baseOffset), end));
       const isFound =
         segment.sizeBytes > 0 && findOffset(segment, scanner, Math.max(firstDirtyOffset, segment.baseOffset));
-      this.#read(segment, isFound ? scanner.position : segment.sizeBytes, end);
+      this.#startReading(segment, isFound ? scanner.position : segment.sizeBytes, end);
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
-        yield* this.#tools.throttle.pass(filledBytes);
-        this.#tools.stats.mapRead(filledBytes);
+        yield* this.#context.throttle.acquire(filledBytes);
+        this.#context.stats.addMapBytesRead(filledBytes);
         while (this.#reader.next()) {
-          if (yield* this.#eachBatch(() => this.#mapBatch(transactions))) continue;
+          if (yield* this.#forEachBatch(() => this.#mapBatch(transactions))) continue;
           this.#source = null;
           return;
         }
@@ -157,15 +167,15 @@ export class CleaningPass {
    * Points the view at each batch of the current log entry and calls `visit`, until it returns false. A
    * legacy entry is first converted to magic 2 batches.
    */
-  *#eachBatch(take: () => Steps<boolean>): Steps<boolean> {
+  *#forEachBatch(visit: () => Steps<boolean>): Steps<boolean> {
     const { magic, buffer, start } = this.#reader;
     if (magic === CURRENT_MAGIC) {
       this.#moveTo(buffer, start);
-      return yield* take();
+      return yield* visit();
     }
     for (const batch of yield* convertLegacy(buffer, start, this.#core.resources.environment.compute)) {
       this.#moveTo(batch, 0);
-      if (!(yield* take())) return false;
+      if (!(yield* visit())) return false;
     }
     return true;
   }
@@ -177,14 +187,14 @@ export class CleaningPass {
   #moveTo(buffer: Buffer, start: number): void {
     const { baseOffset, endOffset } = this.#view.at(buffer, start);
     if (baseOffset < this.#nextOffset || endOffset > this.#endOffset || endOffset <= baseOffset)
-      throw new UncleanableLog(
+      throw new UncleanableLogError(
         `Batch at offset ${baseOffset} is outside the expected offset range ${this.#nextOffset} to ` +
           `${this.#endOffset}`,
       );
     this.#nextOffset = endOffset;
   }
 
-  #read(segment: Segment, position: number, endOffset: number): void {
+  #startReading(segment: Segment, position: number, endOffset: number): void {
     this.#nextOffset = segment.baseOffset;
     this.#endOffset = endOffset;
     this.#reader.over(segment.file, position, segment.sizeBytes);
@@ -195,12 +205,12 @@ export class CleaningPass {
     const view = this.#view;
     const { firstDirtyOffset } = this.#range;
     const map = this.#map;
-    this.#tools.stats.mapRecords(view.recordCount);
-    if (view.isControl) transactions.isMarkerOfNothing(view);
+    this.#context.stats.addMapRecordsRead(view.recordCount);
+    if (view.isControl) transactions.isObsoleteMarker(view);
     else if (!transactions.isAborted(view) && view.recordCount > 0) {
       const { baseOffset } = view;
-      const block = yield* openBlock(view, this.#core.resources.environment.compute);
-      const cursor = new RecordCursor().over(block.buffer, block.start, block.end);
+      const block = yield* decompressRecords(view, this.#core.resources.environment.compute);
+      const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
       for (let read = 1; cursor.next(); read++) {
         const offset = baseOffset + cursor.offsetDelta;
         if (cursor.keyStart >= 0 && offset >= firstDirtyOffset) {
@@ -228,70 +238,70 @@ export class CleaningPass {
 
   *#cleanGroup(
     group: readonly Segment[],
-    into: CleanedSegment,
+    output: CleanedSegment,
     transactions: CleanedTransactions,
   ): Steps<void> {
     const { segments } = this.#core;
-    const { stats, throttle } = this.#tools;
+    const { stats, throttle } = this.#context;
     this.#sources = group;
-    const rest = segments.at(segments.all().indexOf(group.at(-1) as Segment) + 1) as Segment;
+    const nextSegment = segments.at(segments.all().indexOf(group.at(-1) as Segment) + 1) as Segment;
     for (const [i, segment] of group.entries()) {
       this.#source = segment;
-      this.#check();
-      const end = group[i + 1]?.baseOffset ?? rest.baseOffset;
+      this.#checkNotAborted();
+      const end = group[i + 1]?.baseOffset ?? nextSegment.baseOffset;
       transactions.enterSegment(this.#abortedIn(segment.baseOffset, end));
-      this.#read(segment, 0, end);
+      this.#startReading(segment, 0, end);
       while (yield* this.#reader.fill()) {
         const { filledBytes } = this.#reader;
-        yield* throttle.pass(filledBytes);
-        stats.read(filledBytes);
-        const take = (): Steps<boolean> => this.#cleanBatch(into, transactions, rest.baseOffset);
-        while (this.#reader.next()) yield* this.#eachBatch(take);
-        const written = yield* into.write();
-        stats.wrote(written);
-        yield* throttle.pass(written);
+        yield* throttle.acquire(filledBytes);
+        stats.addBytesRead(filledBytes);
+        const visit = (): Steps<boolean> => this.#cleanBatch(output, transactions, nextSegment.baseOffset);
+        while (this.#reader.next()) yield* this.#forEachBatch(visit);
+        const written = yield* output.write();
+        stats.addBytesWritten(written);
+        yield* throttle.acquire(written);
       }
     }
-    yield* into.finish();
+    yield* output.finish();
     yield* swapSegments(this.#core, this.#deleter, {
       sources: group,
-      cleaned: into.segment,
-      check: () => this.#check(),
+      cleaned: output.segment,
+      check: () => this.#checkNotAborted(),
     });
     this.#sources = [];
     this.#source = null;
   }
 
-  *#cleanBatch(into: CleanedSegment, transactions: CleanedTransactions, endOffset: number): Steps<boolean> {
+  *#cleanBatch(output: CleanedSegment, transactions: CleanedTransactions, endOffset: number): Steps<boolean> {
     const view = this.#view;
     const { buffer, start, sizeBytes } = view;
-    const fate = this.#fateOf(transactions, endOffset);
+    const retention = this.#retentionOf(transactions, endOffset);
     const { compute } = this.#core.resources.environment;
-    const filtered = yield* filterBatch(view, fate, this.#rules, compute);
-    this.#tools.stats.filtered(filtered.recordsRead, filtered.recordsKept);
-    if (filtered.kind === 'kept') into.take(buffer, start, sizeBytes);
-    else if (filtered.kind === 'replaced') into.take(filtered.bytes, 0, filtered.bytes.length);
+    const filtered = yield* filterBatch(view, retention, this.#rules, compute);
+    this.#context.stats.addRecords(filtered.recordsRead, filtered.recordsKept);
+    if (filtered.kind === 'kept') output.addBatch(buffer, start, sizeBytes);
+    else if (filtered.kind === 'replaced') output.addBatch(filtered.bytes, 0, filtered.bytes.length);
     return true;
   }
 
-  #fateOf(transactions: CleanedTransactions, endOffset: number): BatchFate {
+  #retentionOf(transactions: CleanedTransactions, endOffset: number): BatchRetention {
     const view = this.#view;
-    const isMarkerOfNothing = view.isControl && transactions.isMarkerOfNothing(view);
+    const isObsoleteMarker = view.isControl && transactions.isObsoleteMarker(view);
     const horizonMs = deleteHorizonOf(view);
-    const discards = view.isControl
-      ? isMarkerOfNothing && this.#hasExpired(horizonMs)
+    const discardRecords = view.isControl
+      ? isObsoleteMarker && this.#hasExpired(horizonMs)
       : transactions.isAborted(view);
     // Keep at least the header of the last batch, so that a cleaned segment still ends where the next one
     // begins.
-    const staysEmpty = this.#isLastOfProducer() || view.endOffset === endOffset;
-    return { discards, staysEmpty, isMarkerOfNothing };
+    const retainIfEmpty = this.#isLastBatchOfProducer() || view.endOffset === endOffset;
+    return { discardRecords, retainIfEmpty, isObsoleteMarker };
   }
 
   /**
    * Whether the batch holds the last sequence of an active producer, or the epoch of a producer that has no
    * data batches.
    */
-  #isLastOfProducer(): boolean {
+  #isLastBatchOfProducer(): boolean {
     const view = this.#view;
     if (!view.hasProducerId) return false;
     const entry = this.#core.producers.get(view.producerId);
@@ -302,10 +312,10 @@ export class CleaningPass {
       : view.lastOffset === last.lastOffset;
   }
 
-  #keeps(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean {
+  #shouldRetain(cursor: RecordCursor, offset: number, horizonMs: number | null): boolean {
     if (this.#view.isControl || offset > this.#map.latestOffset) return true;
     if (cursor.keyStart < 0) {
-      this.#tools.stats.invalidRecord();
+      this.#context.stats.addInvalidRecord();
       return false;
     }
     if (offset < this.#map.get(cursor.buffer, cursor.keyStart, cursor.keyEnd)) return false;
@@ -322,17 +332,19 @@ export class CleaningPass {
   }
 
   /** @throws CleaningAbortedError if the pass was stopped or the log has changed since it started */
-  #check(): void {
+  #checkNotAborted(): void {
     const core = this.#core;
-    const isGone = (segment: Segment): boolean =>
+    const isRemoved = (segment: Segment): boolean =>
       core.segments.at(core.segments.floor(segment.baseOffset)) !== segment;
-    if (this.#tools.isStopped() || core.offline) throw new CleaningAborted('the log is closed');
-    if (core.cuts !== this.#cuts) throw new CleaningAborted('the log was truncated');
-    if (core.isRepairing) throw new CleaningAborted('the log is being repaired');
+    if (this.#context.isStopped() || core.offline) throw new CleaningAbortedError('the log is closed');
+    if (core.truncationCount !== this.#truncationCount)
+      throw new CleaningAbortedError('the log was truncated');
+    if (core.isRepairing) throw new CleaningAbortedError('the log is being repaired');
     if (!core.config.cleanupPolicy.includes('compact'))
-      throw new CleaningAborted('the topic is no longer compacted');
-    if (this.#source !== null && isGone(this.#source)) throw new CleaningAborted('segments were deleted');
-    if (this.#sources.some(isGone)) throw new CleaningAborted('segments were deleted');
+      throw new CleaningAbortedError('the topic is no longer compacted');
+    if (this.#source !== null && isRemoved(this.#source))
+      throw new CleaningAbortedError('segments were deleted');
+    if (this.#sources.some(isRemoved)) throw new CleaningAbortedError('segments were deleted');
   }
 
   /**
@@ -342,7 +354,7 @@ export class CleaningPass {
   #discard(segment: Segment): void {
     if (this.#core.segments.all().includes(segment)) return;
     try {
-      segment.moved(this.#core.place.path);
+      segment.onDirectoryRenamed(this.#core.location.path);
       segment.removeFiles();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;

@@ -20,7 +20,7 @@ export function dirtyRatio({ cleanBytes, cleanableBytes }: CleaningRange): numbe
 }
 
 /** Whether the log is due for cleaning under `min.cleanable.dirty.ratio` or `max.compaction.lag.ms`. */
-export function isFilthy(range: CleaningRange, minRatio: number): boolean {
+export function needsCleaning(range: CleaningRange, minRatio: number): boolean {
   return range.cleanableBytes > 0 && (range.overdueMs > 0 || dirtyRatio(range) > minRatio);
 }
 
@@ -37,7 +37,10 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const firstDirty = Math.max(segments.floor(firstDirtyOffset), 0);
   let end = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
   for (let i = firstDirty; i < end; i++) {
-    if (config.minCompactionLagMs > 0 && lastTimeOf(all[i] as Segment) > nowMs - config.minCompactionLagMs)
+    if (
+      config.minCompactionLagMs > 0 &&
+      largestTimestamp(all[i] as Segment) > nowMs - config.minCompactionLagMs
+    )
       end = i;
   }
   let cleanBytes = 0;
@@ -57,7 +60,7 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   };
 }
 
-function lastTimeOf(segment: Segment): number {
+function largestTimestamp(segment: Segment): number {
   return segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.createdMs;
 }
 
@@ -66,8 +69,8 @@ function overdueMs({ segments, config, scanner }: LogCore, firstDirty: number, n
   if (deadlineMs < 0) return 0;
   let overdue = 0;
   for (let i = firstDirty; i < segments.count - 1; i++) {
-    const first = (segments.at(i) as Segment).firstBatchTimestamp(scanner);
-    if (first > 0) overdue = Math.max(overdue, deadlineMs - first);
+    const firstTimestampMs = (segments.at(i) as Segment).firstBatchTimestamp(scanner);
+    if (firstTimestampMs > 0) overdue = Math.max(overdue, deadlineMs - firstTimestampMs);
   }
   return overdue;
 }

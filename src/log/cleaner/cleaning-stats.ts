@@ -2,7 +2,7 @@
 export class CleaningStats {
   readonly startedMs: number;
   /** Monotonic time at which the offset map was complete. */
-  mappedMs: number;
+  mapCompletedMs: number;
   mapBytesRead = 0;
   mapRecordsRead = 0;
   bytesRead = 0;
@@ -17,36 +17,36 @@ export class CleaningStats {
   /** @param nowMs monotonic time */
   constructor(nowMs: number) {
     this.startedMs = nowMs;
-    this.mappedMs = nowMs;
+    this.mapCompletedMs = nowMs;
   }
 
-  mapRead(bytes: number): void {
+  addMapBytesRead(bytes: number): void {
     this.mapBytesRead += bytes;
   }
 
-  mapRecords(count: number): void {
+  addMapRecordsRead(count: number): void {
     this.mapRecordsRead += count;
   }
 
-  mapped(utilization: number, nowMs: number): void {
+  onMapCompleted(utilization: number, nowMs: number): void {
     this.utilization = utilization;
-    this.mappedMs = nowMs;
+    this.mapCompletedMs = nowMs;
   }
 
-  read(bytes: number): void {
+  addBytesRead(bytes: number): void {
     this.bytesRead += bytes;
   }
 
-  wrote(bytes: number): void {
+  addBytesWritten(bytes: number): void {
     this.bytesWritten += bytes;
   }
 
-  filtered(read: number, kept: number): void {
-    this.recordsRead += read;
-    this.recordsWritten += kept;
+  addRecords(readCount: number, keptCount: number): void {
+    this.recordsRead += readCount;
+    this.recordsWritten += keptCount;
   }
 
-  invalidRecord(): void {
+  addInvalidRecord(): void {
     this.invalidRecords++;
   }
 

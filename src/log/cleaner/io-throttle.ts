@@ -9,42 +9,42 @@ export class IoThrottle {
   readonly #clock: Clock;
   #bytesPerSecond: number;
   /** Total bytes requested so far, and how many of them the rate has allowed. */
-  #usedBytes = 0;
-  #paidBytes = 0;
-  #paidAtMs: number;
+  #requestedBytes = 0;
+  #allowedBytes = 0;
+  #lastRefillMs: number;
 
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock;
     this.#bytesPerSecond = bytesPerSecond;
-    this.#paidAtMs = clock.monotonicMs();
+    this.#lastRefillMs = clock.monotonicMs();
   }
 
   /** Changes the rate, including for callers that are already waiting. */
-  changeRate(bytesPerSecond: number): void {
-    this.#pay();
+  setRate(bytesPerSecond: number): void {
+    this.#refill();
     this.#bytesPerSecond = bytesPerSecond;
   }
 
   /** Waits until the rate allows another `bytes`. */
-  *pass(bytes: number): Steps<void> {
-    this.#pay();
-    this.#usedBytes += bytes;
-    const endBytes = this.#usedBytes;
+  *acquire(bytes: number): Steps<void> {
+    this.#refill();
+    this.#requestedBytes += bytes;
+    const endBytes = this.#requestedBytes;
     for (;;) {
-      const waitMs = ((endBytes - this.#paidBytes) / this.#bytesPerSecond) * 1000;
+      const waitMs = ((endBytes - this.#allowedBytes) / this.#bytesPerSecond) * 1000;
       if (waitMs < 1) break;
       const untilMs = this.#clock.monotonicMs() + Math.min(waitMs, MAX_WAIT_MS);
       yield (resume) => void this.#clock.schedule(untilMs, resume);
-      this.#pay();
+      this.#refill();
     }
     yield;
   }
 
   /** Credits the elapsed time. Idle time does not accumulate credit. */
-  #pay(): void {
+  #refill(): void {
     const nowMs = this.#clock.monotonicMs();
-    const dueBytes = ((nowMs - this.#paidAtMs) / 1000) * this.#bytesPerSecond;
-    this.#paidBytes = Math.min(this.#usedBytes, this.#paidBytes + dueBytes);
-    this.#paidAtMs = nowMs;
+    const creditBytes = ((nowMs - this.#lastRefillMs) / 1000) * this.#bytesPerSecond;
+    this.#allowedBytes = Math.min(this.#requestedBytes, this.#allowedBytes + creditBytes);
+    this.#lastRefillMs = nowMs;
   }
 }

@@ -18,28 +18,31 @@ export class KeyHash {
   /** Hashes `[start, end)` of `bytes` into `out`. */
   hash(bytes: Uint8Array, start: number, end: number): void {
     const v = this.#v;
-    this.#begin();
+    this.#initialize();
     let position = start;
     for (const last = end - 7; position < last; position += 8) {
-      this.#take(wordAt(bytes, position), wordAt(bytes, position + 4));
+      this.#compress(wordAt(bytes, position), wordAt(bytes, position + 4));
     }
-    this.#take(tailWord(bytes, position, end), tailWord(bytes, position + 4, end) | ((end - start) << 24));
+    this.#compress(
+      tailWord(bytes, position, end),
+      tailWord(bytes, position + 4, end) | ((end - start) << 24),
+    );
     v[4] = (v[4] as number) ^ 0xee;
     rounds(v, 4);
-    this.#put(0);
+    this.#writeOutput(0);
     v[2] = (v[2] as number) ^ 0xdd;
     rounds(v, 4);
-    this.#put(2);
+    this.#writeOutput(2);
   }
 
-  #begin(): void {
+  #initialize(): void {
     const key = this.#key;
     const v = this.#v;
     for (let i = 0; i < 8; i++) v[i] = (key[i & 3] as number) ^ (INITIAL[i] as number);
     v[2] = (v[2] as number) ^ 0xee;
   }
 
-  #take(low: number, high: number): void {
+  #compress(low: number, high: number): void {
     const v = this.#v;
     v[6] = (v[6] as number) ^ low;
     v[7] = (v[7] as number) ^ high;
@@ -48,7 +51,7 @@ export class KeyHash {
     v[1] = (v[1] as number) ^ high;
   }
 
-  #put(at: number): void {
+  #writeOutput(at: number): void {
     const v = this.#v;
     this.out[at] = (v[0] as number) ^ (v[2] as number) ^ (v[4] as number) ^ (v[6] as number);
     this.out[at + 1] = (v[1] as number) ^ (v[3] as number) ^ (v[5] as number) ^ (v[7] as number);

@@ -1,12 +1,12 @@
 import type { CompressionCodec, Compute } from '../../io/compute.ts';
 import { readInt64 } from '../../records/int64.ts';
 import { BatchAttribute, BATCH_OVERHEAD_BYTES, NONE } from '../../records/batch.ts';
-import { MAX_BLOCK_BYTES_HELD } from '../../records/block-budget.ts';
+import { BLOCK_BUDGET_BYTES } from '../../records/block-budget.ts';
 import { buildCompressedBatch, type RecordInput } from '../../records/builder.ts';
 import { isLegacyCrcValid } from '../../records/legacy.ts';
 import type { Steps } from '../../base/steps.ts';
 import { awaitBytes } from './batch-filter.ts';
-import { UncleanableLog } from './cleaning-error.ts';
+import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Messages processed between yields. */
 const MESSAGES_PER_STEP = 64;
@@ -25,7 +25,7 @@ interface Message {
  * @throws UncleanableLogError if the entry is corrupt
  */
 export function* convertLegacy(buffer: Buffer, start: number, compute: Compute): Steps<Buffer[]> {
-  if (!isLegacyCrcValid(buffer, start)) throw unsound(buffer, start, 'invalid CRC');
+  if (!isLegacyCrcValid(buffer, start)) throw corruptEntryError(buffer, start, 'invalid CRC');
   const attributes = buffer.readInt8(start + 17);
   const codec = (attributes & BatchAttribute.codecMask) as CompressionCodec;
   const { offset, record } = messageAt(buffer, start);
@@ -36,14 +36,14 @@ export function* convertLegacy(buffer: Buffer, start: number, compute: Compute):
     let end = i + 1;
     while (messages[end]?.offset === (messages[end - 1] as Message).offset + 1) end++;
     const input = {
-      records: messages.slice(i, end).map((one) => one.record),
+      records: messages.slice(i, end).map((message) => message.record),
       baseOffset: (messages[i] as Message).offset,
       ...(isLogAppendTime ? { logAppendTimeMs: record.timestampMs } : {}),
     };
     const batch = yield* awaitBytes((done) =>
       buildCompressedBatch(input, { codec, level: null }, compute, done),
     );
-    if (batch instanceof Error) throw unsound(buffer, start, batch.message);
+    if (batch instanceof Error) throw corruptEntryError(buffer, start, batch.message);
     batches.push(batch);
     i = end;
   }
@@ -58,26 +58,26 @@ function* innerMessages(
 ): Steps<Message[]> {
   const { offset, record } = messageAt(buffer, start);
   const { value } = record;
-  if (value === null) throw unsound(buffer, start, 'the compressed wrapper has no value');
+  if (value === null) throw corruptEntryError(buffer, start, 'the compressed wrapper has no value');
   const block = yield* awaitBytes((done) =>
-    compute.decompress(codec, value, 0, value.length, MAX_BLOCK_BYTES_HELD, done),
+    compute.decompress(codec, value, 0, value.length, BLOCK_BUDGET_BYTES, done),
   );
-  if (block instanceof Error) throw unsound(buffer, start, block.message);
+  if (block instanceof Error) throw corruptEntryError(buffer, start, block.message);
   const messages: Message[] = [];
   for (let at = 0; at < block.length; ) {
     const sizeBytes =
       at + BATCH_OVERHEAD_BYTES <= block.length ? block.readInt32BE(at + 8) + BATCH_OVERHEAD_BYTES : 0;
     if (sizeBytes < 26 || at + sizeBytes > block.length)
-      throw unsound(buffer, start, 'malformed inner messages');
+      throw corruptEntryError(buffer, start, 'malformed inner messages');
     messages.push(messageAt(block, at));
     at += sizeBytes;
     if (messages.length % MESSAGES_PER_STEP === 0) yield;
   }
   const last = messages.at(-1);
-  if (last === undefined) throw unsound(buffer, start, 'the compressed wrapper is empty');
+  if (last === undefined) throw corruptEntryError(buffer, start, 'the compressed wrapper is empty');
   // With magic 1, inner offsets are relative and the wrapper has the absolute offset of the last message.
   const shift = buffer.readInt8(start + 16) === 0 ? 0 : offset - last.offset;
-  return messages.map((one) => ({ ...one, offset: one.offset + shift }));
+  return messages.map((message) => ({ ...message, offset: message.offset + shift }));
 }
 
 function messageAt(buffer: Buffer, start: number): Message {
@@ -93,10 +93,12 @@ function messageAt(buffer: Buffer, start: number): Message {
 function bytesAt(buffer: Buffer, position: number, limit: number): { bytes: Buffer | null; end: number } {
   const length = position + 4 <= limit ? buffer.readInt32BE(position) : Number.POSITIVE_INFINITY;
   const end = position + 4 + Math.max(length, 0);
-  if (end > limit) throw new UncleanableLog(`Malformed legacy message at position ${position}`);
+  if (end > limit) throw new UncleanableLogError(`Malformed legacy message at position ${position}`);
   return { bytes: length < 0 ? null : buffer.subarray(position + 4, end), end };
 }
 
-function unsound(buffer: Buffer, start: number, why: string): UncleanableLog {
-  return new UncleanableLog(`Cannot clean the message set at offset ${readInt64(buffer, start)}: ${why}`);
+function corruptEntryError(buffer: Buffer, start: number, reason: string): UncleanableLogError {
+  return new UncleanableLogError(
+    `Cannot clean the message set at offset ${readInt64(buffer, start)}: ${reason}`,
+  );
 }

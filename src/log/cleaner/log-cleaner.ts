@@ -4,17 +4,17 @@ import type { TimerHandle } from '../../io/clock.ts';
 import { partitionDirectoryName } from '../file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import { isShortage } from '../shortage.ts';
+import { isResourceExhausted } from '../shortage.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
-import { CleaningAborted, UncleanableLog } from './cleaning-error.ts';
-import { type CleaningRange, dirtyRatio, isFilthy } from './cleaning-range.ts';
+import { CleaningAbortedError, UncleanableLogError } from './cleaning-error.ts';
+import { type CleaningRange, dirtyRatio, needsCleaning } from './cleaning-range.ts';
 import { CleaningStats } from './cleaning-stats.ts';
 import { IoThrottle } from './io-throttle.ts';
 
 /** Logs examined between yields. */
 const LOGS_PER_STEP = 64;
 /** How often to check whether another cleaner has finished with a log. */
-const IN_PROGRESS_MS = 5;
+const POLL_INTERVAL_MS = 5;
 /** Maximum size of a cleaner's read buffer. */
 const MAX_BUFFER_BYTES = 1024 * 1024;
 
@@ -52,7 +52,7 @@ export interface CleanableLogs {
   /** Returns false if the log must be skipped, such as while it is being moved to another directory. */
   mayClean(log: PartitionLog): boolean;
   /** Called after a pass, to checkpoint its progress. */
-  cleaned(log: PartitionLog): void;
+  onCleaned(log: PartitionLog): void;
 }
 
 /** Cleaner metrics, named after those of Kafka's `LogCleaner` and `LogCleanerManager`. */
@@ -68,7 +68,7 @@ export interface CleanerGauges {
 }
 
 /** The metrics of a node whose cleaner is disabled. */
-export const NO_CLEANING: CleanerGauges = {
+export const DISABLED_CLEANER_GAUGES: CleanerGauges = {
   maxDirtyPercent: 0,
   timeSinceLastRunMs: 0,
   maxBufferUtilizationPercent: 0,
@@ -99,13 +99,13 @@ export class LogCleaner {
   readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
   #running = 0;
-  #stopping: (() => void) | null = null;
+  #onStopped: (() => void) | null = null;
   #isStarted = false;
   #isStopped = false;
   #maxDirtyRatio = 0;
   #maxDelayMs = 0;
   #lastRunMs: number;
-  #last: readonly [CleaningStats, number] | null = null;
+  #lastPass: readonly [CleaningStats, number] | null = null;
 
   constructor(environment: LogEnvironment, settings: CleanerSettings, logs: CleanableLogs) {
     this.#environment = environment;
@@ -118,7 +118,7 @@ export class LogCleaner {
   /** Starts the cleaners. The first pass runs after one backoff period. */
   start(): void {
     this.#isStarted = true;
-    this.#rest();
+    this.#scheduleCleaners();
   }
 
   /**
@@ -126,26 +126,26 @@ export class LogCleaner {
    * for the I/O rate.
    */
   reconfigure(settings: CleanerSettings): void {
-    const before = this.#settings;
+    const previous = this.#settings;
     const isSame = (Object.keys(settings) as (keyof CleanerSettings)[]).every(
-      (name) => settings[name] === before[name],
+      (name) => settings[name] === previous[name],
     );
     if (isSame) return;
     this.#settings = settings;
-    this.#throttle.changeRate(settings.maxBytesPerSecond);
+    this.#throttle.setRate(settings.maxBytesPerSecond);
     this.#environment.logger.info('Reconfigured the log cleaner', {
       event: 'cleaner.reconfigured',
       ...settings,
     });
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);
     this.#timers.clear();
-    this.#rest();
+    this.#scheduleCleaners();
   }
 
   /** Schedules cleaners until the configured number are running or backing off. */
-  #rest(): void {
+  #scheduleCleaners(): void {
     while (this.#isStarted && !this.#isStopped && this.#running + this.#timers.size < this.#settings.threads)
-      this.#later();
+      this.#scheduleAfterBackoff();
   }
 
   /** Aborts running passes and starts no new ones. Calls `done` once no pass is using any files. */
@@ -154,12 +154,12 @@ export class LogCleaner {
     for (const timer of this.#timers) this.#environment.clock.cancel(timer);
     this.#timers.clear();
     if (this.#running === 0) done();
-    else this.#stopping = done;
+    else this.#onStopped = done;
   }
 
   get gauges(): CleanerGauges {
     const nowMs = this.#environment.clock.monotonicMs();
-    const [last, tookMs] = this.#last ?? [null, 0];
+    const [last, tookMs] = this.#lastPass ?? [null, 0];
     return {
       maxDirtyPercent: Math.trunc(this.#maxDirtyRatio * 100),
       timeSinceLastRunMs: nowMs - this.#lastRunMs,
@@ -172,16 +172,16 @@ export class LogCleaner {
     };
   }
 
-  #later(): void {
+  #scheduleAfterBackoff(): void {
     const { clock } = this.#environment;
     const timer = clock.schedule(clock.monotonicMs() + this.#settings.backoffMs, () => {
       this.#timers.delete(timer);
-      this.#work();
+      this.#runCleaner();
     });
     this.#timers.add(timer);
   }
 
-  #work(): void {
+  #runCleaner(): void {
     this.#run(this.#cleanAll(), (error) => {
       if (error !== null) throw error;
     });
@@ -191,8 +191,8 @@ export class LogCleaner {
     this.#running++;
     runSteps(this.#environment.clock, steps, (error) => {
       this.#running--;
-      if (this.#stopping !== null && this.#running === 0) this.#stopping();
-      this.#rest();
+      if (this.#onStopped !== null && this.#running === 0) this.#onStopped();
+      this.#scheduleCleaners();
       done(error);
     });
   }
@@ -202,14 +202,14 @@ export class LogCleaner {
    * receives the error of the first log that cannot be cleaned.
    */
   cleanNow(logs: readonly PartitionLog[], done: (error: unknown) => void): void {
-    this.#run(this.#cleanWholly(logs), done);
+    this.#run(this.#cleanFully(logs), done);
   }
 
-  *#cleanWholly(logs: readonly PartitionLog[]): Steps<void> {
+  *#cleanFully(logs: readonly PartitionLog[]): Steps<void> {
     const { clock } = this.#environment;
     for (const log of logs) {
       while (this.#inProgress.has(log))
-        yield (resume) => void clock.schedule(clock.monotonicMs() + IN_PROGRESS_MS, resume);
+        yield (resume) => void clock.schedule(clock.monotonicMs() + POLL_INTERVAL_MS, resume);
       this.#inProgress.add(log);
       try {
         yield* log.sealActive();
@@ -231,47 +231,47 @@ export class LogCleaner {
 
   *#cleanAll(): Steps<void> {
     while (this.#running <= this.#settings.threads) {
-      const found = yield* this.#filthiest();
-      if (found === null || this.#isStopped) return;
-      this.#inProgress.add(found.log);
+      const candidate = yield* this.#findDirtiestLog();
+      if (candidate === null || this.#isStopped) return;
+      this.#inProgress.add(candidate.log);
       try {
-        yield* this.#clean(found);
+        yield* this.#clean(candidate);
       } finally {
-        this.#inProgress.delete(found.log);
+        this.#inProgress.delete(candidate.log);
       }
       yield;
     }
   }
 
-  *#filthiest(): Steps<Candidate | null> {
+  *#findDirtiestLog(): Steps<Candidate | null> {
     const { clock } = this.#environment;
     const nowMs = clock.wallMs();
     this.#lastRunMs = clock.monotonicMs();
     let best: Candidate | null = null;
-    let most = -1;
+    let bestRatio = -1;
     let maxRatio = 0;
     let maxDelayMs = 0;
-    let looked = 0;
-    for (const [log, repairs] of this.#uncleanable)
-      if (log.offline || log.damage.repairs > repairs) this.#uncleanable.delete(log);
+    let examined = 0;
+    for (const [log, repairCount] of this.#uncleanable)
+      if (log.offline || log.corruption.repairCount > repairCount) this.#uncleanable.delete(log);
     for (const log of this.#logs.all()) {
-      if (++looked % LOGS_PER_STEP === 0) yield;
+      if (++examined % LOGS_PER_STEP === 0) yield;
       if (this.#isStopped) return null;
-      const range = this.#mayTake(log) ? this.#rangeOf(log, nowMs) : null;
+      const range = this.#isEligible(log) ? this.#rangeOf(log, nowMs) : null;
       if (range === null) continue;
       const ratio = dirtyRatio(range);
       maxRatio = Math.max(maxRatio, ratio);
       maxDelayMs = Math.max(maxDelayMs, range.overdueMs);
-      if (ratio <= most || !isFilthy(range, log.config.minCleanableDirtyRatio)) continue;
+      if (ratio <= bestRatio || !needsCleaning(range, log.config.minCleanableDirtyRatio)) continue;
       best = { log, range };
-      most = ratio;
+      bestRatio = ratio;
     }
     this.#maxDirtyRatio = maxRatio;
     this.#maxDelayMs = maxDelayMs;
-    return best !== null && this.#mayTake(best.log) ? best : null;
+    return best !== null && this.#isEligible(best.log) ? best : null;
   }
 
-  #mayTake(log: PartitionLog): boolean {
+  #isEligible(log: PartitionLog): boolean {
     return (
       log.config.cleanupPolicy.includes('compact') &&
       !log.offline &&
@@ -287,8 +287,8 @@ export class LogCleaner {
       return log.cleaningRange(nowMs);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      if (isShortage(error)) this.#failed(log, error);
-      else this.#giveUp(log, error);
+      if (isResourceExhausted(error)) this.#handleFailure(log, error);
+      else this.#markUncleanable(log, error);
       return null;
     }
   }
@@ -307,17 +307,17 @@ export class LogCleaner {
         isStopped: () => this.#isStopped || !this.#logs.mayClean(log),
       });
       const tookMs = clock.monotonicMs() - stats.startedMs;
-      this.#last = [stats, tookMs];
+      this.#lastPass = [stats, tookMs];
       if (endOffset > range.firstDirtyOffset) this.#retries.delete(log);
       else this.#backOff(log, false);
-      this.#logs.cleaned(log);
+      this.#logs.onCleaned(log);
       logger.info('Compacted log', {
         event: 'cleaner.completed',
         partition: partitionDirectoryName(log.topic, log.partition),
         from: range.firstDirtyOffset,
         to: endOffset,
         ms: Math.round(tookMs),
-        mapMs: Math.round(stats.mappedMs - stats.startedMs),
+        mapMs: Math.round(stats.mapCompletedMs - stats.startedMs),
         bytesRead: stats.bytesRead,
         bytesWritten: stats.bytesWritten,
         recordsRead: stats.recordsRead,
@@ -326,20 +326,20 @@ export class LogCleaner {
         invalidRecords: stats.invalidRecords,
       });
     } catch (error) {
-      this.#failed(log, error);
+      this.#handleFailure(log, error);
     }
   }
 
-  #failed(log: PartitionLog, error: unknown): void {
+  #handleFailure(log: PartitionLog, error: unknown): void {
     const { logger } = this.#environment;
     this.#backOff(log, error instanceof DiskError);
-    const isExpected = error instanceof CleaningAborted || (error instanceof DiskError && log.offline);
+    const isExpected = error instanceof CleaningAbortedError || (error instanceof DiskError && log.offline);
     if (isExpected)
       logger.debug('Log compaction aborted', { event: 'cleaner.aborted', path: log.path, error });
-    else if (error instanceof UncleanableLog) {
-      this.#giveUp(log, error);
-      log.damage.report(log.logStartOffset, error.message);
-    } else if (error instanceof DiskError && isShortage(error))
+    else if (error instanceof UncleanableLogError) {
+      this.#markUncleanable(log, error);
+      log.corruption.report(log.logStartOffset, error.message);
+    } else if (error instanceof DiskError && isResourceExhausted(error))
       logger.warn('Log compaction postponed: out of disk space or file descriptors', {
         event: 'cleaner.out_of_resources',
         path: log.path,
@@ -351,17 +351,17 @@ export class LogCleaner {
   }
 
   /** Skips the log for a while. The backoff grows after disk errors: each attempt fills the disk again. */
-  #backOff(log: PartitionLog, grows: boolean): void {
-    const previousMs = grows ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
+  #backOff(log: PartitionLog, exponential: boolean): void {
+    const previousMs = exponential ? (this.#retries.get(log)?.backoffMs ?? 0) : 0;
     const backoffMs = Math.max(Math.min(2 * previousMs, MAX_RETRY_BACKOFF_MS), this.#settings.backoffMs, 1);
     this.#retries.set(log, { atMs: this.#environment.clock.monotonicMs() + backoffMs, backoffMs });
   }
 
-  #giveUp(log: PartitionLog, error: Error): void {
+  #markUncleanable(log: PartitionLog, error: Error): void {
     this.#environment.logger.error(
       'Log compaction failed; the partition is uncleanable until it is repaired or the broker restarts',
       { event: 'cleaner.uncleanable', path: log.path, error },
     );
-    this.#uncleanable.set(log, log.damage.repairs);
+    this.#uncleanable.set(log, log.corruption.repairCount);
   }
 }

@@ -16,24 +16,24 @@ export function groupSegments(segments: readonly Segment[], limits: GroupLimits)
   const groups: Segment[][] = [];
   let group: Segment[] = [];
   let sizeBytes = 0;
-  let offsetBytes = 0;
-  let timeBytes = 0;
+  let offsetIndexBytes = 0;
+  let timeIndexBytes = 0;
   for (const [i, segment] of segments.entries()) {
     const end = segments[i + 1]?.baseOffset ?? limits.endOffset;
     sizeBytes += segment.sizeBytes;
-    offsetBytes += segment.offsetIndex.count * OFFSET_ENTRY_BYTES;
-    timeBytes += segment.timeIndex.count * TIME_ENTRY_BYTES;
+    offsetIndexBytes += segment.offsetIndex.count * OFFSET_ENTRY_BYTES;
+    timeIndexBytes += segment.timeIndex.count * TIME_ENTRY_BYTES;
     const fits =
       sizeBytes <= limits.segmentBytes &&
-      offsetBytes <= limits.indexBytes &&
-      timeBytes <= limits.indexBytes &&
+      offsetIndexBytes <= limits.indexBytes &&
+      timeIndexBytes <= limits.indexBytes &&
       end - 1 - (group[0]?.baseOffset ?? segment.baseOffset) <= MAX_RELATIVE;
     if (group.length > 0 && !fits) {
       groups.push(group);
       group = [];
       sizeBytes = segment.sizeBytes;
-      offsetBytes = segment.offsetIndex.count * OFFSET_ENTRY_BYTES;
-      timeBytes = segment.timeIndex.count * TIME_ENTRY_BYTES;
+      offsetIndexBytes = segment.offsetIndex.count * OFFSET_ENTRY_BYTES;
+      timeIndexBytes = segment.timeIndex.count * TIME_ENTRY_BYTES;
     }
     group.push(segment);
   }

@@ -3,7 +3,7 @@ import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../file-names.ts';
 import type { LogCore } from '../log-core.ts';
 import type { Segment } from '../segment.ts';
 import type { SegmentDeleter } from '../segment-deleter.ts';
-import { isShortage } from '../shortage.ts';
+import { isResourceExhausted } from '../shortage.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 
@@ -30,45 +30,45 @@ export function* swapSegments(
   const { background } = core;
   const { sources, cleaned, check } = swap;
   // The swap needs exclusive access to the log's files: truncation, close and index rebuilds wait for it.
-  while (!background.isQuiet) yield (resume) => background.whenQuiet(resume);
+  while (!background.isIdle) yield (resume) => background.whenIdle(resume);
   background.begin();
   try {
     check();
-    yield* rename(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
-    yield* rename(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
+    yield* renameDurably(core, () => cleaned.indexes.rename(CLEANED_SUFFIX, SWAP_SUFFIX));
+    yield* renameDurably(core, () => cleaned.renameLog(CLEANED_SUFFIX, SWAP_SUFFIX));
     check();
     core.segments.replace(sources, cleaned);
-    core.adopt(cleaned);
-    deleter.bury(sources);
-    yield* settle(core, deleter, cleaned);
+    core.attachSegment(cleaned);
+    deleter.enqueue(sources);
+    yield* completeSwap(core, deleter, cleaned);
   } finally {
     background.end();
   }
 }
 
-function* settle(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
+function* completeSwap(core: LogCore, deleter: SegmentDeleter, cleaned: Segment): Steps<void> {
   try {
-    yield* deleter.work();
-    yield* flushNames(core);
-    yield* rename(core, () => cleaned.renameLog(SWAP_SUFFIX, ''));
-    yield* rename(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
+    yield* deleter.renameQueued();
+    yield* flushPartitionDirectory(core);
+    yield* renameDurably(core, () => cleaned.renameLog(SWAP_SUFFIX, ''));
+    yield* renameDurably(core, () => cleaned.indexes.rename(SWAP_SUFFIX, ''));
     core.snapshots.removeStrays(new Set(core.segments.all().map(({ baseOffset }) => baseOffset)));
   } catch (error) {
     // The log stays readable and the next startup completes the swap, but the disk must not be written to
     // again.
-    if (error instanceof DiskError && !core.closed && !isShortage(error)) core.directory.fail(error);
+    if (error instanceof DiskError && !core.closed && !isResourceExhausted(error)) core.directory.fail(error);
     throw error;
   }
 }
 
-function* rename(core: LogCore, act: () => void): Steps<void> {
-  act();
-  yield* flushNames(core);
+function* renameDurably(core: LogCore, action: () => void): Steps<void> {
+  action();
+  yield* flushPartitionDirectory(core);
 }
 
 /** Looks up the path on each call, because the directory may have been renamed. */
-function* flushNames(core: LogCore): Steps<void> {
+function* flushPartitionDirectory(core: LogCore): Steps<void> {
   const { disk } = core.resources.environment;
-  const error = yield* awaitDisk((done) => disk.flushDirectory(core.place.path, done));
+  const error = yield* awaitDisk((done) => disk.flushDirectory(core.location.path, done));
   if (error !== null) throw error;
 }

@@ -1,10 +1,10 @@
 import type { Steps } from '../../base/steps.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
-import { whenWarm } from '../../io/disk-steps.ts';
+import { retryOnColdRead } from '../../io/disk-steps.ts';
 import { CURRENT_MAGIC, isCrcValid } from '../../records/batch.ts';
 import { isLegacyCrcValid } from '../../records/legacy.ts';
 import { ChunkReader } from '../cleaner/chunk-reader.ts';
-import { CleaningAborted, UncleanableLog } from '../cleaner/cleaning-error.ts';
+import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-error.ts';
 import type { LogCore } from '../log-core.ts';
 import { readLog } from '../log-reader.ts';
 import type { Segment } from '../segment.ts';
@@ -29,23 +29,23 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
   try {
     if (yield* verify(verification)) return;
   } catch (error) {
-    if (error instanceof CleaningAborted) return;
-    if (error instanceof DiskError) return core.readFailed(verification.offset, error);
-    if (!(error instanceof UncleanableLog)) throw error;
+    if (error instanceof CleaningAbortedError) return;
+    if (error instanceof DiskError) return core.onReadFailed(verification.offset, error);
+    if (!(error instanceof UncleanableLogError)) throw error;
   }
-  core.damaged(verification.offset, 'fetched data contains a batch with an invalid CRC');
+  core.reportCorruption(verification.offset, 'fetched data contains a batch with an invalid CRC');
 }
 
 /** Returns false at the first corrupt batch. @throws DiskError, UncleanableLogError, CleaningAbortedError */
 function* verify(verification: Verification): Steps<boolean> {
   const { core, maxBytes } = verification;
   const { disk, compute } = core.resources.environment;
-  const range = yield* whenWarm(disk, () => locate(core, verification.offset, maxBytes));
+  const range = yield* retryOnColdRead(disk, () => locate(core, verification.offset, maxBytes));
   const segment = core.segments.all().find(({ file }) => file.path === range?.path);
   if (range === null || segment === undefined) return true;
-  const { cuts } = core;
+  const { truncationCount } = core;
   const reader = new ChunkReader(disk, Math.min(range.lengthBytes, CHUNK_BYTES), () =>
-    check(core, segment, cuts),
+    checkSegmentUnchanged(core, segment, truncationCount),
   );
   reader.over(segment.file, range.position, segment.sizeBytes);
   let verifiedBytes = 0;
@@ -82,7 +82,7 @@ function locate(
   return range;
 }
 
-function check(core: LogCore, segment: Segment, cuts: number): void {
-  if (core.offline || core.cuts !== cuts || !core.segments.all().includes(segment))
-    throw new CleaningAborted('the segment was truncated, replaced or deleted');
+function checkSegmentUnchanged(core: LogCore, segment: Segment, truncationCount: number): void {
+  if (core.offline || core.truncationCount !== truncationCount || !core.segments.all().includes(segment))
+    throw new CleaningAbortedError('the segment was truncated, replaced or deleted');
 }

@@ -1,41 +1,41 @@
 import { type DiskCallback, DiskError } from '../../io/disk.ts';
 import type { LogCore } from '../log-core.ts';
 import { verifyBatches } from './batch-verification.ts';
-import { type GivenUp, LogRepair, type RepairTools } from './log-repair.ts';
+import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-repair.ts';
 
 /** File in a partition directory that holds the offset from which the log may be corrupt. */
-const DAMAGE_FILE = 'damage-checkpoint';
+const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
 
 /** Reports, persists and repairs corruption in a log. */
-export class LogDamage {
+export class LogCorruption {
   readonly #core: LogCore;
-  readonly #tools: RepairTools;
+  readonly #context: RepairContext;
 
-  constructor(core: LogCore, tools: RepairTools) {
+  constructor(core: LogCore, context: RepairContext) {
     this.#core = core;
-    this.#tools = tools;
+    this.#context = context;
   }
 
   /**
    * Whether records were missing from the end of the log despite a clean shutdown. The replica must then not
    * lead others.
    */
-  get lacksRecords(): boolean {
-    return this.#core.lacksRecords;
+  get hasLostRecords(): boolean {
+    return this.#core.hasLostRecords;
   }
 
   /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
-  acceptEnd(): void {
-    this.#core.lacksRecords = false;
+  acceptLogEnd(): void {
+    this.#core.hasLostRecords = false;
   }
 
   /** Number of segments repaired since the log was loaded. */
-  get repairs(): number {
-    return this.#core.repairs;
+  get repairCount(): number {
+    return this.#core.repairCount;
   }
 
   /** The offset in the corruption marker, or null if there is no marker. An unreadable marker yields 0. */
-  get remembered(): number | null {
+  get markedOffset(): number | null {
     const { disk } = this.#core.resources.environment;
     try {
       if (!disk.exists(this.#path)) return null;
@@ -50,12 +50,12 @@ export class LogDamage {
   /**
    * Durably records that the log may be corrupt from `offset` on, so that the repair resumes after a restart.
    */
-  remember(offset: number, done: DiskCallback): void {
+  writeMarker(offset: number, done: DiskCallback): void {
     this.#core.resources.environment.disk.replaceFile(this.#path, Buffer.from(`${offset}\n`), done);
   }
 
   /** Removes the marker after a repair. */
-  forget(): void {
+  removeMarker(): void {
     const { disk } = this.#core.resources.environment;
     try {
       if (disk.exists(this.#path)) disk.remove(this.#path);
@@ -69,30 +69,30 @@ export class LogDamage {
   }
 
   get #path(): string {
-    return `${this.#core.place.path}/${DAMAGE_FILE}`;
+    return `${this.#core.location.path}/${CORRUPTION_MARKER_FILE}`;
   }
 
   /** Reports a corrupt batch at or after `offset`, in the same segment. */
-  report(offset: number, what: string): void {
-    this.#core.damaged(offset, what);
+  report(offset: number, reason: string): void {
+    this.#core.reportCorruption(offset, reason);
   }
 
   /** Reports a failed read of a leased range at `offset`. */
-  readFailed(offset: number, error: DiskError): void {
-    this.#core.readFailed(offset, error);
+  onReadFailed(offset: number, error: DiskError): void {
+    this.#core.onReadFailed(offset, error);
   }
 
   /**
    * Verifies in the background the batches that a read of `maxBytes` at `offset` returns, and reports the
    * first corrupt one. Used when a client keeps fetching the same records.
    */
-  examine(offset: number, maxBytes: number): void {
+  verifyInBackground(offset: number, maxBytes: number): void {
     const core = this.#core;
     core.resources.verifications.add(verifyBatches(core, offset, maxBytes));
   }
 
   /** Creates a repair for the corrupt batches from `offset` on. */
-  repairFrom(offset: number, givenUp: GivenUp): LogRepair {
-    return new LogRepair(this.#core, this.#tools, offset, givenUp);
+  repairFrom(offset: number, unrecoverableRanges: UnrecoverableRanges): LogRepair {
+    return new LogRepair(this.#core, this.#context, offset, unrecoverableRanges);
   }
 }

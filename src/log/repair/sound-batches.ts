@@ -6,7 +6,7 @@ import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
 import { isCompacted } from '../offset-gaps.ts';
 import { LOOKUP_READ_BYTES } from '../offset-lookup.ts';
 import type { Segment } from '../segment.ts';
-import { isShortage } from '../shortage.ts';
+import { isResourceExhausted } from '../shortage.ts';
 
 /** The range that a batch's offsets must fall within. */
 export interface OffsetBounds {
@@ -17,7 +17,7 @@ export interface OffsetBounds {
 }
 
 /** The first valid batch after a corrupt range. */
-export interface SoundPlace {
+export interface ResumePoint {
   /** Its file position, or the segment size if no valid batch follows. */
   readonly position: number;
   /** Its base offset. */
@@ -25,7 +25,7 @@ export interface SoundPlace {
 }
 
 /** Validates the batch's CRC, and also its offsets and leader epoch, which the CRC does not cover. */
-export function isSoundBatch(
+export function isValidBatch(
   core: LogCore,
   view: BatchView,
   sizeBytes: number,
@@ -37,11 +37,11 @@ export function isSoundBatch(
   if (sizeBytes < BATCH_HEADER_BYTES || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
   const { baseOffset, endOffset, partitionLeaderEpoch } = view;
   if (baseOffset < bounds.nextOffset || endOffset <= baseOffset || endOffset > bounds.endOffset) return false;
-  return isEpochRight(core, baseOffset, partitionLeaderEpoch);
+  return isEpochValid(core, baseOffset, partitionLeaderEpoch);
 }
 
 /** Whether the batch's epoch is consistent with the leader epoch cache. */
-function isEpochRight({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
+function isEpochValid({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
   const epoch = epochs.epochOf(baseOffset);
   // The cache drops the epochs of imported batches when a lower one begins.
   if (leaderEpoch > epoch && irregularities.has('epoch-decrease')) return true;
@@ -68,42 +68,42 @@ export function fitsAfterGap(
  * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
  * read may be slow. @throws DiskError
  */
-export function findSoundAfter(
+export function findNextValidBatch(
   core: LogCore,
   segment: Segment,
   position: number,
   bounds: OffsetBounds,
-): SoundPlace {
+): ResumePoint {
   const scanner = newScanner();
-  const soundAt = (place: number): SoundPlace | null => {
-    scanner.over(segment.file, place, segment.sizeBytes);
+  const validBatchAt = (candidate: number): ResumePoint | null => {
+    scanner.over(segment.file, candidate, segment.sizeBytes);
     if (!scanner.next() || scanner.magic !== CURRENT_MAGIC) return null;
     const { baseOffset, lastOffset, leaderEpoch } = scanner;
-    const isNext = baseOffset > bounds.nextOffset && lastOffset < bounds.endOffset;
-    if (!isNext || !isEpochRight(core, baseOffset, leaderEpoch)) return null;
+    const isInBounds = baseOffset > bounds.nextOffset && lastOffset < bounds.endOffset;
+    if (!isInBounds || !isEpochValid(core, baseOffset, leaderEpoch)) return null;
     return scanner.isValid(core.resources.environment.compute)
-      ? { position: place, offset: baseOffset }
+      ? { position: candidate, offset: baseOffset }
       : null;
   };
   let readErrors = 0;
   let readableFrom = position + 1;
-  const attempt = (place: number, find: () => SoundPlace | null): SoundPlace | null => {
+  const attempt = (candidate: number, find: () => ResumePoint | null): ResumePoint | null => {
     try {
       return find();
     } catch (error) {
-      if (!(error instanceof DiskError) || isShortage(error)) throw error;
-      readableFrom = place + CHUNK_BYTES * 2 ** readErrors++;
+      if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+      readableFrom = candidate + CHUNK_BYTES * 2 ** readErrors++;
       return null;
     }
   };
   const next = attempt(position, () =>
-    scanner.over(segment.file, position, segment.sizeBytes).next() ? soundAt(scanner.endPosition) : null,
+    scanner.over(segment.file, position, segment.sizeBytes).next() ? validBatchAt(scanner.endPosition) : null,
   );
   if (next !== null) return next;
   const { offsetIndex } = segment;
   for (let i = 0; i < offsetIndex.count; i++) {
-    const place = offsetIndex.positionAt(i);
-    const found = place >= readableFrom ? attempt(place, () => soundAt(place)) : null;
+    const candidate = offsetIndex.positionAt(i);
+    const found = candidate >= readableFrom ? attempt(candidate, () => validBatchAt(candidate)) : null;
     if (found !== null) return found;
   }
   return { position: segment.sizeBytes, offset: bounds.endOffset };

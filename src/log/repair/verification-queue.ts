@@ -1,15 +1,15 @@
-import { runSteps, type Steps, type TurnClock } from '../../base/steps.ts';
+import { runSteps, type Steps, type StepClock } from '../../base/steps.ts';
 
 /** Further verifications are dropped. A consumer that is really stuck will trigger another one. */
 const MAX_QUEUED = 1024;
 
 /** Runs a broker's verifications one at a time, and never inside the request that triggered one. */
 export class VerificationQueue {
-  readonly #clock: TurnClock;
+  readonly #clock: StepClock;
   /** The first element is the running verification. */
   readonly #queue: Steps<void>[] = [];
 
-  constructor(clock: TurnClock) {
+  constructor(clock: StepClock) {
     this.#clock = clock;
   }
 

@@ -19,31 +19,31 @@ export interface AclFilter {
 
 export function matchesAcl(filter: AclFilter, acl: Omit<Acl, 'id'>): boolean {
   return (
-    isMeant(filter.resourceTypeFilter, acl.resourceType) &&
+    matchesCode(filter.resourceTypeFilter, acl.resourceType) &&
     matchesPattern(filter, acl) &&
     (filter.principalFilter ?? acl.principal) === acl.principal &&
     (filter.hostFilter ?? acl.host) === acl.host &&
-    isMeant(filter.operation, acl.operation) &&
-    isMeant(filter.permissionType, acl.permissionType)
+    matchesCode(filter.operation, acl.operation) &&
+    matchesCode(filter.permissionType, acl.permissionType)
   );
 }
 
 /** Returns an error message if the filter contains an unknown code, or null. */
-export function filterProblem(filter: AclFilter): string | null {
+export function validateAclFilter(filter: AclFilter): string | null {
   const { resourceTypeFilter, patternTypeFilter, operation, permissionType } = filter;
-  const isPattern =
+  const isPatternValid =
     isKnown(resourceTypeFilter, MAX_RESOURCE_TYPE) && isKnown(patternTypeFilter, PatternType.PREFIXED);
-  if (!isPattern) return 'Unknown patternFilter.';
-  const isEntry = isKnown(operation, MAX_OPERATION) && isKnown(permissionType, MAX_PERMISSION);
-  return isEntry ? null : 'Unknown entryFilter.';
+  if (!isPatternValid) return 'Unknown patternFilter.';
+  const isEntryValid = isKnown(operation, MAX_OPERATION) && isKnown(permissionType, MAX_PERMISSION);
+  return isEntryValid ? null : 'Unknown entryFilter.';
 }
 
 function isKnown(code: number, max: number): boolean {
   return code >= ANY && code <= max;
 }
 
-function isMeant(wanted: number, value: number): boolean {
-  return wanted === ANY || wanted === value;
+function matchesCode(filterCode: number, value: number): boolean {
+  return filterCode === ANY || filterCode === value;
 }
 
 /**
@@ -55,7 +55,7 @@ function matchesPattern(
   { patternType, resourceName }: Omit<Acl, 'id'>,
 ): boolean {
   const isMatch = patternTypeFilter === PatternType.MATCH;
-  if (!isMatch && !isMeant(patternTypeFilter, patternType)) return false;
+  if (!isMatch && !matchesCode(patternTypeFilter, patternType)) return false;
   if (name === null) return true;
   if (!isMatch) return name === resourceName;
   return patternType === PatternType.PREFIXED

@@ -25,34 +25,34 @@ export class AclIndex {
   static readonly EMPTY = new AclIndex(PersistentMap.empty(), PersistentMap.empty());
 
   /** ACLs by `principalKey`, then by pattern name. */
-  readonly #owned: PersistentMap<string, NameTree<readonly Acl[]>>;
+  readonly #byPrincipal: PersistentMap<string, NameTree<readonly Acl[]>>;
   /** ACL counts by resource type, then by pattern name. */
   readonly #counts: PersistentMap<number, NameTree<EntryCounts>>;
 
   private constructor(
-    owned: PersistentMap<string, NameTree<readonly Acl[]>>,
+    byPrincipal: PersistentMap<string, NameTree<readonly Acl[]>>,
     counts: PersistentMap<number, NameTree<EntryCounts>>,
   ) {
-    this.#owned = owned;
+    this.#byPrincipal = byPrincipal;
     this.#counts = counts;
   }
 
   /** Returns a copy with `acl` added. It must not already be in the index. */
   with(acl: Acl): AclIndex {
-    return this.#changed(acl, (acls) => [...acls, acl], 1);
+    return this.#update(acl, (acls) => [...acls, acl], 1);
   }
 
   /** Returns a copy with `acl` removed. It must be in the index. */
   without(acl: Acl): AclIndex {
-    return this.#changed(acl, (acls) => acls.filter(({ id }) => id !== acl.id), -1);
+    return this.#update(acl, (acls) => acls.filter(({ id }) => id !== acl.id), -1);
   }
 
   /** Calls `visit` for each of the principal's ACLs whose pattern matches the resource. */
   visit(resourceType: number, principal: string, resourceName: string, visit: (acl: Acl) => void): void {
-    const tree = this.#owned.get(ownerKey(resourceType, principal));
+    const tree = this.#byPrincipal.get(principalKey(resourceType, principal));
     if (tree === undefined) return;
-    tree.visitBeginnings(resourceName, (acls, isWhole) => {
-      for (const acl of acls) if (isWhole || acl.patternType === PatternType.PREFIXED) visit(acl);
+    tree.visitPrefixes(resourceName, (acls, isExact) => {
+      for (const acl of acls) if (isExact || acl.patternType === PatternType.PREFIXED) visit(acl);
     });
     if (resourceName === WILDCARD) return;
     for (const acl of tree.get(WILDCARD) ?? []) if (acl.patternType === PatternType.LITERAL) visit(acl);
@@ -60,24 +60,25 @@ export class AclIndex {
 
   /** Yields the principal's ACLs for a resource type. */
   *of(resourceType: number, principal: string): IterableIterator<Acl> {
-    const tree = this.#owned.get(ownerKey(resourceType, principal));
+    const tree = this.#byPrincipal.get(principalKey(resourceType, principal));
     if (tree !== undefined) for (const acls of tree.values()) yield* acls;
   }
 
   /** Whether any ACL, for any principal, matches the resource. */
-  covers(resourceType: number, resourceName: string): boolean {
+  hasAclsFor(resourceType: number, resourceName: string): boolean {
     const tree = this.#counts.get(resourceType);
     if (tree === undefined) return false;
     let found = (tree.get(WILDCARD)?.literal ?? 0) > 0;
-    tree.visitBeginnings(resourceName, ({ literal, prefixed }, isWhole) => {
-      found ||= prefixed > 0 || (isWhole && literal > 0);
+    tree.visitPrefixes(resourceName, ({ literal, prefixed }, isExact) => {
+      found ||= prefixed > 0 || (isExact && literal > 0);
     });
     return found;
   }
 
   /** Whether an equivalent ACL exists, ignoring ids. */
   has(acl: Omit<Acl, 'id'>): boolean {
-    const acls = this.#owned.get(ownerKey(acl.resourceType, acl.principal))?.get(acl.resourceName) ?? [];
+    const acls =
+      this.#byPrincipal.get(principalKey(acl.resourceType, acl.principal))?.get(acl.resourceName) ?? [];
     return acls.some(
       ({ patternType, host, operation, permissionType }) =>
         patternType === acl.patternType &&
@@ -87,29 +88,32 @@ export class AclIndex {
     );
   }
 
-  #changed(acl: Acl, change: (acls: readonly Acl[]) => readonly Acl[], by: number): AclIndex {
+  #update(acl: Acl, change: (acls: readonly Acl[]) => readonly Acl[], countDelta: number): AclIndex {
     const { resourceType, resourceName, patternType, principal } = acl;
-    const key = ownerKey(resourceType, principal);
-    const owned = (this.#owned.get(key) ?? NameTree.empty<readonly Acl[]>()).with(resourceName, (acls) => {
-      const changed = change(acls ?? []);
-      return changed.length === 0 ? null : changed;
-    });
+    const key = principalKey(resourceType, principal);
+    const byPrincipal = (this.#byPrincipal.get(key) ?? NameTree.empty<readonly Acl[]>()).with(
+      resourceName,
+      (acls) => {
+        const changed = change(acls ?? []);
+        return changed.length === 0 ? null : changed;
+      },
+    );
     const isPrefix = patternType === PatternType.PREFIXED;
     const counts = (this.#counts.get(resourceType) ?? NameTree.empty<EntryCounts>()).with(
       resourceName,
       (before) => {
-        const literal = (before?.literal ?? 0) + (isPrefix ? 0 : by);
-        const prefixed = (before?.prefixed ?? 0) + (isPrefix ? by : 0);
+        const literal = (before?.literal ?? 0) + (isPrefix ? 0 : countDelta);
+        const prefixed = (before?.prefixed ?? 0) + (isPrefix ? countDelta : 0);
         return literal + prefixed === 0 ? null : { literal, prefixed };
       },
     );
     return new AclIndex(
-      owned.isEmpty ? this.#owned.delete(key) : this.#owned.set(key, owned),
+      byPrincipal.isEmpty ? this.#byPrincipal.delete(key) : this.#byPrincipal.set(key, byPrincipal),
       counts.isEmpty ? this.#counts.delete(resourceType) : this.#counts.set(resourceType, counts),
     );
   }
 }
 
-function ownerKey(resourceType: number, principal: string): string {
+function principalKey(resourceType: number, principal: string): string {
   return `${resourceType}:${principal}`;
 }

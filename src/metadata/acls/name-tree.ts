@@ -28,62 +28,62 @@ export class NameTree<V> {
 
   get(name: string): V | null {
     let found: V | null = null;
-    this.visitBeginnings(name, (value, isWhole) => {
-      if (isWhole) found = value;
+    this.visitPrefixes(name, (value, isExact) => {
+      if (isExact) found = value;
     });
     return found;
   }
 
   /** Calls `visit` for each stored prefix of `name`, shortest first. `isExact` is true for `name` itself. */
-  visitBeginnings(name: string, visit: (value: V, isWhole: boolean) => void): void {
+  visitPrefixes(name: string, visit: (value: V, isExact: boolean) => void): void {
     let node = this.#root;
-    let at = 0;
+    let position = 0;
     for (;;) {
-      if (node.value !== null) visit(node.value, at === name.length);
-      const child = childFor(node, name, at);
+      if (node.value !== null) visit(node.value, position === name.length);
+      const child = childFor(node, name, position);
       if (child === null) return;
-      at += child.label.length;
+      position += child.label.length;
       node = child;
     }
   }
 
   /** Yields all values in unspecified order. */
   *values(): IterableIterator<V> {
-    const open = [this.#root];
-    for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    const stack = [this.#root];
+    for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
       if (node.value !== null) yield node.value;
-      for (const child of node.children) open.push(child);
+      for (const child of node.children) stack.push(child);
     }
   }
 
   /** Returns a copy in which the value of `name` is replaced by the result of `update`. Null means absent. */
   with(name: string, update: (value: V | null) => V | null): NameTree<V> {
-    const way: TreeNode<V>[] = [];
+    const path: TreeNode<V>[] = [];
     let node = this.#root;
-    let at = 0;
-    for (let child = childFor(node, name, at); child !== null; child = childFor(node, name, at)) {
-      way.push(node);
+    let position = 0;
+    for (let child = childFor(node, name, position); child !== null; child = childFor(node, name, position)) {
+      path.push(node);
       node = child;
-      at += child.label.length;
+      position += child.label.length;
     }
-    const rest = name.slice(at);
+    const rest = name.slice(position);
     let changed = rest === '' ? { ...node, value: update(node.value) } : withBranch(node, rest, update(null));
-    for (let parent = way.pop(); parent !== undefined; parent = way.pop()) {
-      changed = withChild(parent, changed.label, shortened(changed));
+    for (let parent = path.pop(); parent !== undefined; parent = path.pop()) {
+      changed = withChild(parent, changed.label, compress(changed));
     }
     return new NameTree(changed);
   }
 }
 
 /** Returns the child whose label matches `name` at `position`, or null. */
-function childFor<V>(node: TreeNode<V>, name: string, at: number): TreeNode<V> | null {
-  if (at === name.length) return null;
-  const child = node.children[placeOf(node.children, name.charCodeAt(at))];
-  return child !== undefined && name.startsWith(child.label, at) ? child : null;
+function childFor<V>(node: TreeNode<V>, name: string, position: number): TreeNode<V> | null {
+  if (position === name.length) return null;
+  const child = node.children[lowerBound(node.children, name.charCodeAt(position))];
+  return child !== undefined && name.startsWith(child.label, position) ? child : null;
 }
 
 /** Returns the index of the first child whose label starts with a character code of at least `code`. */
-function placeOf(children: readonly TreeNode<unknown>[], code: number): number {
+function lowerBound(children: readonly TreeNode<unknown>[], code: number): number {
   let low = 0;
   let high = children.length;
   while (low < high) {
@@ -98,18 +98,22 @@ function placeOf(children: readonly TreeNode<unknown>[], code: number): number {
 function withBranch<V>(node: TreeNode<V>, rest: string, value: V | null): TreeNode<V> {
   if (value === null) return node;
   const leaf: TreeNode<V> = { label: rest, value, children: [] };
-  const rival = node.children[placeOf(node.children, rest.charCodeAt(0))];
-  if (rival === undefined || rival.label.charCodeAt(0) !== rest.charCodeAt(0))
+  const sibling = node.children[lowerBound(node.children, rest.charCodeAt(0))];
+  if (sibling === undefined || sibling.label.charCodeAt(0) !== rest.charCodeAt(0))
     return withChild(node, rest, leaf);
-  let shared = 1;
-  while (shared < rest.length && rival.label.charCodeAt(shared) === rest.charCodeAt(shared)) shared++;
-  const lower = { ...rival, label: rival.label.slice(shared) };
-  const fork: TreeNode<V> = { label: rest.slice(0, shared), value: null, children: [lower] };
-  const whole =
-    shared === rest.length
+  let commonLength = 1;
+  while (
+    commonLength < rest.length &&
+    sibling.label.charCodeAt(commonLength) === rest.charCodeAt(commonLength)
+  )
+    commonLength++;
+  const suffixNode = { ...sibling, label: sibling.label.slice(commonLength) };
+  const fork: TreeNode<V> = { label: rest.slice(0, commonLength), value: null, children: [suffixNode] };
+  const subtree =
+    commonLength === rest.length
       ? { ...fork, value }
-      : withChild(fork, rest.slice(shared), { ...leaf, label: rest.slice(shared) });
-  return withChild(node, rest, whole);
+      : withChild(fork, rest.slice(commonLength), { ...leaf, label: rest.slice(commonLength) });
+  return withChild(node, rest, subtree);
 }
 
 /**
@@ -118,15 +122,15 @@ function withBranch<V>(node: TreeNode<V>, rest: string, value: V | null): TreeNo
  */
 function withChild<V>(node: TreeNode<V>, label: string, child: TreeNode<V> | null): TreeNode<V> {
   const code = label.charCodeAt(0);
-  const place = placeOf(node.children, code);
-  const isThere = node.children[place]?.label.charCodeAt(0) === code;
+  const index = lowerBound(node.children, code);
+  const exists = node.children[index]?.label.charCodeAt(0) === code;
   const children = [...node.children];
-  children.splice(place, isThere ? 1 : 0, ...(child === null ? [] : [child]));
+  children.splice(index, exists ? 1 : 0, ...(child === null ? [] : [child]));
   return { ...node, children };
 }
 
 /** Maintains the invariant that a non-root node without a value has at least two children. */
-function shortened<V>(node: TreeNode<V>): TreeNode<V> | null {
+function compress<V>(node: TreeNode<V>): TreeNode<V> | null {
   const [only, second] = node.children;
   if (node.value !== null || second !== undefined) return node;
   return only === undefined ? null : { ...only, label: node.label + only.label };

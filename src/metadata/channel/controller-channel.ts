@@ -25,7 +25,7 @@ export interface ForwardContext {
  * - `REQUEST_TIMED_OUT`: the deadline passed.
  * - `UNKNOWN_SERVER_ERROR`: the controller had an internal error.
  */
-export type ControllerAnswer<K extends ControllerApiKey> = (
+export type ControllerCallback<K extends ControllerApiKey> = (
   errorCode: ErrorCode,
   response: ControllerApis[K]['response'] | null,
 ) => void;
@@ -41,32 +41,32 @@ export type ControllerAnswer<K extends ControllerApiKey> = (
 export interface ControllerChannel {
   register(
     request: ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'],
-    done: ControllerAnswer<typeof ApiKey.BROKER_REGISTRATION>,
+    done: ControllerCallback<typeof ApiKey.BROKER_REGISTRATION>,
   ): void;
   heartbeat(
     request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
-    done: ControllerAnswer<typeof ApiKey.BROKER_HEARTBEAT>,
+    done: ControllerCallback<typeof ApiKey.BROKER_HEARTBEAT>,
   ): void;
   allocateProducerIds(
     request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
-    done: ControllerAnswer<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
+    done: ControllerCallback<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
   ): void;
   assignReplicasToDirs(
     request: ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'],
-    done: ControllerAnswer<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
+    done: ControllerCallback<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
   ): void;
   alterPartition(
     request: ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'],
-    done: ControllerAnswer<typeof ApiKey.ALTER_PARTITION>,
+    done: ControllerCallback<typeof ApiKey.ALTER_PARTITION>,
   ): void;
   /** Creates topics under the broker's own identity, even if a client request triggered the creation. */
   createTopics(
     request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
-    done: ControllerAnswer<typeof ApiKey.CREATE_TOPICS>,
+    done: ControllerCallback<typeof ApiKey.CREATE_TOPICS>,
   ): void;
   registerController(
     request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
-    done: ControllerAnswer<typeof ApiKey.CONTROLLER_REGISTRATION>,
+    done: ControllerCallback<typeof ApiKey.CONTROLLER_REGISTRATION>,
   ): void;
   /** Forwards a client's request. The caller must already have authorized it. */
   forward<K extends ControllerApiKey>(
@@ -74,7 +74,7 @@ export interface ControllerChannel {
     apiVersion: number,
     request: ControllerApis[K]['request'],
     context: ForwardContext,
-    done: ControllerAnswer<K>,
+    done: ControllerCallback<K>,
   ): void;
 }
 

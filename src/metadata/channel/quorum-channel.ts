@@ -31,7 +31,7 @@ export interface ClientQuorumApis {
 export type ClientQuorumApiKey = keyof ClientQuorumApis;
 
 /** Receives the quorum's response, or an error code and null if there is no response. */
-export type QuorumAnswer<K extends ClientQuorumApiKey> = (
+export type QuorumCallback<K extends ClientQuorumApiKey> = (
   errorCode: ErrorCode,
   response: ClientQuorumApis[K]['response'] | null,
 ) => void;
@@ -47,11 +47,11 @@ export interface QuorumChannel {
    * once, possibly synchronously, with NOT_CONTROLLER if no quorum node is available. The caller must enforce
    * its own deadline.
    */
-  ask<K extends ClientQuorumApiKey>(
+  send<K extends ClientQuorumApiKey>(
     apiKey: K,
     apiVersion: number,
     body: ClientQuorumApis[K]['request'],
-    done: QuorumAnswer<K>,
+    done: QuorumCallback<K>,
     client: ForwardContext,
   ): void;
 }

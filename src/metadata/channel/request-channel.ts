@@ -1,6 +1,6 @@
 import { ApiKey } from '../../protocol/api-keys.ts';
 import type { ControllerApiKey, ControllerApis } from './controller-apis.ts';
-import type { ControllerAnswer, ControllerChannel, ForwardContext } from './controller-channel.ts';
+import type { ControllerCallback, ControllerChannel, ForwardContext } from './controller-channel.ts';
 
 /** API versions used for the node's own requests. */
 const REGISTRATION_VERSION = 4;
@@ -24,12 +24,12 @@ export abstract class RequestChannel implements ControllerChannel {
   /** Sends a request to the controller. `done` must be called exactly once, asynchronously. */
   protected abstract submit<K extends ControllerApiKey>(
     call: ControllerCall<K>,
-    done: ControllerAnswer<K>,
+    done: ControllerCallback<K>,
   ): void;
 
   register(
     request: ControllerApis[typeof ApiKey.BROKER_REGISTRATION]['request'],
-    done: ControllerAnswer<typeof ApiKey.BROKER_REGISTRATION>,
+    done: ControllerCallback<typeof ApiKey.BROKER_REGISTRATION>,
   ): void {
     this.submit(
       { apiKey: ApiKey.BROKER_REGISTRATION, apiVersion: REGISTRATION_VERSION, body: request, context: null },
@@ -39,7 +39,7 @@ export abstract class RequestChannel implements ControllerChannel {
 
   heartbeat(
     request: ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'],
-    done: ControllerAnswer<typeof ApiKey.BROKER_HEARTBEAT>,
+    done: ControllerCallback<typeof ApiKey.BROKER_HEARTBEAT>,
   ): void {
     this.submit(
       { apiKey: ApiKey.BROKER_HEARTBEAT, apiVersion: HEARTBEAT_VERSION, body: request, context: null },
@@ -49,14 +49,14 @@ export abstract class RequestChannel implements ControllerChannel {
 
   allocateProducerIds(
     request: ControllerApis[typeof ApiKey.ALLOCATE_PRODUCER_IDS]['request'],
-    done: ControllerAnswer<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
+    done: ControllerCallback<typeof ApiKey.ALLOCATE_PRODUCER_IDS>,
   ): void {
     this.submit({ apiKey: ApiKey.ALLOCATE_PRODUCER_IDS, apiVersion: 0, body: request, context: null }, done);
   }
 
   alterPartition(
     request: ControllerApis[typeof ApiKey.ALTER_PARTITION]['request'],
-    done: ControllerAnswer<typeof ApiKey.ALTER_PARTITION>,
+    done: ControllerCallback<typeof ApiKey.ALTER_PARTITION>,
   ): void {
     this.submit(
       { apiKey: ApiKey.ALTER_PARTITION, apiVersion: ALTER_PARTITION_VERSION, body: request, context: null },
@@ -66,7 +66,7 @@ export abstract class RequestChannel implements ControllerChannel {
 
   assignReplicasToDirs(
     request: ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'],
-    done: ControllerAnswer<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
+    done: ControllerCallback<typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS>,
   ): void {
     this.submit(
       { apiKey: ApiKey.ASSIGN_REPLICAS_TO_DIRS, apiVersion: 0, body: request, context: null },
@@ -76,7 +76,7 @@ export abstract class RequestChannel implements ControllerChannel {
 
   createTopics(
     request: ControllerApis[typeof ApiKey.CREATE_TOPICS]['request'],
-    done: ControllerAnswer<typeof ApiKey.CREATE_TOPICS>,
+    done: ControllerCallback<typeof ApiKey.CREATE_TOPICS>,
   ): void {
     this.submit(
       { apiKey: ApiKey.CREATE_TOPICS, apiVersion: CREATE_TOPICS_VERSION, body: request, context: null },
@@ -86,7 +86,7 @@ export abstract class RequestChannel implements ControllerChannel {
 
   registerController(
     request: ControllerApis[typeof ApiKey.CONTROLLER_REGISTRATION]['request'],
-    done: ControllerAnswer<typeof ApiKey.CONTROLLER_REGISTRATION>,
+    done: ControllerCallback<typeof ApiKey.CONTROLLER_REGISTRATION>,
   ): void {
     this.submit(
       { apiKey: ApiKey.CONTROLLER_REGISTRATION, apiVersion: 0, body: request, context: null },
@@ -99,7 +99,7 @@ export abstract class RequestChannel implements ControllerChannel {
     apiVersion: number,
     request: ControllerApis[K]['request'],
     context: ForwardContext,
-    done: ControllerAnswer<K>,
+    done: ControllerCallback<K>,
   ): void {
     this.submit({ apiKey, apiVersion, body: request, context }, done);
   }

@@ -13,11 +13,11 @@ import { snapshotFileName } from '../../quorum/metadata-snapshot-store.ts';
 import { featureLevelRecords, type FeatureLevels } from '../../metadata/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
-import { snapshotBatches } from '../../quorum/snapshot-format.ts';
+import { encodeSnapshotBatches } from '../../quorum/snapshot-format.ts';
 import type { VoterEntry } from '../../records/control-records.ts';
 
 /** The initial metadata of a cluster. */
-export interface ClusterContent {
+export interface InitialMetadata {
   readonly levels: FeatureLevels;
   /** Records in addition to the feature levels. */
   readonly records: readonly MetadataRecord[];
@@ -40,9 +40,9 @@ export interface NewFile {
 }
 
 /** Returns the files of a log directory in the order in which they must be written. */
-export function filesOf(
+export function directoryFiles(
   directory: NewDirectory,
-  { levels, records, voters }: ClusterContent,
+  { levels, records, voters }: InitialMetadata,
   { compute, nowMs }: { readonly compute: Compute; readonly nowMs: number },
 ): NewFile[] {
   const bootstrap = formatBootstrap([...featureLevelRecords(levels), ...records], nowMs, compute);
@@ -52,7 +52,7 @@ export function filesOf(
     const preamble = { lastContainedLogTimestampMs: nowMs, kraftVersion, voters };
     files.push({
       name: `${METADATA_LOG_DIRECTORY}/${snapshotFileName({ endOffset: 0, epoch: 0 })}`,
-      content: Buffer.concat([...snapshotBatches(preamble, [], { epoch: 0, nowMs }, compute)]),
+      content: Buffer.concat([...encodeSnapshotBatches(preamble, [], { epoch: 0, nowMs }, compute)]),
     });
   }
   files.push({ name: META_PROPERTIES_FILE, content: Buffer.from(formatMetaProperties(directory)) });

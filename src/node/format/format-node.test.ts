@@ -7,7 +7,7 @@ import { finishSteps } from '../../base/steps.ts';
 import { bootstrapRecords } from '../../controller/activation.ts';
 import { parseBootstrap } from '../../controller-server/metadata-bootstrap.ts';
 import { PortableCompute } from '../../io/node/portable/compute.ts';
-import { readMeta } from '../../log/directory-owner.ts';
+import { readMetaProperties } from '../../log/directory-owner.ts';
 import { initialFeatureLevels } from '../../metadata/initial-features.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
 import { readSnapshot } from '../../quorum/snapshot-format.ts';
@@ -40,27 +40,27 @@ class Machine {
     this.disk = new VirtualDisk({ clock: this.clock, random: this.random.fork(), ...options });
   }
 
-  begin(options: Partial<FormatOptions> = {}): Promise<FormatResult> {
+  startFormat(options: Partial<FormatOptions> = {}): Promise<FormatResult> {
     const { clock, disk, random } = this;
     const ports = { clock: clock.forHost(), disk, compute, random: random.fork() };
     return formatNode({ ports, config: this.config, clusterId: CLUSTER_ID, ...options });
   }
 
   format(options: Partial<FormatOptions> = {}): Promise<FormatResult> {
-    return this.clock.drive(this.begin(options));
+    return this.clock.drive(this.startFormat(options));
   }
 
   /** Returns the hex-encoded content of every file, by path. */
   files(): Map<string, string> {
-    const found = new Map<string, string>();
+    const contents = new Map<string, string>();
     const walk = (path: string): void => {
       for (const { name, kind } of this.disk.list(path)) {
         if (kind === 'directory') walk(`${path}/${name}`);
-        else found.set(`${path}/${name}`, this.disk.readFile(`${path}/${name}`).toString('hex'));
+        else contents.set(`${path}/${name}`, this.disk.readFile(`${path}/${name}`).toString('hex'));
       }
     };
     if (this.disk.exists('/data')) walk('/data');
-    return found;
+    return contents;
   }
 
   bootstrapOf(directory: string) {
@@ -98,7 +98,7 @@ test('an initial voter gets its configured directory id and a snapshot that list
   assert.equal(new Set(directories.map(({ directoryId }) => directoryId)).size, 3);
   for (const { path, directoryId } of directories) {
     const meta = { version: 1, clusterId: CLUSTER_ID, nodeId: 1, directoryId };
-    assert.deepEqual(readMeta(machine.disk, path), meta);
+    assert.deepEqual(readMetaProperties(machine.disk, path), meta);
     assert.deepEqual(machine.bootstrapOf(path), bootstrapRecords());
   }
   const { kraftVersion, voters } = machine.voterSnapshot();
@@ -128,8 +128,8 @@ test('an initial voter gets its configured directory id and a snapshot that list
 });
 
 test('the voter snapshot is written only if initial voters are given', async () => {
-  const fixed = new Machine();
-  const config = { ...fixed.config, quorumVoters: [{}] };
+  const staticQuorum = new Machine();
+  const config = { ...staticQuorum.config, quorumVoters: [{}] };
   const levels = initialFeatureLevels({ metadataVersion: 14, hasDynamicQuorum: false });
   const record = metadataRecord('ConfigRecord', {
     resourceType: 4,
@@ -137,9 +137,9 @@ test('the voter snapshot is written only if initial voters are given', async () 
     name: 'min.insync.replicas',
     value: '2',
   });
-  await fixed.format({ config, levels, records: [record] });
-  assert.equal(fixed.disk.exists('/data/metadata/__cluster_metadata-0'), false);
-  assert.deepEqual(fixed.bootstrapOf('/data/metadata'), [
+  await staticQuorum.format({ config, levels, records: [record] });
+  assert.equal(staticQuorum.disk.exists('/data/metadata/__cluster_metadata-0'), false);
+  assert.deepEqual(staticQuorum.bootstrapOf('/data/metadata'), [
     metadataRecord('FeatureLevelRecord', { name: 'metadata.version', featureLevel: 14 }),
     record,
   ]);
@@ -177,9 +177,9 @@ test("formatted directories are rejected unless ignoreFormatted is set, and anot
     [false, true, false],
   );
   for (const [path, content] of before) assert.equal(machine.files().get(path), content, path);
-  assert.equal(readMeta(machine.disk, '/data/b')?.clusterId, CLUSTER_ID);
-  const again = await machine.format({ ignoreFormatted: true });
-  assert.ok(again.directories.every(({ isNew }) => !isNew));
+  assert.equal(readMetaProperties(machine.disk, '/data/b')?.clusterId, CLUSTER_ID);
+  const second = await machine.format({ ignoreFormatted: true });
+  assert.ok(second.directories.every(({ isNew }) => !isNew));
 });
 
 test("formatting rejects logs that lack meta.properties, or a sole voter's logs that lack a metadata log", async () => {
@@ -238,23 +238,23 @@ test('errors name the directory that is locked, corrupt or failing', async () =>
 });
 
 test('after a power failure each directory is formatted or blank, and the next format completes the job', async () => {
-  let partly = 0;
-  for (let cutMs = 0, isOver = false; !isOver; cutMs += 2) {
+  let partialFormats = 0;
+  for (let crashAtMs = 0, isDone = false; !isDone; crashAtMs += 2) {
     const machine = new Machine({ latency: SSD_LATENCY });
-    const formatting = machine.begin({ voters: VOTERS });
-    void formatting.then(() => (isOver = true));
-    await machine.clock.driveUntilTrue(() => isOver || machine.clock.monotonicMs() >= cutMs, cutMs);
+    const formatting = machine.startFormat({ voters: VOTERS });
+    void formatting.then(() => (isDone = true));
+    await machine.clock.driveUntilTrue(() => isDone || machine.clock.monotonicMs() >= crashAtMs, crashAtMs);
     machine.disk.crash('power');
     const formatted = [...machine.config.logDirs, machine.config.metadataLogDir].filter(
-      (path) => readMeta(machine.disk, path) !== null,
+      (path) => readMetaProperties(machine.disk, path) !== null,
     );
     for (const path of formatted) assert.deepEqual(machine.bootstrapOf(path), bootstrapRecords());
     if (formatted.includes('/data/metadata')) assert.equal(machine.voterSnapshot().voters?.length, 3);
-    if (formatted.length % 3 !== 0) partly++;
+    if (formatted.length % 3 !== 0) partialFormats++;
     const { directories } = await machine.format({ voters: VOTERS, ignoreFormatted: true });
     assert.equal(directories.filter(({ isNew }) => !isNew).length, formatted.length);
     assert.equal(machine.voterSnapshot().voters?.length, 3);
-    assert.equal(readMeta(machine.disk, '/data/metadata')?.directoryId, VOTERS[0]?.directoryId);
+    assert.equal(readMetaProperties(machine.disk, '/data/metadata')?.directoryId, VOTERS[0]?.directoryId);
   }
-  assert.ok(partly > 0, 'some power failures must occur between two directories');
+  assert.ok(partialFormats > 0, 'some power failures must occur between two directories');
 });

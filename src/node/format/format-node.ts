@@ -8,19 +8,19 @@ import type { Compute } from '../../io/compute.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import {
-  checkOwner,
-  holdsLogs,
-  lacksMeta,
+  checkOwnership,
+  containsLogs,
+  missingMetaPropertiesError,
   lockDirectory,
-  makeDirectory,
-  readMeta,
-  unreadable,
+  createDirectoryDurably,
+  readMetaProperties,
+  unreadableDirectoryError,
 } from '../../log/directory-owner.ts';
 import { LOCK_FILE, METADATA_LOG_DIRECTORY } from '../../log/file-names.ts';
 import type { MetaProperties } from '../../log/meta-properties.ts';
 import { type FeatureLevels, initialFeatureLevels } from '../../metadata/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
-import { filesOf, type NewFile } from './format-files.ts';
+import { directoryFiles, type NewFile } from './format-files.ts';
 import { type InitialVoter, voterEntries } from './initial-voters.ts';
 
 /** The subset of `BrokerConfig` that formatting needs. */
@@ -86,23 +86,25 @@ export function formatNode(options: FormatOptions): Promise<FormatResult> {
   return new Promise((resolve, reject) => {
     runSteps(options.ports.clock, formatSteps(options), (error, result) => {
       if (result !== undefined) return resolve(result);
-      return reject(error instanceof DiskError ? unreadable(error.path, error) : (error as Error));
+      return reject(
+        error instanceof DiskError ? unreadableDirectoryError(error.path, error) : (error as Error),
+      );
     });
   });
 }
 
 /** The `meta.properties` of each directory by path; null for a blank directory. */
-type Metas = ReadonlyMap<string, MetaProperties | null>;
+type MetaByPath = ReadonlyMap<string, MetaProperties | null>;
 
 function* formatSteps(options: FormatOptions): Steps<FormatResult> {
   const { config, clusterId, ports } = options;
-  const { metas, failures } = survey(ports.disk, config);
-  checkOwner(metas, { nodeId: config.nodeId, clusterId });
+  const { metas, failures } = scanDirectories(ports.disk, config);
+  checkOwnership(metas, { nodeId: config.nodeId, clusterId });
   const formatted = [...metas].find(([, meta]) => meta !== null);
-  if (formatted !== undefined && options.ignoreFormatted !== true) throw isFormatted(formatted[0]);
+  if (formatted !== undefined && options.ignoreFormatted !== true) throw alreadyFormattedError(formatted[0]);
   checkNewQuorum(options, metas);
   const directoryIds = newDirectoryIds(options, metas);
-  const plan = planOf(options, directoryIds);
+  const plan = planFiles(options, directoryIds);
   yield* write(ports.disk, plan);
   const directories = [...metas].map(([path, meta]) => ({
     path,
@@ -118,20 +120,21 @@ function* formatSteps(options: FormatOptions): Steps<FormatResult> {
  * @throws BrokerError if a directory is invalid
  * @throws DiskError if the metadata log directory cannot be read
  */
-function survey(
+function scanDirectories(
   disk: Disk,
   { logDirs, metadataLogDir }: FormatConfig,
-): { metas: Metas; failures: BrokerError[] } {
+): { metas: MetaByPath; failures: BrokerError[] } {
   const metas = new Map<string, MetaProperties | null>();
   const failures: BrokerError[] = [];
   for (const path of new Set([...logDirs, metadataLogDir])) {
     try {
-      const meta = readMeta(disk, path);
-      if (meta === null && disk.exists(path) && holdsLogs(disk, path)) throw lacksMeta(path);
+      const meta = readMetaProperties(disk, path);
+      if (meta === null && disk.exists(path) && containsLogs(disk, path))
+        throw missingMetaPropertiesError(path);
       metas.set(path, meta);
     } catch (error) {
       if (!(error instanceof DiskError) || path === metadataLogDir) throw error;
-      failures.push(unreadable(path, error));
+      failures.push(unreadableDirectoryError(path, error));
     }
   }
   return { metas, failures };
@@ -141,10 +144,10 @@ function survey(
  * Rejects formatting a sole voter whose other directories contain logs, because the new cluster would know
  * none of their topics.
  */
-function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: Metas): void {
+function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: MetaByPath): void {
   if (metas.get(config.metadataLogDir) !== null || voters?.length !== 1) return;
   for (const [path, meta] of metas) {
-    if (meta === null || !holdsLogs(ports.disk, path)) continue;
+    if (meta === null || !containsLogs(ports.disk, path)) continue;
     throw new BrokerError(
       'DIRECTORY_NOT_EMPTY',
       `${path} contains logs, but ${config.metadataLogDir} has no metadata log for them: restore that ` +
@@ -154,13 +157,16 @@ function checkNewQuorum({ config, ports, voters }: FormatOptions, metas: Metas):
 }
 
 /** Assigns ids to the blank directories. */
-function newDirectoryIds({ config, ports, voters }: FormatOptions, metas: Metas): ReadonlyMap<string, Uuid> {
-  const own = voters?.find(({ nodeId }) => nodeId === config.nodeId);
+function newDirectoryIds(
+  { config, ports, voters }: FormatOptions,
+  metas: MetaByPath,
+): ReadonlyMap<string, Uuid> {
+  const localVoter = voters?.find(({ nodeId }) => nodeId === config.nodeId);
   const ids = new Map<string, Uuid>();
   for (const [path, meta] of metas) {
     if (meta !== null) continue;
-    const isVoters = path === config.metadataLogDir && own !== undefined;
-    ids.set(path, isVoters ? own.directoryId : randomUuid(ports.random));
+    const isVoterDirectory = path === config.metadataLogDir && localVoter !== undefined;
+    ids.set(path, isVoterDirectory ? localVoter.directoryId : randomUuid(ports.random));
   }
   return ids;
 }
@@ -169,7 +175,7 @@ function newDirectoryIds({ config, ports, voters }: FormatOptions, metas: Metas)
  * Returns the files to write, by directory. The metadata log directory comes last, because the cluster can
  * start once it exists.
  */
-function planOf(
+function planFiles(
   options: FormatOptions,
   directoryIds: ReadonlyMap<string, Uuid>,
 ): ReadonlyMap<string, readonly NewFile[]> {
@@ -188,12 +194,15 @@ function planOf(
   const plan = new Map<string, readonly NewFile[]>();
   const paths = [...directoryIds.keys()];
   for (const path of [
-    ...paths.filter((one) => one !== metadataLogDir),
-    ...paths.filter((one) => one === metadataLogDir),
+    ...paths.filter((candidate) => candidate !== metadataLogDir),
+    ...paths.filter((candidate) => candidate === metadataLogDir),
   ]) {
     const directoryId = directoryIds.get(path) as Uuid;
     const directory = { clusterId, nodeId, directoryId, hasMetadataLog: path === metadataLogDir };
-    plan.set(path, filesOf(directory, content, { compute: ports.compute, nowMs: ports.clock.wallMs() }));
+    plan.set(
+      path,
+      directoryFiles(directory, content, { compute: ports.compute, nowMs: ports.clock.wallMs() }),
+    );
   }
   return plan;
 }
@@ -206,14 +215,14 @@ function* write(disk: Disk, plan: ReadonlyMap<string, readonly NewFile[]>): Step
   const releases: (() => void)[] = [];
   try {
     for (const path of plan.keys()) {
-      yield* makeDirectory(disk, path);
+      yield* createDirectoryDurably(disk, path);
       releases.push(takeLock(disk, path));
-      if (readMeta(disk, path) !== null) throw isFormatted(path);
+      if (readMetaProperties(disk, path) !== null) throw alreadyFormattedError(path);
     }
     for (const [path, files] of plan) {
       for (const { name, content } of files) {
         if (name.startsWith(METADATA_LOG_DIRECTORY))
-          yield* makeDirectory(disk, `${path}/${METADATA_LOG_DIRECTORY}`);
+          yield* createDirectoryDurably(disk, `${path}/${METADATA_LOG_DIRECTORY}`);
         const error = yield* awaitDisk((done) => disk.replaceFile(`${path}/${name}`, content, done));
         if (error !== null) throw error;
       }
@@ -241,7 +250,7 @@ function takeLock(disk: Disk, path: string): () => void {
   };
 }
 
-function isFormatted(path: string): BrokerError {
+function alreadyFormattedError(path: string): BrokerError {
   return new BrokerError(
     'DIRECTORY_FORMATTED',
     `${path} is already formatted: start the node on it, or point log.dirs elsewhere`,

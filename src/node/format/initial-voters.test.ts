@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseInitialVoters, voterText } from './initial-voters.ts';
+import { parseInitialVoters, formatVoter } from './initial-voters.ts';
 
 const ID = 'JEXY6aqzQY-32P5TStzaFg';
 const OTHER_ID = 'MvDxzVmcRsaTz33bUuRU6A';
@@ -13,7 +13,7 @@ test("voters are parsed in Kafka's syntax, including whitespace and IPv6 address
     { nodeId: 2, host: 'fd00::2', port: 65_535, directoryId: OTHER_ID },
   ]);
   assert.ok(typeof voters !== 'string');
-  assert.deepEqual(voters.map(voterText), [`1@kafka-1:9093:${ID}`, `2@[fd00::2]:65535:${OTHER_ID}`]);
+  assert.deepEqual(voters.map(formatVoter), [`1@kafka-1:9093:${ID}`, `2@[fd00::2]:65535:${OTHER_ID}`]);
 });
 
 test('an invalid voter list yields a specific error message', () => {

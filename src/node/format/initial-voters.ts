@@ -12,20 +12,20 @@ export interface InitialVoter {
 }
 
 /** Command-line syntax of a voter. */
-export const VOTER_FORM = 'id@host:port:directory-id';
+export const VOTER_SYNTAX = 'id@host:port:directory-id';
 
-const VOTER = /^(\d{1,10})@(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5}):([^:]*)$/;
+const VOTER_PATTERN = /^(\d{1,10})@(?:\[([^\]]+)\]|([^:[\]]+)):(\d{1,5}):([^:]*)$/;
 const MAX_NODE_ID = 0x7fffffff;
 
 /** Parses a comma-separated list of voters. Returns an error message if the list is invalid. */
 export function parseInitialVoters(text: string): InitialVoter[] | string {
   const voters: InitialVoter[] = [];
-  const texts = text.split(',').map((part) => part.trim());
-  for (const part of texts.filter((one) => one !== '')) {
-    const [, id, bracketed, plain, port, directoryId = ''] = VOTER.exec(part) ?? [];
+  const entries = text.split(',').map((part) => part.trim());
+  for (const part of entries.filter((entry) => entry !== '')) {
+    const [, id, bracketed, plain, port, directoryId = ''] = VOTER_PATTERN.exec(part) ?? [];
     const nodeId = Number(id);
     if (id === undefined || nodeId > MAX_NODE_ID || Number(port) > 65_535)
-      return `"${part}" does not match ${VOTER_FORM}`;
+      return `"${part}" does not match ${VOTER_SYNTAX}`;
     if (!isValidUuid(directoryId) || isReservedDirectoryId(directoryId))
       return `invalid directory id "${directoryId}" for node ${nodeId}; generate one with odradek random-uuid`;
     if (voters.some((voter) => voter.nodeId === nodeId)) return `duplicate node id ${nodeId}`;
@@ -33,11 +33,11 @@ export function parseInitialVoters(text: string): InitialVoter[] | string {
       return `duplicate directory id ${directoryId}; each node needs a unique id`;
     voters.push({ nodeId, host: bracketed ?? plain ?? '', port: Number(port), directoryId });
   }
-  return voters.length === 0 ? `no voters specified; expected ${VOTER_FORM}` : voters;
+  return voters.length === 0 ? `no voters specified; expected ${VOTER_SYNTAX}` : voters;
 }
 
 /** Formats a voter in the syntax that `parseInitialVoters` accepts. */
-export function voterText({ nodeId, host, port, directoryId }: InitialVoter): string {
+export function formatVoter({ nodeId, host, port, directoryId }: InitialVoter): string {
   return `${nodeId}@${host.includes(':') ? `[${host}]` : host}:${port}:${directoryId}`;
 }
 

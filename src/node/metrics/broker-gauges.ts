@@ -2,7 +2,7 @@ import type { MetadataCache } from '../../broker/cluster/metadata-cache.ts';
 import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
 import type { TopicSettingsCache } from '../../broker/replicas/topic-settings.ts';
-import { NO_CLEANING } from '../../log/cleaner/log-cleaner.ts';
+import { DISABLED_CLEANER_GAUGES } from '../../log/cleaner/log-cleaner.ts';
 import type { LogDirectory } from '../../log/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { RequestServer } from '../../server/request-server.ts';
@@ -11,14 +11,14 @@ import type { Gauges, QuorumGauges } from './metric.ts';
 import { replicaGauges } from './replica-gauges.ts';
 
 /** Time beyond the maximum transaction timeout after which an open transaction is considered late. */
-const LATENESS_MS = 5 * 60_000;
+const LATE_TRANSACTION_MARGIN_MS = 5 * 60_000;
 
 /** The components that the gauges sample. A component is null until it has started. */
-export interface MeasuredParts {
+export interface GaugeSources {
   readonly nodeId: number;
   readonly wallMs: number;
   /** `transaction.max.timeout.ms`. */
-  readonly maxTransactionMs: number;
+  readonly maxTransactionTimeoutMs: number;
   readonly view: MetadataCache;
   readonly settings: TopicSettingsCache;
   readonly directories: readonly LogDirectory[];
@@ -31,8 +31,8 @@ export interface MeasuredParts {
 }
 
 /** Samples all gauges. Costs O(replicas). */
-export function brokerGauges(parts: MeasuredParts): Gauges {
-  const { apis, directories, logs, partitions, quorum, replication, server, settings, view } = parts;
+export function brokerGauges(sources: GaugeSources): Gauges {
+  const { apis, directories, logs, partitions, quorum, replication, server, settings, view } = sources;
   const counts = partitions?.counts() ?? { partitions: 0, leaders: 0 };
   let logBytes = 0;
   for (const log of logs?.all() ?? []) logBytes += log.sizeBytes;
@@ -46,16 +46,16 @@ export function brokerGauges(parts: MeasuredParts): Gauges {
     waitingFetches: apis?.waiters.size ?? 0,
     coordinators: apis?.coordinators.groups.counts() ?? { groups: 0, offsets: 0, shards: 0 },
     transactions: apis?.coordinators.transactions.counts() ?? { ids: 0, open: 0, ending: 0 },
-    cleaner: logs?.cleaner?.gauges ?? NO_CLEANING,
+    cleaner: logs?.cleaner?.gauges ?? DISABLED_CLEANER_GAUGES,
     replicas: replicaGauges({
-      brokerId: parts.nodeId,
+      brokerId: sources.nodeId,
       partitions: partitions?.all() ?? [],
       image: view.image,
       minInsyncReplicasOf: (topic) => settings.of(topic, view.image).minInsyncReplicas,
       fetcherLags: replication?.fetcherLags ?? new Map(),
       byteRates: replication?.byteRates ?? { leader: 0, follower: 0, directories: 0 },
-      damage: replication?.health.damaged.counts() ?? { damaged: 0, unrepairable: 0 },
-      lateBeforeMs: parts.wallMs - parts.maxTransactionMs - LATENESS_MS,
+      corruption: replication?.health.corrupt.counts() ?? { corrupt: 0, unrepairable: 0 },
+      lateBeforeMs: sources.wallMs - sources.maxTransactionTimeoutMs - LATE_TRANSACTION_MARGIN_MS,
     }),
     offlineLogDirectories: directories.filter(({ offline }) => offline).length,
     metadataOffset: view.image.provenance.offset,

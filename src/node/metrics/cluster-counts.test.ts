@@ -9,7 +9,7 @@ import { ClusterCounts } from './cluster-counts.ts';
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAZw';
 const DIRECTORY_ID = 'AAAAAAAAAAAAAAAAAAAAaA';
 
-function created(): MetadataRecord[] {
+function topicRecords(): MetadataRecord[] {
   const partition = {
     partitionId: 0,
     topicId: TOPIC_ID,
@@ -31,7 +31,7 @@ function created(): MetadataRecord[] {
   ];
 }
 
-function changed(change: {
+function partitionChange(change: {
   readonly leader?: number;
   readonly isr?: number[];
   readonly leaderRecoveryState?: number;
@@ -58,12 +58,16 @@ test('clean and unclean leader elections are counted', () => {
     uncleanLeaderElections: 0,
   };
   const moved = { ...none, preferredReplicaImbalance: 1 };
-  assert.deepEqual(publish(...created()), none, 'the initial leader is not an election');
-  assert.deepEqual(publish(changed({ isr: [1] })), none);
-  assert.deepEqual(publish(changed({ leader: 2, isr: [2] })), { ...moved, leaderElections: 1 });
-  assert.deepEqual(publish(changed({ leader: -1 })), { ...moved, offlinePartitions: 1, leaderElections: 1 });
-  assert.deepEqual(publish(changed({ leader: 2 })), { ...moved, leaderElections: 2 });
-  assert.deepEqual(publish(changed({ leader: 3, isr: [3], leaderRecoveryState: RECOVERING })), {
+  assert.deepEqual(publish(...topicRecords()), none, 'the initial leader is not an election');
+  assert.deepEqual(publish(partitionChange({ isr: [1] })), none);
+  assert.deepEqual(publish(partitionChange({ leader: 2, isr: [2] })), { ...moved, leaderElections: 1 });
+  assert.deepEqual(publish(partitionChange({ leader: -1 })), {
+    ...moved,
+    offlinePartitions: 1,
+    leaderElections: 1,
+  });
+  assert.deepEqual(publish(partitionChange({ leader: 2 })), { ...moved, leaderElections: 2 });
+  assert.deepEqual(publish(partitionChange({ leader: 3, isr: [3], leaderRecoveryState: RECOVERING })), {
     ...moved,
     leaderElections: 3,
     uncleanLeaderElections: 1,

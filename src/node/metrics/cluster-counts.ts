@@ -39,28 +39,28 @@ export class ClusterCounts implements MetadataPublisher {
     const before = this.#image;
     this.#image = image;
     if (delta.topics === null) return;
-    for (const id of delta.topics.deletedTopics.keys()) this.#forget(before.topics.byId(id));
+    for (const id of delta.topics.deletedTopics.keys()) this.#removeTopic(before.topics.byId(id));
     for (const [id, { changedPartitions }] of delta.topics.changedTopics) {
       const topic = before.topics.byId(id);
       for (const [partition, registration] of changedPartitions) {
-        const former = topic?.partition(partition);
-        this.#count(former, -1);
+        const previous = topic?.partition(partition);
+        this.#count(previous, -1);
         this.#count(registration, 1);
-        if (former !== undefined) this.#countElection(former, registration);
+        if (previous !== undefined) this.#countElection(previous, registration);
       }
     }
   }
 
   #countElection(
-    former: PartitionRegistration,
+    previous: PartitionRegistration,
     { leader, leaderRecoveryState }: PartitionRegistration,
   ): void {
-    if (leader < 0 || leader === former.leader) return;
+    if (leader < 0 || leader === previous.leader) return;
     this.leaderElections++;
-    if (leaderRecoveryState === RECOVERING && !former.isr.includes(leader)) this.uncleanLeaderElections++;
+    if (leaderRecoveryState === RECOVERING && !previous.isr.includes(leader)) this.uncleanLeaderElections++;
   }
 
-  #forget(topic: TopicImage | undefined): void {
+  #removeTopic(topic: TopicImage | undefined): void {
     for (const partition of topic?.partitions.values() ?? []) this.#count(partition, -1);
   }
 

@@ -47,15 +47,15 @@ export interface Gauges {
   readonly coordinators: { readonly groups: number; readonly offsets: number; readonly shards: number };
 }
 
-type Kind = 'counter' | 'gauge';
+type MetricKind = 'counter' | 'gauge';
 
 /** A number for an unlabeled metric, or one number per value of `Metric.label`. */
-export type Value = number | ReadonlyMap<string, number>;
+export type MetricValue = number | ReadonlyMap<string, number>;
 
 export interface Metric {
-  readonly kind: Kind;
+  readonly kind: MetricKind;
   readonly name: string;
   readonly help: string;
   readonly label?: string;
-  readonly value: (counters: Counters, gauges: Gauges) => Value;
+  readonly value: (counters: Counters, gauges: Gauges) => MetricValue;
 }

@@ -1,7 +1,7 @@
 import type { Gauge, Registry } from 'prom-client';
 import { apiByKey } from '../../protocol/api-keys.ts';
 import type { Counters } from '../../server/counters.ts';
-import type { Gauges, Metric, Value } from './metric.ts';
+import type { Gauges, Metric, MetricValue } from './metric.ts';
 import { QUORUM_METRICS } from './quorum-metrics.ts';
 import { REPLICA_METRICS } from './replica-metrics.ts';
 
@@ -19,7 +19,7 @@ export const METRICS: readonly Metric[] = [
     name: 'answers_total',
     help: 'Responses sent.',
     label: 'api',
-    value: (c) => perApi(c, (api) => api.answers),
+    value: (c) => perApi(c, (api) => api.responses),
   },
   {
     kind: 'counter',
@@ -95,13 +95,13 @@ export const METRICS: readonly Metric[] = [
     kind: 'gauge',
     name: 'longest_turn_seconds',
     help: 'Longest time spent handling frames in one event loop iteration.',
-    value: (c) => c.longestTurnMs / 1000,
+    value: (c) => c.longestIterationMs / 1000,
   },
   {
     kind: 'counter',
     name: 'long_turns_total',
     help: 'Event loop iterations that spent more than 5 ms handling frames.',
-    value: (c) => c.longTurns,
+    value: (c) => c.longIterations,
   },
   {
     kind: 'gauge',
@@ -179,7 +179,7 @@ export const METRICS: readonly Metric[] = [
     kind: 'counter',
     name: 'delayed_acknowledgements_total',
     help: 'Produce requests that waited for acknowledgements.',
-    value: (c) => c.acknowledgementsDelayed,
+    value: (c) => c.acksDelayed,
   },
   {
     kind: 'gauge',
@@ -290,7 +290,7 @@ export class MetricsPage {
   readonly #gauges: () => Gauges;
   #registry: Registry | null = null;
   /** Sampled once per scrape, because sampling visits every partition. */
-  #measured: Gauges | null = null;
+  #sample: Gauges | null = null;
 
   constructor(counters: Counters, gauges: () => Gauges) {
     this.#counters = counters;
@@ -298,12 +298,12 @@ export class MetricsPage {
   }
 
   async render(): Promise<{ readonly contentType: string; readonly body: string }> {
-    this.#registry ??= await this.#makeRegistry();
-    this.#measured = this.#gauges();
+    this.#registry ??= await this.#createRegistry();
+    this.#sample = this.#gauges();
     return { contentType: this.#registry.contentType, body: await this.#registry.metrics() };
   }
 
-  async #makeRegistry(): Promise<Registry> {
+  async #createRegistry(): Promise<Registry> {
     // `prom-client` is CommonJS, so in a bundle its exports are available only on `default`.
     const { Counter, Gauge, Registry } = (await import('prom-client')).default;
     const registry = new Registry();
@@ -314,12 +314,12 @@ export class MetricsPage {
         labelNames: metric.label === undefined ? [] : [metric.label],
         registers: [registry],
       };
-      const read = (): Value => metric.value(this.#counters, this.#measured ?? this.#gauges());
+      const read = (): MetricValue => metric.value(this.#counters, this.#sample ?? this.#gauges());
       if (metric.kind === 'gauge') {
         new Gauge({
           ...options,
           collect() {
-            set(this, metric, read());
+            setGauge(this, metric, read());
           },
         });
       } else {
@@ -327,7 +327,7 @@ export class MetricsPage {
           ...options,
           collect() {
             this.reset();
-            add(metric, read(), (labels, value) => this.inc(labels, value));
+            forEachSeries(metric, read(), (labels, value) => this.inc(labels, value));
           },
         });
       }
@@ -336,17 +336,17 @@ export class MetricsPage {
   }
 }
 
-function set(gauge: Gauge, metric: Metric, value: Value): void {
-  add(metric, value, (labels, number) => gauge.set(labels, number));
+function setGauge(gauge: Gauge, metric: Metric, value: MetricValue): void {
+  forEachSeries(metric, value, (labels, number) => gauge.set(labels, number));
 }
 
-function add(
+function forEachSeries(
   metric: Metric,
-  value: Value,
-  put: (labels: Record<string, string>, value: number) => void,
+  value: MetricValue,
+  emit: (labels: Record<string, string>, value: number) => void,
 ): void {
-  if (typeof value === 'number') put({}, value);
-  else for (const [label, number] of value) put({ [metric.label as string]: label }, number);
+  if (typeof value === 'number') emit({}, value);
+  else for (const [label, number] of value) emit({ [metric.label as string]: label }, number);
 }
 
 type ApiCounters = ReturnType<Counters['api']>;

@@ -16,7 +16,7 @@ export interface ReplicaGauges {
   /** Partitions with a transaction that is still open well past the maximum transaction timeout. */
   readonly lateTransactions: number;
   /** Local replicas with a corrupt log. */
-  readonly damagedReplicas: number;
+  readonly corruptReplicas: number;
   /** Corrupt replicas that no other replica can currently repair. */
   readonly unrepairableReplicas: number;
   /** See `Replication.fetcherLags`. */
@@ -43,7 +43,7 @@ export interface ReplicaSources {
   readonly fetcherLags: ReadonlyMap<string, number>;
   readonly byteRates: ReplicationByteRates;
   /** See `CorruptReplicas`. */
-  readonly damage: { readonly damaged: number; readonly unrepairable: number };
+  readonly corruption: { readonly corrupt: number; readonly unrepairable: number };
   /** An open transaction is late if its producer last wrote before this wall-clock time. */
   readonly lateBeforeMs: number;
 }
@@ -59,16 +59,16 @@ export function replicaGauges(sources: ReplicaSources): ReplicaGauges {
     const openSinceMs = partition.log?.earliestTransactionMs ?? -1;
     if (openSinceMs >= 0 && openSinceMs < lateBeforeMs) counts.lateTransactions++;
     const { isr, replicas } = registration;
-    if (isr.length < intendedCount(registration)) counts.underReplicated++;
+    if (isr.length < expectedIsrSize(registration)) counts.underReplicated++;
     const minInsyncReplicas = Math.min(minInsyncReplicasOf(partition.topic), replicas.length);
     if (isr.length < minInsyncReplicas) counts.underMinIsr++;
     if (isr.length === minInsyncReplicas) counts.atMinIsr++;
   }
-  const { damaged: damagedReplicas, unrepairable: unrepairableReplicas } = sources.damage;
-  return { ...counts, damagedReplicas, unrepairableReplicas, fetcherLags, byteRates };
+  const { corrupt: corruptReplicas, unrepairable: unrepairableReplicas } = sources.corruption;
+  return { ...counts, corruptReplicas, unrepairableReplicas, fetcherLags, byteRates };
 }
 
 /** Excludes the replicas being added by a reassignment, which are not expected to be in sync yet. */
-function intendedCount({ replicas, addingReplicas }: PartitionRegistration): number {
+function expectedIsrSize({ replicas, addingReplicas }: PartitionRegistration): number {
   return replicas.length - addingReplicas.length;
 }

@@ -27,7 +27,7 @@ export const REPLICA_METRICS: readonly Metric[] = [
   gauge(
     'damaged_replicas',
     'Replicas on this broker with a corrupt log, whether repairable or not.',
-    (r) => r.damagedReplicas,
+    (r) => r.corruptReplicas,
   ),
   gauge(
     'unrepairable_replicas',
@@ -37,7 +37,7 @@ export const REPLICA_METRICS: readonly Metric[] = [
   counter(
     'damaged_replicas_total',
     'Times that a replica on this broker was found to be corrupt.',
-    (c) => c.damagedReplicas,
+    (c) => c.corruptReplicas,
   ),
   gauge(
     'partitions_with_late_transactions_count',

@@ -4,7 +4,7 @@ import { brokerGauges } from '../metrics/broker-gauges.ts';
 import type { Gauges } from '../metrics/metric.ts';
 import { MetricsPage } from '../metrics/metrics-page.ts';
 import type { NodeContext } from '../node-context.ts';
-import { whyNotReady, whyUnhealthy } from '../node-health.ts';
+import { notReadyReason, unhealthyReason } from '../node-health.ts';
 import type { NodeParts } from '../node-parts.ts';
 
 /** Binds the HTTP server for metrics and health checks. Resolves to null if none is configured. */
@@ -14,8 +14,8 @@ export function openAdminServer(context: NodeContext, parts: NodeParts): Promise
   if (admin === null) return Promise.resolve(null);
   const handler = adminHandler({
     metrics: new MetricsPage(counters, () => sampleGauges(context, parts)),
-    unhealthy: () => whyUnhealthy(parts),
-    notReady: () => whyNotReady(parts),
+    unhealthy: () => unhealthyReason(parts),
+    notReady: () => notReadyReason(parts),
     logger,
   });
   return new Promise((resolve, reject) => {
@@ -29,7 +29,7 @@ function sampleGauges({ config, ports, view, topicSettings }: NodeContext, parts
   return brokerGauges({
     nodeId: config.nodeId,
     wallMs: ports.clock.wallMs(),
-    maxTransactionMs: config.get('transaction.max.timeout.ms'),
+    maxTransactionTimeoutMs: config.get('transaction.max.timeout.ms'),
     view,
     settings: topicSettings,
     directories: parts.directories,

@@ -3,7 +3,7 @@ import { DynamicLogConfigs } from '../../broker/replicas/dynamic-log-configs.ts'
 import type { LogDirectory } from '../../log/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { RequestServer } from '../../server/request-server.ts';
-import { unlessGivenUp } from '../given-up.ts';
+import { unlessAborted } from '../given-up.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';
@@ -47,24 +47,24 @@ export class BrokerStartup {
     const logs = await this.#openLogs();
     const replicas = this.#startReplicas(logs);
     const { partitions, replication, moves } = replicas;
-    const isClean = logs.directories.every(({ wasClean }) => wasClean);
+    const isClean = logs.directories.every(({ hadCleanShutdown }) => hadCleanShutdown);
     // After a crash, the tail of each log must be flushed before it is considered durable, so start loading
     // early.
     if (!isClean) {
-      await member.unlessFailed(this.#waitForMetadata(() => partitions.hasFollowed));
-      partitions.begin();
+      await member.unlessFailed(this.#waitForMetadata(() => partitions.hasAppliedDeltas));
+      partitions.start();
     }
     const server = this.#createServer(logs, replicas);
     parts.listeners = server.listen(config.listeners.broker);
-    void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.takeRoles());
-    await unlessGivenUp(member.unlessFailed(this.#register(logs)), ports.clock, signal);
+    void this.#waitForMetadata(() => this.#isRegistered()).then(() => partitions.enableRoles());
+    await unlessAborted(member.unlessFailed(this.#register(logs)), ports.clock, signal);
     replication.assignments.flush();
     await member.unlessFailed(
-      this.#waitForMetadata(() => (isClean ? partitions.hasFollowed : partitions.settled)),
+      this.#waitForMetadata(() => (isClean ? partitions.hasAppliedDeltas : partitions.settled)),
     );
     parts.state = 'serving';
     server.connections.serve();
-    partitions.begin();
+    partitions.start();
     partitions.whenSettled(() => moves.resume());
   }
 
@@ -74,8 +74,8 @@ export class BrokerStartup {
       directories: this.#dataDirectories,
       isRegistered: () => this.#isRegistered(),
       onDirectoryOffline: (directory) => {
-        parts.partitions?.directoryFailed(directory);
-        parts.lifecycle?.hurry();
+        parts.partitions?.onDirectoryFailed(directory);
+        parts.lifecycle?.heartbeatNow();
       },
     });
     return parts.logs;
@@ -120,7 +120,7 @@ export class BrokerStartup {
       channel: member.channel,
       quorum: member.quorum,
       brokerEpoch: this.#brokerEpoch,
-      isInTouch: () => this.#parts.lifecycle?.isInTouch === true && member.hasLeaderContact,
+      hasRecentHeartbeat: () => this.#parts.lifecycle?.isSessionCurrent === true && member.hasLeaderContact,
       groupAssignmentWork,
     });
     member.source.subscribe(this.#parts.apis.coordinators.groups);
@@ -149,7 +149,7 @@ export class BrokerStartup {
   readonly #brokerEpoch = (): number => this.#parts.lifecycle?.brokerEpoch ?? -1;
 
   #isRegistered(): boolean {
-    return this.#parts.lifecycle?.isKnown === true;
+    return this.#parts.lifecycle?.hasRegistrationInMetadata === true;
   }
 
   #waitForMetadata(condition: () => boolean): Promise<void> {

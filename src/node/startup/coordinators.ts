@@ -1,20 +1,20 @@
 import type { Random } from '../../base/random.ts';
 import type { ProduceVerification } from '../../broker/api/records/produce-verification.ts';
 import type { Services } from '../../broker/api/services.ts';
-import { ProducerIds } from '../../broker/cluster/producer-ids.ts';
+import { ProducerIdManager } from '../../broker/cluster/producer-ids.ts';
 import { GroupCoordinator } from '../../broker/coordinators/group-coordinator.ts';
 import { TransactionCoordinator } from '../../broker/coordinators/transaction-coordinator.ts';
 import { TransactionVerifier } from '../../broker/coordinators/transaction-verifier.ts';
-import { type PeerAddress, PeerLinks } from '../../client/peer-links.ts';
+import { type PeerAddress, PeerConnections } from '../../client/peer-links.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import type { NodeContext } from '../node-context.ts';
 
 export interface CoordinatorsOptions {
   readonly random: Random;
   readonly brokerEpoch: () => number;
   /** Returns false while this broker's heartbeats are failing or it is not receiving metadata. */
-  readonly isInTouch: () => boolean;
+  readonly hasRecentHeartbeat: () => boolean;
   /** See `BrokerOptions`. */
   readonly groupAssignmentWork: number | undefined;
 }
@@ -23,11 +23,11 @@ export interface CoordinatorsOptions {
 export class Coordinators {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
-  readonly producerIds: ProducerIds;
+  readonly producerIds: ProducerIdManager;
   readonly verification: ProduceVerification;
   /** Markers use separate connections because they wait for replication and must not delay verification. */
-  readonly #markerLinks: PeerLinks;
-  readonly #verificationLinks: PeerLinks;
+  readonly #markerLinks: PeerConnections;
+  readonly #verificationLinks: PeerConnections;
 
   constructor(context: NodeContext, services: Services, options: CoordinatorsOptions) {
     const { config, view } = context;
@@ -38,10 +38,10 @@ export class Coordinators {
       config,
       compute,
       random: options.random.fork(),
-      isInTouch: options.isInTouch,
+      hasRecentHeartbeat: options.hasRecentHeartbeat,
       assignmentWork: options.groupAssignmentWork,
     });
-    this.producerIds = new ProducerIds(config.nodeId, options.brokerEpoch, services.channel);
+    this.producerIds = new ProducerIdManager(config.nodeId, options.brokerEpoch, services.channel);
     this.#markerLinks = createLinks(context, 'markers');
     this.#verificationLinks = createLinks(context, 'verification');
     this.transactions = new TransactionCoordinator(services, {
@@ -65,7 +65,7 @@ export class Coordinators {
         maxRetryMs: config.get('add.partitions.to.txn.retry.backoff.max.ms'),
       }),
       isEnabled: () =>
-        configInForce(configs, view.image.configs).get('transaction.partition.verification.enable'),
+        effectiveBrokerConfig(configs, view.image.configs).get('transaction.partition.verification.enable'),
     };
   }
 
@@ -78,8 +78,8 @@ export class Coordinators {
   }
 }
 
-function createLinks({ config, ports, interBrokerSecurity }: NodeContext, purpose: string): PeerLinks {
-  return new PeerLinks({
+function createLinks({ config, ports, interBrokerSecurity }: NodeContext, purpose: string): PeerConnections {
+  return new PeerConnections({
     network: ports.network,
     security: interBrokerSecurity,
     clock: ports.clock,

@@ -26,7 +26,7 @@ export function openDataLogs(context: NodeContext, options: DataLogsOptions): Pr
     topicIdOf: (topic: string) => view.image.topics.byName(topic)?.id,
     isTiered: (topic: string) => topicSettings.of(topic, view.image).isTiered,
     isFullyReplicated,
-    leavesSleeping: true,
+    loadLazily: true,
     ...logManagerConfigs(dynamicConfigs, view.image.configs),
     producerIdExpirationCheckIntervalMs: config.get('producer.id.expiration.check.interval.ms'),
     retentionCheckIntervalMs: config.get('log.retention.check.interval.ms'),

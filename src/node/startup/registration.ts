@@ -1,5 +1,5 @@
 import { randomUuid } from '../../base/uuid.ts';
-import { Lifecycle } from '../../broker/cluster/broker-lifecycle.ts';
+import { BrokerLifecycle } from '../../broker/cluster/broker-lifecycle.ts';
 import { cleanShutdownEpoch } from '../../broker/replicas/replica-logs.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { SECURITY_PROTOCOLS } from '../../config/listeners.ts';
@@ -21,11 +21,11 @@ export interface RegistrationOptions {
 }
 
 /** Creates the component that registers this broker with the controller and sends its heartbeats. */
-export function createLifecycle(context: NodeContext, options: RegistrationOptions): Lifecycle {
+export function createLifecycle(context: NodeContext, options: RegistrationOptions): BrokerLifecycle {
   const { config, logger, view, wheel } = context;
   const { clock, random } = context.ports;
   const { directories } = options;
-  return new Lifecycle({
+  return new BrokerLifecycle({
     brokerId: config.nodeId,
     clusterId: options.clusterId,
     incarnationId: randomUuid(random),

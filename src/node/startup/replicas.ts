@@ -46,19 +46,21 @@ export function createReplicas(context: NodeContext, options: ReplicasOptions): 
     clock,
     logger,
     settingsOf: (topic, image) => topicSettings.of(topic, image),
-    onAssigned: (...what) => health.assigned(...what),
-    onCreationFailed: (partition, error) => health.creationFailed(partition, error),
+    onAssigned: (...args) => health.onAssignment(...args),
+    onCreationFailed: (partition, error) => health.onCreationFailed(partition, error),
     host: replication.host,
   });
-  replication.begin(() => partitions.all());
-  logs.onDamage((met) => health.damaged.found(partitions.find(met.topic, met.partition), met));
-  logs.onFailure((failure) => health.logFailed(partitions.get(failure.topic, failure.partition), failure));
+  replication.start(() => partitions.all());
+  logs.onCorruption((corruption) =>
+    health.corrupt.onCorruption(partitions.find(corruption.topic, corruption.partition), corruption),
+  );
+  logs.onFailure((failure) => health.onLogFailed(partitions.get(failure.topic, failure.partition), failure));
   const moves = new ReplicaMoves({
     logs,
     clock,
     logger,
     find: (topic, partition) => partitions.find(topic, partition),
-    onMoved: (partition, directoryId) => health.moved(partition, directoryId),
+    onMoved: (partition, directoryId) => health.onMoved(partition, directoryId),
     quota: replication.quotas.directories,
   });
   return { replication, partitions, moves };

@@ -1,18 +1,18 @@
 import type { Random } from '../../base/random.ts';
 import { brokerApis } from '../../broker/api/broker-apis.ts';
-import { FetchSessions } from '../../broker/api/records/fetch-session.ts';
-import { FetchWaiters } from '../../broker/api/records/fetch-waiters.ts';
-import { ReadReplicas } from '../../broker/api/records/read-replicas.ts';
+import { FetchSessionCache } from '../../broker/api/records/fetch-session.ts';
+import { DelayedFetches } from '../../broker/api/records/fetch-waiters.ts';
+import { ReadReplicaSelector } from '../../broker/api/records/read-replicas.ts';
 import type { Services } from '../../broker/api/services.ts';
 import { WakeQueue } from '../../broker/replicas/wake-queue.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { readsNearby } from '../../config/replica-selector.ts';
+import { usesRackAwareSelector } from '../../config/replica-selector.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../../metadata/channel/quorum-channel.ts';
-import { configuredAuthorizer } from '../../security/acl/configured-authorizer.ts';
+import { createAuthorizer } from '../../security/acl/configured-authorizer.ts';
 import { AclOperation, CLUSTER_RESOURCE, type Requester, ResourceType } from '../../security/authorizer.ts';
-import { clientQuotas } from '../../security/quota/client-quotas.ts';
+import { createClientQuotas } from '../../security/quota/client-quotas.ts';
 import type { RequestServer } from '../../server/request-server.ts';
 import type { NodeContext } from '../node-context.ts';
 import { Coordinators, type CoordinatorsOptions } from './coordinators.ts';
@@ -29,8 +29,8 @@ export interface RequestHandlingOptions extends CoordinatorsOptions {
 
 /** The stateful components behind a broker's request handlers. */
 export class RequestHandling {
-  readonly sessions: FetchSessions;
-  readonly waiters = new FetchWaiters();
+  readonly sessions: FetchSessionCache;
+  readonly waiters = new DelayedFetches();
   readonly coordinators: Coordinators;
 
   /** Also registers the handlers with the server. */
@@ -48,7 +48,7 @@ export class RequestHandling {
       logs: options.logs,
       moves: options.replicas.moves,
       quorum: options.quorum,
-      waiters: this.waiters,
+      delayedFetches: this.waiters,
       coordinators: this.coordinators,
       servedHandlers: () => table.handlers(),
     });
@@ -68,11 +68,11 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
   const { connections } = options.server;
   const maxSessions = config.get('max.incremental.fetch.session.cache.slots');
   const wakes: WakeQueue = new WakeQueue(
-    () => clock.defer(() => connections.inTurn(() => wakes.turn())),
-    () => connections.turning,
+    () => clock.defer(() => connections.runInIteration(() => wakes.startIteration())),
+    () => connections.isInIteration,
   );
-  connections.onTurnEnd(() => wakes.run());
-  const authorizer = configuredAuthorizer(config, view, { logger, monotonicMs: () => clock.monotonicMs() });
+  connections.onIterationEnd(() => wakes.run());
+  const authorizer = createAuthorizer(config, view, { logger, monotonicMs: () => clock.monotonicMs() });
   const mayActAsBroker = (requester: Requester): boolean =>
     authorizer.permits(requester, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE);
   return {
@@ -82,7 +82,7 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
       fetchMaxBytes: config.get('fetch.max.bytes'),
       autoCreateTopics: config.get('auto.create.topics.enable'),
       deleteTopics: config.get('delete.topic.enable'),
-      maxPartitionsPerAnswer: config.get('max.request.partition.size.limit'),
+      maxPartitionsPerResponse: config.get('max.request.partition.size.limit'),
     },
     clock,
     network,
@@ -91,11 +91,11 @@ function createServices(context: NodeContext, options: RequestHandlingOptions, r
     wakes,
     view,
     partitions: options.replicas.partitions,
-    sessions: new FetchSessions({ maxSessions }, random, counters),
-    readReplicas: readsNearby(config) ? new ReadReplicas(view) : null,
+    sessions: new FetchSessionCache({ maxSessions }, random, counters),
+    replicaSelector: usesRackAwareSelector(config) ? new ReadReplicaSelector(view) : null,
     channel: options.channel,
     authorizer,
-    quotas: clientQuotas(config, view, clock, mayActAsBroker),
+    quotas: createClientQuotas(config, view, clock, mayActAsBroker),
     replicationQuota: options.replicas.replication.quotas.leader,
     counters,
     logger,

@@ -1,6 +1,6 @@
 import type { Quorum } from '../quorum.ts';
-import { sendVotes } from '../votes.ts';
-import { beginLeading } from './leader.ts';
+import { sendVoteRequests } from '../votes.ts';
+import { transitionToLeader } from './leader.ts';
 
 /**
  * A candidate requests votes and becomes leader with a majority. If the election times out, it returns to
@@ -9,7 +9,7 @@ import { beginLeading } from './leader.ts';
 export function pollCandidate(quorum: Quorum): void {
   const { role, nowMs } = quorum;
   if (role.name !== 'candidate') return;
-  if (role.votes.isWon) return beginLeading(quorum);
+  if (role.votes.isWon) return transitionToLeader(quorum);
   if (!quorum.isShuttingDown && role.electionDeadlineMs <= nowMs) return quorum.becomeProspective();
-  sendVotes(quorum);
+  sendVoteRequests(quorum);
 }

@@ -11,8 +11,8 @@ import { sendAddVoter, sendRemoveVoter, sendUpdateVoter } from '../voter-request
 export function pollFollower(quorum: Quorum): void {
   const { role, nowMs } = quorum;
   if (role.name !== 'follower' || quorum.isShuttingDown) return;
-  if (isLeaderLost(quorum, role)) return quorum.becomeProspective();
-  if (role.updateVoterDeadlineMs <= nowMs && tellLeader(quorum, role)) return;
+  if (hasFetchTimeoutExpired(quorum, role)) return quorum.becomeProspective();
+  if (role.updateVoterDeadlineMs <= nowMs && maybeUpdateVoterSet(quorum, role)) return;
   fetchNext(quorum, role);
 }
 
@@ -21,26 +21,28 @@ export function pollFollower(quorum: Quorum): void {
  * snapshot, because the node lacks committed records and could not win, and would have to refetch the
  * snapshot.
  */
-function isLeaderLost(quorum: Quorum, role: FollowerState): boolean {
-  return quorum.mayStand && role.download?.isFreezing !== true && role.fetchDeadlineMs <= quorum.nowMs;
+function hasFetchTimeoutExpired(quorum: Quorum, role: FollowerState): boolean {
+  return (
+    quorum.canStartElection && role.download?.isFreezing !== true && role.fetchDeadlineMs <= quorum.nowMs
+  );
 }
 
 /**
  * Updates this node's entry in the voter set, or auto-joins the quorum. Returns true if a request was sent.
  */
-function tellLeader(quorum: Quorum, role: FollowerState): boolean {
-  const { history, options, voters } = quorum;
+function maybeUpdateVoterSet(quorum: Quorum, role: FollowerState): boolean {
+  const { voterHistory, options, voters } = quorum;
   const { fetchTimeoutMs } = options.timeouts;
-  const isDynamic = history.kraftVersion > 0;
+  const isDynamic = voterHistory.kraftVersion > 0;
   let isSent: boolean;
   if (quorum.isVoter) {
-    const isDue = isDynamic ? voters.needsUpdate(quorum.ownVoter) : !role.hasUpdatedLeader;
+    const isDue = isDynamic ? voters.needsUpdate(quorum.localVoter) : !role.hasUpdatedLeader;
     isSent = isDue && sendUpdateVoter(quorum, role);
     if (isDue && !isSent) return false;
   } else {
     if (!isDynamic || !options.canBecomeVoter || !options.autoJoin || quorum.hasBeenVoter) return false;
-    const former = voters.get(options.nodeId);
-    isSent = former === null ? sendAddVoter(quorum, role) : sendRemoveVoter(quorum, role, former);
+    const staleEntry = voters.get(options.nodeId);
+    isSent = staleEntry === null ? sendAddVoter(quorum, role) : sendRemoveVoter(quorum, role, staleEntry);
     if (!isSent) return false;
   }
   role.updateVoterDeadlineMs = quorum.nowMs + fetchTimeoutMs;
@@ -52,11 +54,11 @@ function fetchNext(quorum: Quorum, role: FollowerState): void {
   const leader = nodeDestination(quorum, role.leaderId, role.leaderEndpoints);
   if (leader === null) return fetchFromBootstrap(quorum);
   if (requests.hasTimedOut(leader, nowMs)) {
-    requests.forget(leader);
-    requests.failed(leader, nowMs);
+    requests.resetDestination(leader);
+    requests.backOff(leader, nowMs);
   }
   if (requests.isBackingOff(leader, nowMs)) return fetchFromBootstrap(quorum);
-  if (requests.isSilent(leader)) {
+  if (requests.isUnresponsive(leader)) {
     fetchFromLeader(quorum, role, leader);
     return fetchFromBootstrap(quorum);
   }

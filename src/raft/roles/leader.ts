@@ -6,29 +6,29 @@ import { sendBeginQuorumEpoch } from '../quorum-epochs.ts';
 import type { LeaderRecord } from '../raft-api.ts';
 import type { LeaderState, ReplicaProgress } from '../role-states.ts';
 import { checkQuorumTimeoutMs, OBSERVER_SESSION_MS } from '../timeouts.ts';
-import { formatKey, keyOf, type ReplicaKey, type Voter } from '../voter-set.ts';
+import { formatKey, replicaKeyOf, type ReplicaKey, type Voter } from '../voter-set.ts';
 
 /**
  * Becomes leader and starts the epoch with a LEADER_CHANGE record. Also appends the voter set if it is
  * missing from the log or out of date.
  */
-export function beginLeading(quorum: Quorum): void {
-  const { role, nowMs, log, history, options } = quorum;
+export function transitionToLeader(quorum: Quorum): void {
+  const { role, nowMs, log, voterHistory, options } = quorum;
   assert(role.name === 'candidate', 'only a candidate can become leader');
   const { timeouts, nodeId } = options;
   const state: LeaderState = {
     name: 'leader',
     epochStartOffset: log.endOffset,
     hasHighWatermark: false,
-    grantingVoterIds: role.votes.granting,
+    grantingVoterIds: role.votes.grantingVoterIds,
     voters: new Map(),
     observers: new Map(),
     fetchedVoters: new Set(),
     checkQuorumDeadlineMs: nowMs + checkQuorumTimeoutMs(timeouts),
     beginQuorumDeadlineMs: nowMs,
-    change: null,
+    pendingVoterChange: null,
     volatileVoters: null,
-    waiting: [],
+    delayedFetches: [],
     resignRequested: false,
   };
   quorum.becomeLeader(state);
@@ -40,18 +40,18 @@ export function beginLeading(quorum: Quorum): void {
       grantingVoterIds: state.grantingVoterIds,
     },
   ];
-  const isInLog = history.votersOffset !== null && history.votersOffset >= 0;
-  if (history.kraftVersion === 0) {
-    state.volatileVoters = quorum.voters.replaced(quorum.ownVoter);
-  } else if (!isInLog || quorum.voters.needsUpdate(quorum.ownVoter)) {
-    const voters = quorum.voters.updated(quorum.ownVoter);
+  const hasVotersInLog = voterHistory.votersOffset !== null && voterHistory.votersOffset >= 0;
+  if (voterHistory.kraftVersion === 0) {
+    state.volatileVoters = quorum.voters.withUpdatedById(quorum.localVoter);
+  } else if (!hasVotersInLog || quorum.voters.needsUpdate(quorum.localVoter)) {
+    const voters = quorum.voters.withUpdated(quorum.localVoter);
     assert(voters !== null, 'the leader must be in the voter set that elected it');
-    records.push({ type: 'KRAFT_VERSION', kraftVersion: history.kraftVersion });
+    records.push({ type: 'KRAFT_VERSION', kraftVersion: voterHistory.kraftVersion });
     records.push({ type: 'KRAFT_VOTERS', voters: voters.voters });
   }
   quorum.appendControl(records);
   quorum.emit({ type: 'lead', epoch: quorum.epoch, epochStartOffset: state.epochStartOffset });
-  followVoters(quorum, state);
+  syncReplicaStates(quorum, state);
 }
 
 /**
@@ -60,31 +60,31 @@ export function beginLeading(quorum: Quorum): void {
  */
 export function pollLeader(quorum: Quorum): void {
   const { nowMs, options } = quorum;
-  const state = quorum.leading;
+  const state = quorum.leaderState;
   if (state === null) return;
   if (quorum.isShuttingDown || state.resignRequested || state.checkQuorumDeadlineMs <= nowMs) {
     return quorum.becomeResigned(preferredSuccessors(quorum, state));
   }
-  followVoters(quorum, state);
-  advanceHighWatermark(quorum, state);
+  syncReplicaStates(quorum, state);
+  maybeAdvanceHighWatermark(quorum, state);
   if (state.beginQuorumDeadlineMs > nowMs) return;
   const intervalMs = Math.ceil(options.timeouts.fetchTimeoutMs / 2);
   for (const [voterId, progress] of state.voters) {
-    const isQuiet = progress.lastFetchMs < 0 || nowMs - progress.lastFetchMs >= intervalMs;
-    if (voterId !== options.nodeId && isQuiet) sendBeginQuorumEpoch(quorum, voterId);
+    const isNotFetching = progress.lastFetchMs < 0 || nowMs - progress.lastFetchMs >= intervalMs;
+    if (voterId !== options.nodeId && isNotFetching) sendBeginQuorumEpoch(quorum, voterId);
   }
   state.beginQuorumDeadlineMs = nowMs + intervalMs;
 }
 
 /** Updates the tracked voters and observers to match the latest voter set. */
-export function followVoters(quorum: Quorum, state: LeaderState): void {
+export function syncReplicaStates(quorum: Quorum, state: LeaderState): void {
   const voters = new Map<number, ReplicaProgress>();
   for (const voter of quorum.voters.voters) {
-    const key = keyOf(voter);
-    const former = state.voters.get(voter.voterId);
-    const kept = former !== undefined && matches(former.key, key) ? former : null;
+    const key = replicaKeyOf(voter);
+    const previous = state.voters.get(voter.voterId);
+    const retained = previous !== undefined && matches(previous.key, key) ? previous : null;
     const observer = state.observers.get(formatKey(key)) ?? null;
-    const progress = kept ?? observer ?? newProgress(key);
+    const progress = retained ?? observer ?? newProgress(key);
     progress.key = key;
     state.observers.delete(formatKey(key));
     voters.set(voter.voterId, progress);
@@ -95,23 +95,23 @@ export function followVoters(quorum: Quorum, state: LeaderState): void {
     state.fetchedVoters.delete(id);
   }
   state.voters = voters;
-  const own = voters.get(quorum.options.nodeId);
-  if (own !== undefined && quorum.isVoter) own.endOffset = quorum.log.flushedOffset;
-  if (neededContacts(quorum) === 0) state.checkQuorumDeadlineMs = Infinity;
+  const localProgress = voters.get(quorum.options.nodeId);
+  if (localProgress !== undefined && quorum.isVoter) localProgress.endOffset = quorum.log.flushedOffset;
+  if (requiredContacts(quorum) === 0) state.checkQuorumDeadlineMs = Infinity;
   else if (state.checkQuorumDeadlineMs === Infinity) {
     state.checkQuorumDeadlineMs = quorum.nowMs + checkQuorumTimeoutMs(quorum.options.timeouts);
   }
 }
 
 /** Returns the progress of a replica, registering an observer on its first fetch. */
-function progressOf(state: LeaderState, key: ReplicaKey): ReplicaProgress {
+function getOrCreateProgress(state: LeaderState, key: ReplicaKey): ReplicaProgress {
   const voter = state.voters.get(key.id);
   if (voter !== undefined && matches(voter.key, key)) return voter;
-  const name = formatKey(key);
-  let observer = state.observers.get(name);
+  const observerKey = formatKey(key);
+  let observer = state.observers.get(observerKey);
   if (observer === undefined) {
     observer = newProgress(key);
-    state.observers.set(name, observer);
+    state.observers.set(observerKey, observer);
   }
   return observer;
 }
@@ -119,7 +119,7 @@ function progressOf(state: LeaderState, key: ReplicaKey): ReplicaProgress {
 /** Records that a replica has all records below `fetchOffset`. */
 export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey, fetchOffset: number): void {
   const { nowMs, log } = quorum;
-  const progress = progressOf(state, key);
+  const progress = getOrCreateProgress(state, key);
   if (fetchOffset >= log.endOffset) {
     progress.lastCaughtUpMs = nowMs;
   } else if (progress.lastFetchLeaderEndOffset > 0 && fetchOffset >= progress.lastFetchLeaderEndOffset) {
@@ -130,7 +130,7 @@ export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey,
   progress.endOffset = fetchOffset;
   progress.hasAcknowledged = true;
   recordContact(quorum, state, key);
-  advanceHighWatermark(quorum, state);
+  maybeAdvanceHighWatermark(quorum, state);
 }
 
 /** Records contact with a voter, and resets the check-quorum timer once a majority has been in contact. */
@@ -138,7 +138,7 @@ export function recordContact(quorum: Quorum, state: LeaderState, key: ReplicaKe
   const voter = state.voters.get(key.id);
   if (voter === undefined || !matches(voter.key, key) || key.id === quorum.options.nodeId) return;
   state.fetchedVoters.add(key.id);
-  if (state.fetchedVoters.size < neededContacts(quorum)) return;
+  if (state.fetchedVoters.size < requiredContacts(quorum)) return;
   state.fetchedVoters.clear();
   state.checkQuorumDeadlineMs = quorum.nowMs + checkQuorumTimeoutMs(quorum.options.timeouts);
 }
@@ -148,29 +148,29 @@ export function recordContact(quorum: Quorum, state: LeaderState, key: ReplicaKe
  * the epoch start. Records from earlier epochs are committed only together with one from the current epoch
  * (Raft paper, section 5.4.2).
  */
-function advanceHighWatermark(quorum: Quorum, state: LeaderState): void {
-  const ends = [...state.voters.values()].map(({ endOffset }) => endOffset).sort((a, b) => b - a);
-  const held = ends[Math.floor(ends.length / 2)];
-  if (held === undefined || held <= state.epochStartOffset) return;
-  const offset = Math.min(held, quorum.log.endOffset);
-  const isRaised = quorum.raiseHighWatermark(offset);
-  if (!isRaised && state.hasHighWatermark) return;
+function maybeAdvanceHighWatermark(quorum: Quorum, state: LeaderState): void {
+  const endOffsets = [...state.voters.values()].map(({ endOffset }) => endOffset).sort((a, b) => b - a);
+  const majorityOffset = endOffsets[Math.floor(endOffsets.length / 2)];
+  if (majorityOffset === undefined || majorityOffset <= state.epochStartOffset) return;
+  const offset = Math.min(majorityOffset, quorum.log.endOffset);
+  const hasAdvanced = quorum.advanceHighWatermark(offset);
+  if (!hasAdvanced && state.hasHighWatermark) return;
   state.hasHighWatermark = true;
-  if (!quorum.isVoter && (quorum.history.votersOffset ?? -1) < quorum.highWatermark) {
+  if (!quorum.isVoter && (quorum.voterHistory.votersOffset ?? -1) < quorum.highWatermark) {
     // This node's removal from the voter set is now committed.
     state.resignRequested = true;
   }
 }
 
 /** Evicts observers whose session has expired. */
-export function forgetObservers(quorum: Quorum, state: LeaderState): void {
-  for (const [name, { lastFetchMs }] of state.observers) {
-    if (quorum.nowMs - lastFetchMs >= OBSERVER_SESSION_MS) state.observers.delete(name);
+export function expireObservers(quorum: Quorum, state: LeaderState): void {
+  for (const [observerKey, { lastFetchMs }] of state.observers) {
+    if (quorum.nowMs - lastFetchMs >= OBSERVER_SESSION_MS) state.observers.delete(observerKey);
   }
 }
 
 /** The number of other voters that the leader needs for a majority. */
-function neededContacts(quorum: Quorum): number {
+function requiredContacts(quorum: Quorum): number {
   return quorum.voters.majority - (quorum.isVoter ? 1 : 0);
 }
 
@@ -206,30 +206,30 @@ export function upgradeKraftVersion(
   kraftVersion: number,
   validateOnly: boolean,
 ): { readonly errorCode: ErrorCode; readonly errorMessage: string | null } {
-  const state = quorum.leading;
+  const state = quorum.leaderState;
   if (state === null) return { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null };
-  const { history } = quorum;
-  if (history.kraftVersion === kraftVersion) return { errorCode: ErrorCode.NONE, errorMessage: null };
-  const refuse = (why: string) => ({
+  const { voterHistory } = quorum;
+  if (voterHistory.kraftVersion === kraftVersion) return { errorCode: ErrorCode.NONE, errorMessage: null };
+  const reject = (reason: string) => ({
     errorCode: ErrorCode.INVALID_UPDATE_VERSION,
-    errorMessage: `Cannot update kraft.version from ${history.kraftVersion} to ${kraftVersion}: ${why}`,
+    errorMessage: `Cannot update kraft.version from ${voterHistory.kraftVersion} to ${kraftVersion}: ${reason}`,
   });
-  if (kraftVersion < history.kraftVersion) return refuse('downgrades are not supported');
+  if (kraftVersion < voterHistory.kraftVersion) return reject('downgrades are not supported');
   if (kraftVersion < MIN_KRAFT_VERSION || kraftVersion > MAX_KRAFT_VERSION)
-    return refuse('the version is not supported');
-  const known: readonly Voter[] = state.volatileVoters?.voters ?? [];
-  const silent = known.filter((voter) => voter.voterDirectoryId === ZERO_UUID);
-  const old = known.filter((voter) => voter.maxSupportedVersion < kraftVersion);
-  if (known.length === 0 || silent.length > 0 || old.length > 0) {
-    const ids = [...silent, ...old].map(({ voterId }) => voterId).join(', ');
-    return refuse(`voters ${ids} have not reported support for it`);
+    return reject('the version is not supported');
+  const voters: readonly Voter[] = state.volatileVoters?.voters ?? [];
+  const unreported = voters.filter((voter) => voter.voterDirectoryId === ZERO_UUID);
+  const unsupported = voters.filter((voter) => voter.maxSupportedVersion < kraftVersion);
+  if (voters.length === 0 || unreported.length > 0 || unsupported.length > 0) {
+    const ids = [...unreported, ...unsupported].map(({ voterId }) => voterId).join(', ');
+    return reject(`voters ${ids} have not reported support for it`);
   }
   if (validateOnly) return { errorCode: ErrorCode.NONE, errorMessage: null };
   quorum.appendControl([
     { type: 'KRAFT_VERSION', kraftVersion },
-    { type: 'KRAFT_VOTERS', voters: known },
+    { type: 'KRAFT_VOTERS', voters },
   ]);
   state.volatileVoters = null;
-  followVoters(quorum, state);
+  syncReplicaStates(quorum, state);
   return { errorCode: ErrorCode.NONE, errorMessage: null };
 }

@@ -1,5 +1,5 @@
 import type { Quorum } from '../quorum.ts';
-import { sendVotes } from '../votes.ts';
+import { sendVoteRequests } from '../votes.ts';
 
 /**
  * A prospective node requests pre-votes and becomes a candidate with a majority. Otherwise it returns to
@@ -9,13 +9,13 @@ export function pollProspective(quorum: Quorum): void {
   const { role, nowMs } = quorum;
   if (role.name !== 'prospective') return;
   if (role.votes.isWon && !quorum.isShuttingDown) return quorum.becomeCandidate();
-  const isOver = role.votes.isLost || role.electionDeadlineMs <= nowMs;
-  if (isOver && !quorum.isShuttingDown) {
+  const hasFailed = role.votes.isLost || role.electionDeadlineMs <= nowMs;
+  if (hasFailed && !quorum.isShuttingDown) {
     const { leaderId, leaderEndpoints } = quorum;
     if (leaderId >= 0 && leaderEndpoints.length > 0) {
       return quorum.becomeFollower(quorum.epoch, leaderId, leaderEndpoints);
     }
     return quorum.becomeUnattached(quorum.epoch, leaderId);
   }
-  sendVotes(quorum);
+  sendVoteRequests(quorum);
 }

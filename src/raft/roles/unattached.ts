@@ -8,10 +8,10 @@ import type { Quorum } from '../quorum.ts';
 export function pollUnattached(quorum: Quorum): void {
   const { role, nowMs } = quorum;
   if (role.name !== 'unattached') return;
-  if (quorum.mayStand) {
+  if (quorum.canStartElection) {
     if (quorum.isShuttingDown) return;
-    const isAlone = quorum.voters.isOnlyVoter(quorum.key);
-    if (isAlone || role.electionDeadlineMs <= nowMs) return quorum.becomeProspective();
+    const isOnlyVoter = quorum.voters.isOnlyVoter(quorum.key);
+    if (isOnlyVoter || role.electionDeadlineMs <= nowMs) return quorum.becomeProspective();
   }
   fetchFromBootstrap(quorum);
 }

@@ -7,7 +7,7 @@ import { AuditLog } from './audit-log.ts';
 
 const MINUTE_MS = 60_000;
 
-function bench() {
+function setUp() {
   const lines: Record<string, unknown>[] = [];
   let nowMs = 0;
   const logger = createLogger({
@@ -16,10 +16,10 @@ function bench() {
     format: 'json',
   });
   const audit = new AuditLog({ logger, monotonicMs: () => nowMs });
-  const pass = (durationMs: number): void => {
+  const advance = (durationMs: number): void => {
     nowMs += durationMs;
   };
-  return { lines, audit, pass };
+  return { lines, audit, pass: advance };
 }
 
 const ANNA: Requester = {
@@ -28,13 +28,13 @@ const ANNA: Requester = {
   connection: { principal: 'User:anna', peerHost: '10.0.0.1', listener: 'PLAINTEXT' },
 };
 
-function refusal(resourceName: string) {
+function denial(resourceName: string) {
   return { operation: AclOperation.WRITE, resourceType: ResourceType.TOPIC, resourceName, isAllowed: false };
 }
 
 test('logs a denial as one line with the principal, host, operation, resource and result', () => {
-  const { lines, audit } = bench();
-  audit.write(ANNA, refusal('orders'));
+  const { lines, audit } = setUp();
+  audit.write(ANNA, denial('orders'));
   assert.deepEqual(lines, [
     {
       time: '1970-01-01T00:00:00.000Z',
@@ -54,12 +54,12 @@ test('logs a denial as one line with the principal, host, operation, resource an
 });
 
 test('logs identical entries once a minute and reports how many were suppressed', () => {
-  const { lines, audit, pass } = bench();
-  for (let i = 0; i < 5; i++) audit.write(ANNA, refusal('orders'));
-  audit.write(ANNA, refusal('news'));
+  const { lines, audit, pass: advance } = setUp();
+  for (let i = 0; i < 5; i++) audit.write(ANNA, denial('orders'));
+  audit.write(ANNA, denial('news'));
   assert.equal(lines.length, 2);
-  pass(MINUTE_MS);
-  audit.write(ANNA, refusal('orders'));
+  advance(MINUTE_MS);
+  audit.write(ANNA, denial('orders'));
   assert.deepEqual(
     lines.slice(2).map(({ resource, heldBack }) => [resource, heldBack]),
     [
@@ -70,8 +70,8 @@ test('logs identical entries once a minute and reports how many were suppressed'
 });
 
 test('truncates long resource names before logging and deduplicating them', () => {
-  const { lines, audit } = bench();
-  for (const end of ['a', 'b']) audit.write(ANNA, refusal('x'.repeat(30_000) + end));
+  const { lines, audit } = setUp();
+  for (const suffix of ['a', 'b']) audit.write(ANNA, denial('x'.repeat(30_000) + suffix));
   assert.deepEqual(
     lines.map(({ resource }) => resource),
     [`${'x'.repeat(300)}…(+29701)`],
@@ -79,11 +79,11 @@ test('truncates long resource names before logging and deduplicating them', () =
 });
 
 test('one client cannot flood the log with distinct resource names', () => {
-  const { lines, audit, pass } = bench();
-  for (let i = 0; i < 2_000; i++) audit.write(ANNA, refusal(`topic-${i}`));
+  const { lines, audit, pass: advance } = setUp();
+  for (let i = 0; i < 2_000; i++) audit.write(ANNA, denial(`topic-${i}`));
   assert.equal(lines.length, 500);
-  pass(MINUTE_MS);
-  audit.write(ANNA, refusal('orders'));
+  advance(MINUTE_MS);
+  audit.write(ANNA, denial('orders'));
   assert.deepEqual(
     lines.slice(500).map(({ principal, heldBack }) => [principal, heldBack]),
     [
@@ -94,8 +94,8 @@ test('one client cannot flood the log with distinct resource names', () => {
 });
 
 test("a flood of denials for one operation does not hide a client's other operations", () => {
-  const { lines, audit } = bench();
-  for (let i = 0; i < 2_000; i++) audit.write(ANNA, refusal(`topic-${i}`));
+  const { lines, audit } = setUp();
+  for (let i = 0; i < 2_000; i++) audit.write(ANNA, denial(`topic-${i}`));
   const { ALTER } = AclOperation;
   const cluster = { operation: ALTER, resourceType: ResourceType.CLUSTER, resourceName: 'kafka-cluster' };
   audit.write({ ...ANNA, apiKey: ApiKey.CREATE_ACLS }, { ...cluster, isAllowed: true });

@@ -7,14 +7,14 @@ import { operationName, resourceTypeName } from './acl-names.ts';
 /** How long duplicates of a logged entry are suppressed. */
 const REPEAT_INTERVAL_MS = 60_000;
 /** Maximum number of distinct entries, and of clients, to track. The oldest is evicted first. */
-const MAX_REMEMBERED = 1_024;
+const MAX_TRACKED_ENTRIES = 1_024;
 /** Resource names are truncated to this length, since clients can send very long ones. */
 const MAX_NAME_LENGTH = 300;
 /**
  * Maximum entries per interval for one principal, host and operation, since a single request can name
  * thousands of topics. The limit is per operation so that a flood of one operation cannot hide another.
  */
-const MAX_LINES_OF_CLIENT = 500;
+const MAX_ENTRIES_PER_CLIENT = 500;
 
 export interface AuditOptions {
   readonly logger: Logger;
@@ -30,14 +30,14 @@ export interface AuditedDecision {
 }
 
 /** A logged entry. `heldBack` counts its suppressed duplicates. */
-interface Written {
+interface LoggedEntry {
   readonly atMs: number;
   readonly fields: Readonly<Record<string, string>>;
   heldBack: number;
 }
 
 /** The entries logged for one client and operation in the current interval. */
-interface ClientLines extends Written {
+interface ClientEntries extends LoggedEntry {
   count: number;
 }
 
@@ -50,8 +50,8 @@ export class AuditLog {
   readonly #logger: Logger;
   readonly #monotonicMs: () => number;
   /** Oldest first. */
-  readonly #written = new Map<string, Written>();
-  readonly #clients = new Map<string, ClientLines>();
+  readonly #logged = new Map<string, LoggedEntry>();
+  readonly #clients = new Map<string, ClientEntries>();
 
   constructor({ logger, monotonicMs }: AuditOptions) {
     this.#logger = logger.child({ component: 'authorizer' });
@@ -60,53 +60,53 @@ export class AuditLog {
 
   write({ connection, apiKey }: Requester, decision: AuditedDecision): void {
     const nowMs = this.#monotonicMs();
-    this.#forget(this.#clients, nowMs);
-    const about = {
+    this.#evictExpired(this.#clients, nowMs);
+    const clientFields = {
       result: decision.isAllowed ? 'allowed' : 'denied',
       principal: connection.principal,
       host: connection.peerHost,
       operation: operationName(decision.operation),
       resourceType: resourceTypeName(decision.resourceType),
     };
-    const client = this.#clientLines(about, nowMs);
-    if (client.count >= MAX_LINES_OF_CLIENT) {
+    const client = this.#clientEntries(clientFields, nowMs);
+    if (client.count >= MAX_ENTRIES_PER_CLIENT) {
       client.heldBack++;
       return;
     }
     const fields = {
-      ...about,
+      ...clientFields,
       resource: printable(decision.resourceName, MAX_NAME_LENGTH),
       request: apiKey === undefined ? '' : (apiByKey(apiKey)?.name ?? String(apiKey)),
     };
-    this.#forget(this.#written, nowMs);
+    this.#evictExpired(this.#logged, nowMs);
     const key = JSON.stringify(fields);
-    const before = this.#written.get(key);
-    if (before !== undefined) {
-      before.heldBack++;
+    const previous = this.#logged.get(key);
+    if (previous !== undefined) {
+      previous.heldBack++;
       return;
     }
-    this.#written.set(key, { atMs: nowMs, fields, heldBack: 0 });
+    this.#logged.set(key, { atMs: nowMs, fields, heldBack: 0 });
     client.count++;
     this.#logger.info('Access decision', { event: 'acl.decision', ...fields });
   }
 
-  #clientLines(fields: Written['fields'], nowMs: number): ClientLines {
+  #clientEntries(fields: LoggedEntry['fields'], nowMs: number): ClientEntries {
     const key = JSON.stringify(fields);
-    let lines = this.#clients.get(key);
-    if (lines === undefined) {
-      lines = { atMs: nowMs, fields, heldBack: 0, count: 0 };
-      this.#clients.set(key, lines);
+    let entries = this.#clients.get(key);
+    if (entries === undefined) {
+      entries = { atMs: nowMs, fields, heldBack: 0, count: 0 };
+      this.#clients.set(key, entries);
     }
-    return lines;
+    return entries;
   }
 
   /** Evicts expired entries and logs how many duplicates each one suppressed. */
-  #forget(written: Map<string, Written>, nowMs: number): void {
-    for (const [key, { atMs, fields, heldBack }] of written) {
-      if (nowMs - atMs < REPEAT_INTERVAL_MS && written.size < MAX_REMEMBERED) return;
-      written.delete(key);
+  #evictExpired(entries: Map<string, LoggedEntry>, nowMs: number): void {
+    for (const [key, { atMs, fields, heldBack }] of entries) {
+      if (nowMs - atMs < REPEAT_INTERVAL_MS && entries.size < MAX_TRACKED_ENTRIES) return;
+      entries.delete(key);
       if (heldBack === 0) continue;
-      if (written === this.#written)
+      if (entries === this.#logged)
         this.#logger.info('Access decision', { event: 'acl.decision', ...fields, heldBack });
       else
         this.#logger.info('Suppressed access decisions for a client that exceeded the audit log limit', {

@@ -10,7 +10,7 @@ import { StandardAuthorizer } from './standard-authorizer.ts';
  * @param audit where to log denials and administrative requests, or null to disable auditing.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function configuredAuthorizer(
+export function createAuthorizer(
   config: BrokerConfig,
   view: { readonly image: MetadataImage },
   audit: AuditOptions | null = null,

@@ -14,12 +14,12 @@ const { READ, WRITE, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS, DELETE, ALTER, A
 const { TOPIC, GROUP, CLUSTER } = ResourceType;
 const DENY = 2;
 const ALLOW = 3;
-const STRICT: AuthorizerConfig = { superUsers: new Set(['User:root']), allowsWithoutAcl: false };
-const OPEN: AuthorizerConfig = { ...STRICT, allowsWithoutAcl: true };
+const STRICT: AuthorizerConfig = { superUsers: new Set(['User:root']), allowEveryoneIfNoAcl: false };
+const OPEN: AuthorizerConfig = { ...STRICT, allowEveryoneIfNoAcl: true };
 
 const random = new Random(18);
 
-function acl(over: Partial<Acl>): Acl {
+function acl(overrides: Partial<Acl>): Acl {
   return {
     id: randomUuid(random),
     resourceType: TOPIC,
@@ -29,12 +29,12 @@ function acl(over: Partial<Acl>): Acl {
     host: '*',
     operation: READ,
     permissionType: ALLOW,
-    ...over,
+    ...overrides,
   };
 }
 
 /** A mutable metadata view, so that ACLs can change under a running authorizer. */
-class World {
+class AclView {
   image = MetadataImage.EMPTY;
   #offset = 0;
 
@@ -70,8 +70,8 @@ test('a literal pattern matches one name, a prefixed pattern matches by prefix, 
     [{ resourceName: '*', patternType: PatternType.PREFIXED }, ['*']],
     [{ resourceType: GROUP }, []],
   ];
-  for (const [over, allowed] of cases) {
-    const authorizer = new StandardAuthorizer(STRICT, new World(acl(over)));
+  for (const [overrides, allowed] of cases) {
+    const authorizer = new StandardAuthorizer(STRICT, new AclView(acl(overrides)));
     assert.deepEqual(
       names.filter((name) => authorizer.authorize(client(), READ, TOPIC, name)),
       allowed,
@@ -80,12 +80,12 @@ test('a literal pattern matches one name, a prefixed pattern matches by prefix, 
 });
 
 test('an ACL applies to its principal and host, and * matches any', () => {
-  const world = new World(
+  const view = new AclView(
     acl({ host: '10.0.0.1' }),
     acl({ principal: 'User:*', resourceName: 'news' }),
     acl({ host: '0:0:0:0:0:0:0:1', resourceName: 'local' }),
   );
-  const authorizer = new StandardAuthorizer(STRICT, world);
+  const authorizer = new StandardAuthorizer(STRICT, view);
   const mayRead = (requester: Requester, topic: string) =>
     authorizer.authorize(requester, READ, TOPIC, topic);
   assert.ok(mayRead(client(), 'orders'));
@@ -97,11 +97,11 @@ test('an ACL applies to its principal and host, and * matches any', () => {
 });
 
 test('DENY overrides ALLOW but does not apply to super users', () => {
-  const world = new World(
+  const view = new AclView(
     acl({ operation: ALL }),
     acl({ operation: WRITE, permissionType: DENY, principal: 'User:*', resourceName: '*' }),
   );
-  const authorizer = new StandardAuthorizer(STRICT, world);
+  const authorizer = new StandardAuthorizer(STRICT, view);
   assert.ok(authorizer.authorize(client(), READ, TOPIC, 'orders'));
   assert.ok(!authorizer.authorize(client(), WRITE, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(client('User:root'), WRITE, TOPIC, 'orders'));
@@ -109,21 +109,21 @@ test('DENY overrides ALLOW but does not apply to super users', () => {
 
 test('allowing READ, WRITE, DELETE or ALTER implies DESCRIBE, but denying them does not deny it', () => {
   for (const operation of [READ, WRITE, DELETE, ALTER]) {
-    const allowing = new StandardAuthorizer(STRICT, new World(acl({ operation })));
+    const allowing = new StandardAuthorizer(STRICT, new AclView(acl({ operation })));
     assert.ok(allowing.authorize(client(), DESCRIBE, TOPIC, 'orders'));
     assert.ok(!allowing.authorize(client(), DESCRIBE_CONFIGS, TOPIC, 'orders'));
-    const denying = new World(acl({ operation: DESCRIBE }), acl({ operation, permissionType: DENY }));
+    const denying = new AclView(acl({ operation: DESCRIBE }), acl({ operation, permissionType: DENY }));
     assert.ok(new StandardAuthorizer(STRICT, denying).authorize(client(), DESCRIBE, TOPIC, 'orders'));
   }
-  const authorizer = new StandardAuthorizer(STRICT, new World(acl({ operation: ALTER_CONFIGS })));
+  const authorizer = new StandardAuthorizer(STRICT, new AclView(acl({ operation: ALTER_CONFIGS })));
   assert.ok(authorizer.authorize(client(), DESCRIBE_CONFIGS, TOPIC, 'orders'));
   assert.ok(!authorizer.authorize(client(), DESCRIBE, TOPIC, 'orders'));
 });
 
 test('a resource without ACLs is accessible only with allow.everyone.if.no.acl.found', () => {
-  const world = new World(acl({ principal: 'User:bert', patternType: PatternType.PREFIXED }));
-  const open = new StandardAuthorizer(OPEN, world);
-  const strict = new StandardAuthorizer(STRICT, world);
+  const view = new AclView(acl({ principal: 'User:bert', patternType: PatternType.PREFIXED }));
+  const open = new StandardAuthorizer(OPEN, view);
+  const strict = new StandardAuthorizer(STRICT, view);
   assert.ok(open.authorize(client(), READ, TOPIC, 'news'));
   assert.ok(!open.authorize(client(), READ, TOPIC, 'orders-eu'));
   assert.ok(!strict.authorize(client(), READ, TOPIC, 'news'));
@@ -131,11 +131,11 @@ test('a resource without ACLs is accessible only with allow.everyone.if.no.acl.f
 
 test('removing an ACL leaves the others in effect', () => {
   const [read, write] = [acl({}), acl({ operation: WRITE })];
-  const world = new World(read, write, acl({ principal: 'User:bert' }), acl({ resourceName: 'orders-eu' }));
-  const authorizer = new StandardAuthorizer(STRICT, world);
+  const view = new AclView(read, write, acl({ principal: 'User:bert' }), acl({ resourceName: 'orders-eu' }));
+  const authorizer = new StandardAuthorizer(STRICT, view);
   const requester = client();
   assert.ok(authorizer.authorize(requester, READ, TOPIC, 'orders'));
-  world.remove(read);
+  view.remove(read);
   assert.ok(!authorizer.authorize(requester, READ, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(requester, WRITE, TOPIC, 'orders'));
   assert.ok(authorizer.authorize(requester, READ, TOPIC, 'orders-eu'));
@@ -156,19 +156,19 @@ test('caches topic permissions per connection, except for names too long to be t
       return super.has(principal);
     }
   }
-  const world = new World(acl({ resourceName: '*' }));
-  const authorizer = new StandardAuthorizer({ ...STRICT, superUsers: new SuperUsers() }, world);
+  const view = new AclView(acl({ resourceName: '*' }));
+  const authorizer = new StandardAuthorizer({ ...STRICT, superUsers: new SuperUsers() }, view);
   const anna = client();
-  const lookupsOf = (name: string) => {
+  const countLookups = (name: string) => {
     lookups = 0;
     for (let i = 0; i < 3; i++) assert.ok(authorizer.authorize(anna, READ, TOPIC, name));
     return lookups;
   };
-  assert.deepEqual([lookupsOf('x'.repeat(249)), lookupsOf('x'.repeat(250))], [1, 3]);
+  assert.deepEqual([countLookups('x'.repeat(249)), countLookups('x'.repeat(250))], [1, 3]);
 });
 
 test('reports the authorized operations as a bit field', () => {
-  const authorizer = new StandardAuthorizer(STRICT, new World(acl({ operation: WRITE })));
+  const authorizer = new StandardAuthorizer(STRICT, new AclView(acl({ operation: WRITE })));
   const bits = authorizer.authorizedOperations(client(), TOPIC, 'orders');
   assert.equal(bits, (1 << WRITE) | (1 << DESCRIBE));
   assert.equal(authorizer.authorizedOperations(client(), CLUSTER, 'kafka-cluster'), 0);
@@ -187,14 +187,19 @@ test('permitsAny is true unless every ALLOW is overridden by a DENY', () => {
     [false, [{ operation: WRITE }, { ...denied, resourceName: '*' }]],
     [true, [{ operation: WRITE, resourceName: '*' }, denied]],
   ];
-  for (const [expected, overs] of cases) {
-    const authorizer = new StandardAuthorizer(STRICT, new World(...overs.map(acl)));
-    assert.equal(authorizer.permitsAny(client(), WRITE, TOPIC), expected, JSON.stringify(overs));
+  for (const [expected, overridesList] of cases) {
+    const authorizer = new StandardAuthorizer(STRICT, new AclView(...overridesList.map(acl)));
+    assert.equal(authorizer.permitsAny(client(), WRITE, TOPIC), expected, JSON.stringify(overridesList));
   }
 });
 
 /** Reference implementation that scans every ACL. */
-function decide(acls: readonly Acl[], { connection }: Requester, operation: number, topic: string): boolean {
+function authorizeByScan(
+  acls: readonly Acl[],
+  { connection }: Requester,
+  operation: number,
+  topic: string,
+): boolean {
   const matching = acls.filter(
     (a) =>
       (a.patternType === PatternType.PREFIXED
@@ -203,22 +208,22 @@ function decide(acls: readonly Acl[], { connection }: Requester, operation: numb
       [connection.principal, 'User:*'].includes(a.principal) &&
       ['*', connection.peerHost].includes(a.host),
   );
-  const isAbout = (a: Acl) => a.operation === operation || a.operation === ALL;
-  if (matching.some((a) => a.permissionType === DENY && isAbout(a))) return false;
-  return matching.some((a) => a.permissionType === ALLOW && isAbout(a));
+  const matchesOperation = (a: Acl) => a.operation === operation || a.operation === ALL;
+  if (matching.some((a) => a.permissionType === DENY && matchesOperation(a))) return false;
+  return matching.some((a) => a.permissionType === ALLOW && matchesOperation(a));
 }
 
 test('the ACL index agrees with a linear scan across random changes', () => {
   const names = ['a', 'ab', 'abc', 'abd', 'b', 'ba', '*', 'abcde', 'c'];
-  const world = new World();
-  const authorizer = new StandardAuthorizer(STRICT, world);
+  const view = new AclView();
+  const authorizer = new StandardAuthorizer(STRICT, view);
   const requesters = [client(), client('User:bert', '10.0.0.2'), client('User:carl')];
   let acls: Acl[] = [];
   for (let round = 0; round < 300; round++) {
     if (acls.length > 12 || (acls.length > 0 && random.chance(0.4))) {
-      const gone = random.pick(acls);
-      acls = acls.filter((other) => other !== gone);
-      world.remove(gone);
+      const removed = random.pick(acls);
+      acls = acls.filter((other) => other !== removed);
+      view.remove(removed);
     } else {
       const added = acl({
         resourceName: random.pick(names),
@@ -229,21 +234,21 @@ test('the ACL index agrees with a linear scan across random changes', () => {
         permissionType: random.pick([ALLOW, ALLOW, DENY]),
       });
       acls.push(added);
-      world.add(added);
+      view.add(added);
     }
     for (const requester of requesters)
       for (const operation of [READ, CREATE])
         for (const name of names)
           assert.equal(
             authorizer.authorize(requester, operation, TOPIC, name),
-            decide(acls, requester, operation, name),
+            authorizeByScan(acls, requester, operation, name),
             `${round}: ${requester.connection.principal} ${operation} ${name}`,
           );
-    assert.equal(world.image.acls.index.covers(TOPIC, 'abc'), coversByHand(acls, 'abc'));
+    assert.equal(view.image.acls.index.hasAclsFor(TOPIC, 'abc'), coversByScan(acls, 'abc'));
   }
 });
 
-function coversByHand(acls: readonly Acl[], topic: string): boolean {
+function coversByScan(acls: readonly Acl[], topic: string): boolean {
   return acls.some((a) =>
     a.patternType === PatternType.PREFIXED
       ? topic.startsWith(a.resourceName)

@@ -7,14 +7,14 @@ import type { AuditLog } from './audit-log.ts';
 import { isSameHost } from './hosts.ts';
 
 /** The wildcard principal, which matches every user. */
-const EVERYONE = 'User:*';
+const WILDCARD_PRINCIPAL = 'User:*';
 /** The protocol code of the DENY permission type. */
 const DENY = 2;
 /** Maximum number of resources in a connection's permission cache. The cache is cleared when it is full. */
-const MAX_REMEMBERED = 1_000;
+const MAX_CACHED_RESOURCES = 1_000;
 
 /** Maps an operation to the operations that imply it when they are allowed. */
-const IMPLIED: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, ReadonlySet<number>>([
+const IMPLIED_BY: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, ReadonlySet<number>>([
   [
     AclOperation.DESCRIBE,
     new Set([AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]),
@@ -23,7 +23,7 @@ const IMPLIED: ReadonlyMap<number, ReadonlySet<number>> = new Map<number, Readon
 ]);
 
 /** Mutating operations, which are audited even when they are allowed. */
-const ADMINISTRATIVE: ReadonlySet<number> = new Set([
+const ADMINISTRATIVE_OPERATIONS: ReadonlySet<number> = new Set([
   AclOperation.CREATE,
   AclOperation.DELETE,
   AclOperation.ALTER,
@@ -35,7 +35,7 @@ const ADMINISTRATIVE: ReadonlySet<number> = new Set([
  * A connection's cached permissions for the Produce and Fetch hot path: topic READ and WRITE, and
  * CLUSTER_ACTION. Valid only while the principal and the ACLs are unchanged.
  */
-interface Remembered {
+interface PermissionCache {
   readonly connection: Requester['connection'];
   readonly index: AclIndex;
   readonly principal: string;
@@ -53,9 +53,9 @@ export class StandardAuthorizer implements Authorizer {
   readonly #config: AuthorizerConfig;
   readonly #view: { readonly image: MetadataImage };
   readonly #audit: AuditLog | null;
-  readonly #remembered = new WeakMap<Requester['connection'], Remembered>();
+  readonly #caches = new WeakMap<Requester['connection'], PermissionCache>();
   /** The most recently used cache, which saves a map lookup for consecutive checks on one connection. */
-  #latest: Remembered | undefined;
+  #lastCache: PermissionCache | undefined;
 
   constructor(
     config: AuthorizerConfig,
@@ -72,14 +72,14 @@ export class StandardAuthorizer implements Authorizer {
   }
 
   authorize(requester: Requester, operation: number, resourceType: number, resourceName: string): boolean {
-    const isFrequent =
+    const isCacheable =
       resourceType === ResourceType.TOPIC
         ? operation === AclOperation.READ || operation === AclOperation.WRITE
         : operation === AclOperation.CLUSTER_ACTION;
-    if (isFrequent && this.#isRemembered(requester, operation, resourceName)) return true;
+    if (isCacheable && this.#isCached(requester, operation, resourceName)) return true;
     const isAllowed = this.permits(requester, operation, resourceType, resourceName);
-    if (isAllowed && isFrequent) this.#remember(requester, operation, resourceName);
-    if (!isAllowed || ADMINISTRATIVE.has(operation))
+    if (isAllowed && isCacheable) this.#addToCache(requester, operation, resourceName);
+    if (!isAllowed || ADMINISTRATIVE_OPERATIONS.has(operation))
       this.#audit?.write(requester, { operation, resourceType, resourceName, isAllowed });
     return isAllowed;
   }
@@ -91,15 +91,18 @@ export class StandardAuthorizer implements Authorizer {
     const { acls } = this.#view.image;
     let isAllowed = false;
     let isDenied = false;
-    const look = (acl: Acl): void => {
+    const evaluate = (acl: Acl): void => {
       if (acl.host !== WILDCARD && !isSameHost(acl.host, peerHost)) return;
-      if (acl.permissionType === DENY) isDenied ||= isAbout(acl, operation);
-      else isAllowed ||= isAbout(acl, operation) || IMPLIED.get(operation)?.has(acl.operation) === true;
+      if (acl.permissionType === DENY) isDenied ||= matchesOperation(acl, operation);
+      else
+        isAllowed ||=
+          matchesOperation(acl, operation) || IMPLIED_BY.get(operation)?.has(acl.operation) === true;
     };
-    acls.index.visit(resourceType, principal, resourceName, look);
-    if (principal !== EVERYONE) acls.index.visit(resourceType, EVERYONE, resourceName, look);
+    acls.index.visit(resourceType, principal, resourceName, evaluate);
+    if (principal !== WILDCARD_PRINCIPAL)
+      acls.index.visit(resourceType, WILDCARD_PRINCIPAL, resourceName, evaluate);
     if (isDenied || isAllowed) return !isDenied;
-    return this.#config.allowsWithoutAcl && !acls.index.covers(resourceType, resourceName);
+    return this.#config.allowEveryoneIfNoAcl && !acls.index.hasAclsFor(resourceType, resourceName);
   }
 
   permitsAny(requester: Requester, operation: number, resourceType: number): boolean {
@@ -107,18 +110,20 @@ export class StandardAuthorizer implements Authorizer {
     if (this.permits(requester, operation, resourceType, 'hardcode')) return true;
     const { principal, peerHost } = requester.connection;
     const { index } = this.#view.image.acls;
-    const acls = [...index.of(resourceType, principal), ...index.of(resourceType, EVERYONE)].filter(
-      (acl) => isAbout(acl, operation) && (acl.host === WILDCARD || isSameHost(acl.host, peerHost)),
+    const acls = [...index.of(resourceType, principal), ...index.of(resourceType, WILDCARD_PRINCIPAL)].filter(
+      (acl) => matchesOperation(acl, operation) && (acl.host === WILDCARD || isSameHost(acl.host, peerHost)),
     );
     const denied = acls.filter(({ permissionType }) => permissionType === DENY);
-    if (denied.some(isForAll)) return false;
-    const names = new Set(denied.filter(isLiteral).map(({ resourceName }) => resourceName));
-    const prefixes = new Set(denied.filter((acl) => !isLiteral(acl)).map(({ resourceName }) => resourceName));
+    if (denied.some(isWildcardResource)) return false;
+    const deniedNames = new Set(denied.filter(isLiteral).map(({ resourceName }) => resourceName));
+    const deniedPrefixes = new Set(
+      denied.filter((acl) => !isLiteral(acl)).map(({ resourceName }) => resourceName),
+    );
     return acls.some((acl) => {
       if (acl.permissionType === DENY) return false;
-      if (isForAll(acl)) return true;
-      if (isLiteral(acl) && names.has(acl.resourceName)) return false;
-      return !hasBeginning(acl.resourceName, prefixes);
+      if (isWildcardResource(acl)) return true;
+      if (isLiteral(acl) && deniedNames.has(acl.resourceName)) return false;
+      return !hasAnyPrefix(acl.resourceName, deniedPrefixes);
     });
   }
 
@@ -128,31 +133,31 @@ export class StandardAuthorizer implements Authorizer {
     );
   }
 
-  #isRemembered({ connection }: Requester, operation: number, name: string): boolean {
-    let remembered = this.#latest;
-    if (remembered?.connection !== connection) this.#latest = remembered = this.#remembered.get(connection);
-    if (remembered === undefined || remembered.index !== this.#view.image.acls.index) return false;
-    if (remembered.principal !== connection.principal) return false;
-    return ((remembered.allowed.get(name) ?? 0) & (1 << operation)) !== 0;
+  #isCached({ connection }: Requester, operation: number, name: string): boolean {
+    let cache = this.#lastCache;
+    if (cache?.connection !== connection) this.#lastCache = cache = this.#caches.get(connection);
+    if (cache === undefined || cache.index !== this.#view.image.acls.index) return false;
+    if (cache.principal !== connection.principal) return false;
+    return ((cache.allowed.get(name) ?? 0) & (1 << operation)) !== 0;
   }
 
-  #remember({ connection }: Requester, operation: number, name: string): void {
+  #addToCache({ connection }: Requester, operation: number, name: string): void {
     // Clients can send arbitrarily long names, which cannot be valid topics and must not bloat the cache.
     if (name.length > MAX_TOPIC_NAME_LENGTH) return;
     const { index } = this.#view.image.acls;
     const { principal } = connection;
-    let remembered = this.#remembered.get(connection);
-    if (remembered?.index !== index || remembered.principal !== principal) {
-      this.#latest = remembered = { connection, index, principal, allowed: new Map() };
-      this.#remembered.set(connection, remembered);
+    let cache = this.#caches.get(connection);
+    if (cache?.index !== index || cache.principal !== principal) {
+      this.#lastCache = cache = { connection, index, principal, allowed: new Map() };
+      this.#caches.set(connection, cache);
     }
-    const { allowed } = remembered;
-    if (allowed.size >= MAX_REMEMBERED) allowed.clear();
+    const { allowed } = cache;
+    if (allowed.size >= MAX_CACHED_RESOURCES) allowed.clear();
     allowed.set(name, (allowed.get(name) ?? 0) | (1 << operation));
   }
 }
 
-function isAbout(acl: Acl, operation: number): boolean {
+function matchesOperation(acl: Acl, operation: number): boolean {
   return acl.operation === operation || acl.operation === AclOperation.ALL;
 }
 
@@ -160,13 +165,13 @@ function isLiteral({ patternType }: Acl): boolean {
   return patternType === PatternType.LITERAL;
 }
 
-function isForAll(acl: Acl): boolean {
+function isWildcardResource(acl: Acl): boolean {
   return isLiteral(acl) && acl.resourceName === WILDCARD;
 }
 
 /** Whether `name` starts with or equals any of the prefixes. */
-function hasBeginning(name: string, beginnings: ReadonlySet<string>): boolean {
-  for (let end = 1; beginnings.size > 0 && end <= name.length; end++)
-    if (beginnings.has(name.slice(0, end))) return true;
+function hasAnyPrefix(name: string, prefixes: ReadonlySet<string>): boolean {
+  for (let end = 1; prefixes.size > 0 && end <= name.length; end++)
+    if (prefixes.has(name.slice(0, end))) return true;
   return false;
 }

@@ -1,31 +1,31 @@
-import { principalParts } from '../../protocol/principal-bytes.ts';
+import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 import type { MeteredRequest } from '../quotas.ts';
-import { findQuota, type FoundQuota, type QuotaName, type QuotaTable } from './find-quota.ts';
+import { resolveQuota, type ResolvedQuota, type QuotaName, type QuotaTable } from './find-quota.ts';
 
 /** The quotas resolved for a connection, valid for one quota table, principal and client ID. */
-interface Limits {
+interface QuotaCache {
   readonly table: QuotaTable;
   readonly principal: string;
   readonly clientId: string;
   /** Filled in lazily. Null means that no quota applies. */
-  readonly found: Partial<Record<QuotaName, FoundQuota | null>>;
+  readonly quotas: Partial<Record<QuotaName, ResolvedQuota | null>>;
 }
 
 /**
  * Returns the named quota for the request's client, or null if none applies. The result is cached on the
  * connection to avoid a lookup per request, and is recomputed on the next request after the quotas change.
  */
-export function limitOf(
+export function cachedQuota(
   { clientId, connection }: MeteredRequest,
   table: QuotaTable,
   name: QuotaName,
-): FoundQuota | null {
+): ResolvedQuota | null {
   const { principal } = connection;
-  let limits = connection.quotaLimits as Limits | null | undefined;
-  if (limits?.table !== table || limits.clientId !== clientId || limits.principal !== principal)
-    connection.quotaLimits = limits = { table, principal, clientId, found: {} };
-  const known = limits.found[name];
-  if (known !== undefined) return known;
-  const [, user] = principalParts(principal);
-  return (limits.found[name] = findQuota(table, name, user, clientId));
+  let cache = connection.quotaCache as QuotaCache | null | undefined;
+  if (cache?.table !== table || cache.clientId !== clientId || cache.principal !== principal)
+    connection.quotaCache = cache = { table, principal, clientId, quotas: {} };
+  const cached = cache.quotas[name];
+  if (cached !== undefined) return cached;
+  const [, user] = splitPrincipal(principal);
+  return (cache.quotas[name] = resolveQuota(table, name, user, clientId));
 }

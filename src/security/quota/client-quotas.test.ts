@@ -12,10 +12,10 @@ const SAMPLE_MS = 1000;
 const FIRST_STRICT_CREATE_TOPICS = 6;
 
 /** A user and a client ID. Null denotes the default entity, and undefined omits the component. */
-type Names = readonly [user?: string | null | undefined, clientId?: string | null];
+type EntityNames = readonly [user?: string | null | undefined, clientId?: string | null];
 
 /** A broker's quotas with a manual clock and mutable metadata. */
-class World {
+class QuotaFixture {
   nowMs = 1_000_000;
   image = MetadataImage.EMPTY;
   readonly quotas = new ClientQuotas({
@@ -35,7 +35,7 @@ class World {
   }
 
   /** Sets a quota, or removes it if `value` is null. */
-  set(key: string, names: Names, value: number | null): void {
+  set(key: string, names: EntityNames, value: number | null): void {
     const entity = [
       { entityType: 'user', entityName: names[0] },
       { entityType: 'client-id', entityName: names[1] },
@@ -50,12 +50,12 @@ class World {
   }
 }
 
-interface Sent extends Partial<Omit<MeteredRequest, 'connection'>> {
+interface RequestOverrides extends Partial<Omit<MeteredRequest, 'connection'>> {
   readonly user?: string;
   readonly isReplica?: boolean;
 }
 
-function request({ user = 'ANONYMOUS', isReplica = false, ...rest }: Sent): MeteredRequest {
+function request({ user = 'ANONYMOUS', isReplica = false, ...rest }: RequestOverrides): MeteredRequest {
   const connection = { principal: `User:${user}`, peerHost: '127.0.0.1', listener: 'PLAINTEXT', isReplica };
   return {
     clientId: '',
@@ -69,25 +69,25 @@ function request({ user = 'ANONYMOUS', isReplica = false, ...rest }: Sent): Mete
 }
 
 test('throttles a producer until its rate falls to the quota, and keeps no meters without a quota', () => {
-  const world = new World();
-  assert.equal(world.produce('alice', 'app', 1e9), 0);
-  assert.equal(world.quotas.meterCount, 0);
-  world.set('producer_byte_rate', ['alice'], 1000);
-  assert.equal(world.produce('alice', 'app', 10_000), 0, "ten seconds' worth fits in the window");
-  assert.equal(world.produce('alice', 'other', 5000), 5000, "all of the user's clients share the quota");
-  assert.equal(world.produce('bob', 'app', 1e9), 0);
-  world.nowMs += 20_000;
-  assert.equal(world.produce('alice', 'app', 10_000), 0);
-  world.set('producer_byte_rate', ['alice'], 500);
-  assert.equal(world.produce('alice', 'app', 0), 10_000, 'a quota change takes effect immediately');
-  world.set('producer_byte_rate', ['alice'], null);
-  assert.equal(world.produce('alice', 'app', 1e9), 0);
-  assert.equal(world.quotas.meterCount, 0);
+  const fixture = new QuotaFixture();
+  assert.equal(fixture.produce('alice', 'app', 1e9), 0);
+  assert.equal(fixture.quotas.meterCount, 0);
+  fixture.set('producer_byte_rate', ['alice'], 1000);
+  assert.equal(fixture.produce('alice', 'app', 10_000), 0, "ten seconds' worth fits in the window");
+  assert.equal(fixture.produce('alice', 'other', 5000), 5000, "all of the user's clients share the quota");
+  assert.equal(fixture.produce('bob', 'app', 1e9), 0);
+  fixture.nowMs += 20_000;
+  assert.equal(fixture.produce('alice', 'app', 10_000), 0);
+  fixture.set('producer_byte_rate', ['alice'], 500);
+  assert.equal(fixture.produce('alice', 'app', 0), 10_000, 'a quota change takes effect immediately');
+  fixture.set('producer_byte_rate', ['alice'], null);
+  assert.equal(fixture.produce('alice', 'app', 1e9), 0);
+  assert.equal(fixture.quotas.meterCount, 0);
 });
 
 test('resolves quotas by precedence: user and client ID, user, default user, client ID', () => {
-  const world = new World();
-  const levels: readonly Names[] = [
+  const fixture = new QuotaFixture();
+  const levels: readonly EntityNames[] = [
     [undefined, null],
     [undefined, 'app'],
     [null],
@@ -99,77 +99,79 @@ test('resolves quotas by precedence: user and client ID, user, default user, cli
   ];
   for (const [i, names] of levels.entries()) {
     const rate = 10 ** (i + 1);
-    world.set('producer_byte_rate', names, rate);
+    fixture.set('producer_byte_rate', names, rate);
     // Producing twice the window's capacity throttles for one full window.
-    assert.equal(world.produce('alice', 'app', rate * 20), 10_000, `level ${i}`);
-    world.nowMs += 30_000;
+    assert.equal(fixture.produce('alice', 'app', rate * 20), 10_000, `level ${i}`);
+    fixture.nowMs += 30_000;
   }
 });
 
 test('a client without an ID gets the default client ID quota', () => {
-  const world = new World();
-  world.set('producer_byte_rate', [undefined, null], 1000);
-  assert.equal(world.produce('alice', '', 20_000), 10_000);
-  assert.equal(world.produce('bob', '', 0), 10_000);
+  const fixture = new QuotaFixture();
+  fixture.set('producer_byte_rate', [undefined, null], 1000);
+  assert.equal(fixture.produce('alice', '', 20_000), 10_000);
+  assert.equal(fixture.produce('bob', '', 0), 10_000);
 });
 
 test('serves a consumer in full while it is within its quota and throttles it afterwards', () => {
-  const world = new World();
-  world.set('consumer_byte_rate', [undefined, 'app'], 1000);
+  const fixture = new QuotaFixture();
+  fixture.set('consumer_byte_rate', [undefined, 'app'], 1000);
   const consumer = request({ clientId: 'app' });
-  const fetch = (from: MeteredRequest) => world.quotas.fetchThrottleMs(from, 20_000);
+  const fetch = (fetchRequest: MeteredRequest) => fixture.quotas.fetchThrottleMs(fetchRequest, 20_000);
   assert.equal(fetch(consumer), 0, 'one response may exceed the quota');
   assert.equal(fetch(consumer), 10_000);
   assert.equal(fetch(consumer), 10_000, 'a throttled response is not charged');
   assert.equal(fetch(request({ clientId: 'app', isReplica: true })), 0, 'followers are exempt');
-  world.nowMs += 11_000;
+  fixture.nowMs += 11_000;
   assert.equal(fetch(consumer), 0);
 });
 
 test('charges CPU time as a percentage of a second and exempts inter-broker requests', () => {
-  const world = new World();
-  const any = request({ user: 'alice', apiKey: ApiKey.METADATA });
-  assert.equal(world.quotas.requestThrottleMs(any), null);
-  world.set('request_percentage', ['alice'], 10);
-  assert.equal(world.quotas.requestThrottleMs(request({ user: 'bob' })), null, 'bob has no quota');
-  world.quotas.requestHandled(any, 1000);
-  assert.equal(world.quotas.requestThrottleMs(any), 0);
-  world.quotas.requestHandled(any, 50);
-  assert.equal(world.quotas.requestThrottleMs(any), 500);
-  world.quotas.requestHandled(any, 5000);
-  assert.equal(world.quotas.requestThrottleMs(any), SAMPLE_MS, 'capped at one sample');
+  const fixture = new QuotaFixture();
+  const metadataRequest = request({ user: 'alice', apiKey: ApiKey.METADATA });
+  assert.equal(fixture.quotas.requestThrottleMs(metadataRequest), null);
+  fixture.set('request_percentage', ['alice'], 10);
+  assert.equal(fixture.quotas.requestThrottleMs(request({ user: 'bob' })), null, 'bob has no quota');
+  fixture.quotas.recordRequestTime(metadataRequest, 1000);
+  assert.equal(fixture.quotas.requestThrottleMs(metadataRequest), 0);
+  fixture.quotas.recordRequestTime(metadataRequest, 50);
+  assert.equal(fixture.quotas.requestThrottleMs(metadataRequest), 500);
+  fixture.quotas.recordRequestTime(metadataRequest, 5000);
+  assert.equal(fixture.quotas.requestThrottleMs(metadataRequest), SAMPLE_MS, 'capped at one sample');
   assert.equal(
-    world.quotas.requestThrottleMs(request({ user: 'alice', apiKey: ApiKey.WRITE_TXN_MARKERS })),
+    fixture.quotas.requestThrottleMs(request({ user: 'alice', apiKey: ApiKey.WRITE_TXN_MARKERS })),
     null,
   );
-  world.set('request_percentage', ['mallory'], 10);
-  const refused = request({ user: 'mallory', apiKey: ApiKey.WRITE_TXN_MARKERS });
-  world.quotas.requestHandled(refused, 5000);
+  fixture.set('request_percentage', ['mallory'], 10);
+  const unauthorized = request({ user: 'mallory', apiKey: ApiKey.WRITE_TXN_MARKERS });
+  fixture.quotas.recordRequestTime(unauthorized, 5000);
   assert.equal(
-    world.quotas.requestThrottleMs(refused),
+    fixture.quotas.requestThrottleMs(unauthorized),
     SAMPLE_MS,
     'unauthorized inter-broker requests are charged',
   );
-  const throttled = { ...any, throttleMs: 500 };
-  assert.equal(world.quotas.produceThrottleMs(throttled), 500, 'the longer throttle time wins');
-  assert.equal(world.quotas.fetchThrottleMs(throttled, 10), 500);
+  const throttled = { ...metadataRequest, throttleMs: 500 };
+  assert.equal(fixture.quotas.produceThrottleMs(throttled), 500, 'the longer throttle time wins');
+  assert.equal(fixture.quotas.fetchThrottleMs(throttled, 10), 500);
 });
 
 test('the mutation quota rejects newer API versions and throttles older ones', () => {
-  const world = new World();
-  const changes = (apiVersion: number, clientId = 'app') => {
-    const found = world.quotas.topicChanges(request({ clientId, apiKey: ApiKey.CREATE_TOPICS, apiVersion }));
-    assert.ok(found !== null);
-    return found;
+  const fixture = new QuotaFixture();
+  const mutationQuota = (apiVersion: number, clientId = 'app') => {
+    const quota = fixture.quotas.mutationQuota(
+      request({ clientId, apiKey: ApiKey.CREATE_TOPICS, apiVersion }),
+    );
+    assert.ok(quota !== null);
+    return quota;
   };
   const topic = (numPartitions: number, assignments: readonly unknown[] = []) => ({
     name: 'new',
     numPartitions,
     assignments,
   });
-  assert.equal(world.quotas.topicChanges(request({})), null);
-  world.set('controller_mutation_rate', [undefined, null], 1);
-  const strict = changes(FIRST_STRICT_CREATE_TOPICS);
+  assert.equal(fixture.quotas.mutationQuota(request({})), null);
+  fixture.set('controller_mutation_rate', [undefined, null], 1);
+  const strict = mutationQuota(FIRST_STRICT_CREATE_TOPICS);
   assert.equal(strict.mayCreate(topic(20)), true, 'a burst may exceed the 11 available tokens');
   assert.equal(strict.throttleMs, 0);
   assert.equal(strict.mayCreate(topic(1)), false);
@@ -179,41 +181,41 @@ test('the mutation quota rejects newer API versions and throttles older ones', (
     true,
     'deleting an unknown topic is free',
   );
-  const old = changes(FIRST_STRICT_CREATE_TOPICS - 1);
+  const old = mutationQuota(FIRST_STRICT_CREATE_TOPICS - 1);
   assert.equal(old.mayCreate(topic(-1)), true);
   assert.equal(old.throttleMs, 12_000, 'num.partitions is 3');
   assert.equal(old.mayCreate(topic(-1, [1, 2])), true);
   assert.equal(old.throttleMs, 14_000);
-  world.nowMs += 13_000;
-  for (let i = 0; i < 3; i++) changes(FIRST_STRICT_CREATE_TOPICS, `other-${i}`);
+  fixture.nowMs += 13_000;
+  for (let i = 0; i < 3; i++) mutationQuota(FIRST_STRICT_CREATE_TOPICS, `other-${i}`);
   assert.equal(
-    changes(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)),
+    mutationQuota(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)),
     false,
     'a bucket in debt is not evicted',
   );
-  world.nowMs += 1000;
-  assert.equal(changes(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)), true);
+  fixture.nowMs += 1000;
+  assert.equal(mutationQuota(FIRST_STRICT_CREATE_TOPICS).mayCreate(topic(1)), true);
 });
 
 test('a request that exceeds the partition limit is not charged, since it will be rejected', () => {
-  const world = new World();
-  world.set('controller_mutation_rate', ['alice'], 1);
+  const fixture = new QuotaFixture();
+  fixture.set('controller_mutation_rate', ['alice'], 1);
   const alice = request({
     user: 'alice',
     apiKey: ApiKey.CREATE_TOPICS,
     apiVersion: FIRST_STRICT_CREATE_TOPICS,
   });
   const topic = (numPartitions: number) => ({ name: 'new', numPartitions, assignments: [] });
-  assert.equal(world.quotas.topicChanges(alice)?.mayCreate(topic(2 ** 31 - 1)), true);
-  assert.equal(world.quotas.topicChanges(alice)?.mayCreate(topic(1)), true);
+  assert.equal(fixture.quotas.mutationQuota(alice)?.mayCreate(topic(2 ** 31 - 1)), true);
+  assert.equal(fixture.quotas.mutationQuota(alice)?.mayCreate(topic(1)), true);
 });
 
 test('evicts the meters of idle clients', () => {
-  const world = new World();
-  world.set('producer_byte_rate', [undefined, null], 1000);
-  for (let i = 0; i < 2000; i++) world.produce('', `client-${i}`, 1);
-  assert.equal(world.quotas.meterCount, 2000);
-  world.nowMs += SAMPLE_COUNT * SAMPLE_MS * 2;
-  world.produce('', 'one', 1);
-  assert.equal(world.quotas.meterCount, 1);
+  const fixture = new QuotaFixture();
+  fixture.set('producer_byte_rate', [undefined, null], 1000);
+  for (let i = 0; i < 2000; i++) fixture.produce('', `client-${i}`, 1);
+  assert.equal(fixture.quotas.meterCount, 2000);
+  fixture.nowMs += SAMPLE_COUNT * SAMPLE_MS * 2;
+  fixture.produce('', 'one', 1);
+  assert.equal(fixture.quotas.meterCount, 1);
 });

@@ -3,24 +3,24 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Requester } from '../authorizer.ts';
-import { MAX_THROTTLE_MS, type MeteredRequest, type Quotas, type TopicChanges } from '../quotas.ts';
+import { MAX_THROTTLE_MS, type MeteredRequest, type Quotas, type MutationQuota } from '../quotas.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
-import { limitOf } from './client-limits.ts';
-import type { FoundQuota, QuotaName, QuotaTable } from './find-quota.ts';
+import { cachedQuota } from './client-limits.ts';
+import type { ResolvedQuota, QuotaName, QuotaTable } from './find-quota.ts';
 import { QuotaMeters } from './quota-meters.ts';
 import { TokenBucket } from './token-bucket.ts';
-import { MeteredTopicChanges } from './topic-changes.ts';
+import { TokenBucketMutationQuota } from './topic-changes.ts';
 
 /** CPU milliseconds per second that correspond to a `request_percentage` of 1. */
-const MS_A_PERCENT = 10;
+const MS_PER_PERCENT = 10;
 /** AddPartitionsToTxn is an inter-broker request from this version on. */
-const FIRST_ADD_PARTITIONS_OF_BROKERS = 4;
+const FIRST_INTER_BROKER_ADD_PARTITIONS_VERSION = 4;
 
 /**
  * Creates the client quota manager, backed by the latest metadata image.
  * @param mayActAsBroker whether a client is authorized to send inter-broker requests.
  */
-export function clientQuotas(
+export function createClientQuotas(
   config: BrokerConfig,
   view: { readonly image: MetadataImage },
   clock: Clock,
@@ -62,8 +62,8 @@ export class ClientQuotas implements Quotas {
   readonly #options: ClientQuotasOptions;
   readonly #produce: QuotaMeters<SampledRate>;
   readonly #fetch: QuotaMeters<SampledRate>;
-  readonly #time: QuotaMeters<SampledRate>;
-  readonly #changes: QuotaMeters<TokenBucket>;
+  readonly #requestTime: QuotaMeters<SampledRate>;
+  readonly #mutations: QuotaMeters<TokenBucket>;
   #table: QuotaTable | null = null;
 
   constructor(options: ClientQuotasOptions) {
@@ -73,26 +73,26 @@ export class ClientQuotas implements Quotas {
     const idleMs = sampleCount * sampleMs;
     this.#produce = new QuotaMeters({ newMeter, idleMs });
     this.#fetch = new QuotaMeters({ newMeter, idleMs });
-    this.#time = new QuotaMeters({ newMeter, idleMs });
-    this.#changes = new QuotaMeters({
+    this.#requestTime = new QuotaMeters({ newMeter, idleMs });
+    this.#mutations = new QuotaMeters({
       newMeter: () => new TokenBucket(mutationWindowSeconds),
       idleMs: mutationWindowSeconds * 1000,
-      isNeeded: (bucket, nowMs) => !bucket.isFull(nowMs),
+      shouldRetain: (bucket, nowMs) => !bucket.isFull(nowMs),
     });
   }
 
   /** The total number of meters across all quota types. */
   get meterCount(): number {
-    return this.#produce.size + this.#fetch.size + this.#time.size + this.#changes.size;
+    return this.#produce.size + this.#fetch.size + this.#requestTime.size + this.#mutations.size;
   }
 
   produceThrottleMs(request: MeteredRequest): number {
     const quota = this.#quotaOf(request, 'producer_byte_rate');
     if (quota === null) return request.throttleMs;
     const nowMs = this.#options.monotonicMs();
-    const meter = this.#produce.of(quota, nowMs);
+    const meter = this.#produce.meterFor(quota, nowMs);
     meter.record(request.requestBytes, nowMs);
-    return longer(request.throttleMs, meter.delayMs(quota.limit, nowMs));
+    return combineThrottleMs(request.throttleMs, meter.delayMs(quota.limit, nowMs));
   }
 
   /**
@@ -114,8 +114,8 @@ export class ClientQuotas implements Quotas {
     const quota = this.#quotaOf(request, 'consumer_byte_rate');
     if (quota === null) return request.throttleMs;
     const nowMs = this.#options.monotonicMs();
-    const meter = this.#fetch.of(quota, nowMs);
-    const throttleMs = longer(request.throttleMs, meter.delayMs(quota.limit, nowMs));
+    const meter = this.#fetch.meterFor(quota, nowMs);
+    const throttleMs = combineThrottleMs(request.throttleMs, meter.delayMs(quota.limit, nowMs));
     if (throttleMs === 0) meter.record(recordBytes, nowMs);
     return throttleMs;
   }
@@ -123,57 +123,68 @@ export class ClientQuotas implements Quotas {
   /** As in Kafka, the throttle time is capped at the length of one sample. */
   requestThrottleMs(request: MeteredRequest): number | null {
     const quota = this.#quotaOf(request, 'request_percentage');
-    if (quota === null || this.#isOfBroker(request)) return null;
+    if (quota === null || this.#isExempt(request)) return null;
     const { monotonicMs, sampleMs } = this.#options;
     const nowMs = monotonicMs();
-    return Math.min(this.#time.of(quota, nowMs).delayMs(quota.limit * MS_A_PERCENT, nowMs), sampleMs);
+    return Math.min(
+      this.#requestTime.meterFor(quota, nowMs).delayMs(quota.limit * MS_PER_PERCENT, nowMs),
+      sampleMs,
+    );
   }
 
-  requestHandled(request: MeteredRequest, processorMs: number): void {
+  recordRequestTime(request: MeteredRequest, cpuMs: number): void {
     const quota = this.#quotaOf(request, 'request_percentage');
     if (quota === null) return;
     const nowMs = this.#options.monotonicMs();
-    this.#time.of(quota, nowMs).record(processorMs, nowMs);
+    this.#requestTime.meterFor(quota, nowMs).record(cpuMs, nowMs);
   }
 
-  topicChanges(request: MeteredRequest): TopicChanges | null {
+  mutationQuota(request: MeteredRequest): MutationQuota | null {
     const quota = this.#quotaOf(request, 'controller_mutation_rate');
     if (quota === null) return null;
     const { view, monotonicMs, defaultPartitions } = this.#options;
-    const metered = { limit: quota.limit, meter: this.#changes.of(quota, monotonicMs()) };
-    return new MeteredTopicChanges({ request, metered, image: view.image, defaultPartitions, monotonicMs });
+    const metered = { limit: quota.limit, meter: this.#mutations.meterFor(quota, monotonicMs()) };
+    return new TokenBucketMutationQuota({
+      request,
+      metered,
+      image: view.image,
+      defaultPartitions,
+      monotonicMs,
+    });
   }
 
   /** Returns the quota that applies to the request's client, or null if there is none. */
-  #quotaOf(request: MeteredRequest, name: QuotaName): FoundQuota | null {
-    const table = this.#quotas();
-    return table === null ? null : limitOf(request, table, name);
+  #quotaOf(request: MeteredRequest, name: QuotaName): ResolvedQuota | null {
+    const table = this.#currentTable();
+    return table === null ? null : cachedQuota(request, table, name);
   }
 
   /**
    * Whether this is an authorized inter-broker request. Unauthorized ones are rejected but still charged to
    * the quota.
    */
-  #isOfBroker(request: MeteredRequest): boolean {
-    return request.connection.isReplica || (isForBrokers(request) && this.#options.mayActAsBroker(request));
+  #isExempt(request: MeteredRequest): boolean {
+    return (
+      request.connection.isReplica || (isInterBrokerRequest(request) && this.#options.mayActAsBroker(request))
+    );
   }
 
   /** Returns the current quota table, or null if no quotas are defined. */
-  #quotas(): QuotaTable | null {
+  #currentTable(): QuotaTable | null {
     const table = this.#options.view.image.clientQuotas;
     if (table.records.size > 0) return (this.#table = table);
     if (this.#table === null) return null;
     this.#table = null;
-    for (const meters of [this.#produce, this.#fetch, this.#time, this.#changes]) meters.clear();
+    for (const meters of [this.#produce, this.#fetch, this.#requestTime, this.#mutations]) meters.clear();
     return null;
   }
 }
 
-function isForBrokers({ apiKey, apiVersion }: MeteredRequest): boolean {
+function isInterBrokerRequest({ apiKey, apiVersion }: MeteredRequest): boolean {
   if (apiKey === ApiKey.WRITE_TXN_MARKERS) return true;
-  return apiKey === ApiKey.ADD_PARTITIONS_TO_TXN && apiVersion >= FIRST_ADD_PARTITIONS_OF_BROKERS;
+  return apiKey === ApiKey.ADD_PARTITIONS_TO_TXN && apiVersion >= FIRST_INTER_BROKER_ADD_PARTITIONS_VERSION;
 }
 
-function longer(throttleMs: number, delayMs: number): number {
+function combineThrottleMs(throttleMs: number, delayMs: number): number {
   return Math.min(Math.max(throttleMs, delayMs), MAX_THROTTLE_MS);
 }

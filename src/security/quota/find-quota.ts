@@ -6,30 +6,30 @@ export type QuotaTable = RecordTable<'ClientQuotaRecord'>;
 export type QuotaName = keyof typeof clientQuotaConfigs;
 
 /** The quota that applies to a client. */
-export interface FoundQuota {
+export interface ResolvedQuota {
   readonly limit: number;
   /** Clients with the same key share the quota. */
-  readonly share: string;
+  readonly meterKey: string;
 }
 
 /** Whether a quota is shared per user, per client ID, or per user and client ID. */
-type Share = 'user' | 'client-id' | 'both';
+type QuotaScope = 'user' | 'client-id' | 'both';
 
 /**
  * Resolves the named quota for a client, or returns null if none applies. Entities are tried in Kafka's order
  * of precedence, where a null name denotes the default entity. A client without an ID gets the default client
  * ID's quota.
  */
-export function findQuota(
+export function resolveQuota(
   table: QuotaTable,
   name: QuotaName,
   user: string,
   clientId: string,
-): FoundQuota | null {
-  const find = (share: Share, ...entity: readonly [type: string, name: string | null][]) => {
+): ResolvedQuota | null {
+  const find = (scope: QuotaScope, ...entity: readonly [type: string, name: string | null][]) => {
     const names = entity.map(([entityType, entityName]) => ({ entityType, entityName }));
     const limit = table.records.get(clientQuotaKey({ entity: names, key: name }))?.value.value;
-    return limit === undefined ? null : { limit, share: shareKey(share, user, clientId) };
+    return limit === undefined ? null : { limit, meterKey: meterKeyFor(scope, user, clientId) };
   };
   return (
     find('both', ['client-id', clientId], ['user', user]) ??
@@ -43,8 +43,8 @@ export function findQuota(
   );
 }
 
-function shareKey(share: Share, user: string, clientId: string): string {
-  if (share === 'user') return `u${user}`;
+function meterKeyFor(scope: QuotaScope, user: string, clientId: string): string {
+  if (scope === 'user') return `u${user}`;
   // The length prefix keeps the concatenation of user and client ID unambiguous.
-  return share === 'client-id' ? `c${clientId}` : `b${user.length}:${user}${clientId}`;
+  return scope === 'client-id' ? `c${clientId}` : `b${user.length}:${user}${clientId}`;
 }

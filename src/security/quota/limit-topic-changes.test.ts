@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type MeteredRequest, type Quotas, type TopicChanges, unlimited } from '../quotas.ts';
+import { type MeteredRequest, type Quotas, type MutationQuota, unlimited } from '../quotas.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
-import { limitTopicChanges } from './limit-topic-changes.ts';
+import { applyMutationQuota } from './limit-topic-changes.ts';
 
 const THROTTLING_QUOTA_EXCEEDED = 89;
 
 /** Rejects the topic named `over`. */
-const changes: TopicChanges = {
+const mutationQuota: MutationQuota = {
   mayCreate: ({ name }) => name !== 'over',
   mayDelete: ({ name }) => name !== 'over',
-  mayExtend: ({ name }) => name !== 'over',
+  mayAddPartitions: ({ name }) => name !== 'over',
   throttleMs: 700,
 };
-const quotas: Quotas = { ...unlimited, topicChanges: () => changes };
+const quotas: Quotas = { ...unlimited, mutationQuota: () => mutationQuota };
 
 function contextOf(apiKey: number, apiVersion: number): MeteredRequest & { throttleMs: number } {
   const connection = { principal: 'User:a', peerHost: '127.0.0.1', listener: 'PLAINTEXT', isReplica: false };
@@ -26,38 +26,41 @@ test('removes topics that exceed the quota from the request and reports them in 
       apiKey: ApiKey.CREATE_TOPICS,
       apiVersion: 7,
       field: 'topics',
-      answers: 'topics',
-      named: (name: string) => ({ name }),
+      resultField: 'topics',
+      toEntry: (name: string) => ({ name }),
     },
     {
       apiKey: ApiKey.CREATE_PARTITIONS,
       apiVersion: 3,
       field: 'topics',
-      answers: 'results',
-      named: (name: string) => ({ name }),
+      resultField: 'results',
+      toEntry: (name: string) => ({ name }),
     },
     {
       apiKey: ApiKey.DELETE_TOPICS,
       apiVersion: 6,
       field: 'topics',
-      answers: 'responses',
-      named: (name: string) => ({ name }),
+      resultField: 'responses',
+      toEntry: (name: string) => ({ name }),
     },
     {
       apiKey: ApiKey.DELETE_TOPICS,
       apiVersion: 5,
       field: 'topicNames',
-      answers: 'responses',
-      named: (name: string) => name,
+      resultField: 'responses',
+      toEntry: (name: string) => name,
     },
   ];
-  for (const { apiKey, apiVersion, field, answers, named } of cases) {
+  for (const { apiKey, apiVersion, field, resultField, toEntry } of cases) {
     const context = contextOf(apiKey, apiVersion);
-    const limited = limitTopicChanges(quotas, context, { [field]: [named('in'), named('over')] });
+    const limited = applyMutationQuota(quotas, context, { [field]: [toEntry('in'), toEntry('over')] });
     assert.ok(limited !== null);
-    assert.deepEqual(limited.request, { [field]: [named('in')] });
-    const answer = limited.complete({ [answers]: [{ name: 'in', errorCode: 0 }] }) as Record<string, unknown>;
-    assert.deepEqual(answer[answers], [
+    assert.deepEqual(limited.request, { [field]: [toEntry('in')] });
+    const response = limited.complete({ [resultField]: [{ name: 'in', errorCode: 0 }] }) as Record<
+      string,
+      unknown
+    >;
+    assert.deepEqual(response[resultField], [
       { name: 'in', errorCode: 0 },
       { name: 'over', errorCode: THROTTLING_QUOTA_EXCEEDED, errorMessage: null },
     ]);
@@ -66,11 +69,11 @@ test('removes topics that exceed the quota from the request and reports them in 
 });
 
 test('ignores other APIs, validate-only requests and clients without a quota', () => {
-  assert.equal(limitTopicChanges(quotas, contextOf(ApiKey.METADATA, 9), { topics: [] }), null);
+  assert.equal(applyMutationQuota(quotas, contextOf(ApiKey.METADATA, 9), { topics: [] }), null);
   assert.equal(
-    limitTopicChanges(quotas, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [], validateOnly: true }),
+    applyMutationQuota(quotas, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [], validateOnly: true }),
     null,
   );
-  assert.equal(limitTopicChanges(unlimited, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
-  assert.equal(limitTopicChanges(undefined, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
+  assert.equal(applyMutationQuota(unlimited, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
+  assert.equal(applyMutationQuota(undefined, contextOf(ApiKey.CREATE_TOPICS, 7), { topics: [] }), null);
 });

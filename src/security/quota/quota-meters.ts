@@ -1,8 +1,8 @@
-import type { FoundQuota } from './find-quota.ts';
+import type { ResolvedQuota } from './find-quota.ts';
 import { RecentMap } from './recent-map.ts';
 
 /** Maximum number of recently used meters per quota type. The least recently used are evicted first. */
-const MAX_RECENT = 100_000;
+const MAX_METERS = 100_000;
 
 /** A quota limit and the meter that tracks usage against it. */
 export interface Metered<M> {
@@ -19,7 +19,7 @@ export interface QuotaMetersOptions<M> {
    * returns true.
    */
   readonly idleMs: number;
-  readonly isNeeded?: (meter: M, nowMs: number) => boolean;
+  readonly shouldRetain?: (meter: M, nowMs: number) => boolean;
 }
 
 /** The usage meters of all clients for one quota type. */
@@ -29,7 +29,7 @@ export class QuotaMeters<M> {
 
   constructor({ newMeter, ...options }: QuotaMetersOptions<M>) {
     this.#newMeter = newMeter;
-    this.#meters = new RecentMap({ ...options, maxValues: MAX_RECENT });
+    this.#meters = new RecentMap({ ...options, maxEntries: MAX_METERS });
   }
 
   get size(): number {
@@ -40,8 +40,8 @@ export class QuotaMeters<M> {
    * Returns the meter for a quota and marks it as used.
    * @param nowMs must not decrease between calls.
    */
-  of({ share }: FoundQuota, nowMs: number): M {
-    return this.#meters.get(share, nowMs) ?? this.#meters.add(share, this.#newMeter(), nowMs);
+  meterFor({ meterKey }: ResolvedQuota, nowMs: number): M {
+    return this.#meters.get(meterKey, nowMs) ?? this.#meters.add(meterKey, this.#newMeter(), nowMs);
   }
 
   clear(): void {

@@ -2,11 +2,11 @@ export interface RecentMapOptions<V> {
   /** An unused entry is evicted after between one and two times this interval. */
   readonly idleMs: number;
   /** Maximum number of entries per generation. */
-  readonly maxValues: number;
+  readonly maxEntries: number;
   /** Maximum total key length per generation. Defaults to `MAX_KEY_CHARACTERS`. */
   readonly maxKeyCharacters?: number;
   /** Called before an entry is evicted. Returning true retains it, subject to the size limits. */
-  readonly isNeeded?: (value: V, nowMs: number) => boolean;
+  readonly shouldRetain?: (value: V, nowMs: number) => boolean;
 }
 
 /** Keys contain client-supplied strings, so their total size must be bounded too. */
@@ -18,9 +18,9 @@ const MAX_KEY_CHARACTERS = 8 << 20;
  */
 export class RecentMap<V> {
   readonly #options: RecentMapOptions<V>;
-  #recent = new Map<string, V>();
-  #former = new Map<string, V>();
-  #sinceMs = 0;
+  #current = new Map<string, V>();
+  #previous = new Map<string, V>();
+  #rotatedAtMs = 0;
   /** The total length of the keys in `#current`. */
   #keyCharacters = 0;
 
@@ -29,7 +29,7 @@ export class RecentMap<V> {
   }
 
   get size(): number {
-    return this.#recent.size + this.#former.size;
+    return this.#current.size + this.#previous.size;
   }
 
   /**
@@ -37,46 +37,46 @@ export class RecentMap<V> {
    * @param nowMs must not decrease between calls.
    */
   get(key: string, nowMs: number): V | undefined {
-    if (nowMs - this.#sinceMs >= this.#options.idleMs) this.#turn(nowMs);
-    const recent = this.#recent.get(key);
-    if (recent !== undefined) return recent;
-    const former = this.#former.get(key);
-    if (former === undefined) return undefined;
-    this.#former.delete(key);
-    return this.add(key, former, nowMs);
+    if (nowMs - this.#rotatedAtMs >= this.#options.idleMs) this.#rotate(nowMs);
+    const current = this.#current.get(key);
+    if (current !== undefined) return current;
+    const previous = this.#previous.get(key);
+    if (previous === undefined) return undefined;
+    this.#previous.delete(key);
+    return this.add(key, previous, nowMs);
   }
 
   /** Adds a new entry and returns its value. */
   add(key: string, value: V, nowMs: number): V {
-    const { maxValues, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
-    if (this.#recent.size >= maxValues || this.#keyCharacters >= maxKeyCharacters) this.#turn(nowMs);
-    this.#recent.set(key, value);
+    const { maxEntries, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
+    if (this.#current.size >= maxEntries || this.#keyCharacters >= maxKeyCharacters) this.#rotate(nowMs);
+    this.#current.set(key, value);
     this.#keyCharacters += key.length;
     return value;
   }
 
   clear(): void {
-    this.#recent.clear();
-    this.#former.clear();
+    this.#current.clear();
+    this.#previous.clear();
     this.#keyCharacters = 0;
   }
 
-  #turn(nowMs: number): void {
-    const { idleMs, isNeeded, maxValues, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
-    const isLong = nowMs - this.#sinceMs >= 2 * idleMs;
-    const dropped = isLong ? [this.#former, this.#recent] : [this.#former];
-    this.#former = isLong ? new Map() : this.#recent;
-    this.#recent = new Map();
+  #rotate(nowMs: number): void {
+    const { idleMs, shouldRetain, maxEntries, maxKeyCharacters = MAX_KEY_CHARACTERS } = this.#options;
+    const areBothExpired = nowMs - this.#rotatedAtMs >= 2 * idleMs;
+    const dropped = areBothExpired ? [this.#previous, this.#current] : [this.#previous];
+    this.#previous = areBothExpired ? new Map() : this.#current;
+    this.#current = new Map();
     this.#keyCharacters = 0;
-    this.#sinceMs = nowMs;
-    if (isNeeded === undefined) return;
+    this.#rotatedAtMs = nowMs;
+    if (shouldRetain === undefined) return;
     let count = 0;
     let characters = 0;
     for (const values of dropped)
       for (const [key, value] of values) {
-        if (count >= maxValues || characters >= maxKeyCharacters) return;
-        if (!isNeeded(value, nowMs)) continue;
-        this.#former.set(key, value);
+        if (count >= maxEntries || characters >= maxKeyCharacters) return;
+        if (!shouldRetain(value, nowMs)) continue;
+        this.#previous.set(key, value);
         count++;
         characters += key.length;
       }

@@ -7,7 +7,7 @@ export class TokenBucket {
   readonly #windowSeconds: number;
   /** Null until first use, which means that the bucket is full. */
   #tokens: number | null = null;
-  #sinceMs = 0;
+  #updatedAtMs = 0;
   #perSecond = 0;
 
   /** @param windowSeconds the capacity, in seconds' worth of tokens. */
@@ -20,24 +20,24 @@ export class TokenBucket {
    * @param perSecond the current refill rate.
    */
   take(count: number, perSecond: number, nowMs: number): void {
-    this.#tokens = this.#refilled(perSecond, nowMs) - count;
-    this.#sinceMs = nowMs;
+    this.#tokens = this.#tokensAt(perSecond, nowMs) - count;
+    this.#updatedAtMs = nowMs;
     this.#perSecond = perSecond;
   }
 
   /** Returns the time until the debt is repaid, or 0 if there is none. */
   debtMs(perSecond: number, nowMs: number): number {
-    return Math.max(0, Math.round((-this.#refilled(perSecond, nowMs) / perSecond) * 1000));
+    return Math.max(0, Math.round((-this.#tokensAt(perSecond, nowMs) / perSecond) * 1000));
   }
 
   /** Whether the bucket has refilled at the last known rate, making it equivalent to a new one. */
   isFull(nowMs: number): boolean {
-    return this.#refilled(this.#perSecond, nowMs) >= this.#perSecond * this.#windowSeconds;
+    return this.#tokensAt(this.#perSecond, nowMs) >= this.#perSecond * this.#windowSeconds;
   }
 
-  #refilled(perSecond: number, nowMs: number): number {
-    const most = perSecond * this.#windowSeconds;
-    if (this.#tokens === null) return most;
-    return Math.min(most, this.#tokens + (perSecond * (nowMs - this.#sinceMs)) / 1000);
+  #tokensAt(perSecond: number, nowMs: number): number {
+    const capacity = perSecond * this.#windowSeconds;
+    if (this.#tokens === null) return capacity;
+    return Math.min(capacity, this.#tokens + (perSecond * (nowMs - this.#updatedAtMs)) / 1000);
   }
 }

@@ -1,6 +1,6 @@
 import { MAX_NEW_PARTITIONS } from '../../metadata/topic-limits.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { MAX_THROTTLE_MS, type MeteredRequest, type TopicChanges } from '../quotas.ts';
+import { MAX_THROTTLE_MS, type MeteredRequest, type MutationQuota } from '../quotas.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import type { Metered } from './quota-meters.ts';
 import type { TokenBucket } from './token-bucket.ts';
@@ -12,7 +12,7 @@ const FIRST_STRICT_VERSIONS: Readonly<Record<number, number>> = {
   [ApiKey.CREATE_PARTITIONS]: 3,
 };
 
-export interface TopicChangesOptions {
+export interface MutationQuotaOptions {
   readonly request: MeteredRequest;
   readonly metered: Metered<TokenBucket>;
   readonly image: MetadataImage;
@@ -26,57 +26,57 @@ export interface TopicChangesOptions {
  * reject anyway are free: creating an existing topic, deleting an unknown one, or exceeding the partition
  * limit.
  */
-export class MeteredTopicChanges implements TopicChanges {
-  readonly #options: TopicChangesOptions;
+export class TokenBucketMutationQuota implements MutationQuota {
+  readonly #options: MutationQuotaOptions;
   readonly #isStrict: boolean;
-  #wasRefused = false;
+  #wasRejected = false;
   /** The number of new partitions charged for this request so far. */
-  #newCount = 0;
+  #newPartitionCount = 0;
 
-  constructor(options: TopicChangesOptions) {
+  constructor(options: MutationQuotaOptions) {
     this.#options = options;
     const { apiKey, apiVersion } = options.request;
     this.#isStrict = apiVersion >= (FIRST_STRICT_VERSIONS[apiKey] ?? 0);
   }
 
   get throttleMs(): number {
-    if (this.#isStrict && !this.#wasRefused) return 0;
+    if (this.#isStrict && !this.#wasRejected) return 0;
     const { metered, monotonicMs } = this.#options;
     return Math.min(metered.meter.debtMs(metered.limit, monotonicMs()), MAX_THROTTLE_MS);
   }
 
-  mayCreate(topic: Parameters<TopicChanges['mayCreate']>[0]): boolean {
+  mayCreate(topic: Parameters<MutationQuota['mayCreate']>[0]): boolean {
     const { image, defaultPartitions } = this.#options;
     if (image.topics.byName(topic.name) !== undefined) return true;
-    const asked = topic.numPartitions > 0 ? topic.numPartitions : defaultPartitions;
-    return this.#make(topic.assignments.length || asked);
+    const requested = topic.numPartitions > 0 ? topic.numPartitions : defaultPartitions;
+    return this.#chargeNewPartitions(topic.assignments.length || requested);
   }
 
-  mayDelete({ name, topicId }: Parameters<TopicChanges['mayDelete']>[0]): boolean {
+  mayDelete({ name, topicId }: Parameters<MutationQuota['mayDelete']>[0]): boolean {
     const { topics } = this.#options.image;
     const topic = name === null ? topics.byId(topicId ?? '') : topics.byName(name);
-    return this.#take(topic?.partitionCount ?? 0);
+    return this.#charge(topic?.partitionCount ?? 0);
   }
 
-  mayExtend({ name, count }: Parameters<TopicChanges['mayExtend']>[0]): boolean {
-    const present = this.#options.image.topics.byName(name)?.partitionCount ?? count;
-    return this.#make(Math.max(0, count - present));
+  mayAddPartitions({ name, count }: Parameters<MutationQuota['mayAddPartitions']>[0]): boolean {
+    const currentCount = this.#options.image.topics.byName(name)?.partitionCount ?? count;
+    return this.#chargeNewPartitions(Math.max(0, count - currentCount));
   }
 
-  #make(partitions: number): boolean {
-    if (this.#newCount + partitions > MAX_NEW_PARTITIONS) return true;
-    const isTaken = this.#take(partitions);
-    if (isTaken) this.#newCount += partitions;
-    return isTaken;
+  #chargeNewPartitions(partitions: number): boolean {
+    if (this.#newPartitionCount + partitions > MAX_NEW_PARTITIONS) return true;
+    const isCharged = this.#charge(partitions);
+    if (isCharged) this.#newPartitionCount += partitions;
+    return isCharged;
   }
 
-  #take(partitions: number): boolean {
+  #charge(partitions: number): boolean {
     if (partitions === 0) return true;
     const { metered, monotonicMs } = this.#options;
     const { limit, meter } = metered;
     const nowMs = monotonicMs();
     if (this.#isStrict && meter.debtMs(limit, nowMs) > 0) {
-      this.#wasRefused = true;
+      this.#wasRejected = true;
       return false;
     }
     meter.take(partitions, limit, nowMs);

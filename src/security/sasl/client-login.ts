@@ -1,20 +1,20 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import { clientLoginOf, type JaasFile } from '../../config/jaas-file.ts';
+import { clientEntryFor, type JaasFile } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
 import { ClientSettings } from './oauth/settings-reader.ts';
-import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
+import { CLIENT_MECHANISMS, type SaslClientFactory, createSaslClientFactory } from './jaas-login.ts';
 
 /**
  * Builds a SASL client factory from a client's `sasl.mechanism` and `sasl.jaas.config`, interpreted as in
  * Kafka's clients. Call it only if `security.protocol` uses SASL.
  * @throws BrokerError `CONFIG_INVALID`. The message names the property and contains no secrets.
  */
-export function clientLogin(
+export function saslClientFromProperties(
   ports: SecurityPorts,
   properties: ReadonlyMap<string, string>,
   jaasFile: JaasFile | null = null,
-): LoginFactory {
+): SaslClientFactory {
   const mechanism = properties.get('sasl.mechanism')?.trim() ?? 'GSSAPI';
   if (mechanism === 'GSSAPI')
     throw configError([
@@ -22,10 +22,10 @@ export function clientLogin(
         `${CLIENT_MECHANISMS.join(', ')}`,
     ]);
   const jaas =
-    properties.get('sasl.jaas.config') ?? clientLoginOf(jaasFile?.section('KafkaClient') ?? [], mechanism);
+    properties.get('sasl.jaas.config') ?? clientEntryFor(jaasFile?.section('KafkaClient') ?? [], mechanism);
   if (jaas === null) throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
   try {
-    return loginFactory(ports, mechanism, jaas, new ClientSettings(properties));
+    return createSaslClientFactory(ports, mechanism, jaas, new ClientSettings(properties));
   } catch (error) {
     if (error instanceof BrokerError) throw error;
     const problem = error instanceof Error ? error.message : String(error);

@@ -30,7 +30,9 @@ function settingsOf(
   return new MechanismSettings(developmentConfig(settings, host), listener, 'PLAIN');
 }
 
-const usersOf = (settings: MechanismSettings): string[] => [...(settings.jaas()?.options.keys() ?? [])];
+const usersOf = (settings: MechanismSettings): string[] => [
+  ...(settings.serverLoginModule()?.options.keys() ?? []),
+];
 
 test("sasl.jaas.config overrides the listener's section, which overrides KafkaServer", () => {
   const inline = { 'listener.name.external.plain.sasl.jaas.config': `${PLAIN} user_cleo="c";` };
@@ -47,14 +49,17 @@ test('a node authenticates as the first user in its section, regardless of line 
     Buffer.from(windows, 'utf16le'),
   ])
     assert.deepEqual(
-      [...(settingsOf('INTERNAL', content).clientJaas()?.options.values() ?? [])],
+      [...(settingsOf('INTERNAL', content).clientLoginModule()?.options.values() ?? [])],
       ['node', 's3'],
     );
 });
 
 test('the error for a malformed file names the file but no passwords', () => {
-  assert.throws(() => settingsOf('INTERNAL', Buffer.from(`KafkaServer { ${PLAIN} user_a="secret";`)).jaas(), {
-    message:
-      'Cannot use the JAAS file /etc/jaas.conf (KAFKA_OPTS): the section KafkaServer does not end with };',
-  });
+  assert.throws(
+    () => settingsOf('INTERNAL', Buffer.from(`KafkaServer { ${PLAIN} user_a="secret";`)).serverLoginModule(),
+    {
+      message:
+        'Cannot use the JAAS file /etc/jaas.conf (KAFKA_OPTS): the section KafkaServer does not end with };',
+    },
+  );
 });

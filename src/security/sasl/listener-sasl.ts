@@ -5,19 +5,19 @@ import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
-import { listenerTokens } from './oauth/listener-tokens.ts';
+import { createListenerValidator } from './oauth/listener-tokens.ts';
 import { OAuthServer } from './oauth/oauth-server.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
 import { CLIENT_MECHANISMS } from './jaas-login.ts';
-import { scramAccounts } from './scram-accounts.ts';
-import { type FindAccount, ScramServer } from './scram-server.ts';
-import { TokenKeys } from './token-keys.ts';
+import { createAccountLookup } from './scram-accounts.ts';
+import { type AccountLookup, ScramServer } from './scram-server.ts';
+import { DelegationTokenKeys } from './token-keys.ts';
 import type { ServerMechanism } from './server-mechanism.ts';
 
 /** A SASL mechanism that is enabled on a listener. */
 export interface EnabledMechanism {
   /** Creates the server side of one exchange. */
-  readonly start: () => ServerMechanism;
+  readonly createServer: () => ServerMechanism;
   /** The maximum session lifetime (`connections.max.reauth.ms`), or 0 for no limit. */
   readonly maxSessionMs: number;
 }
@@ -38,67 +38,67 @@ export interface ListenerSaslDependencies {
 
 interface MechanismDependencies {
   readonly ports: SecurityPorts;
-  readonly accounts: FindAccount;
+  readonly accounts: AccountLookup;
   readonly onProblem: (problem: string) => void;
 }
 
-const ENABLED = 'sasl.enabled.mechanisms';
+const ENABLED_MECHANISMS = 'sasl.enabled.mechanisms';
 
 /**
  * Builds a listener's SASL configuration from `sasl.enabled.mechanisms` and its JAAS login modules. Returns
  * null if the listener does not use SASL.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function listenerSasl(
+export function createListenerSasl(
   config: BrokerConfig,
   endpoint: ListenerEndpoint,
   { ports, image, onProblem = () => {} }: ListenerSaslDependencies,
 ): ListenerSasl | null {
   const { listenerName, securityProtocol } = endpoint;
   if (!securityProtocol.startsWith('SASL_')) return null;
-  const names = config.getForListener(listenerName, ENABLED);
-  const unknown = names.filter((name) => !CLIENT_MECHANISMS.includes(name));
-  if (unknown.length > 0 || names.length === 0) {
-    const [name = ''] = unknown;
-    const why = name === 'GSSAPI' ? 'Kerberos is not supported' : `unsupported mechanism "${name}"`;
-    const problem = `${why}; enable one or more of these for listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
-    const own = `listener.name.${listenerName.toLowerCase()}.${ENABLED}`;
+  const names = config.getForListener(listenerName, ENABLED_MECHANISMS);
+  const unsupported = names.filter((name) => !CLIENT_MECHANISMS.includes(name));
+  if (unsupported.length > 0 || names.length === 0) {
+    const [name = ''] = unsupported;
+    const reason = name === 'GSSAPI' ? 'Kerberos is not supported' : `unsupported mechanism "${name}"`;
+    const problem = `${reason}; enable one or more of these for listener ${listenerName}: ${CLIENT_MECHANISMS.join(', ')}`;
+    const listenerSetting = `listener.name.${listenerName.toLowerCase()}.${ENABLED_MECHANISMS}`;
     throw configError([
-      config.isSetForListener(listenerName, ENABLED)
-        ? `${own} = "${names.join()}" is not valid; ${problem}`
-        : config.complaint(ENABLED, problem),
+      config.isSetForListener(listenerName, ENABLED_MECHANISMS)
+        ? `${listenerSetting} = "${names.join()}" is not valid; ${problem}`
+        : config.formatProblem(ENABLED_MECHANISMS, problem),
     ]);
   }
   const secretKey = config.get('delegation.token.secret.key');
-  const tokenKeys = secretKey === null ? null : new TokenKeys(ports.secrets, secretKey.reveal());
-  const dependencies = { ports, accounts: scramAccounts(ports, image, tokenKeys), onProblem };
+  const tokenKeys = secretKey === null ? null : new DelegationTokenKeys(ports.secrets, secretKey.reveal());
+  const dependencies = { ports, accounts: createAccountLookup(ports, image, tokenKeys), onProblem };
   return {
     mechanisms: new Map(
       names.map((name) => {
         const settings = new MechanismSettings(config, listenerName, name);
         const maxSessionMs = Math.max(0, settings.get('connections.max.reauth.ms'));
-        return [name, { start: startOf(name, settings, dependencies), maxSessionMs }];
+        return [name, { createServer: serverFactory(name, settings, dependencies), maxSessionMs }];
       }),
     ),
   };
 }
 
-function startOf(
+function serverFactory(
   name: string,
   settings: MechanismSettings,
   { ports, accounts, onProblem }: MechanismDependencies,
 ): () => ServerMechanism {
-  const scram = SCRAM_MECHANISMS.find((known) => known.name === name);
+  const scram = SCRAM_MECHANISMS.find((candidate) => candidate.name === name);
   if (scram !== undefined) return () => new ScramServer(ports.secrets, scram, accounts);
   if (name === 'OAUTHBEARER') {
-    const check = listenerTokens(ports, settings, onProblem);
-    return () => new OAuthServer(check);
+    const validateToken = createListenerValidator(ports, settings, onProblem);
+    return () => new OAuthServer(validateToken);
   }
-  const login = settings.jaas();
-  if (login === null)
+  const loginModule = settings.serverLoginModule();
+  if (loginModule === null)
     throw configError([
-      `${settings.jaasName} must be set to define the ${name} users as user_NAME="PASSWORD"`,
+      `${settings.jaasConfigName} must be set to define the ${name} users as user_NAME="PASSWORD"`,
     ]);
-  const users = plainUsers(login.options);
+  const users = plainUsers(loginModule.options);
   return () => new PlainServer(ports.secrets, users);
 }

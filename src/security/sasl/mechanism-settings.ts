@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { BrokerConfigName, BrokerConfigValue } from '../../config/broker-configs.ts';
-import { type JaasLogin, parseJaasLogin } from '../../config/jaas.ts';
-import { clientLoginOf, loginOfMechanism } from '../../config/jaas-file.ts';
+import { type JaasEntry, parseJaasEntry } from '../../config/jaas.ts';
+import { clientEntryFor, entryForMechanism } from '../../config/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 
 /**
@@ -10,7 +10,7 @@ import { configError } from '../../config/settings.ts';
  */
 export class MechanismSettings {
   /** The fully prefixed name of `sasl.jaas.config`. */
-  readonly jaasName: string;
+  readonly jaasConfigName: string;
   readonly #config: BrokerConfig;
   readonly #scopes: readonly string[];
   readonly #listenerName: string;
@@ -21,7 +21,7 @@ export class MechanismSettings {
     this.#listenerName = listenerName;
     this.#mechanism = mechanism;
     this.#scopes = [`${listenerName}.${mechanism}`, listenerName];
-    this.jaasName = `${prefixOf(this.#scopes[0] as string)}sasl.jaas.config`;
+    this.jaasConfigName = `${prefixOf(this.#scopes[0] as string)}sasl.jaas.config`;
   }
 
   /** Returns a config's effective value. */
@@ -40,24 +40,24 @@ export class MechanismSettings {
    * Returns the JAAS login module with which the listener authenticates clients, or null if there is none.
    * @throws BrokerError `CONFIG_INVALID`
    */
-  jaas(): JaasLogin | null {
-    return this.#inline() ?? loginOfMechanism(this.#section(), this.#mechanism);
+  serverLoginModule(): JaasEntry | null {
+    return this.#inlineLoginModule() ?? entryForMechanism(this.#jaasFileSection(), this.#mechanism);
   }
 
   /**
    * Returns the JAAS login module that this node uses as a client, or null if there is none.
    * @throws BrokerError `CONFIG_INVALID`
    */
-  clientJaas(): JaasLogin | null {
-    return this.#inline() ?? clientLoginOf(this.#section(), this.#mechanism);
+  clientLoginModule(): JaasEntry | null {
+    return this.#inlineLoginModule() ?? clientEntryFor(this.#jaasFileSection(), this.#mechanism);
   }
 
-  #inline(): JaasLogin | null {
-    const text = this.#config.settingText(this.jaasName);
-    return text === undefined ? null : this.checked(() => parseJaasLogin(text));
+  #inlineLoginModule(): JaasEntry | null {
+    const text = this.#config.settingText(this.jaasConfigName);
+    return text === undefined ? null : this.withJaasErrorContext(() => parseJaasEntry(text));
   }
 
-  #section(): readonly JaasLogin[] {
+  #jaasFileSection(): readonly JaasEntry[] {
     return (
       this.#config.jaasFile?.section(`${this.#listenerName.toLowerCase()}.KafkaServer`, 'KafkaServer') ?? []
     );
@@ -67,12 +67,12 @@ export class MechanismSettings {
    * Runs `read` and attributes any error to the JAAS setting or file.
    * @throws BrokerError `CONFIG_INVALID`
    */
-  checked<Result>(read: () => Result): Result {
+  withJaasErrorContext<Result>(read: () => Result): Result {
     try {
       return read();
     } catch (error) {
-      const isInline = this.#config.settingText(this.jaasName) !== undefined;
-      const source = isInline ? this.jaasName : (this.#config.jaasFile?.path ?? this.jaasName);
+      const isInline = this.#config.settingText(this.jaasConfigName) !== undefined;
+      const source = isInline ? this.jaasConfigName : (this.#config.jaasFile?.path ?? this.jaasConfigName);
       throw configError([`${source} is not valid: ${(error as Error).message}`]);
     }
   }

@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { configError } from '../../config/settings.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
-import { CLIENT_MECHANISMS, type LoginFactory, loginFactory } from './jaas-login.ts';
+import { CLIENT_MECHANISMS, type SaslClientFactory, createSaslClientFactory } from './jaas-login.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
 
 /**
@@ -11,22 +11,26 @@ import { MechanismSettings } from './mechanism-settings.ts';
  * the credentials from the listener's `sasl.jaas.config`. Call it only for a SASL listener.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function peerLogin(ports: SecurityPorts, config: BrokerConfig, listenerName: string): LoginFactory {
+export function peerSaslClientFactory(
+  ports: SecurityPorts,
+  config: BrokerConfig,
+  listenerName: string,
+): SaslClientFactory {
   const setting = config.controllerListenerNames.includes(listenerName.toUpperCase())
     ? 'sasl.mechanism.controller.protocol'
     : 'sasl.mechanism.inter.broker.protocol';
   const mechanism = config.get(setting);
   const settings = new MechanismSettings(config, listenerName, mechanism);
-  const name = settings.jaasName;
+  const name = settings.jaasConfigName;
   if (mechanism === 'GSSAPI')
     throw configError([
-      config.complaint(setting, `Kerberos is not supported; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
+      config.formatProblem(setting, `Kerberos is not supported; allowed: ${CLIENT_MECHANISMS.join(', ')}`),
     ]);
-  const jaas = settings.clientJaas();
+  const jaas = settings.clientLoginModule();
   if (jaas === null)
     throw configError([`${name} must be set to the credentials with which nodes authenticate to each other`]);
   try {
-    return loginFactory(ports, mechanism, jaas, settings);
+    return createSaslClientFactory(ports, mechanism, jaas, settings);
   } catch (error) {
     if (error instanceof BrokerError) throw error;
     const problem = error instanceof Error ? error.message : String(error);

@@ -1,7 +1,7 @@
-import type { LoginStep, SaslLogin } from '../peer-security.ts';
+import type { SaslResponseCallback, SaslClient } from '../peer-security.ts';
 
 /** The client side of PLAIN (RFC 4616). */
-export class PlainLogin implements SaslLogin {
+export class PlainClient implements SaslClient {
   readonly mechanism = 'PLAIN';
   readonly #user: string;
   readonly #password: string;
@@ -11,11 +11,11 @@ export class PlainLogin implements SaslLogin {
     this.#password = password;
   }
 
-  first(): Buffer {
+  initialResponse(): Buffer {
     return Buffer.from(`\0${this.#user}\0${this.#password}`);
   }
 
-  next(challenge: Buffer, done: LoginStep): void {
+  evaluateChallenge(challenge: Buffer, done: SaslResponseCallback): void {
     done(challenge.length === 0 ? null : new Error('the server sent an unexpected challenge for PLAIN'));
   }
 }

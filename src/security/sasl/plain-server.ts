@@ -1,18 +1,18 @@
 import type { Secrets } from '../../io/secrets.ts';
-import { completeFor, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
+import { authenticatedAs, rejected, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
 /** Passwords by username. */
 export type PlainUsers = ReadonlyMap<string, string>;
 
-const USER_OPTION = 'user_';
-const NOTHING = Buffer.alloc(0);
+const USER_OPTION_PREFIX = 'user_';
+const EMPTY_TOKEN = Buffer.alloc(0);
 
 /** Extracts the users from `PlainLoginModule` options of the form `user_anna="password"`. */
 export function plainUsers(options: ReadonlyMap<string, string>): PlainUsers {
   return new Map(
     [...options]
-      .filter(([name]) => name.startsWith(USER_OPTION))
-      .map(([name, password]) => [name.slice(USER_OPTION.length), password]),
+      .filter(([name]) => name.startsWith(USER_OPTION_PREFIX))
+      .map(([name, password]) => [name.slice(USER_OPTION_PREFIX.length), password]),
   );
 }
 
@@ -28,30 +28,30 @@ export class PlainServer implements ServerMechanism {
 
   /** The error messages match Kafka's. */
   step(token: Buffer, done: (step: ServerStep) => void): void {
-    done(this.#check(token.toString().split('\0')));
+    done(this.#authenticate(token.toString().split('\0')));
   }
 
-  #check(parts: readonly string[]): ServerStep {
+  #authenticate(parts: readonly string[]): ServerStep {
     const [authorizationId = '', user = '', password = ''] = parts;
     if (parts.length !== 3)
-      return refused(`Invalid SASL/PLAIN response: expected 3 tokens, got ${Math.min(parts.length, 4)}`);
-    if (user === '') return refused('Authentication failed: username not specified');
-    if (password === '') return refused('Authentication failed: password not specified');
+      return rejected(`Invalid SASL/PLAIN response: expected 3 tokens, got ${Math.min(parts.length, 4)}`);
+    if (user === '') return rejected('Authentication failed: username not specified');
+    if (password === '') return rejected('Authentication failed: password not specified');
     const expected = this.#users.get(user);
     // Compare even for an unknown user, so that timing does not reveal which users exist.
-    const isRight = areAlike(this.#secrets, password, expected ?? '');
-    if (!isRight || expected === undefined)
-      return refused('Authentication failed: Invalid username or password');
+    const passwordMatches = constantTimeEquals(this.#secrets, password, expected ?? '');
+    if (!passwordMatches || expected === undefined)
+      return rejected('Authentication failed: Invalid username or password');
     if (authorizationId !== '' && authorizationId !== user)
-      return refused(
+      return rejected(
         'Authentication failed: Client requested an authorization id that is different from username',
       );
-    return completeFor(user, NOTHING);
+    return authenticatedAs(user, EMPTY_TOKEN);
   }
 }
 
 /** Compares HMACs so that timing reveals neither the length nor a prefix of the correct password. */
-function areAlike(secrets: Secrets, a: string, b: string): boolean {
+function constantTimeEquals(secrets: Secrets, a: string, b: string): boolean {
   const key = secrets.random(32);
   return secrets.areEqual(
     secrets.hmac('sha256', key, Buffer.from(a)),

@@ -1,31 +1,31 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
-import { PlainLogin } from './plain-login.ts';
+import { PlainClient } from './plain-login.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
 
 const USERS = plainUsers(new Map(Object.entries({ username: 'node', user_anna: 'geheim', user_ben: '' })));
 
 function step(token: Buffer | string): string {
-  let found = null as ServerStep | null;
-  new PlainServer(nodeSecrets, USERS).step(Buffer.from(token), (answer) => (found = answer));
-  const { kind, ...rest } = found as ServerStep;
+  let result = null as ServerStep | null;
+  new PlainServer(nodeSecrets, USERS).step(Buffer.from(token), (serverStep) => (result = serverStep));
+  const { kind, ...rest } = result as ServerStep;
   if ('identity' in rest) return rest.identity.principal;
   return 'message' in rest ? (rest.message ?? '') : kind;
 }
 
 test('a correct password authenticates the user', () => {
-  assert.equal(step(new PlainLogin('anna', 'geheim').first()), 'User:anna');
+  assert.equal(step(new PlainClient('anna', 'geheim').initialResponse()), 'User:anna');
   assert.equal(step('anna\0anna\0geheim'), 'User:anna');
 });
 
 test("rejects invalid credentials with Kafka's error messages", () => {
-  const wrong = 'Authentication failed: Invalid username or password';
+  const invalidCredentials = 'Authentication failed: Invalid username or password';
   const cases: Readonly<Record<string, string>> = {
-    '\0anna\0geheim ': wrong,
-    '\0nobody\0geheim': wrong,
-    '\0node\0geheim': wrong,
+    '\0anna\0geheim ': invalidCredentials,
+    '\0nobody\0geheim': invalidCredentials,
+    '\0node\0geheim': invalidCredentials,
     '\0\0geheim': 'Authentication failed: username not specified',
     '\0ben\0': 'Authentication failed: password not specified',
     'ben\0anna\0geheim':

@@ -1,25 +1,25 @@
 import type { Secrets, SecurityPorts } from '../../io/secrets.ts';
-import { MIN_ITERATIONS, SCRAM_MECHANISMS, scramKeys, type ScramMechanism } from './scram.ts';
+import { MIN_ITERATIONS, SCRAM_MECHANISMS, deriveScramKeys, type ScramMechanism } from './scram.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { scramKey } from '../../metadata/record-table.ts';
 import type { AlterUserScramCredentialsRequest } from '../../protocol/messages/alter-user-scram-credentials.ts';
-import type { FindAccount, ScramAccount, ScramCredential, ScramSalting } from './scram-server.ts';
-import type { TokenKeys } from './token-keys.ts';
+import type { AccountLookup, ScramAccount, ScramCredential, ScramSalting } from './scram-server.ts';
+import type { DelegationTokenKeys } from './token-keys.ts';
 
 /** Maximum number of cached delegation token credentials. */
-const MAX_REMEMBERED = 1000;
+const MAX_CACHED_CREDENTIALS = 1000;
 /** How many real credentials are sampled as templates for the fake credential of an unknown user. */
-const MAX_EXAMPLES = 16;
+const MAX_SAMPLES = 16;
 
 /**
  * Returns a lookup over the SCRAM users and delegation tokens in the latest metadata image.
  * @param keys null if delegation tokens are disabled.
  */
-export function scramAccounts(
+export function createAccountLookup(
   ports: SecurityPorts,
   image: () => MetadataImage,
-  keys: TokenKeys | null,
-): FindAccount {
+  keys: DelegationTokenKeys | null,
+): AccountLookup {
   const tokens = keys === null ? null : new TokenAccounts(ports, image, keys);
   return (mechanism, user, isToken, done) => {
     if (isToken) {
@@ -30,19 +30,19 @@ export function scramAccounts(
     const { scram } = image();
     const record = scram.records.get(scramKey({ mechanism: mechanism.id, name: user }));
     const identity = { principal: `User:${user}`, isTokenAuthenticated: false, expiresAtMs: null };
-    if (record === undefined) done(null, examplesOf(scram, mechanism));
+    if (record === undefined) done(null, sampleCredentials(scram, mechanism));
     else done({ credential: record.value, identity });
   };
 }
 
 /** Returns a sample of the existing credentials for a mechanism. */
-function examplesOf({ records }: MetadataImage['scram'], { id }: ScramMechanism): ScramSalting[] {
-  const examples: ScramSalting[] = [];
+function sampleCredentials({ records }: MetadataImage['scram'], { id }: ScramMechanism): ScramSalting[] {
+  const samples: ScramSalting[] = [];
   for (const { value } of records.values()) {
-    if (value.mechanism === id) examples.push(value);
-    if (examples.length >= MAX_EXAMPLES) break;
+    if (value.mechanism === id) samples.push(value);
+    if (samples.length >= MAX_SAMPLES) break;
   }
-  return examples;
+  return samples;
 }
 
 /**
@@ -52,11 +52,11 @@ function examplesOf({ records }: MetadataImage['scram'], { id }: ScramMechanism)
 class TokenAccounts {
   readonly #ports: SecurityPorts;
   readonly #image: () => MetadataImage;
-  readonly #keys: TokenKeys;
+  readonly #keys: DelegationTokenKeys;
   /** Keyed by mechanism and token ID, oldest first. */
   readonly #credentials = new Map<string, ScramCredential>();
 
-  constructor(ports: SecurityPorts, image: () => MetadataImage, keys: TokenKeys) {
+  constructor(ports: SecurityPorts, image: () => MetadataImage, keys: DelegationTokenKeys) {
     this.#ports = ports;
     this.#image = image;
     this.#keys = keys;
@@ -73,11 +73,15 @@ class TokenAccounts {
     this.#credentialOf(mechanism, tokenId, (credential) => done({ credential, identity }));
   }
 
-  #credentialOf(mechanism: ScramMechanism, tokenId: string, done: (found: ScramCredential) => void): void {
+  #credentialOf(
+    mechanism: ScramMechanism,
+    tokenId: string,
+    done: (credential: ScramCredential) => void,
+  ): void {
     const key = `${mechanism.id}:${tokenId}`;
-    const known = this.#credentials.get(key);
-    if (known !== undefined) {
-      done(known);
+    const cached = this.#credentials.get(key);
+    if (cached !== undefined) {
+      done(cached);
       return;
     }
     const { hash } = mechanism;
@@ -85,10 +89,11 @@ class TokenAccounts {
     const password = this.#keys.hmacOf(tokenId).toString('base64');
     const { secrets } = this.#ports;
     secrets.saltPassword(hash, password, salting, (salted) => {
-      const credential = { ...salting, ...scramKeys(secrets, hash, salted) };
+      const credential = { ...salting, ...deriveScramKeys(secrets, hash, salted) };
       this.#credentials.set(key, credential);
       const [oldest] = this.#credentials.keys();
-      if (this.#credentials.size > MAX_REMEMBERED && oldest !== undefined) this.#credentials.delete(oldest);
+      if (this.#credentials.size > MAX_CACHED_CREDENTIALS && oldest !== undefined)
+        this.#credentials.delete(oldest);
       done(credential);
     });
   }
@@ -106,7 +111,7 @@ export function withScramKeys(
     const mechanism = SCRAM_MECHANISMS.find(({ id }) => id === upsertion.mechanism);
     return mechanism === undefined
       ? upsertion
-      : { ...upsertion, ...scramKeys(secrets, mechanism.hash, upsertion.saltedPassword) };
+      : { ...upsertion, ...deriveScramKeys(secrets, mechanism.hash, upsertion.saltedPassword) };
   });
   return { ...request, upsertions };
 }

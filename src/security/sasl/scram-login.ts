@@ -1,6 +1,6 @@
 import type { Secrets } from '../../io/secrets.ts';
-import type { LoginStep, SaslLogin } from '../peer-security.ts';
-import { MIN_ITERATIONS, type ScramMechanism, scramKeys } from './scram.ts';
+import type { SaslResponseCallback, SaslClient } from '../peer-security.ts';
+import { MIN_ITERATIONS, type ScramMechanism, deriveScramKeys } from './scram.ts';
 
 export interface ScramUser {
   readonly user: string;
@@ -9,19 +9,19 @@ export interface ScramUser {
   readonly isToken: boolean;
 }
 
-const HEADER = 'n,,';
+const GS2_HEADER = 'n,,';
 const SERVER_FIRST = /^r=([!-+\--~]+),s=([A-Za-z0-9+/]+={0,2}),i=(\d{1,7})(?:,|$)/;
 const NONCE_BYTES = 18;
 
 /** The client side of SCRAM (RFC 5802), without channel binding. */
-export class ScramLogin implements SaslLogin {
+export class ScramClient implements SaslClient {
   readonly mechanism: string;
   readonly #secrets: Secrets;
   readonly #mechanism: ScramMechanism;
   readonly #user: ScramUser;
   readonly #nonce: string;
   /** The expected server signature. Null until the client proof has been computed. */
-  #expected: Buffer | null = null;
+  #serverSignature: Buffer | null = null;
 
   constructor(secrets: Secrets, mechanism: ScramMechanism, user: ScramUser) {
     this.#secrets = secrets;
@@ -31,23 +31,23 @@ export class ScramLogin implements SaslLogin {
     this.#nonce = secrets.random(NONCE_BYTES).toString('base64url');
   }
 
-  first(): Buffer {
-    return Buffer.from(`${HEADER}${this.#firstBare()}`);
+  initialResponse(): Buffer {
+    return Buffer.from(`${GS2_HEADER}${this.#clientFirstBare()}`);
   }
 
-  next(challenge: Buffer, done: LoginStep): void {
+  evaluateChallenge(challenge: Buffer, done: SaslResponseCallback): void {
     const text = challenge.toString();
-    if (this.#expected !== null) done(this.#check(text, this.#expected));
-    else this.#prove(text, done);
+    if (this.#serverSignature !== null) done(this.#verifyServerFinal(text, this.#serverSignature));
+    else this.#computeClientFinal(text, done);
   }
 
-  #firstBare(): string {
+  #clientFirstBare(): string {
     const { user, isToken } = this.#user;
     const name = user.replaceAll('=', '=3D').replaceAll(',', '=2C');
     return `n=${name},r=${this.#nonce}${isToken ? ',tokenauth=true' : ''}`;
   }
 
-  #prove(serverFirst: string, done: LoginStep): void {
+  #computeClientFinal(serverFirst: string, done: SaslResponseCallback): void {
     const [, nonce = '', saltText = '', iterationsText = ''] = SERVER_FIRST.exec(serverFirst) ?? [];
     const iterations = Number(iterationsText);
     if (!nonce.startsWith(this.#nonce) || nonce === this.#nonce)
@@ -60,18 +60,18 @@ export class ScramLogin implements SaslLogin {
     const salting = { salt: Buffer.from(saltText, 'base64'), iterations };
     const secrets = this.#secrets;
     return secrets.saltPassword(hash, this.#user.password, salting, (salted) => {
-      const withoutProof = `c=${Buffer.from(HEADER).toString('base64')},r=${nonce}`;
-      const message = Buffer.from(`${this.#firstBare()},${serverFirst},${withoutProof}`);
-      const { storedKey, serverKey } = scramKeys(secrets, hash, salted);
+      const withoutProof = `c=${Buffer.from(GS2_HEADER).toString('base64')},r=${nonce}`;
+      const message = Buffer.from(`${this.#clientFirstBare()},${serverFirst},${withoutProof}`);
+      const { storedKey, serverKey } = deriveScramKeys(secrets, hash, salted);
       const clientKey = secrets.hmac(hash, salted, Buffer.from('Client Key'));
       const signature = secrets.hmac(hash, storedKey, message);
       const proof = Buffer.from(clientKey.map((byte, i) => byte ^ (signature[i] as number)));
-      this.#expected = secrets.hmac(hash, serverKey, message);
+      this.#serverSignature = secrets.hmac(hash, serverKey, message);
       done(Buffer.from(`${withoutProof},p=${proof.toString('base64')}`));
     });
   }
 
-  #check(serverFinal: string, expected: Buffer): null | Error {
+  #verifyServerFinal(serverFinal: string, expected: Buffer): null | Error {
     const [, signature = ''] = /^v=([A-Za-z0-9+/]+={0,2})(?:,|$)/.exec(serverFinal) ?? [];
     return this.#secrets.areEqual(Buffer.from(signature, 'base64'), expected)
       ? null

@@ -1,7 +1,7 @@
 import type { Secrets } from '../../io/secrets.ts';
 import type { ScramMechanism } from './scram.ts';
 import { MIN_ITERATIONS } from './scram.ts';
-import { type Identity, refused, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
+import { type Identity, rejected, type ServerMechanism, type ServerStep } from './server-mechanism.ts';
 
 /** What the server stores instead of a password. */
 export interface ScramCredential {
@@ -24,11 +24,11 @@ export type ScramSalting = Pick<ScramCredential, 'salt' | 'iterations'>;
  * Looks up a user or delegation token and calls `done`, possibly synchronously, with null if it does not
  * exist. In that case, `samples` are real credentials that the fake challenge should resemble.
  */
-export type FindAccount = (
+export type AccountLookup = (
   mechanism: ScramMechanism,
   user: string,
   isToken: boolean,
-  done: (account: ScramAccount | null, examples?: readonly ScramSalting[]) => void,
+  done: (account: ScramAccount | null, samples?: readonly ScramSalting[]) => void,
 ) => void;
 
 /** The client-first message: `n,[a=authorization ID],[m=…,]n=user,r=nonce[,extension=value]…`. */
@@ -37,7 +37,7 @@ const CLIENT_FIRST =
 /** The client-final message: `c=header,r=nonce[,extension=value]…,p=proof`. */
 const CLIENT_FINAL = /^(c=([A-Za-z0-9+/=]*),r=([!-+\--~]+)(?:,[A-Za-z]+=[^,\0]+)*),p=([A-Za-z0-9+/]+={0,2})$/;
 
-const NONCE_TWICE =
+const DUPLICATED_NONCE_DETAIL =
   'the client prepended its nonce to the server nonce, as librdkafka does before version 2.6.1';
 const NONCE_BYTES = 18;
 const SALT_BYTES = 20;
@@ -47,7 +47,7 @@ const TEXT_SALT = /^[\da-z]+$/;
  * The key from which fake salts for unknown users are derived, one per `Secrets` instance. A salt must be the
  * same on every attempt and every listener, or it would reveal that the user does not exist.
  */
-const imaginaryKeys = new WeakMap<Secrets, Buffer>();
+const fakeSaltKeys = new WeakMap<Secrets, Buffer>();
 
 interface Challenge {
   readonly account: ScramAccount | null;
@@ -65,57 +65,57 @@ interface Challenge {
 export class ScramServer implements ServerMechanism {
   readonly #secrets: Secrets;
   readonly #mechanism: ScramMechanism;
-  readonly #find: FindAccount;
+  readonly #findAccount: AccountLookup;
   #challenge: Challenge | null = null;
 
-  constructor(secrets: Secrets, mechanism: ScramMechanism, find: FindAccount) {
+  constructor(secrets: Secrets, mechanism: ScramMechanism, findAccount: AccountLookup) {
     this.#secrets = secrets;
     this.#mechanism = mechanism;
-    this.#find = find;
+    this.#findAccount = findAccount;
   }
 
   step(token: Buffer, done: (step: ServerStep) => void): void {
     const text = token.toString();
-    if (this.#challenge === null) this.#begin(text, done);
-    else done(this.#finish(text, this.#challenge));
+    if (this.#challenge === null) this.#handleClientFirst(text, done);
+    else done(this.#handleClientFinal(text, this.#challenge));
   }
 
-  #begin(text: string, done: (step: ServerStep) => void): void {
+  #handleClientFirst(text: string, done: (step: ServerStep) => void): void {
     const match = CLIENT_FIRST.exec(text);
-    if (match === null) return done(refused());
+    if (match === null) return done(rejected());
     const [, header = '', authorizationId, firstBare = '', saslName = '', clientNonce = '', extensions = ''] =
       match;
-    const user = unescaped(saslName);
+    const user = decodeSaslName(saslName);
     const isToken = extensions.split(',').includes('tokenauth=true');
-    if (authorizationId !== undefined && unescaped(authorizationId) !== user)
+    if (authorizationId !== undefined && decodeSaslName(authorizationId) !== user)
       return done(
-        refused(
+        rejected(
           'Authentication failed: Client requested an authorization id that is different from username',
         ),
       );
-    return this.#find(this.#mechanism, user, isToken, (account, examples = []) => {
-      const credential = account?.credential ?? imaginary(this.#secrets, this.#mechanism, user, examples);
-      done(this.#ask(account, credential, { header, firstBare, clientNonce }));
+    return this.#findAccount(this.#mechanism, user, isToken, (account, samples = []) => {
+      const credential = account?.credential ?? fakeCredential(this.#secrets, this.#mechanism, user, samples);
+      done(this.#createChallenge(account, credential, { header, firstBare, clientNonce }));
     });
   }
 
-  #ask(
+  #createChallenge(
     account: ScramAccount | null,
     credential: ScramCredential,
-    first: {
+    clientFirst: {
       readonly header: string;
       readonly firstBare: string;
       readonly clientNonce: string;
     },
   ): ServerStep {
-    const { header, firstBare, clientNonce } = first;
+    const { header, firstBare, clientNonce } = clientFirst;
     const nonce = clientNonce + this.#secrets.random(NONCE_BYTES).toString('base64url');
     const serverFirst = `r=${nonce},s=${credential.salt.toString('base64')},i=${credential.iterations}`;
     this.#challenge = { account, credential, header, firstBare, serverFirst, nonce };
     return { kind: 'challenge', token: Buffer.from(serverFirst) };
   }
 
-  #finish(text: string, challenge: Challenge): ServerStep {
+  #handleClientFinal(text: string, challenge: Challenge): ServerStep {
     const { hash } = this.#mechanism;
     const { account, credential, header, firstBare, serverFirst } = challenge;
     const [, withoutProof = '', binding = '', nonce = '', proofText = ''] = CLIENT_FINAL.exec(text) ?? [];
@@ -124,36 +124,38 @@ export class ScramServer implements ServerMechanism {
     const signature = secrets.hmac(hash, credential.storedKey, message);
     const proof = Buffer.from(proofText, 'base64');
     const clientKey = Buffer.from(signature.map((byte, i) => byte ^ (proof[i] ?? 0)));
-    const isProven = secrets.areEqual(secrets.hash(hash, clientKey), credential.storedKey);
-    const isWhole =
+    const isProofValid = secrets.areEqual(secrets.hash(hash, clientKey), credential.storedKey);
+    const isWellFormed =
       proof.length === signature.length &&
       nonce === challenge.nonce &&
       Buffer.from(binding, 'base64').toString() === header;
     if (nonce.endsWith(challenge.nonce) && nonce !== challenge.nonce)
-      return { kind: 'refused', message: null, detail: NONCE_TWICE };
-    if (!isProven || !isWhole || account === null) return refused();
+      return { kind: 'refused', message: null, detail: DUPLICATED_NONCE_DETAIL };
+    if (!isProofValid || !isWellFormed || account === null) return rejected();
     const token = Buffer.from(`v=${secrets.hmac(hash, credential.serverKey, message).toString('base64')}`);
     return { kind: 'complete', token, identity: account.identity };
   }
 }
 
 /** Derives a plausible credential for an unknown user. No proof can match it. */
-function imaginary(
+function fakeCredential(
   secrets: Secrets,
   { hash }: ScramMechanism,
   user: string,
-  examples: readonly ScramSalting[],
+  samples: readonly ScramSalting[],
 ): ScramCredential {
-  const imaginaryKey = imaginaryKeys.get(secrets) ?? secrets.random(32);
-  imaginaryKeys.set(secrets, imaginaryKey);
-  const key = secrets.hmac(hash, imaginaryKey, Buffer.from(user));
-  const example = examples[key.readUInt8(key.length - 1) % examples.length];
-  const drawn = key.subarray(0, example?.salt.length ?? SALT_BYTES);
-  const isText = example !== undefined && TEXT_SALT.test(example.salt.toString('latin1'));
-  const salt = isText ? Buffer.from(Array.from(drawn, (byte) => (byte % 36).toString(36)).join('')) : drawn;
-  return { salt, storedKey: key, serverKey: key, iterations: example?.iterations ?? MIN_ITERATIONS };
+  const fakeSaltKey = fakeSaltKeys.get(secrets) ?? secrets.random(32);
+  fakeSaltKeys.set(secrets, fakeSaltKey);
+  const key = secrets.hmac(hash, fakeSaltKey, Buffer.from(user));
+  const sample = samples[key.readUInt8(key.length - 1) % samples.length];
+  const saltBytes = key.subarray(0, sample?.salt.length ?? SALT_BYTES);
+  const isText = sample !== undefined && TEXT_SALT.test(sample.salt.toString('latin1'));
+  const salt = isText
+    ? Buffer.from(Array.from(saltBytes, (byte) => (byte % 36).toString(36)).join(''))
+    : saltBytes;
+  return { salt, storedKey: key, serverKey: key, iterations: sample?.iterations ?? MIN_ITERATIONS };
 }
 
-function unescaped(saslName: string): string {
+function decodeSaslName(saslName: string): string {
   return saslName.replaceAll('=2C', ',').replaceAll('=3D', '=');
 }

@@ -41,7 +41,7 @@ export function saltPassword(
 }
 
 /** Derives the stored key and server key from a salted password. */
-export function scramKeys(secrets: Secrets, hash: SecretHash, saltedPassword: Buffer): ScramKeys {
+export function deriveScramKeys(secrets: Secrets, hash: SecretHash, saltedPassword: Buffer): ScramKeys {
   return {
     storedKey: secrets.hash(hash, secrets.hmac(hash, saltedPassword, Buffer.from('Client Key'))),
     serverKey: secrets.hmac(hash, saltedPassword, Buffer.from('Server Key')),

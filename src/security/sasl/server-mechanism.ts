@@ -33,12 +33,12 @@ export interface ServerMechanism {
   step(token: Buffer, done: (step: ServerStep) => void): void;
 }
 
-export function refused(message: string | null = null): ServerStep {
+export function rejected(message: string | null = null): ServerStep {
   return { kind: 'refused', message };
 }
 
 /** Returns the successful result for a user authenticated by password. */
-export function completeFor(user: string, token: Buffer): ServerStep {
+export function authenticatedAs(user: string, token: Buffer): ServerStep {
   const identity = { principal: `User:${user}`, isTokenAuthenticated: false, expiresAtMs: null };
   return { kind: 'complete', token, identity };
 }

@@ -4,9 +4,9 @@ import { saslConfig } from '../../../test/harness/sasl-config.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
-import { clientLogin } from './client-login.ts';
-import { listenerSasl } from './listener-sasl.ts';
-import { peerLogin } from './peer-login.ts';
+import { saslClientFromProperties } from './client-login.ts';
+import { createListenerSasl } from './listener-sasl.ts';
+import { peerSaslClientFactory } from './peer-login.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';
@@ -15,13 +15,13 @@ function saslOf(settings: Readonly<Record<string, string>>) {
   const config = saslConfig(settings);
   const [endpoint] = config.listeners.broker;
   assert.ok(endpoint !== undefined);
-  return listenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY });
+  return createListenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY });
 }
 
 /** Returns the message of the config error that `action` throws, checking that it contains no password. */
-function problemOf(work: () => unknown): string {
+function configErrorOf(action: () => unknown): string {
   try {
-    work();
+    action();
   } catch (error) {
     assert.ok(error instanceof BrokerError && error.code === 'CONFIG_INVALID', String(error));
     assert.doesNotMatch(error.message, /geheim/);
@@ -74,7 +74,7 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
     ],
   ];
   for (const [settings, message] of cases) {
-    const problem = problemOf(() => saslOf(settings));
+    const problem = configErrorOf(() => saslOf(settings));
     assert.match(problem, message);
     assert.doesNotMatch(problem, /\n/);
   }
@@ -83,8 +83,12 @@ test('an unusable SASL listener configuration fails startup with a one-line erro
 test("a node authenticates to its peers with the listener's JAAS credentials", () => {
   const plain = { 'sasl.mechanism.inter.broker.protocol': 'PLAIN' };
   const user = `${PLAIN} username="node" password="geheim" user_anna="x";`;
-  const login = peerLogin(nodeSecurityPorts, saslConfig({ ...plain, [USERS]: user }), 'SASL_PLAINTEXT')();
-  assert.equal(login.first().toString(), '\0node\0geheim');
+  const client = peerSaslClientFactory(
+    nodeSecurityPorts,
+    saslConfig({ ...plain, [USERS]: user }),
+    'SASL_PLAINTEXT',
+  )();
+  assert.equal(client.initialResponse().toString(), '\0node\0geheim');
   const cases: readonly (readonly [Readonly<Record<string, string>>, RegExp])[] = [
     [{}, /^sasl\.mechanism\.inter\.broker\.protocol .*Kerberos is not supported/],
     [plain, /jaas\.config must be set/],
@@ -92,29 +96,29 @@ test("a node authenticates to its peers with the listener's JAAS credentials", (
   ];
   for (const [settings, message] of cases)
     assert.match(
-      problemOf(() => peerLogin(nodeSecurityPorts, saslConfig(settings), 'SASL_PLAINTEXT')),
+      configErrorOf(() => peerSaslClientFactory(nodeSecurityPorts, saslConfig(settings), 'SASL_PLAINTEXT')),
       message,
     );
 });
 
 test('reads the mechanism and credentials from Kafka client properties', () => {
   const jaas = `${PLAIN} username="anna" password="geheim";`;
-  const login = clientLogin(
+  const client = saslClientFromProperties(
     nodeSecurityPorts,
     new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': jaas })),
   );
-  assert.equal(login().mechanism, 'PLAIN');
+  assert.equal(client().mechanism, 'PLAIN');
   assert.match(
-    problemOf(() => clientLogin(nodeSecurityPorts, new Map())),
+    configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, new Map())),
     /^sasl\.mechanism is GSSAPI \(the default\)/,
   );
   assert.match(
-    problemOf(() => clientLogin(nodeSecurityPorts, new Map([['sasl.mechanism', 'PLAIN']]))),
+    configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, new Map([['sasl.mechanism', 'PLAIN']]))),
     /^sasl\.jaas\.config must be set for PLAIN/,
   );
   const broken = new Map(Object.entries({ 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'geheim' }));
   assert.match(
-    problemOf(() => clientLogin(nodeSecurityPorts, broken)),
+    configErrorOf(() => saslClientFromProperties(nodeSecurityPorts, broken)),
     /^sasl\.jaas\.config or sasl\.mechanism is not valid: .*required/,
   );
 });

@@ -2,13 +2,13 @@ import type { Secrets } from '../../io/secrets.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 /** How many entries for deleted tokens the cache tolerates before it is rebuilt. */
-const MAX_FORGOTTEN = 1000;
+const MAX_STALE_ENTRIES = 1000;
 
 /**
  * Derives the secret of a delegation token, which is an HMAC of its ID and is never stored. All nodes share
  * `delegation.token.secret.key` and therefore derive the same HMACs.
  */
-export class TokenKeys {
+export class DelegationTokenKeys {
   readonly #secrets: Secrets;
   readonly #secretKey: Buffer;
   /** Token IDs by base64 HMAC. `#hmacs` is the inverse. */
@@ -31,17 +31,17 @@ export class TokenKeys {
   }
 
   /** Returns the ID of the token with this HMAC, or an empty string if there is none. */
-  find({ delegationTokens }: MetadataImage, hmac: Buffer): string {
+  findTokenId({ delegationTokens }: MetadataImage, hmac: Buffer): string {
     const { records } = delegationTokens;
-    if (this.#hmacs.size > 2 * records.size + MAX_FORGOTTEN) {
+    if (this.#hmacs.size > 2 * records.size + MAX_STALE_ENTRIES) {
       this.#ids.clear();
       this.#hmacs.clear();
     }
     for (const { value } of records.values()) {
       if (this.#hmacs.has(value.tokenId)) continue;
-      const own = this.hmacOf(value.tokenId);
-      this.#hmacs.set(value.tokenId, own);
-      this.#ids.set(own.toString('base64'), value.tokenId);
+      const tokenHmac = this.hmacOf(value.tokenId);
+      this.#hmacs.set(value.tokenId, tokenHmac);
+      this.#ids.set(tokenHmac.toString('base64'), value.tokenId);
     }
     const id = this.#ids.get(hmac.toString('base64')) ?? '';
     return records.get(id) === undefined ? '' : id;

@@ -10,7 +10,7 @@ import { nodeTls } from './node-tls.ts';
 const LOCATION = 'ssl.keystore.location';
 
 /** Returns the listener's keystore path after a dynamic config record has set it to `path`. */
-function storeAfter(path: string): string | null | undefined {
+function keystoreAfterUpdate(path: string): string | null | undefined {
   const settings = { listeners: 'SSL://127.0.0.1:9092', [LOCATION]: '/etc/odradek/node.pem' };
   const config = developmentConfig(settings, { hostName: 'h', workingDirectory: '/' });
   const server = nodeTls(config).server('SSL', 'SSL');
@@ -24,7 +24,7 @@ function storeAfter(path: string): string | null | undefined {
 }
 
 test('a dynamic config can only switch to a keystore in the same directory as the configured one', () => {
-  assert.equal(storeAfter('/etc/odradek/next.pem'), '/etc/odradek/next.pem');
+  assert.equal(keystoreAfterUpdate('/etc/odradek/next.pem'), '/etc/odradek/next.pem');
   for (const path of [
     '/etc/shadow',
     '/etc/odradek/../shadow',
@@ -32,5 +32,5 @@ test('a dynamic config can only switch to a keystore in the same directory as th
     'next.pem',
     '/dev/zero',
   ])
-    assert.equal(storeAfter(path), '/etc/odradek/node.pem', path);
+    assert.equal(keystoreAfterUpdate(path), '/etc/odradek/node.pem', path);
 });

@@ -4,7 +4,7 @@ import { limitRepeats } from '../../base/repeat-limiter.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import type { SecurityProtocol } from '../../config/listeners.ts';
-import { mayTakeStoreFile, namesStoreFile } from '../../config/store-files.ts';
+import { isAllowedStorePath, isStoreLocationConfig } from '../../config/store-files.ts';
 import { Password } from '../../config/values.ts';
 import type {
   TlsClient,
@@ -12,9 +12,9 @@ import type {
   TlsServer,
   TlsServerSettings,
   TlsSettings,
-  TlsSide,
+  TlsEndpoint,
 } from '../../io/tls.ts';
-import { configInForce } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
 import { ConfigurationsImage } from '../../metadata/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -22,16 +22,16 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { type TlsReader, tlsSettings } from './tls-settings.ts';
 
 /** Rate limit for repeated log messages about peers. */
-const PEER_LINES = { maxPerInterval: 10, intervalMs: 10_000 };
+const PEER_LOG_LIMIT = { maxPerInterval: 10, intervalMs: 10_000 };
 
 /** Keyed by the startup configuration, which all components of a node share. */
-const nodes = new WeakMap<BrokerConfig, NodeTls>();
+const instances = new WeakMap<BrokerConfig, NodeTls>();
 
 /** Returns the node's `NodeTls`, creating it on first use. */
 export function nodeTls(config: BrokerConfig): NodeTls {
-  let found = nodes.get(config);
-  if (found === undefined) nodes.set(config, (found = new NodeTls(config)));
-  return found;
+  let instance = instances.get(config);
+  if (instance === undefined) instances.set(config, (instance = new NodeTls(config)));
+  return instance;
 }
 
 export function isEncrypted(protocol: SecurityProtocol): boolean {
@@ -47,7 +47,7 @@ export class NodeTls implements MetadataPublisher {
   readonly #dynamic: DynamicBrokerConfigs;
   /** Keyed by side and listener name. An entry is added once the stores have been loaded. */
   readonly #validators = new Map<string, (next: BrokerConfig) => string | null>();
-  #stored = ConfigurationsImage.EMPTY;
+  #dynamicConfigsImage = ConfigurationsImage.EMPTY;
   #logger: Logger | null = null;
 
   constructor(config: BrokerConfig) {
@@ -56,24 +56,24 @@ export class NodeTls implements MetadataPublisher {
   }
 
   /** Starts logging failed handshakes and certificate reloads to `logger`. */
-  logTo(logger: Logger, monotonicMs: () => number): void {
-    this.#logger = limitRepeats(logger, { ...PEER_LINES, monotonicMs }).logger;
+  setLogger(logger: Logger, monotonicMs: () => number): void {
+    this.#logger = limitRepeats(logger, { ...PEER_LOG_LIMIT, monotonicMs }).logger;
   }
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
-    if (delta.configs !== null) this.#stored = image.configs;
+    if (delta.configs !== null) this.#dynamicConfigsImage = image.configs;
   }
 
   /** Returns the server-side TLS configuration of a listener. */
   server(listenerName: string, protocol: SecurityProtocol): TlsServer {
     const read = (live: BrokerConfig) => serverSettings(live, this.#config, listenerName, protocol);
-    return { side: 'server', ...this.#side('server', listenerName, read) };
+    return { side: 'server', ...this.#createSide('server', listenerName, read) };
   }
 
   /** Returns the client-side TLS configuration for connecting to the named listener on other nodes. */
   client(listenerName: string): TlsClient {
     const read = (live: BrokerConfig) => clientSettings(live, this.#config, listenerName);
-    return { side: 'client', ...this.#side('client', listenerName, read) };
+    return { side: 'client', ...this.#createSide('client', listenerName, read) };
   }
 
   /**
@@ -88,14 +88,14 @@ export class NodeTls implements MetadataPublisher {
     return null;
   }
 
-  #side<Settings extends TlsSettings>(
+  #createSide<Settings extends TlsSettings>(
     side: 'server' | 'client',
     listener: string,
     read: (live: BrokerConfig) => Settings,
-  ): TlsSide<Settings> {
-    const settings = this.#following(read);
+  ): TlsEndpoint<Settings> {
+    const settings = this.#trackSettings(read);
     const { listeners, controllerListenerNames } = this.#config;
-    const isBetweenNodes = listener === listeners.interBrokerName || listener === controllerListenerNames[0];
+    const isInterNode = listener === listeners.interBrokerName || listener === controllerListenerNames[0];
     return {
       settings,
       report: (level, message, details) => this.#logger?.[level](message, { listener, ...details }),
@@ -104,13 +104,13 @@ export class NodeTls implements MetadataPublisher {
       fallbacks: () => {
         const { keyStore, trustStore, protocols, cipherSuites } = read(this.#config);
         return [{ keyStore }, { trustStore }, { keyStore, trustStore, protocols, cipherSuites }].map(
-          (fixed) => ({ ...settings(), ...fixed }),
+          (staticSettings) => ({ ...settings(), ...staticSettings }),
         );
       },
       onLoaded: (validate) => {
         this.#validators.set(`${side} ${listener}`, (config) => {
           const next = read(config);
-          const problem = isEqual(next, settings()) ? null : validate(next, isBetweenNodes);
+          const problem = isEqual(next, settings()) ? null : validate(next, isInterNode);
           return problem === null ? null : `Invalid TLS configuration for listener ${listener}: ${problem}`;
         });
       },
@@ -118,14 +118,14 @@ export class NodeTls implements MetadataPublisher {
   }
 
   /** Returns a getter for the current settings. It returns the same object until a setting changes. */
-  #following<Settings extends TlsSettings>(read: (live: BrokerConfig) => Settings): () => Settings {
-    let from = configInForce(this.#dynamic, this.#stored);
-    let settings = read(from);
+  #trackSettings<Settings extends TlsSettings>(read: (live: BrokerConfig) => Settings): () => Settings {
+    let lastConfig = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
+    let settings = read(lastConfig);
     return () => {
-      const live = configInForce(this.#dynamic, this.#stored);
-      if (from === live) return settings;
-      from = live;
-      const next = read(from);
+      const live = effectiveBrokerConfig(this.#dynamic, this.#dynamicConfigsImage);
+      if (lastConfig === live) return settings;
+      lastConfig = live;
+      const next = read(lastConfig);
       if (!isEqual(next, settings)) settings = next;
       return settings;
     };
@@ -146,9 +146,9 @@ function serverSettings(
   const isExempt = protocol === 'SASL_SSL' && !live.isSetForListener(listenerName, 'ssl.client.auth');
   const clientAuth = isExempt ? 'none' : live.getForListener(listenerName, 'ssl.client.auth');
   return {
-    ...tlsSettings(readerOf(live, config, listenerName)),
+    ...tlsSettings(createReader(live, config, listenerName)),
     clientAuth: clientAuth as TlsServerSettings['clientAuth'],
-    mayChange: {
+    allowedChanges: {
       subject: config.getForListener(listenerName, 'ssl.allow.dn.changes'),
       names: config.getForListener(listenerName, 'ssl.allow.san.changes'),
     },
@@ -157,21 +157,21 @@ function serverSettings(
 
 function clientSettings(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsClientSettings {
   return {
-    ...tlsSettings(readerOf(live, config, listenerName)),
+    ...tlsSettings(createReader(live, config, listenerName)),
     checksHostName: live.getForListener(listenerName, 'ssl.endpoint.identification.algorithm') !== '',
   };
 }
 
-function readerOf(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
+function createReader(live: BrokerConfig, config: BrokerConfig, listenerName: string): TlsReader {
   return {
     text(name) {
-      const found: string | Password | null = live.getForListener(listenerName, name);
-      if (found instanceof Password) return found.reveal();
+      const value: string | Password | null = live.getForListener(listenerName, name);
+      if (value instanceof Password) return value.reveal();
       // The controller cannot validate store paths for this node, so a disallowed path falls back to the
       // static value.
-      const isForeign =
-        found !== null && namesStoreFile(name) && !mayTakeStoreFile(config, listenerName, found);
-      return isForeign ? config.getForListener(listenerName, name) : found;
+      const isDisallowedPath =
+        value !== null && isStoreLocationConfig(name) && !isAllowedStorePath(config, listenerName, value);
+      return isDisallowedPath ? config.getForListener(listenerName, name) : value;
     },
     list: (name) => live.getForListener(listenerName, name),
   };

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerConfig } from '../../config/broker-config.ts';
 import { settingsFrom } from '../../config/settings.ts';
-import { principalOf } from './principals.ts';
+import { createPrincipalMapper } from './principals.ts';
 
-function principals(rules: string): (subject: string | undefined) => string | null {
+function mapperFor(rules: string): (subject: string | undefined) => string | null {
   const settings = {
     'node.id': '1',
     'process.roles': 'broker,controller',
@@ -14,36 +14,36 @@ function principals(rules: string): (subject: string | undefined) => string | nu
     'listener.name.plaintext.ssl.principal.mapping.rules': rules,
   };
   const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
-  return principalOf(new BrokerConfig(settingsFrom(settings, 'test'), hostInfo), 'PLAINTEXT');
+  return createPrincipalMapper(new BrokerConfig(settingsFrom(settings, 'test'), hostInfo), 'PLAINTEXT');
 }
 
 test('the default rule uses the distinguished name, or ANONYMOUS without a certificate', () => {
-  const principal = principals('DEFAULT');
-  assert.equal(principal('CN=anna,O=x'), 'User:CN=anna,O=x');
-  assert.equal(principal(undefined), 'User:ANONYMOUS');
+  const toPrincipal = mapperFor('DEFAULT');
+  assert.equal(toPrincipal('CN=anna,O=x'), 'User:CN=anna,O=x');
+  assert.equal(toPrincipal(undefined), 'User:ANONYMOUS');
 });
 
 test('the first rule that matches the entire name applies', () => {
-  const principal = principals(
+  const toPrincipal = mapperFor(
     'RULE:^CN=(.*?),OU=Services.*$/$1/L, RULE:^CN=(.*?),OU=(.*?),O=.*$/$1@$2/U ,, DEFAULT',
   );
-  assert.equal(principal('CN=Mirror,OU=Services,C=DE'), 'User:mirror');
-  assert.equal(principal('CN=anna,OU=lab,O=x'), 'User:ANNA@LAB');
-  assert.equal(principal('O=x'), 'User:O=x');
+  assert.equal(toPrincipal('CN=Mirror,OU=Services,C=DE'), 'User:mirror');
+  assert.equal(toPrincipal('CN=anna,OU=lab,O=x'), 'User:ANNA@LAB');
+  assert.equal(toPrincipal('O=x'), 'User:O=x');
 });
 
 test('a client that matches no rule has no principal', () => {
-  const principal = principals('RULE:^CN=(.*?),O=x$/$1/');
-  assert.equal(principal('CN=anna,O=x'), 'User:anna');
-  assert.equal(principal('CN=anna,O=y'), null);
+  const toPrincipal = mapperFor('RULE:^CN=(.*?),O=x$/$1/');
+  assert.equal(toPrincipal('CN=anna,O=x'), 'User:anna');
+  assert.equal(toPrincipal('CN=anna,O=y'), null);
 });
 
 test("replacement strings follow Java's syntax", () => {
-  assert.equal(principals('RULE:^CN=(.*)$/\\$1-$1-$12-$9/')('CN=a'), 'User:$1-a-a2-$9');
-  assert.equal(principals('RULE:CN=(.*?)/$1/')('CN=a,O=x'), 'User:a,O=x');
-  assert.equal(principals('RULE:^CN=((?!root).*)$/$1/,RULE:.+/other/')('CN=root'), 'User:other');
+  assert.equal(mapperFor('RULE:^CN=(.*)$/\\$1-$1-$12-$9/')('CN=a'), 'User:$1-a-a2-$9');
+  assert.equal(mapperFor('RULE:CN=(.*?)/$1/')('CN=a,O=x'), 'User:a,O=x');
+  assert.equal(mapperFor('RULE:^CN=((?!root).*)$/$1/,RULE:.+/other/')('CN=root'), 'User:other');
   assert.equal(
-    principals('RULE:^CN=((\\\\, *|\\w)+)(,.*|$)/$1/')('CN=Tkac\\, Adam,OU=x'),
+    mapperFor('RULE:^CN=((\\\\, *|\\w)+)(,.*|$)/$1/')('CN=Tkac\\, Adam,OU=x'),
     'User:Tkac\\, Adam',
   );
 });
@@ -51,21 +51,21 @@ test("replacement strings follow Java's syntax", () => {
 test('rejects malformed rules with an error that names the setting', () => {
   for (const rules of ['default', 'DEFAULT/L', 'RULE:a/$1', 'RULE:a/$1/L/U', 'rule:a/b/', 'RULE:(/b/'])
     assert.throws(
-      () => principals(rules),
+      () => mapperFor(rules),
       /ssl\.principal\.mapping\.rules.*(is not a valid rule|is not a supported regular)/,
       rules,
     );
 });
 
 test('named groups and POSIX classes yield the same principal as in Java', () => {
-  const of = (rules: string) => principals(`${rules},DEFAULT`)('CN=anna,OU=Lab 1,O=x');
-  assert.equal(of('RULE:^CN=(?<user>[^,]+),OU=(?<unit>\\w+).*$/${user}@${unit}/'), 'User:anna@Lab');
-  assert.equal(of('RULE:^CN=(\\p{Alpha}+),.*$/$1/'), 'User:anna');
-  assert.equal(of('RULE:(?i)^cn=(?!root)(\\p{Upper}++),ou=(lab)\\h.*$/$2-$1/'), 'User:Lab-anna');
-  assert.equal(of('RULE:^CN=([a-z&&[^n]]+).*$/$1/'), 'User:a');
+  const mapWith = (rules: string) => mapperFor(`${rules},DEFAULT`)('CN=anna,OU=Lab 1,O=x');
+  assert.equal(mapWith('RULE:^CN=(?<user>[^,]+),OU=(?<unit>\\w+).*$/${user}@${unit}/'), 'User:anna@Lab');
+  assert.equal(mapWith('RULE:^CN=(\\p{Alpha}+),.*$/$1/'), 'User:anna');
+  assert.equal(mapWith('RULE:(?i)^cn=(?!root)(\\p{Upper}++),ou=(lab)\\h.*$/$2-$1/'), 'User:Lab-anna');
+  assert.equal(mapWith('RULE:^CN=([a-z&&[^n]]+).*$/$1/'), 'User:a');
 });
 
 test('rejects a rule at startup if it cannot behave as in Java', () => {
-  assert.throws(() => principals('RULE:^CN=(?<user>.*)$/${name}/'), /has no group named name/);
-  assert.throws(() => principals('RULE:^CN=(\\p{InGreek}+)$/$1/'), /\\p\{InGreek\} is not supported/);
+  assert.throws(() => mapperFor('RULE:^CN=(?<user>.*)$/${name}/'), /has no group named name/);
+  assert.throws(() => mapperFor('RULE:^CN=(\\p{InGreek}+)$/$1/'), /\\p\{InGreek\} is not supported/);
 });

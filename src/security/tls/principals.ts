@@ -16,10 +16,10 @@ interface Match {
   readonly groups: readonly (string | undefined)[];
 }
 
-const RULES = 'ssl.principal.mapping.rules';
+const MAPPING_RULES = 'ssl.principal.mapping.rules';
 /** Matches an escaped character, a group number or a group name in a replacement string. */
 const REFERENCE = /\\(.)|\$(\d+)|\$\{([^}]*)\}/gs;
-const KEEP: Rule = (distinguishedName) => distinguishedName;
+const DEFAULT_RULE: Rule = (distinguishedName) => distinguishedName;
 
 /**
  * Returns a function that maps a certificate subject to a principal such as `User:CN=anna,O=x`. The subject
@@ -27,15 +27,15 @@ const KEEP: Rule = (distinguishedName) => distinguishedName;
  * case the client must be rejected.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function principalOf(
+export function createPrincipalMapper(
   config: BrokerConfig,
   listenerName: string,
 ): (subject: string | undefined) => string | null {
   let rules: readonly Rule[];
   try {
-    rules = parseMappingRules(config.getForListener(listenerName, RULES));
+    rules = parseMappingRules(config.getForListener(listenerName, MAPPING_RULES));
   } catch (error) {
-    throw new BrokerError('CONFIG_INVALID', config.complaint(RULES, (error as Error).message));
+    throw new BrokerError('CONFIG_INVALID', config.formatProblem(MAPPING_RULES, (error as Error).message));
   }
   return (subject) => {
     if (subject === undefined) return ANONYMOUS;
@@ -54,36 +54,36 @@ export function principalOf(
  */
 export function parseMappingRules(text: string): Rule[] {
   const rules: Rule[] = [];
-  for (let at = 0; at < text.length; ) {
-    const rest = text.slice(at);
-    const begin = /^[\s,]*/.exec(rest)?.[0].length ?? 0;
-    const found =
-      /^RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)\s*(?=,|$)/s.exec(rest.slice(begin)) ??
-      /^DEFAULT\s*(?=,|$)/.exec(rest.slice(begin));
-    if (found === null && begin < rest.length) {
-      const [rule = ''] = rest.slice(begin).split(/,\s*(?=RULE:|DEFAULT)/);
+  for (let position = 0; position < text.length; ) {
+    const rest = text.slice(position);
+    const ruleStart = /^[\s,]*/.exec(rest)?.[0].length ?? 0;
+    const match =
+      /^RULE:((?:\\.|[^\\/])*)\/((?:\\.|[^\\/])*)\/([LU]?)\s*(?=,|$)/s.exec(rest.slice(ruleStart)) ??
+      /^DEFAULT\s*(?=,|$)/.exec(rest.slice(ruleStart));
+    if (match === null && ruleStart < rest.length) {
+      const [rule = ''] = rest.slice(ruleStart).split(/,\s*(?=RULE:|DEFAULT)/);
       throw new Error(
         `"${rule.trim()}" is not a valid rule; expected DEFAULT or RULE:pattern/replacement/ with an ` +
           'optional L or U suffix',
       );
     }
-    if (found !== null) {
-      const [, pattern, replacement = '', letters = ''] = found;
-      rules.push(pattern === undefined ? KEEP : mappingRule(pattern, replacement, letters));
+    if (match !== null) {
+      const [, pattern, replacement = '', caseFlag = ''] = match;
+      rules.push(pattern === undefined ? DEFAULT_RULE : mappingRule(pattern, replacement, caseFlag));
     }
-    at += begin + (found?.[0].length ?? 0);
+    position += ruleStart + (match?.[0].length ?? 0);
   }
   return rules;
 }
 
-function mappingRule(pattern: string, replacement: string, letters: string): Rule {
-  const regex = translated(pattern);
-  const matchesOf = matcher(regex);
+function mappingRule(pattern: string, replacement: string, caseFlag: string): Rule {
+  const regex = translatePattern(pattern);
+  const findMatches = createMatcher(regex);
   for (const [, , , name] of replacement.matchAll(REFERENCE))
     if (name !== undefined && !regex.groupNames.has(name))
       throw new Error(`"${pattern}" has no group named ${name}`);
   return (distinguishedName) => {
-    const matches = matchesOf(distinguishedName);
+    const matches = findMatches(distinguishedName);
     if (matches === null) return null;
     let name = '';
     let end = 0;
@@ -92,12 +92,12 @@ function mappingRule(pattern: string, replacement: string, letters: string): Rul
       end = start + (groups[0] ?? '').length;
     }
     name += distinguishedName.slice(end);
-    if (letters === '') return name;
-    return letters === 'L' ? name.toLowerCase() : name.toUpperCase();
+    if (caseFlag === '') return name;
+    return caseFlag === 'L' ? name.toLowerCase() : name.toUpperCase();
   };
 }
 
-function translated(pattern: string): JavaRegex {
+function translatePattern(pattern: string): JavaRegex {
   try {
     return translateJavaRegex(pattern);
   } catch (cause) {
@@ -111,36 +111,36 @@ function translated(pattern: string): JavaRegex {
  * Returns a function that finds all matches in a string, or returns null unless the entire string matches.
  * RE2 runs in linear time, so it is used whenever it can express the pattern.
  */
-function matcher(regex: JavaRegex): (text: string) => Match[] | null {
-  if (regex.re2 === null) return byRegExp(regex);
-  let whole: RE2JS;
+function createMatcher(regex: JavaRegex): (text: string) => Match[] | null {
+  if (regex.re2 === null) return regExpMatcher(regex);
+  let anchored: RE2JS;
   try {
-    whole = RE2JS.compile(regex.re2);
+    anchored = RE2JS.compile(regex.re2);
   } catch {
     // RE2 limits repetition counts.
-    return byRegExp(regex);
+    return regExpMatcher(regex);
   }
   return (text) => {
-    if (!whole.matches(text)) return null;
-    const found = whole.matcher(text);
+    if (!anchored.matches(text)) return null;
+    const re2Matcher = anchored.matcher(text);
     const matches: Match[] = [];
-    while (found.find()) {
-      const length = found.groupCount() + 1;
-      const groups = Array.from({ length }, (_, group) => found.group(group) ?? undefined);
-      matches.push({ start: found.start(), groups });
+    while (re2Matcher.find()) {
+      const length = re2Matcher.groupCount() + 1;
+      const groups = Array.from({ length }, (_, group) => re2Matcher.group(group) ?? undefined);
+      matches.push({ start: re2Matcher.start(), groups });
     }
     return matches;
   };
 }
 
-function byRegExp({ javascript, groupCount }: JavaRegex): (text: string) => Match[] | null {
-  const whole = new RegExp(`^(?:${javascript})$`, 'v');
-  const each = new RegExp(javascript, 'gv');
-  const matchOf = (match: RegExpExecArray): Match => ({
+function regExpMatcher({ javascript, groupCount }: JavaRegex): (text: string) => Match[] | null {
+  const anchored = new RegExp(`^(?:${javascript})$`, 'v');
+  const global = new RegExp(javascript, 'gv');
+  const toMatch = (match: RegExpExecArray): Match => ({
     start: match.index,
     groups: [match[0], ...Array.from({ length: groupCount }, (_, i) => match.groups?.[`g${i + 1}`])],
   });
-  return (text) => (whole.test(text) ? [...text.matchAll(each)].map(matchOf) : null);
+  return (text) => (anchored.test(text) ? [...text.matchAll(global)].map(toMatch) : null);
 }
 
 /**
@@ -149,13 +149,13 @@ function byRegExp({ javascript, groupCount }: JavaRegex): (text: string) => Matc
  * nonexistent group number is left unchanged.
  */
 function expand(replacement: string, groups: Match['groups'], names: JavaRegex['groupNames']): string {
-  return replacement.replace(REFERENCE, (written, literal?: string, digits?: string, name?: string) => {
+  return replacement.replace(REFERENCE, (reference, literal?: string, digits?: string, name?: string) => {
     if (name !== undefined) return groups[names.get(name) ?? -1] ?? '';
     if (digits === undefined) return literal ?? '';
     for (let length = digits.length; length > 0; length--) {
       const group = Number(digits.slice(0, length));
       if (group < groups.length) return (groups[group] ?? '') + digits.slice(length);
     }
-    return written;
+    return reference;
   });
 }

@@ -3,7 +3,7 @@
  * local metadata; changes are forwarded to the active controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
-import { type AclFilter, filterProblem, matchesAcl } from '../../metadata/acls/acl-filter.ts';
+import { type AclFilter, validateAclFilter, matchesAcl } from '../../metadata/acls/acl-filter.ts';
 import type { AclsImage } from '../../metadata/acls/acls-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { CreateAclsRequest, CreateAclsResponse } from '../../protocol/messages/create-acls.ts';
@@ -13,7 +13,7 @@ import type { InputOf } from '../../protocol/schema.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { forwardClusterRequest } from './forwarded.ts';
 
 type Resource = InputOf<typeof DescribeAclsResponse>['resources'][number];
 
@@ -31,19 +31,19 @@ function describeAclsApi({ authorizer, view }: AdminServices): ApiHandler {
     request: DescribeAclsRequest,
     response: DescribeAclsResponse,
     handle(context, filter) {
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) =>
+      const reject = (errorCode: ErrorCode, errorMessage: string | null = null) =>
         context.respond({ throttleTimeMs: 0, errorCode, errorMessage, resources: [] });
       if (!authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.CLUSTER, CLUSTER_RESOURCE))
-        return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+        return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
       if (!authorizer.isConfigured)
-        return refuse(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured on the broker');
-      const problem = filterProblem(filter);
-      if (problem !== null) return refuse(ErrorCode.INVALID_REQUEST, problem);
+        return reject(ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured on the broker');
+      const filterError = validateAclFilter(filter);
+      if (filterError !== null) return reject(ErrorCode.INVALID_REQUEST, filterError);
       return context.respond({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         errorMessage: null,
-        resources: matching(view.image.acls, filter),
+        resources: matchingResources(view.image.acls, filter),
       });
     },
   });
@@ -57,14 +57,16 @@ function createAclsApi(services: AdminServices): ApiHandler {
     request: CreateAclsRequest,
     response: CreateAclsResponse,
     handle(context, request) {
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
+      const errorResponse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
         throttleTimeMs: 0,
         results: request.creations.map(() => ({ errorCode, errorMessage })),
       });
-      passOnForCluster(services, ApiKey.CREATE_ACLS, context, request, {
+      forwardClusterRequest(services, ApiKey.CREATE_ACLS, context, request, {
         operation: AclOperation.ALTER,
-        refuse,
-        invalid: services.authorizer.isConfigured ? null : refuse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),
+        errorResponse,
+        invalidResponse: services.authorizer.isConfigured
+          ? null
+          : errorResponse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),
       });
     },
   });
@@ -78,21 +80,23 @@ function deleteAclsApi(services: AdminServices): ApiHandler {
     request: DeleteAclsRequest,
     response: DeleteAclsResponse,
     handle(context, request) {
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
+      const errorResponse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
         throttleTimeMs: 0,
         filterResults: request.filters.map(() => ({ errorCode, errorMessage, matchingAcls: [] })),
       });
-      passOnForCluster(services, ApiKey.DELETE_ACLS, context, request, {
+      forwardClusterRequest(services, ApiKey.DELETE_ACLS, context, request, {
         operation: AclOperation.ALTER,
-        refuse,
-        invalid: services.authorizer.isConfigured ? null : refuse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),
+        errorResponse,
+        invalidResponse: services.authorizer.isConfigured
+          ? null
+          : errorResponse(ErrorCode.SECURITY_DISABLED, NO_AUTHORIZER),
       });
     },
   });
 }
 
 /** Returns the ACLs that match the filter, grouped by resource pattern. */
-function matching(acls: AclsImage, filter: AclFilter): Resource[] {
+function matchingResources(acls: AclsImage, filter: AclFilter): Resource[] {
   const resources = new Map<string, Resource & { acls: Resource['acls'][number][] }>();
   for (const { value } of acls.toRecords()) {
     if (!matchesAcl(filter, value)) continue;

@@ -8,7 +8,7 @@ import type { ForwardServices } from '../forward.ts';
 /** Dependencies of the handlers shared by brokers and controllers. */
 export interface AdminServices extends ForwardServices {
   readonly authorizer: Authorizer;
-  readonly network: Pick<Network, 'addressOf'>;
+  readonly network: Pick<Network, 'resolveHost'>;
   readonly securityPorts: SecurityPorts;
   /** Absent on controllers, where the forwarding broker enforces quotas. */
   readonly quotas?: Quotas;

@@ -8,11 +8,11 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import {
-  alterationRefusals,
+  validateAlterations,
   applyOperations,
   type ConfigAlteration,
-  type ConfigRefusal,
-  replacement,
+  type ConfigAlterationError,
+  replacementOperations,
 } from '../../metadata/config-alterations.ts';
 import { ConfigResourceType } from '../../metadata/configurations-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -26,11 +26,11 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/aut
 import { nodeTls } from '../../security/tls/node-tls.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOn } from './forwarded.ts';
+import { forwardAdminRequest } from './forwarded.ts';
 
-type Answers = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
+type ResourceResults = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
 /** The error for a resource that this node rejects, or null if the resource is accepted. */
-type Refusal = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
+type Rejection = { readonly errorCode: ErrorCode; readonly errorMessage: string | null } | null;
 
 /**
  * @param configs this broker's dynamic configs. Null on a controller, which skips the broker-specific
@@ -40,11 +40,11 @@ export function alterConfigsApis(
   services: AdminServices,
   configs: DynamicBrokerConfigs | null,
 ): ApiHandler[] {
-  const checks = new AlterationChecks(services, configs);
-  return [alterConfigsApi(services, checks), incrementalAlterConfigsApi(services, checks)];
+  const validator = new AlterationValidator(services, configs);
+  return [alterConfigsApi(services, validator), incrementalAlterConfigsApi(services, validator)];
 }
 
-function alterConfigsApi(services: AdminServices, checks: AlterationChecks): ApiHandler {
+function alterConfigsApi(services: AdminServices, validator: AlterationValidator): ApiHandler {
   return api({
     apiKey: ApiKey.ALTER_CONFIGS,
     minVersion: 0,
@@ -53,20 +53,20 @@ function alterConfigsApi(services: AdminServices, checks: AlterationChecks): Api
     response: AlterConfigsResponse,
     handle(context, request) {
       const { resources } = request;
-      const present = services.view.image.configs;
+      const currentConfigs = services.view.image.configs;
       const alterations = resources.map(({ resourceType, resourceName, configs }) => ({
         resourceType,
         resourceName,
-        operations: replacement(present.of(resourceType, resourceName), configs),
+        operations: replacementOperations(currentConfigs.of(resourceType, resourceName), configs),
       }));
-      const refusals = checks.refusals(context, alterations);
-      const respond = (responses: Answers) => context.respond({ throttleTimeMs: 0, responses });
-      answerAll(resources, refusals, respond, (rest, done) =>
-        passOn(
+      const rejections = validator.validate(context, alterations);
+      const respond = (responses: ResourceResults) => context.respond({ throttleTimeMs: 0, responses });
+      forwardAndRespond(resources, rejections, respond, (accepted, done) =>
+        forwardAdminRequest(
           services,
           ApiKey.ALTER_CONFIGS,
           context,
-          { ...request, resources: rest },
+          { ...request, resources: accepted },
           (errorCode, response) => done(errorCode, response?.responses),
         ),
       );
@@ -74,7 +74,7 @@ function alterConfigsApi(services: AdminServices, checks: AlterationChecks): Api
   });
 }
 
-function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationChecks): ApiHandler {
+function incrementalAlterConfigsApi(services: AdminServices, validator: AlterationValidator): ApiHandler {
   return api({
     apiKey: ApiKey.INCREMENTAL_ALTER_CONFIGS,
     minVersion: 0,
@@ -84,14 +84,14 @@ function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationC
     handle(context, request) {
       const { resources } = request;
       const alterations = resources.map(({ configs, ...resource }) => ({ ...resource, operations: configs }));
-      const refusals = checks.refusals(context, alterations);
-      const respond = (responses: Answers) => context.respond({ throttleTimeMs: 0, responses });
-      answerAll(resources, refusals, respond, (rest, done) =>
-        passOn(
+      const rejections = validator.validate(context, alterations);
+      const respond = (responses: ResourceResults) => context.respond({ throttleTimeMs: 0, responses });
+      forwardAndRespond(resources, rejections, respond, (accepted, done) =>
+        forwardAdminRequest(
           services,
           ApiKey.INCREMENTAL_ALTER_CONFIGS,
           context,
-          { ...request, resources: rest },
+          { ...request, resources: accepted },
           (errorCode, response) => done(errorCode, response?.responses),
         ),
       );
@@ -100,7 +100,7 @@ function incrementalAlterConfigsApi(services: AdminServices, checks: AlterationC
 }
 
 /** Validation that runs locally before a request is forwarded to the controller. */
-class AlterationChecks {
+class AlterationValidator {
   readonly #services: AdminServices;
   readonly #configs: DynamicBrokerConfigs | null;
 
@@ -110,45 +110,56 @@ class AlterationChecks {
   }
 
   /** Returns a rejection for each alteration, or null for those to forward to the controller. */
-  refusals(context: RequestContext, alterations: readonly ConfigAlteration[]): Refusal[] {
-    const invalid = alterationRefusals(alterations);
+  validate(context: RequestContext, alterations: readonly ConfigAlteration[]): Rejection[] {
+    const invalid = validateAlterations(alterations);
     return alterations.map((alteration, i) => {
-      const refusal = invalid[i] ?? this.#accessRefusal(context, alteration);
+      const rejection = invalid[i] ?? this.#authorize(context, alteration);
       const isBroker = alteration.resourceType === ConfigResourceType.BROKER;
-      if (refusal !== null || !isBroker || this.#configs === null) return refusal;
-      return this.#brokerRefusal(this.#configs, alteration);
+      if (rejection !== null || !isBroker || this.#configs === null) return rejection;
+      return this.#validateBrokerConfigs(this.#configs, alteration);
     });
   }
 
   /** Topic and group configs are authorized on the resource itself, all others on the cluster. */
-  #accessRefusal(context: RequestContext, { resourceType, resourceName }: ConfigAlteration): Refusal {
-    const may = (type: number, name: string): boolean =>
+  #authorize(context: RequestContext, { resourceType, resourceName }: ConfigAlteration): Rejection {
+    const isAuthorized = (type: number, name: string): boolean =>
       this.#services.authorizer.authorize(context, AclOperation.ALTER_CONFIGS, type, name);
-    const refuse = (errorCode: ErrorCode): Refusal => ({ errorCode, errorMessage: null });
+    const reject = (errorCode: ErrorCode): Rejection => ({ errorCode, errorMessage: null });
     if (resourceType === ConfigResourceType.TOPIC)
-      return may(ResourceType.TOPIC, resourceName) ? null : refuse(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+      return isAuthorized(ResourceType.TOPIC, resourceName)
+        ? null
+        : reject(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     if (resourceType === ConfigResourceType.GROUP)
-      return may(ResourceType.GROUP, resourceName) ? null : refuse(ErrorCode.GROUP_AUTHORIZATION_FAILED);
-    return may(ResourceType.CLUSTER, CLUSTER_RESOURCE)
+      return isAuthorized(ResourceType.GROUP, resourceName)
+        ? null
+        : reject(ErrorCode.GROUP_AUTHORIZATION_FAILED);
+    return isAuthorized(ResourceType.CLUSTER, CLUSTER_RESOURCE)
       ? null
-      : refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+      : reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
   }
 
-  #brokerRefusal(dynamic: DynamicBrokerConfigs, alteration: ConfigAlteration): ConfigRefusal | null {
+  #validateBrokerConfigs(
+    dynamic: DynamicBrokerConfigs,
+    alteration: ConfigAlteration,
+  ): ConfigAlterationError | null {
     const { resourceType, resourceName, operations } = alteration;
-    const { nodeId } = dynamic.atStart;
+    const { nodeId } = dynamic.staticConfig;
     if (resourceName !== '' && resourceName !== String(nodeId)) {
       const errorMessage = `Unexpected broker id, expected ${nodeId}, but received ${resourceName}`;
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
     }
     const { configs } = this.#services.view.image;
-    const common = configs.of(resourceType, '');
-    const own = configs.of(resourceType, String(nodeId));
-    const proposed = applyOperations(resourceType, resourceName === '' ? common : own, operations);
+    const clusterConfigs = configs.of(resourceType, '');
+    const perBrokerConfigs = configs.of(resourceType, String(nodeId));
+    const proposed = applyOperations(
+      resourceType,
+      resourceName === '' ? clusterConfigs : perBrokerConfigs,
+      operations,
+    );
     if ('errorCode' in proposed) return proposed;
     const scope = resourceName === '' ? 'all-brokers' : 'one-broker';
-    const problem = dynamic.problem(scope, proposed, { common, own }, (next) =>
-      nodeTls(dynamic.atStart).validate(next),
+    const problem = dynamic.validateUpdate(scope, proposed, { clusterConfigs, perBrokerConfigs }, (next) =>
+      nodeTls(dynamic.staticConfig).validate(next),
     );
     return problem === null ? null : { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem };
   }
@@ -157,32 +168,37 @@ class AlterationChecks {
 /**
  * Responds for all resources of a request, using `forwardAccepted` for those that were not rejected locally.
  */
-function answerAll<R extends { readonly resourceType: number; readonly resourceName: string }>(
+function forwardAndRespond<R extends { readonly resourceType: number; readonly resourceName: string }>(
   resources: readonly R[],
-  refusals: readonly Refusal[],
-  respond: (answers: Answers) => void,
-  passRest: (rest: R[], done: (errorCode: ErrorCode, answers: Answers | undefined) => void) => void,
+  rejections: readonly Rejection[],
+  respond: (results: ResourceResults) => void,
+  forwardAccepted: (
+    accepted: R[],
+    done: (errorCode: ErrorCode, results: ResourceResults | undefined) => void,
+  ) => void,
 ): void {
-  const rest = resources.filter((_, i) => refusals[i] === null);
-  if (rest.length === 0) respond(merge(resources, refusals, ErrorCode.NONE, []));
+  const accepted = resources.filter((_, i) => rejections[i] === null);
+  if (accepted.length === 0) respond(merge(resources, rejections, ErrorCode.NONE, []));
   else {
-    passRest(rest, (errorCode, answers) => respond(merge(resources, refusals, errorCode, answers)));
+    forwardAccepted(accepted, (errorCode, results) =>
+      respond(merge(resources, rejections, errorCode, results)),
+    );
   }
 }
 
 /** Combines the local rejections and the controller's results, in request order. */
 function merge(
   resources: readonly { readonly resourceType: number; readonly resourceName: string }[],
-  refusals: readonly Refusal[],
+  rejections: readonly Rejection[],
   errorCode: ErrorCode,
-  answers: Answers | undefined,
-): Answers {
+  results: ResourceResults | undefined,
+): ResourceResults {
   const keyOf = (type: number, name: string): string => `${type}:${name}`;
-  const byKey = new Map(answers?.map((answer) => [keyOf(answer.resourceType, answer.resourceName), answer]));
+  const byKey = new Map(results?.map((result) => [keyOf(result.resourceType, result.resourceName), result]));
   return resources.map(({ resourceType, resourceName }, i) => {
-    const refusal = refusals[i];
-    if (refusal) return { ...refusal, resourceType, resourceName };
-    const failure = answers === undefined ? errorCode : ErrorCode.UNKNOWN_SERVER_ERROR;
+    const rejection = rejections[i];
+    if (rejection) return { ...rejection, resourceType, resourceName };
+    const failure = results === undefined ? errorCode : ErrorCode.UNKNOWN_SERVER_ERROR;
     return (
       byKey.get(keyOf(resourceType, resourceName)) ?? {
         errorCode: failure,

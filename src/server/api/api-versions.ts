@@ -13,7 +13,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 const MAX_VERSION = 4;
 const FIRST_VERSION_WITH_SOFTWARE = 3;
 const FIRST_VERSION_WITH_ZERO_FEATURES = 4;
-const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
+const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 /** The data sources of an ApiVersions response. */
 export interface ApiVersionsSources {
@@ -38,14 +38,14 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
       const { apiVersion, connection } = context;
       if (apiVersion >= FIRST_VERSION_WITH_SOFTWARE) {
         const { clientSoftwareName, clientSoftwareVersion } = request;
-        if (!SOFTWARE.test(clientSoftwareName) || !SOFTWARE.test(clientSoftwareVersion)) {
+        if (!SOFTWARE_PATTERN.test(clientSoftwareName) || !SOFTWARE_PATTERN.test(clientSoftwareVersion)) {
           context.respond({ errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] });
           return;
         }
         connection.clientSoftwareName = clientSoftwareName;
         connection.clientSoftwareVersion = clientSoftwareVersion;
       }
-      if (connection.sasl && !connection.sasl.versionsAsked()) {
+      if (connection.sasl && !connection.sasl.onApiVersionsRequest()) {
         context.closeConnection();
         return;
       }

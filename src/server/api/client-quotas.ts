@@ -20,7 +20,7 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/aut
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOn } from './forwarded.ts';
+import { forwardAdminRequest } from './forwarded.ts';
 
 const MatchType = { EXACT: 0, DEFAULT: 1, ANY: 2 } as const;
 
@@ -41,18 +41,18 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
     request: DescribeClientQuotasRequest,
     response: DescribeClientQuotasResponse,
     handle(context, request) {
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) =>
+      const reject = (errorCode: ErrorCode, errorMessage: string | null = null) =>
         context.respond({ throttleTimeMs: 0, errorCode, errorMessage, entries: null });
       const { DESCRIBE_CONFIGS } = AclOperation;
       if (!authorizer.authorize(context, DESCRIBE_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE))
-        return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
-      const filter = filterOf(request);
-      if ('errorCode' in filter) return refuse(filter.errorCode, filter.errorMessage);
+        return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+      const filter = parseFilter(request);
+      if ('errorCode' in filter) return reject(filter.errorCode, filter.errorMessage);
       return context.respond({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
         errorMessage: null,
-        entries: matching(view.image, filter),
+        entries: matchingEntries(view.image, filter),
       });
     },
   });
@@ -73,7 +73,7 @@ function alterApi(services: AdminServices): ApiHandler {
       if (!services.authorizer.authorize(context, ALTER_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE))
         return respond(failures(request.entries, ErrorCode.CLUSTER_AUTHORIZATION_FAILED));
       return rejectUnresolvable(services, context, request.entries, (entries, rejections) =>
-        passOn(
+        forwardAdminRequest(
           services,
           ApiKey.ALTER_CLIENT_QUOTAS,
           context,
@@ -106,7 +106,7 @@ function rejectUnresolvable(
         entries.filter((entry) => !rejections.has(hostOf(entry))),
         [...rejections.values()],
       );
-    return network.addressOf(host, (address) => {
+    return network.resolveHost(host, (address) => {
       const entity = [{ entityType: 'ip', entityName: host }];
       const rejection = { ...invalid(`${host} is not a valid IP or resolvable host.`), entity };
       if (address === null) rejections.set(host, rejection);
@@ -118,24 +118,25 @@ function rejectUnresolvable(
 
 /** Returns the host of a well-formed `ip` entity. */
 function hostOf({ entity }: Alteration): string | undefined {
-  const [only] = entity;
-  if (entity.length !== 1 || only?.entityType !== 'ip' || only.entityName === null) return undefined;
-  return isHost(only.entityName) ? only.entityName : undefined;
+  const [component] = entity;
+  if (entity.length !== 1 || component?.entityType !== 'ip' || component.entityName === null)
+    return undefined;
+  return isHost(component.entityName) ? component.entityName : undefined;
 }
 
 interface Filter {
   /** The name to match for each entity type. Null matches the default entity and undefined matches any. */
-  readonly wanted: ReadonlyMap<string, string | null | undefined>;
+  readonly namesByType: ReadonlyMap<string, string | null | undefined>;
   /** Whether to exclude entities that have additional types. */
   readonly strict: boolean;
 }
 
 /** Parses the request's filter, or returns the reason it is invalid. */
-function filterOf({ components, strict }: DescribeClientQuotasRequest): Filter | Refusal {
-  const wanted = new Map<string, string | null | undefined>();
+function parseFilter({ components, strict }: DescribeClientQuotasRequest): Filter | Rejection {
+  const namesByType = new Map<string, string | null | undefined>();
   for (const { entityType, matchType, match } of components) {
     if (entityType === '') return invalid('Invalid empty entity type.');
-    if (wanted.has(entityType))
+    if (namesByType.has(entityType))
       return invalid(`Entity type ${entityType} cannot appear more than once in the filter.`);
     if (!['user', 'client-id', 'ip'].includes(entityType))
       return {
@@ -144,41 +145,41 @@ function filterOf({ components, strict }: DescribeClientQuotasRequest): Filter |
       };
     if (matchType === MatchType.EXACT) {
       if (match === null) return invalid('An exact match requires an entity name.');
-      wanted.set(entityType, match);
+      namesByType.set(entityType, match);
     } else if (matchType === MatchType.DEFAULT || matchType === MatchType.ANY) {
       if (match !== null)
         return invalid(`Match type ${matchType} does not take an entity name, but ${match} was specified.`);
-      wanted.set(entityType, matchType === MatchType.ANY ? undefined : null);
+      namesByType.set(entityType, matchType === MatchType.ANY ? undefined : null);
     } else return invalid(`Unknown match type ${matchType}`);
   }
-  if (wanted.has('ip') && wanted.size > 1)
+  if (namesByType.has('ip') && namesByType.size > 1)
     return invalid('An IP filter component should not be used with a user or client-id filter component.');
-  return { wanted, strict };
+  return { namesByType, strict };
 }
 
-interface Refusal {
+interface Rejection {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string;
 }
 
-function invalid(errorMessage: string): Refusal {
+function invalid(errorMessage: string): Rejection {
   return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage };
 }
 
-function matching({ clientQuotas }: MetadataImage, { wanted, strict }: Filter): Entry[] {
-  const found = new Map<string, { entity: Entry['entity']; values: Entry['values'][number][] }>();
+function matchingEntries({ clientQuotas }: MetadataImage, { namesByType, strict }: Filter): Entry[] {
+  const entries = new Map<string, { entity: Entry['entity']; values: Entry['values'][number][] }>();
   for (const { value: record } of clientQuotas.records.values()) {
     const { entity, key, value } = record;
-    if (strict && entity.length !== wanted.size) continue;
-    const isWanted = [...wanted].every(([type, name]) => {
-      const part = entity.find(({ entityType }) => entityType === type);
-      return part !== undefined && (name === undefined || part.entityName === name);
+    if (strict && entity.length !== namesByType.size) continue;
+    const isMatch = [...namesByType].every(([type, name]) => {
+      const component = entity.find(({ entityType }) => entityType === type);
+      return component !== undefined && (name === undefined || component.entityName === name);
     });
-    if (!isWanted) continue;
+    if (!isMatch) continue;
     const id = clientQuotaKey({ entity, key: '' });
-    const entry = found.get(id);
-    if (entry === undefined) found.set(id, { entity, values: [{ key, value }] });
+    const entry = entries.get(id);
+    if (entry === undefined) entries.set(id, { entity, values: [{ key, value }] });
     else entry.values.push({ key, value });
   }
-  return [...found.values()];
+  return [...entries.values()];
 }

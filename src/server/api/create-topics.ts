@@ -14,7 +14,12 @@ import { AclOperation, type Authorizer, ResourceType } from '../../security/auth
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { authorizeTopic, passOnForTopics, type TopicAccess, type TopicRequest } from './topic-requests.ts';
+import {
+  authorizeTopic,
+  forwardTopicRequest,
+  type TopicAccess,
+  type TopicRequest,
+} from './topic-requests.ts';
 
 const CREATE: TopicAccess = { operation: AclOperation.CREATE, isImpliedByCluster: true };
 const ALTER: TopicAccess = { operation: AclOperation.ALTER, isImpliedByCluster: false };
@@ -36,15 +41,15 @@ function createTopicsApi(services: AdminServices): ApiHandler {
     request: CreateTopicsRequest,
     response: CreateTopicsResponse,
     handle(context, request) {
-      const creation = byName(CREATE, request);
-      passOnForTopics(
+      const topicRequest = toTopicRequest(CREATE, request);
+      forwardTopicRequest(
         services,
         ApiKey.CREATE_TOPICS,
         context,
-        creation,
+        topicRequest,
         ({ allowed, denied, errorCode, response }) => {
           const results = response?.topics ?? failures(allowed, errorCode);
-          const visible = results.map((result) => withoutHidden(services, context, result));
+          const visible = results.map((result) => redactConfigs(services, context, result));
           const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
           context.respond({ ...response, topics: [...visible, ...rejections] });
         },
@@ -61,12 +66,12 @@ function createPartitionsApi(services: AdminServices): ApiHandler {
     request: CreatePartitionsRequest,
     response: CreatePartitionsResponse,
     handle(context, request) {
-      const extension = byName(ALTER, request);
-      passOnForTopics(
+      const topicRequest = toTopicRequest(ALTER, request);
+      forwardTopicRequest(
         services,
         ApiKey.CREATE_PARTITIONS,
         context,
-        extension,
+        topicRequest,
         ({ allowed, denied, errorCode, response }) => {
           const results = response?.results ?? failures(allowed, errorCode);
           const rejections = failures(denied, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
@@ -77,7 +82,7 @@ function createPartitionsApi(services: AdminServices): ApiHandler {
   });
 }
 
-function byName<Request extends { readonly topics: readonly { readonly name: string }[] }>(
+function toTopicRequest<Request extends { readonly topics: readonly { readonly name: string }[] }>(
   access: TopicAccess,
   request: Request,
 ): TopicRequest<Request['topics'][number], Request> {
@@ -85,7 +90,7 @@ function byName<Request extends { readonly topics: readonly { readonly name: str
     ...access,
     entries: request.topics,
     topicOf: ({ name }) => name,
-    requestOf: (topics) => ({ ...request, topics }),
+    buildRequest: (topics) => ({ ...request, topics }),
   };
 }
 
@@ -96,7 +101,7 @@ function failures(topics: readonly { readonly name: string }[], errorCode: Error
 type CreatedTopic = ControllerApis[typeof ApiKey.CREATE_TOPICS]['response']['topics'][number];
 
 /** Omits the topic's configs from the result if the client may not describe them. */
-function withoutHidden(
+function redactConfigs(
   { authorizer }: AdminServices,
   context: RequestContext,
   topic: CreatedTopic,

@@ -26,15 +26,15 @@ import {
   RenewDelegationTokenResponse,
 } from '../../protocol/messages/renew-delegation-token.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
-import { TokenKeys } from '../../security/sasl/token-keys.ts';
+import { DelegationTokenKeys } from '../../security/sasl/token-keys.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOn } from './forwarded.ts';
-import { principalParts } from '../../protocol/principal-bytes.ts';
+import { forwardAdminRequest } from './forwarded.ts';
+import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 
 const FIRST_VERSION_WITH_REQUESTER = 3;
-const NEVER = -1;
+const NO_TIMESTAMP = -1;
 const ANONYMOUS = 'User:ANONYMOUS';
 
 export function delegationTokenApis(services: AdminServices): ApiHandler[] {
@@ -48,7 +48,8 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
       request: RenewDelegationTokenRequest,
       response: RenewDelegationTokenResponse,
       configure: tokens.configure,
-      handle: (context, request) => change(services, tokens, ApiKey.RENEW_DELEGATION_TOKEN, context, request),
+      handle: (context, request) =>
+        renewOrExpire(services, tokens, ApiKey.RENEW_DELEGATION_TOKEN, context, request),
     }),
     api({
       apiKey: ApiKey.EXPIRE_DELEGATION_TOKEN,
@@ -58,7 +59,7 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
       response: ExpireDelegationTokenResponse,
       configure: tokens.configure,
       handle: (context, request) =>
-        change(services, tokens, ApiKey.EXPIRE_DELEGATION_TOKEN, context, request),
+        renewOrExpire(services, tokens, ApiKey.EXPIRE_DELEGATION_TOKEN, context, request),
     }),
     describeApi(services, tokens),
   ];
@@ -68,7 +69,7 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
 class TokenSettings {
   readonly #services: AdminServices;
   #config: BrokerConfig | null = null;
-  keys: TokenKeys | null = null;
+  keys: DelegationTokenKeys | null = null;
 
   constructor(services: AdminServices) {
     this.#services = services;
@@ -79,11 +80,13 @@ class TokenSettings {
     this.#config = config;
     const secretKey = config.get('delegation.token.secret.key');
     this.keys =
-      secretKey === null ? null : new TokenKeys(this.#services.securityPorts.secrets, secretKey.reveal());
+      secretKey === null
+        ? null
+        : new DelegationTokenKeys(this.#services.securityPorts.secrets, secretKey.reveal());
   };
 
   /** Returns an error unless the client has authenticated by some means other than a delegation token. */
-  refusalOf({ connection }: RequestContext<never>): ErrorCode | null {
+  checkRequestAllowed({ connection }: RequestContext<never>): ErrorCode | null {
     const { broker = [], controller = [] } = this.#config?.listeners ?? {};
     const listener = [...broker, ...controller].find(
       ({ listenerName }) => listenerName === connection.listener,
@@ -93,8 +96,8 @@ class TokenSettings {
       protocol === 'PLAINTEXT' || (protocol === 'SSL' && connection.principal === ANONYMOUS);
     // For a forwarded request, the listener says nothing about the client; the forwarding broker has already
     // checked it.
-    const isKnown = connection.isForwarded === true || !isAnonymous;
-    return isKnown && connection.isTokenAuthenticated !== true
+    const isAuthenticated = connection.isForwarded === true || !isAnonymous;
+    return isAuthenticated && connection.isTokenAuthenticated !== true
       ? null
       : ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
   }
@@ -103,24 +106,27 @@ class TokenSettings {
    * Builds the node-local inputs that the controller needs in addition to the request. They are never
    * serialized.
    */
-  workFor({ connection }: RequestContext<never>, hmac: Buffer | null) {
+  tokenContextFor({ connection }: RequestContext<never>, hmac: Buffer | null) {
     const { keys } = this;
     const { clock, secrets } = this.#services.securityPorts;
-    const shown = () =>
-      hmac === null ? newTokenId(secrets) : (keys?.find(this.#services.view.image, hmac) ?? '');
+    const resolveTokenId = () =>
+      hmac === null ? newTokenId(secrets) : (keys?.findTokenId(this.#services.view.image, hmac) ?? '');
     return {
       isEnabled: keys !== null,
       nowMs: clock.wallMs(),
       requester: connection.principal,
-      tokenId: keys === null ? '' : shown(),
+      tokenId: keys === null ? '' : resolveTokenId(),
       maxLifetimeMs: this.#config?.get('delegation.token.max.lifetime.ms') ?? 0,
       renewLifetimeMs: this.#config?.get('delegation.token.expiry.time.ms') ?? 0,
     };
   }
 }
 
-function withTokenContext<R extends object>(request: R, work: object): R & { readonly work: object } {
-  return { ...request, work };
+function withTokenContext<R extends object>(
+  request: R,
+  tokenContext: object,
+): R & { readonly tokenContext: object } {
+  return { ...request, tokenContext };
 }
 
 function newTokenId(secrets: Secrets): string {
@@ -139,60 +145,68 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
       const requester = context.connection.principal;
       const { ownerPrincipalName, ownerPrincipalType, renewers } = request;
       const owner = ownerPrincipalName ? `${ownerPrincipalType}:${ownerPrincipalName}` : requester;
-      const [principalType, principalName] = principalParts(owner);
-      const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = principalParts(requester);
-      const answer = (body: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['response']) =>
-        context.respond(withRequester(context.apiVersion, body));
-      const refuse = (errorCode: ErrorCode) =>
-        answer({
+      const [principalType, principalName] = splitPrincipal(owner);
+      const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = splitPrincipal(requester);
+      const respond = (body: ControllerApis[typeof ApiKey.CREATE_DELEGATION_TOKEN]['response']) =>
+        context.respond(forVersion(context.apiVersion, body));
+      const reject = (errorCode: ErrorCode) =>
+        respond({
           errorCode,
           principalType,
           principalName,
           tokenRequesterPrincipalType,
           tokenRequesterPrincipalName,
-          issueTimestampMs: NEVER,
-          expiryTimestampMs: NEVER,
-          maxTimestampMs: NEVER,
+          issueTimestampMs: NO_TIMESTAMP,
+          expiryTimestampMs: NO_TIMESTAMP,
+          maxTimestampMs: NO_TIMESTAMP,
           tokenId: '',
           hmac: Buffer.alloc(0),
           throttleTimeMs: 0,
         });
-      const refusal = tokens.refusalOf(context);
-      if (refusal !== null) return refuse(refusal);
+      const requestError = tokens.checkRequestAllowed(context);
+      if (requestError !== null) return reject(requestError);
       const mayCreate =
         owner === requester ||
         services.authorizer.authorize(context, AclOperation.CREATE_TOKENS, ResourceType.USER, owner);
-      if (!mayCreate) return refuse(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
+      if (!mayCreate) return reject(ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED);
       if (renewers.some((renewer) => renewer.principalType !== 'User'))
-        return refuse(ErrorCode.INVALID_PRINCIPAL_TYPE);
-      const asked = withTokenContext(request, tokens.workFor(context, null));
-      return passOn(services, ApiKey.CREATE_DELEGATION_TOKEN, context, asked, (errorCode, response) => {
-        if (response === null) return refuse(errorCode);
-        // The controller state machine has no keys. A response from a remote node already includes the HMAC.
-        const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
-        const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
-        return answer({ ...response, hmac: hmac ?? response.hmac });
-      });
+        return reject(ErrorCode.INVALID_PRINCIPAL_TYPE);
+      const forwarded = withTokenContext(request, tokens.tokenContextFor(context, null));
+      return forwardAdminRequest(
+        services,
+        ApiKey.CREATE_DELEGATION_TOKEN,
+        context,
+        forwarded,
+        (errorCode, response) => {
+          if (response === null) return reject(errorCode);
+          // The controller state machine has no keys. A response from a remote node already includes the HMAC.
+          const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
+          const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
+          return respond({ ...response, hmac: hmac ?? response.hmac });
+        },
+      );
     },
   });
 }
 
 /** Handles renewal and expiry, which differ only in a period field that the controller interprets. */
-function change<K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.EXPIRE_DELEGATION_TOKEN>(
+function renewOrExpire<
+  K extends typeof ApiKey.RENEW_DELEGATION_TOKEN | typeof ApiKey.EXPIRE_DELEGATION_TOKEN,
+>(
   services: AdminServices,
   tokens: TokenSettings,
   apiKey: K,
   context: RequestContext<ControllerApis[K]['response']>,
   request: ControllerApis[K]['request'],
 ): void {
-  const refuse = (errorCode: ErrorCode) =>
-    context.respond({ errorCode, expiryTimestampMs: NEVER, throttleTimeMs: 0 });
-  const refusal = tokens.refusalOf(context);
-  if (refusal !== null) return refuse(refusal);
+  const reject = (errorCode: ErrorCode) =>
+    context.respond({ errorCode, expiryTimestampMs: NO_TIMESTAMP, throttleTimeMs: 0 });
+  const requestError = tokens.checkRequestAllowed(context);
+  if (requestError !== null) return reject(requestError);
   const hmac = Buffer.from(request.hmac);
-  const forwarded = withTokenContext({ ...request, hmac }, tokens.workFor(context, hmac));
-  return passOn(services, apiKey, context, forwarded, (errorCode, response) =>
-    response === null ? refuse(errorCode) : context.respond(response),
+  const forwarded = withTokenContext({ ...request, hmac }, tokens.tokenContextFor(context, hmac));
+  return forwardAdminRequest(services, apiKey, context, forwarded, (errorCode, response) =>
+    response === null ? reject(errorCode) : context.respond(response),
   );
 }
 
@@ -207,19 +221,21 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
     handle(context, { owners }) {
       const { keys } = tokens;
       const errorCode =
-        tokens.refusalOf(context) ?? (keys === null ? ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED : null);
+        tokens.checkRequestAllowed(context) ??
+        (keys === null ? ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED : null);
       if (errorCode !== null || keys === null)
         return context.respond({ errorCode: errorCode ?? 0, tokens: [], throttleTimeMs: 0 });
-      const wanted =
+      const requestedOwners =
         owners === null
           ? null
           : new Set(owners.map(({ principalType, principalName }) => `${principalType}:${principalName}`));
       const { principal } = context.connection;
-      const found = [...view.image.delegationTokens.records.values()]
+      const visibleTokens = [...view.image.delegationTokens.records.values()]
         .map(({ value }) => value)
         .filter(
           ({ owner, requester, renewers, tokenId }) =>
-            (wanted === null || [owner, requester, ...renewers].some((one) => wanted.has(one))) &&
+            (requestedOwners === null ||
+              [owner, requester, ...renewers].some((candidate) => requestedOwners.has(candidate))) &&
             ([owner, requester, ...renewers].includes(principal) ||
               authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.DELEGATION_TOKEN, tokenId) ||
               authorizer.permits(context, AclOperation.DESCRIBE_TOKENS, ResourceType.USER, owner)),
@@ -227,10 +243,10 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
       return context.respond({
         errorCode: ErrorCode.NONE,
         throttleTimeMs: 0,
-        tokens: found.map((token) => {
-          const [principalType, principalName] = principalParts(token.owner);
-          const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = principalParts(token.requester);
-          return withRequester(context.apiVersion, {
+        tokens: visibleTokens.map((token) => {
+          const [principalType, principalName] = splitPrincipal(token.owner);
+          const [tokenRequesterPrincipalType, tokenRequesterPrincipalName] = splitPrincipal(token.requester);
+          return forVersion(context.apiVersion, {
             principalType,
             principalName,
             tokenRequesterPrincipalType,
@@ -240,7 +256,7 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
             maxTimestamp: token.maxTimestamp,
             tokenId: token.tokenId,
             hmac: keys.hmacOf(token.tokenId),
-            renewers: token.renewers.map(principalParts).map(([type, name]) => ({
+            renewers: token.renewers.map(splitPrincipal).map(([type, name]) => ({
               principalType: type,
               principalName: name,
             })),
@@ -252,7 +268,7 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
 }
 
 /** Removes the requester fields for versions that do not support them. */
-function withRequester<T extends object>(apiVersion: number, told: T): T {
-  if (apiVersion >= FIRST_VERSION_WITH_REQUESTER) return told;
-  return { ...told, tokenRequesterPrincipalType: undefined, tokenRequesterPrincipalName: undefined };
+function forVersion<T extends object>(apiVersion: number, token: T): T {
+  if (apiVersion >= FIRST_VERSION_WITH_REQUESTER) return token;
+  return { ...token, tokenRequesterPrincipalType: undefined, tokenRequesterPrincipalName: undefined };
 }

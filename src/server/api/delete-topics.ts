@@ -6,14 +6,14 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { deletionKey, invalidDeletion, type TopicDeletion } from '../../metadata/topic-deletions.ts';
+import { deletionKey, validateTopicDeletion, type TopicDeletion } from '../../metadata/topic-deletions.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForTopics } from './topic-requests.ts';
+import { forwardTopicRequest } from './topic-requests.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_WITH_DISABLED = 3;
@@ -33,21 +33,23 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
         ? request.topics
         : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
       if (!services.limits.deleteTopics) {
-        const isKnown = context.apiVersion >= FIRST_VERSION_WITH_DISABLED;
-        const disabled = isKnown ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST;
-        return context.respond({ responses: entries.map((entry) => failure(entry, disabled)) });
+        const supportsDisabledError = context.apiVersion >= FIRST_VERSION_WITH_DISABLED;
+        const disabledError = supportsDisabledError
+          ? ErrorCode.TOPIC_DELETION_DISABLED
+          : ErrorCode.INVALID_REQUEST;
+        return context.respond({ responses: entries.map((entry) => failure(entry, disabledError)) });
       }
       const deletion = {
         operation: AclOperation.DELETE,
         isImpliedByCluster: true,
         entries,
         topicOf: (entry: TopicDeletion) => topicOf(services, context, entry),
-        requestOf: (allowed: TopicDeletion[]) =>
+        buildRequest: (allowed: TopicDeletion[]) =>
           hasIds
             ? { ...request, topics: allowed }
             : { ...request, topicNames: allowed.flatMap(({ name }) => name ?? []) },
       };
-      return passOnForTopics(
+      return forwardTopicRequest(
         services,
         ApiKey.DELETE_TOPICS,
         context,
@@ -62,14 +64,14 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
 }
 
 function topicOf(services: AdminServices, context: RequestContext, entry: TopicDeletion): string | undefined {
-  if (invalidDeletion(entry, 1) !== null) return undefined;
+  if (validateTopicDeletion(entry, 1) !== null) return undefined;
   const { name, topicId } = entry;
   if (name === null) return nameOf(services, topicId);
   // Deleting by name also requires DESCRIBE, which DELETE implies unless a DENY rule overrides it.
-  const isOnlyHidden =
+  const isDescribeDenied =
     !permits(services, context, AclOperation.DESCRIBE, name) &&
     permits(services, context, AclOperation.DELETE, name);
-  return isOnlyHidden ? undefined : name;
+  return isDescribeDenied ? undefined : name;
 }
 
 /**
@@ -81,16 +83,16 @@ function rejections(
   context: RequestContext,
   denied: readonly TopicDeletion[],
 ): Result[] {
-  return Array.from(Map.groupBy(denied, deletionKey).values(), (equal) => {
-    const entry = equal[0] as TopicDeletion;
-    const errorMessage = invalidDeletion(entry, equal.length);
+  return Array.from(Map.groupBy(denied, deletionKey).values(), (duplicates) => {
+    const entry = duplicates[0] as TopicDeletion;
+    const errorMessage = validateTopicDeletion(entry, duplicates.length);
     return errorMessage === null
-      ? denial(services, context, entry)
+      ? deniedResult(services, context, entry)
       : { ...failure(entry, ErrorCode.INVALID_REQUEST), errorMessage };
   });
 }
 
-function denial(services: AdminServices, context: RequestContext, entry: TopicDeletion): Result {
+function deniedResult(services: AdminServices, context: RequestContext, entry: TopicDeletion): Result {
   const name = entry.name ?? nameOf(services, entry.topicId);
   if (name === undefined) return failure(entry, ErrorCode.UNKNOWN_TOPIC_ID);
   if (!permits(services, context, AclOperation.DESCRIBE, name))

@@ -27,14 +27,14 @@ export interface ClusterDescription {
   readonly clusterId: string;
   readonly authorizer: Authorizer;
   /** The operation that a client must be authorized for on the cluster, or null if there is none. */
-  readonly neededOperation: number | null;
+  readonly requiredOperation: number | null;
   /** The node that clients should send controller requests to, or -1 if there is none. */
   controllerId(listener: string): number;
-  nodes(listener: string, withFenced: boolean): readonly ClusterNode[];
+  nodes(listener: string, includeFenced: boolean): readonly ClusterNode[];
 }
 
 export function describeClusterApi(description: ClusterDescription): ApiHandler {
-  const { authorizer, clusterId, neededOperation } = description;
+  const { authorizer, clusterId, requiredOperation } = description;
   return api({
     apiKey: ApiKey.DESCRIBE_CLUSTER,
     minVersion: 0,
@@ -42,12 +42,12 @@ export function describeClusterApi(description: ClusterDescription): ApiHandler 
     request: DescribeClusterRequest,
     response: DescribeClusterResponse,
     handle(context, request) {
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null): void =>
+      const reject = (errorCode: ErrorCode, errorMessage: string | null): void =>
         context.respond({ throttleTimeMs: 0, errorCode, errorMessage, clusterId: '', brokers: [] });
       const mismatch = endpointMismatch(description.endpointType, request.endpointType, context.apiVersion);
-      if (mismatch !== null) return refuse(mismatch.errorCode, mismatch.errorMessage);
-      if (neededOperation !== null && !mayDo(authorizer, context, neededOperation)) {
-        return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null);
+      if (mismatch !== null) return reject(mismatch.errorCode, mismatch.errorMessage);
+      if (requiredOperation !== null && !authorizeCluster(authorizer, context, requiredOperation)) {
+        return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null);
       }
       const { listener } = context.connection;
       const brokers = [...description.nodes(listener, request.includeFencedBrokers)];
@@ -60,23 +60,23 @@ export function describeClusterApi(description: ClusterDescription): ApiHandler 
         controllerId: brokers.some(({ brokerId }) => brokerId === controllerId) ? controllerId : -1,
         brokers,
         clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
-          ? operations(authorizer, context)
+          ? authorizedClusterOperations(authorizer, context)
           : undefined,
       });
     },
   });
 }
 
-function endpointMismatch(served: number, asked: number, apiVersion: number) {
-  if (asked === served) return null;
-  const isKnown = asked === EndpointType.BROKER || asked === EndpointType.CONTROLLER;
+function endpointMismatch(actual: number, requested: number, apiVersion: number) {
+  if (requested === actual) return null;
+  const isKnown = requested === EndpointType.BROKER || requested === EndpointType.CONTROLLER;
   const code = isKnown ? ErrorCode.MISMATCHED_ENDPOINT_TYPE : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
   return {
     errorCode: apiVersion === 0 ? ErrorCode.INVALID_REQUEST : code,
     errorMessage: isKnown
-      ? `The request is for endpoint type ${typeName(asked)}, but this endpoint is of type ` +
-        `${typeName(served)}`
-      : `Unsupported endpoint type ${asked}`,
+      ? `The request is for endpoint type ${typeName(requested)}, but this endpoint is of type ` +
+        `${typeName(actual)}`
+      : `Unsupported endpoint type ${requested}`,
   };
 }
 
@@ -84,11 +84,11 @@ function typeName(type: number): string {
   return type === EndpointType.BROKER ? 'BROKER' : 'CONTROLLER';
 }
 
-function mayDo(authorizer: Authorizer, context: RequestContext, operation: number): boolean {
+function authorizeCluster(authorizer: Authorizer, context: RequestContext, operation: number): boolean {
   return authorizer.authorize(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE);
 }
 
-function operations(authorizer: Authorizer, context: RequestContext): number {
-  if (!mayDo(authorizer, context, AclOperation.DESCRIBE)) return 0;
+function authorizedClusterOperations(authorizer: Authorizer, context: RequestContext): number {
+  if (!authorizeCluster(authorizer, context, AclOperation.DESCRIBE)) return 0;
   return authorizer.authorizedOperations(context, ResourceType.CLUSTER, CLUSTER_RESOURCE);
 }

@@ -12,7 +12,7 @@ import {
   ConfigSource,
   type ConfigSynonym,
 } from '../../config/config-synonyms.ts';
-import { readText, type ConfigDefinition, defaultOf } from '../../config/definition.ts';
+import { parseConfigValue, type ConfigDefinition, defaultOf } from '../../config/definition.ts';
 import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs, type GroupConfigDefinition } from '../../config/tables/group.ts';
@@ -61,11 +61,11 @@ export function describeConfigsApi(services: Services, configs: DynamicBrokerCon
     request: DescribeConfigsRequest,
     response: DescribeConfigsResponse,
     handle(context, request) {
-      const description = new Description(services, configs, request);
+      const describer = new ConfigDescriber(services, configs, request);
       const results = request.resources.map((resource) =>
         isAllowed(services, context, resource)
-          ? description.of(resource)
-          : refuse(resource, unauthorizedCode(resource), null),
+          ? describer.describe(resource)
+          : errorResult(resource, unauthorizedCode(resource), null),
       );
       context.respond({ throttleTimeMs: 0, results });
     },
@@ -73,7 +73,7 @@ export function describeConfigsApi(services: Services, configs: DynamicBrokerCon
 }
 
 /** Describes the resources of one request. */
-class Description {
+class ConfigDescriber {
   readonly #services: Services;
   readonly #request: DescribeConfigsRequest;
   /** The effective broker config. */
@@ -86,22 +86,24 @@ class Description {
     const own = configs.of(ConfigResourceType.BROKER, String(services.nodeId));
     this.#services = services;
     this.#request = request;
-    this.#config = dynamic.inForce(common, own);
-    this.#synonyms = new BrokerSynonyms(dynamic.atStart, common, own);
+    this.#config = dynamic.effectiveConfig(common, own);
+    this.#synonyms = new BrokerSynonyms(dynamic.staticConfig, common, own);
   }
 
-  of(resource: Resource): Result {
+  describe(resource: Resource): Result {
     switch (resource.resourceType) {
       case ConfigResourceType.TOPIC:
-        return this.#topic(resource);
+        return this.#describeTopic(resource);
       case ConfigResourceType.BROKER:
-        return resource.resourceName === '' ? this.#allBrokers(resource) : this.#broker(resource);
+        return resource.resourceName === ''
+          ? this.#describeClusterDefaults(resource)
+          : this.#describeBroker(resource);
       case ConfigResourceType.CLIENT_METRICS:
-        return this.#clientMetrics(resource);
+        return this.#describeClientMetrics(resource);
       case ConfigResourceType.GROUP:
-        return this.#group(resource);
+        return this.#describeGroup(resource);
       default:
-        return refuse(
+        return errorResult(
           resource,
           ErrorCode.INVALID_REQUEST,
           'Configs of this resource type cannot be described',
@@ -109,15 +111,16 @@ class Description {
     }
   }
 
-  #topic(resource: Resource): Result {
+  #describeTopic(resource: Resource): Result {
     const { topics, configs } = this.#services.view.image;
     const { resourceName } = resource;
-    if (!isValidTopicName(resourceName)) return refuse(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, null);
+    if (!isValidTopicName(resourceName))
+      return errorResult(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, null);
     if (topics.byName(resourceName) === undefined) {
-      return refuse(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, null);
+      return errorResult(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, null);
     }
     const overrides = new Map(configs.of(ConfigResourceType.TOPIC, resourceName));
-    return this.#result(resource, Object.keys(topicConfigs), (name) => {
+    return this.#buildResult(resource, Object.keys(topicConfigs), (name) => {
       const definition: TopicConfigDefinition = topicConfigs[name as TopicConfigName];
       if (definition.internal && !overrides.has(name)) return null;
       const value = topicConfigValue(this.#config, overrides, name as TopicConfigName).text;
@@ -129,28 +132,29 @@ class Description {
   }
 
   /** Describes all configs of this broker with their effective values. */
-  #broker(resource: Resource): Result {
+  #describeBroker(resource: Resource): Result {
     const { nodeId } = this.#services;
     if (resource.resourceName !== String(nodeId)) {
       const message = `Unexpected broker id, expected ${nodeId} or empty string, but received ${resource.resourceName}`;
-      return refuse(resource, ErrorCode.INVALID_REQUEST, message);
+      return errorResult(resource, ErrorCode.INVALID_REQUEST, message);
     }
     const names = new Set([...brokerConfigNames(), ...this.#synonyms.names()]);
-    return this.#result(resource, names, (name) => {
+    return this.#buildResult(resource, names, (name) => {
       const synonyms = this.#synonyms.of(name);
-      const known = brokerConfigByName(name);
-      const isTold = known !== undefined && !known.internal && known.updateMode !== 'dynamic-only';
-      if (!isTold && !this.#synonyms.isSet(name)) return null;
-      const hasValue = known !== undefined && known.updateMode !== 'dynamic-only';
+      const builtIn = brokerConfigByName(name);
+      const isAlwaysListed =
+        builtIn !== undefined && !builtIn.internal && builtIn.updateMode !== 'dynamic-only';
+      if (!isAlwaysListed && !this.#synonyms.isSet(name)) return null;
+      const hasValue = builtIn !== undefined && builtIn.updateMode !== 'dynamic-only';
       const value = hasValue ? this.#config.text(name as BrokerConfigName) : (synonyms[0]?.value ?? null);
       return { name, value, definition: brokerConfigDefinition(name), synonyms, readOnly: isReadOnly(name) };
     });
   }
 
   /** Describes only the configs that are explicitly set cluster-wide. */
-  #allBrokers(resource: Resource): Result {
+  #describeClusterDefaults(resource: Resource): Result {
     const common = this.#services.view.image.configs.of(ConfigResourceType.BROKER, '');
-    return this.#result(resource, [...common.keys()].sort(), (name) => {
+    return this.#buildResult(resource, [...common.keys()].sort(), (name) => {
       const synonyms = this.#synonyms
         .of(name)
         .filter(({ source }) => source === ConfigSource.DYNAMIC_DEFAULT_BROKER);
@@ -159,58 +163,58 @@ class Description {
     });
   }
 
-  #clientMetrics(resource: Resource): Result {
+  #describeClientMetrics(resource: Resource): Result {
     const { resourceType, resourceName } = resource;
     if (resourceName === '') {
-      return refuse(
+      return errorResult(
         resource,
         ErrorCode.INVALID_REQUEST,
         'Client metrics subscription name must not be empty',
       );
     }
-    const own = this.#services.view.image.configs.of(resourceType, resourceName);
-    return this.#result(resource, Object.keys(clientMetricsConfigs), (name) => {
+    const overrides = this.#services.view.image.configs.of(resourceType, resourceName);
+    return this.#buildResult(resource, Object.keys(clientMetricsConfigs), (name) => {
       const definition: ConfigDefinition = clientMetricsConfigs[name as keyof typeof clientMetricsConfigs];
-      const value = valueOf(definition, own.get(name));
-      const synonyms = own.has(name) ? [{ name, value, source: ConfigSource.CLIENT_METRICS }] : [];
+      const value = normalizedValue(definition, overrides.get(name));
+      const synonyms = overrides.has(name) ? [{ name, value, source: ConfigSource.CLIENT_METRICS }] : [];
       return { name, value, definition, synonyms, readOnly: false };
     });
   }
 
-  #group(resource: Resource): Result {
+  #describeGroup(resource: Resource): Result {
     const { resourceType, resourceName } = resource;
     if (resourceName === '') {
-      return refuse(resource, ErrorCode.INVALID_REQUEST, 'Group name must not be empty');
+      return errorResult(resource, ErrorCode.INVALID_REQUEST, 'Group name must not be empty');
     }
-    const own = this.#services.view.image.configs.of(resourceType, resourceName);
-    return this.#result(resource, Object.keys(dynamicGroupConfigs), (name) => {
+    const overrides = this.#services.view.image.configs.of(resourceType, resourceName);
+    return this.#buildResult(resource, Object.keys(dynamicGroupConfigs), (name) => {
       const definition: GroupConfigDefinition = dynamicGroupConfigs[name as keyof typeof dynamicGroupConfigs];
       const { serverDefault } = definition;
-      const text = own.get(name) ?? (serverDefault === null ? null : this.#config.text(serverDefault));
-      const value = valueOf(definition, text ?? undefined);
-      const source = own.has(name) ? ConfigSource.GROUP : ConfigSource.DEFAULT;
+      const text = overrides.get(name) ?? (serverDefault === null ? null : this.#config.text(serverDefault));
+      const value = normalizedValue(definition, text ?? undefined);
+      const source = overrides.has(name) ? ConfigSource.GROUP : ConfigSource.DEFAULT;
       return { name, value, definition, synonyms: [{ name, value, source }], readOnly: false };
     });
   }
 
   /** Builds a resource's result from the requested config keys, or from all configs if none are specified. */
-  #result(
+  #buildResult(
     resource: Resource,
     names: Iterable<string>,
     describe: (name: string) => DescribedConfig | null,
   ): Result {
     const { configurationKeys: keys } = resource;
-    const wanted = keys === null || keys.length === 0 ? null : new Set(keys);
+    const requestedKeys = keys === null || keys.length === 0 ? null : new Set(keys);
     const configs: Entry[] = [];
     for (const name of names) {
-      const config = wanted === null || wanted.has(name) ? describe(name) : null;
-      if (config !== null) configs.push(this.#entry(config));
+      const config = requestedKeys === null || requestedKeys.has(name) ? describe(name) : null;
+      if (config !== null) configs.push(this.#buildEntry(config));
     }
     return { errorCode: ErrorCode.NONE, errorMessage: null, ...identity(resource), configs };
   }
 
   /** A config without a definition is treated as sensitive. */
-  #entry({ name, value, definition, synonyms, readOnly }: DescribedConfig): Entry {
+  #buildEntry({ name, value, definition, synonyms, readOnly }: DescribedConfig): Entry {
     const isSensitive = definition === undefined || definition.type === 'PASSWORD';
     const { includeSynonyms, includeDocumentation } = this.#request;
     return {
@@ -243,8 +247,8 @@ function isReadOnly(name: string): boolean {
 }
 
 /** Normalizes a value to Kafka's formatting, falling back to the default. */
-function valueOf(definition: ConfigDefinition, text: string | undefined): string | null {
-  const typed = text === undefined ? null : readText(definition, text).typed;
+function normalizedValue(definition: ConfigDefinition, text: string | undefined): string | null {
+  const typed = text === undefined ? null : parseConfigValue(definition, text).typed;
   return (typed ?? defaultOf(definition))?.text ?? null;
 }
 
@@ -266,7 +270,7 @@ function unauthorizedCode({ resourceType }: Resource): ErrorCode {
   return ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
 }
 
-function refuse(resource: Resource, errorCode: ErrorCode, errorMessage: string | null): Result {
+function errorResult(resource: Resource, errorCode: ErrorCode, errorMessage: string | null): Result {
   return { errorCode, errorMessage, ...identity(resource), configs: [] };
 }
 

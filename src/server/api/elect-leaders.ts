@@ -8,7 +8,7 @@ import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messag
 import { AclOperation } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { forwardClusterRequest } from './forwarded.ts';
 
 /** Election types are 0 (preferred) and 1 (unclean). */
 const MAX_ELECTION_TYPE = 1;
@@ -22,7 +22,7 @@ export function electLeadersApi(services: AdminServices): ApiHandler {
     response: ElectLeadersResponse,
     handle(context, request) {
       const { electionType, topicPartitions } = request;
-      const refuse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
+      const errorResponse = (errorCode: ErrorCode, errorMessage: string | null = null) => ({
         throttleTimeMs: 0,
         // Version 0 has only per-partition errors.
         errorCode: context.apiVersion === 0 ? ErrorCode.NONE : errorCode,
@@ -31,11 +31,13 @@ export function electLeadersApi(services: AdminServices): ApiHandler {
           partitionResult: partitions.map((partitionId) => ({ partitionId, errorCode, errorMessage })),
         })),
       });
-      const isKnown = electionType >= 0 && electionType <= MAX_ELECTION_TYPE;
-      passOnForCluster(services, ApiKey.ELECT_LEADERS, context, request, {
+      const isValidType = electionType >= 0 && electionType <= MAX_ELECTION_TYPE;
+      forwardClusterRequest(services, ApiKey.ELECT_LEADERS, context, request, {
         operation: AclOperation.ALTER,
-        refuse,
-        invalid: isKnown ? null : refuse(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`),
+        errorResponse,
+        invalidResponse: isValidType
+          ? null
+          : errorResponse(ErrorCode.INVALID_REQUEST, `Unknown election type ${electionType}`),
       });
     },
   });

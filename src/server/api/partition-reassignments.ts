@@ -14,7 +14,7 @@ import {
 import { AclOperation } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { forwardClusterRequest } from './forwarded.ts';
 
 export function reassignmentApis(services: AdminServices): ApiHandler[] {
   return [alterApi(services), listApi(services)];
@@ -28,9 +28,9 @@ function alterApi(services: AdminServices): ApiHandler {
     request: AlterPartitionReassignmentsRequest,
     response: AlterPartitionReassignmentsResponse,
     handle(context, request) {
-      passOnForCluster(services, ApiKey.ALTER_PARTITION_REASSIGNMENTS, context, request, {
+      forwardClusterRequest(services, ApiKey.ALTER_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.ALTER,
-        refuse: (errorCode) => ({
+        errorResponse: (errorCode) => ({
           throttleTimeMs: 0,
           errorCode,
           errorMessage: null,
@@ -56,9 +56,9 @@ function listApi(services: AdminServices): ApiHandler {
     request: ListPartitionReassignmentsRequest,
     response: ListPartitionReassignmentsResponse,
     handle(context, request) {
-      passOnForCluster(services, ApiKey.LIST_PARTITION_REASSIGNMENTS, context, request, {
+      forwardClusterRequest(services, ApiKey.LIST_PARTITION_REASSIGNMENTS, context, request, {
         operation: AclOperation.DESCRIBE,
-        refuse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null, topics: [] }),
+        errorResponse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null, topics: [] }),
       });
     },
   });

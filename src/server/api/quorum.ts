@@ -13,20 +13,20 @@ import {
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
-import { clientOf } from '../forward.ts';
+import { forwardContextOf } from '../forward.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type {
   ClientQuorumApiKey,
   ClientQuorumApis,
-  QuorumAnswer,
+  QuorumCallback,
   QuorumChannel,
 } from '../../metadata/channel/quorum-channel.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
-type Needed = Pick<AdminServices, 'authorizer' | 'wheel'>;
+type QuorumApiServices = Pick<AdminServices, 'authorizer' | 'wheel'>;
 
-export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[] {
+export function quorumApis(services: QuorumApiServices, quorum: QuorumChannel): ApiHandler[] {
   return [
     api({
       apiKey: ApiKey.DESCRIBE_QUORUM,
@@ -36,8 +36,11 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       response: DescribeQuorumResponse,
       handle(context, request) {
         const call = { services, quorum, context };
-        ask(call, AclOperation.DESCRIBE, { apiKey: ApiKey.DESCRIBE_QUORUM, request }, (errorCode, response) =>
-          context.respond(response ?? { errorCode, topics: [] }),
+        sendToQuorum(
+          call,
+          AclOperation.DESCRIBE,
+          { apiKey: ApiKey.DESCRIBE_QUORUM, request },
+          (errorCode, response) => context.respond(response ?? { errorCode, topics: [] }),
         );
       },
     }),
@@ -49,8 +52,12 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       response: AddRaftVoterResponse,
       handle(context, request) {
         const call = { services, quorum, context };
-        ask(call, AclOperation.ALTER, { apiKey: ApiKey.ADD_RAFT_VOTER, request }, (errorCode, response) =>
-          context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
+        sendToQuorum(
+          call,
+          AclOperation.ALTER,
+          { apiKey: ApiKey.ADD_RAFT_VOTER, request },
+          (errorCode, response) =>
+            context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );
       },
     }),
@@ -62,8 +69,12 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
       response: RemoveRaftVoterResponse,
       handle(context, request) {
         const call = { services, quorum, context };
-        ask(call, AclOperation.ALTER, { apiKey: ApiKey.REMOVE_RAFT_VOTER, request }, (errorCode, response) =>
-          context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
+        sendToQuorum(
+          call,
+          AclOperation.ALTER,
+          { apiKey: ApiKey.REMOVE_RAFT_VOTER, request },
+          (errorCode, response) =>
+            context.respond(response ?? { throttleTimeMs: 0, errorCode, errorMessage: null }),
         );
       },
     }),
@@ -71,7 +82,7 @@ export function quorumApis(services: Needed, quorum: QuorumChannel): ApiHandler[
 }
 
 interface Call {
-  readonly services: Needed;
+  readonly services: QuorumApiServices;
   readonly quorum: QuorumChannel;
   readonly context: RequestContext;
 }
@@ -80,24 +91,24 @@ interface Call {
  * Authorizes the request and sends it to the quorum. `done` is called once, with REQUEST_TIMED_OUT if the
  * context's deadline passes first.
  */
-function ask<K extends ClientQuorumApiKey>(
+function sendToQuorum<K extends ClientQuorumApiKey>(
   { services, quorum, context }: Call,
   operation: number,
   { apiKey, request }: { readonly apiKey: K; readonly request: ClientQuorumApis[K]['request'] },
-  answer: QuorumAnswer<K>,
+  done: QuorumCallback<K>,
 ): void {
   const { authorizer, wheel } = services;
   if (!authorizer.authorize(context, operation, ResourceType.CLUSTER, CLUSTER_RESOURCE)) {
-    return answer(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null);
+    return done(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, null);
   }
-  let isAnswered = false;
-  const once: QuorumAnswer<K> = (errorCode, response) => {
-    if (isAnswered) return;
-    isAnswered = true;
+  let isDone = false;
+  const complete: QuorumCallback<K> = (errorCode, response) => {
+    if (isDone) return;
+    isDone = true;
     wheel.cancel(timer);
-    if (!context.cancelled) context.guard(() => answer(errorCode, response));
+    if (!context.cancelled) context.guard(() => done(errorCode, response));
   };
-  const timer = new CallbackTimer(() => once(ErrorCode.REQUEST_TIMED_OUT, null));
+  const timer = new CallbackTimer(() => complete(ErrorCode.REQUEST_TIMED_OUT, null));
   wheel.schedule(timer, context.deadlineMs);
-  quorum.ask(apiKey, context.apiVersion, request, once, clientOf(context, context.deadlineMs));
+  quorum.send(apiKey, context.apiVersion, request, complete, forwardContextOf(context, context.deadlineMs));
 }

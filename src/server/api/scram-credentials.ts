@@ -19,9 +19,9 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/aut
 import { withScramKeys } from '../../security/sasl/scram-accounts.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { forwardClusterRequest } from './forwarded.ts';
 
-type Described = InputOf<typeof DescribeUserScramCredentialsResponse>['results'][number];
+type UserResult = InputOf<typeof DescribeUserScramCredentialsResponse>['results'][number];
 
 export function scramCredentialApis(services: AdminServices): ApiHandler[] {
   return [describeApi(services), alterApi(services)];
@@ -52,23 +52,23 @@ function describeApi({ authorizer, view }: AdminServices): ApiHandler {
 }
 
 /** Describes the credentials of the named users, or of all users if `names` is empty. */
-function describe({ scram }: MetadataImage, names: readonly string[]): Described[] {
-  const infos = new Map<string, Described['credentialInfos'][number][]>();
+function describe({ scram }: MetadataImage, names: readonly string[]): UserResult[] {
+  const infos = new Map<string, UserResult['credentialInfos'][number][]>();
   for (const { value } of scram.toRecords()) {
     const { name, mechanism, iterations } = value;
     infos.set(name, [...(infos.get(name) ?? []), { mechanism, iterations }]);
   }
-  const fail = (user: string, errorCode: ErrorCode, errorMessage: string): Described => ({
+  const fail = (user: string, errorCode: ErrorCode, errorMessage: string): UserResult => ({
     user,
     errorCode,
     errorMessage: `${errorMessage}: ${user}`,
     credentialInfos: [],
   });
-  const wanted = new Set(names.length === 0 ? [...infos.keys()].sort() : names);
+  const requested = new Set(names.length === 0 ? [...infos.keys()].sort() : names);
   const seen = new Set<string>();
-  const repeated = new Set(names.filter((name) => seen.size === seen.add(name).size));
-  return Array.from(wanted, (user) => {
-    if (repeated.has(user))
+  const duplicates = new Set(names.filter((name) => seen.size === seen.add(name).size));
+  return Array.from(requested, (user) => {
+    if (duplicates.has(user))
       return fail(
         user,
         ErrorCode.DUPLICATE_RESOURCE,
@@ -90,14 +90,14 @@ function alterApi(services: AdminServices): ApiHandler {
     response: AlterUserScramCredentialsResponse,
     handle(context, request) {
       const users = new Set([...request.deletions, ...request.upsertions].map(({ name }) => name));
-      passOnForCluster(
+      forwardClusterRequest(
         services,
         ApiKey.ALTER_USER_SCRAM_CREDENTIALS,
         context,
         withScramKeys(services.securityPorts.secrets, request),
         {
           operation: AclOperation.ALTER,
-          refuse: (errorCode) => ({
+          errorResponse: (errorCode) => ({
             throttleTimeMs: 0,
             results: [...users].map((user) => ({ user, errorCode, errorMessage: null })),
           }),

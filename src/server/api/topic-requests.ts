@@ -8,7 +8,7 @@ import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/
 import type { RequestContext } from '../request-context.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOn } from './forwarded.ts';
+import { forwardAdminRequest } from './forwarded.ts';
 
 /** An ACL operation on topics. */
 export interface TopicAccess {
@@ -26,7 +26,7 @@ export interface TopicRequest<Entry, Request> extends TopicAccess {
    */
   readonly topicOf: (entry: Entry) => string | undefined;
   /** Builds the request to forward, which must contain only the allowed entries. */
-  readonly requestOf: (allowed: Entry[]) => Request;
+  readonly buildRequest: (allowed: Entry[]) => Request;
 }
 
 export interface TopicOutcome<Entry, Response> {
@@ -38,7 +38,7 @@ export interface TopicOutcome<Entry, Response> {
 }
 
 /** Forwards the entries that the client is authorized for. */
-export function passOnForTopics<
+export function forwardTopicRequest<
   K extends typeof ApiKey.CREATE_TOPICS | typeof ApiKey.DELETE_TOPICS | typeof ApiKey.CREATE_PARTITIONS,
   Entry,
 >(
@@ -55,8 +55,12 @@ export function passOnForTopics<
     (isAllowed ? allowed : denied).push(entry);
   }
   if (allowed.length === 0) return done({ allowed, denied, response: null, errorCode: ErrorCode.NONE });
-  return passOn(services, apiKey, context, request.requestOf(allowed), (errorCode, response) =>
-    done({ allowed, denied, response, errorCode }),
+  return forwardAdminRequest(
+    services,
+    apiKey,
+    context,
+    request.buildRequest(allowed),
+    (errorCode, response) => done({ allowed, denied, response, errorCode }),
   );
 }
 

@@ -7,7 +7,7 @@ import {
 import { AclOperation } from '../../security/authorizer.ts';
 import { type ApiHandler, api } from '../dispatch.ts';
 import type { AdminServices } from './admin-services.ts';
-import { passOnForCluster } from './forwarded.ts';
+import { forwardClusterRequest } from './forwarded.ts';
 
 export function unregisterBrokerApi(services: AdminServices): ApiHandler {
   return api({
@@ -17,9 +17,9 @@ export function unregisterBrokerApi(services: AdminServices): ApiHandler {
     request: UnregisterBrokerRequest,
     response: UnregisterBrokerResponse,
     handle(context, request) {
-      passOnForCluster(services, ApiKey.UNREGISTER_BROKER, context, request, {
+      forwardClusterRequest(services, ApiKey.UNREGISTER_BROKER, context, request, {
         operation: AclOperation.ALTER,
-        refuse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
+        errorResponse: (errorCode) => ({ throttleTimeMs: 0, errorCode, errorMessage: null }),
       });
     },
   });

@@ -2,29 +2,29 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ListenerEndpoint } from '../../config/listeners.ts';
 import type { Peer } from '../../io/network.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
-import { listenerSasl } from '../../security/sasl/listener-sasl.ts';
-import { principalOf } from '../../security/tls/principals.ts';
+import { createListenerSasl } from '../../security/sasl/listener-sasl.ts';
+import { createPrincipalMapper } from '../../security/tls/principals.ts';
 import type { Connection } from '../connection.ts';
 import type { SaslServices } from './sasl-services.ts';
 import { SaslSession } from './sasl-session.ts';
 
-export interface AuthenticationOptions
+export interface ConnectionAuthenticatorOptions
   extends Omit<SaslServices, 'sasl' | 'maxTokenBytes' | 'failureDelayMs'> {
   readonly config: BrokerConfig;
   readonly securityPorts: SecurityPorts;
 }
 
-type Identify = (connection: Connection, peer: Peer) => boolean;
+type ListenerAuthenticator = (connection: Connection, peer: Peer) => boolean;
 
 /**
  * Establishes the principal of a new connection, from its client certificate or by starting a SASL session.
  */
-export class Authentication {
-  readonly #options: AuthenticationOptions;
+export class ConnectionAuthenticator {
+  readonly #options: ConnectionAuthenticatorOptions;
   /** Has entries only for listeners that authenticate clients. */
-  readonly #byListener = new Map<string, Identify>();
+  readonly #byListener = new Map<string, ListenerAuthenticator>();
 
-  constructor(options: AuthenticationOptions) {
+  constructor(options: ConnectionAuthenticatorOptions) {
     this.#options = options;
   }
 
@@ -32,10 +32,10 @@ export class Authentication {
    * Configures authentication for a listener. Returns true if the listener uses SASL.
    * @throws BrokerError `CONFIG_INVALID`
    */
-  add(endpoint: ListenerEndpoint): boolean {
+  addListener(endpoint: ListenerEndpoint): boolean {
     const { config, table, peerLogger, securityPorts } = this.#options;
     const { listenerName, securityProtocol } = endpoint;
-    const sasl = listenerSasl(config, endpoint, {
+    const sasl = createListenerSasl(config, endpoint, {
       ports: securityPorts,
       image: () => table.metadata,
       onProblem: (problem) =>
@@ -59,14 +59,14 @@ export class Authentication {
         return true;
       });
     } else if (securityProtocol === 'SSL') {
-      const principal = principalOf(config, listenerName);
+      const principal = createPrincipalMapper(config, listenerName);
       this.#byListener.set(listenerName, (connection, { subject }) => {
-        const found = principal(subject);
-        if (found === null) {
-          this.#refused(connection, subject);
+        const mapped = principal(subject);
+        if (mapped === null) {
+          this.#logUnmappedCertificate(connection, subject);
           return false;
         }
-        connection.principal = found;
+        connection.principal = mapped;
         return true;
       });
     }
@@ -74,11 +74,11 @@ export class Authentication {
   }
 
   /** Starts authenticating a new connection. Returns false if it must be closed. */
-  identify(connection: Connection, peer: Peer): boolean {
+  authenticate(connection: Connection, peer: Peer): boolean {
     return this.#byListener.get(connection.listener)?.(connection, peer) ?? true;
   }
 
-  #refused({ listener, peerHost, peerPort }: Connection, subject: string | undefined): void {
+  #logUnmappedCertificate({ listener, peerHost, peerPort }: Connection, subject: string | undefined): void {
     this.#options.peerLogger.warn(
       'Rejected connection: no rule in ssl.principal.mapping.rules matches the client certificate',
       { event: 'tls.principal_mapping_failed', subject, peer: `${peerHost}:${peerPort}`, listener },

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { TimerWheel } from '../../base/timer-wheel.ts';
-import { API_VERSIONS, callOf, METADATA } from '../../client/apis.ts';
+import { API_VERSIONS, defineCall, METADATA } from '../../client/apis.ts';
 import type { Call } from '../../client/call.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
@@ -27,8 +27,8 @@ import { OwnedFrame } from '../frame.ts';
 import type { RequestContext } from '../request-context.ts';
 import { SaslSession } from './sasl-session.ts';
 
-const HANDSHAKE = callOf(SaslHandshakeRequest, SaslHandshakeResponse);
-const AUTHENTICATE = callOf(SaslAuthenticateRequest, SaslAuthenticateResponse);
+const HANDSHAKE = defineCall(SaslHandshakeRequest, SaslHandshakeResponse);
+const AUTHENTICATE = defineCall(SaslAuthenticateRequest, SaslAuthenticateResponse);
 const DELAY_MS = 100;
 const ANNA = { authBytes: Buffer.from('\0anna\0geheim') };
 const BEN = { authBytes: Buffer.from('\0ben\0geheim') };
@@ -39,15 +39,15 @@ class Client {
   nowMs = 1000;
   /** Whether the last request closed the connection, and whether its response was delayed. */
   isClosed = false;
-  isLate = false;
+  isDelayed = false;
   readonly #timers: { readonly atMs: number; readonly run: () => void }[] = [];
   readonly #table: DispatchTable;
   readonly connection: Connection;
   /** The logged reasons for authentication failures. */
-  readonly refusals: unknown[] = [];
+  readonly failureReasons: unknown[] = [];
   #correlationId = 0;
 
-  constructor(maxSessionMs = 0, start = (): ServerMechanism => new PlainServer(nodeSecrets, USERS)) {
+  constructor(maxSessionMs = 0, createServer = (): ServerMechanism => new PlainServer(nodeSecrets, USERS)) {
     const monotonicMs = () => this.nowMs;
     const wheel = new TimerWheel({
       monotonicMs,
@@ -58,7 +58,7 @@ class Client {
       },
       cancel: (timer) =>
         void this.#timers.splice(
-          this.#timers.findIndex((one) => one === timer),
+          this.#timers.findIndex((candidate) => candidate === timer),
           1,
         ),
     });
@@ -78,7 +78,7 @@ class Client {
       }),
     );
     this.connection = new Connection(1, 'CLIENTS', { host: '127.0.0.1', port: 5 }, table, 0);
-    const mechanism = { start, maxSessionMs };
+    const mechanism = { createServer, maxSessionMs };
     const session = new SaslSession(
       {
         sasl: { mechanisms: new Map(['PLAIN', 'PLAIN2'].map((name) => [name, mechanism])) },
@@ -86,7 +86,7 @@ class Client {
         wheel,
         monotonicMs,
         nowMs: monotonicMs,
-        peerLogger: { ...nullLogger, warn: (_, fields) => void this.refusals.push(fields?.['reason']) },
+        peerLogger: { ...nullLogger, warn: (_, fields) => void this.failureReasons.push(fields?.['reason']) },
         maxTokenBytes: 1000,
         failureDelayMs: DELAY_MS,
       },
@@ -105,7 +105,7 @@ class Client {
   }
 
   /** Sends a request. Returns the response, or the reason there is none. */
-  ask<Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): A | string {
+  request<Q, A>(call: Call<Q, A>, request: Q, version = call.maxVersion): A | string {
     const parts = call.encode(version, ++this.#correlationId, 'c', request) as Buffer[];
     const outcome = this.send(Buffer.concat(parts).subarray(4));
     return typeof outcome === 'string' ? outcome : call.decode(version, outcome, 4, outcome.length);
@@ -113,117 +113,120 @@ class Client {
 
   /** Sends a frame. Returns the response frame, or the reason there is none. */
   send(frame: Buffer): Buffer | string {
-    const settled: RequestContext[] = [];
+    const completed: RequestContext[] = [];
     const { dispatcher } = this.connection;
     const parsed = dispatcher.parse(this.connection, new OwnedFrame().set(frame), {
-      settled: (context) => settled.push(context),
+      onCompleted: (context) => completed.push(context),
       encode: (context, body) => this.#table.encode(context, body),
-      frameReleased() {},
-      laterMayPass() {},
-      failed: (_, error) => assert.fail(String(error)),
+      onFrameReleased() {},
+      onUnblocked() {},
+      onFailed: (_, error) => assert.fail(String(error)),
     });
     if (typeof parsed === 'string') return 'malformed';
     dispatcher.handle(parsed);
-    this.isLate = settled.length === 0;
-    this.advance(this.isLate ? DELAY_MS + 1 : 0);
-    const [context] = settled;
+    this.isDelayed = completed.length === 0;
+    this.advance(this.isDelayed ? DELAY_MS + 1 : 0);
+    const [context] = completed;
     assert.ok(context !== undefined, 'the request must complete');
     this.isClosed = context.outcome === 'close';
     return context.parts === null ? 'closed' : Buffer.concat(context.parts as Buffer[]);
   }
 
-  logIn(token = ANNA): SaslAuthenticateResponse | string {
-    const answer = this.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
-    assert.equal(typeof answer === 'string' ? answer : answer.errorCode, ErrorCode.NONE);
-    return this.ask(AUTHENTICATE, token);
+  authenticate(token = ANNA): SaslAuthenticateResponse | string {
+    const response = this.request(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
+    assert.equal(typeof response === 'string' ? response : response.errorCode, ErrorCode.NONE);
+    return this.request(AUTHENTICATE, token);
   }
 }
 
 const VERSIONS = { clientSoftwareName: 'c', clientSoftwareVersion: '1' };
 const NO_TOPICS = { topics: [] };
-const codeOf = (answer: { readonly errorCode: number } | string) =>
-  typeof answer === 'string' ? answer : answer.errorCode;
+const errorCodeOf = (response: { readonly errorCode: number } | string) =>
+  typeof response === 'string' ? response : response.errorCode;
 
 test('a client requests ApiVersions, authenticates, and is served under its principal', () => {
   const client = new Client();
-  assert.equal(codeOf(client.ask(API_VERSIONS, VERSIONS)), ErrorCode.NONE);
-  const answer = client.logIn();
-  assert.equal(codeOf(answer), ErrorCode.NONE);
+  assert.equal(errorCodeOf(client.request(API_VERSIONS, VERSIONS)), ErrorCode.NONE);
+  const response = client.authenticate();
+  assert.equal(errorCodeOf(response), ErrorCode.NONE);
   assert.equal(client.connection.principal, 'User:anna');
-  assert.equal(typeof client.ask(METADATA, NO_TOPICS), 'object');
-  assert.equal(codeOf(client.ask(AUTHENTICATE, ANNA)), ErrorCode.ILLEGAL_SASL_STATE);
-  assert.equal(codeOf(client.ask(HANDSHAKE, { mechanism: 'PLAIN' })), ErrorCode.ILLEGAL_SASL_STATE);
+  assert.equal(typeof client.request(METADATA, NO_TOPICS), 'object');
+  assert.equal(errorCodeOf(client.request(AUTHENTICATE, ANNA)), ErrorCode.ILLEGAL_SASL_STATE);
+  assert.equal(errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' })), ErrorCode.ILLEGAL_SASL_STATE);
   assert.equal(client.isClosed, false);
 });
 
 test('out-of-sequence and malformed requests are rejected before authentication', () => {
-  assert.equal(new Client().ask(METADATA, NO_TOPICS), 'malformed');
-  assert.equal(new Client().ask(AUTHENTICATE, ANNA), 'malformed');
+  assert.equal(new Client().request(METADATA, NO_TOPICS), 'malformed');
+  assert.equal(new Client().request(AUTHENTICATE, ANNA), 'malformed');
   assert.equal(new Client().send(Buffer.alloc(1001)), 'malformed');
   assert.equal(new Client().send(Buffer.alloc(0)), 'malformed');
   const twice = new Client();
-  twice.ask(API_VERSIONS, VERSIONS);
-  assert.equal(twice.ask(API_VERSIONS, VERSIONS), 'closed');
+  twice.request(API_VERSIONS, VERSIONS);
+  assert.equal(twice.request(API_VERSIONS, VERSIONS), 'closed');
   const early = new Client();
-  early.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
-  const answer = early.ask(API_VERSIONS, VERSIONS);
-  assert.deepEqual([codeOf(answer), early.isClosed], [ErrorCode.ILLEGAL_SASL_STATE, true]);
+  early.request(HANDSHAKE, { mechanism: 'PLAIN' }, 1);
+  const response = early.request(API_VERSIONS, VERSIONS);
+  assert.deepEqual([errorCodeOf(response), early.isClosed], [ErrorCode.ILLEGAL_SASL_STATE, true]);
 });
 
 test('a disabled mechanism or a wrong password gets a delayed response and closes the connection', () => {
   const unknown = new Client();
-  const answer = unknown.ask(HANDSHAKE, { mechanism: 'GSSAPI' });
-  assert.ok(typeof answer !== 'string');
-  assert.equal(answer.errorCode, ErrorCode.UNSUPPORTED_SASL_MECHANISM);
-  assert.deepEqual([answer.mechanisms, unknown.isClosed, unknown.isLate], [['PLAIN', 'PLAIN2'], true, true]);
+  const response = unknown.request(HANDSHAKE, { mechanism: 'GSSAPI' });
+  assert.ok(typeof response !== 'string');
+  assert.equal(response.errorCode, ErrorCode.UNSUPPORTED_SASL_MECHANISM);
+  assert.deepEqual(
+    [response.mechanisms, unknown.isClosed, unknown.isDelayed],
+    [['PLAIN', 'PLAIN2'], true, true],
+  );
   const wrong = new Client();
   assert.equal(
-    codeOf(wrong.logIn({ authBytes: Buffer.from('\0anna\0x') })),
+    errorCodeOf(wrong.authenticate({ authBytes: Buffer.from('\0anna\0x') })),
     ErrorCode.SASL_AUTHENTICATION_FAILED,
   );
-  assert.deepEqual([wrong.isClosed, wrong.isLate], [true, true]);
+  assert.deepEqual([wrong.isClosed, wrong.isDelayed], [true, true]);
   assert.equal(wrong.connection.principal, 'User:ANONYMOUS');
 });
 
 test('after SaslHandshake v0, tokens are sent without a request header', () => {
   const client = new Client();
-  assert.equal(codeOf(client.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 0)), ErrorCode.NONE);
+  assert.equal(errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' }, 0)), ErrorCode.NONE);
   assert.deepEqual(client.send(ANNA.authBytes), Buffer.alloc(4));
   assert.equal(client.connection.principal, 'User:anna');
   const wrong = new Client();
-  wrong.ask(HANDSHAKE, { mechanism: 'PLAIN' }, 0);
-  assert.deepEqual([wrong.send(Buffer.from('x')), wrong.isLate], ['closed', true]);
+  wrong.request(HANDSHAKE, { mechanism: 'PLAIN' }, 0);
+  assert.deepEqual([wrong.send(Buffer.from('x')), wrong.isDelayed], ['closed', true]);
 });
 
 test('an expiring session closes unless the same user re-authenticates with the same mechanism', () => {
-  const lifeMs = 5000;
-  const client = new Client(lifeMs);
-  const first = client.logIn();
-  assert.equal(typeof first === 'string' ? first : Number(first.sessionLifetimeMs), lifeMs);
+  const lifetimeMs = 5000;
+  const client = new Client(lifetimeMs);
+  const first = client.authenticate();
+  assert.equal(typeof first === 'string' ? first : Number(first.sessionLifetimeMs), lifetimeMs);
   assert.equal(
-    codeOf(client.ask(HANDSHAKE, { mechanism: 'PLAIN' })),
+    errorCodeOf(client.request(HANDSHAKE, { mechanism: 'PLAIN' })),
     ErrorCode.ILLEGAL_SASL_STATE,
     'too early to re-authenticate',
   );
   client.advance(4000);
-  assert.equal(codeOf(client.logIn()), ErrorCode.NONE);
+  assert.equal(errorCodeOf(client.authenticate()), ErrorCode.NONE);
   client.advance(4000);
-  assert.equal(typeof client.ask(METADATA, NO_TOPICS), 'object', 'the new session is valid');
+  assert.equal(typeof client.request(METADATA, NO_TOPICS), 'object', 'the new session is valid');
   client.advance(4000);
-  assert.equal(client.ask(METADATA, NO_TOPICS), 'closed');
+  assert.equal(client.request(METADATA, NO_TOPICS), 'closed');
 
-  const other = new Client(lifeMs);
-  other.logIn();
+  const other = new Client(lifetimeMs);
+  other.authenticate();
   other.advance(1000);
-  const changed = other.logIn(BEN);
-  assert.equal(codeOf(changed), ErrorCode.SASL_AUTHENTICATION_FAILED);
+  const changed = other.authenticate(BEN);
+  assert.equal(errorCodeOf(changed), ErrorCode.SASL_AUTHENTICATION_FAILED);
   assert.match((changed as SaslAuthenticateResponse).errorMessage ?? '', /User\.anna: User\.ben/);
 
-  const switched = new Client(lifeMs);
-  switched.logIn();
+  const switched = new Client(lifetimeMs);
+  switched.authenticate();
   switched.advance(1000);
-  switched.ask(HANDSHAKE, { mechanism: 'PLAIN2' });
-  assert.equal(codeOf(switched.ask(AUTHENTICATE, ANNA)), ErrorCode.SASL_AUTHENTICATION_FAILED);
+  switched.request(HANDSHAKE, { mechanism: 'PLAIN2' });
+  assert.equal(errorCodeOf(switched.request(AUTHENTICATE, ANNA)), ErrorCode.SASL_AUTHENTICATION_FAILED);
 });
 
 test('credentials that expire in the far future or never are accepted', () => {
@@ -231,16 +234,16 @@ test('credentials that expire in the far future or never are accepted', () => {
     const identity = { principal: 'User:anna', isTokenAuthenticated: false, expiresAtMs };
     const complete = { kind: 'complete', token: Buffer.alloc(0), identity } as const;
     const client = new Client(0, () => ({ step: (_, done) => done(complete) }));
-    assert.equal(codeOf(client.logIn()), ErrorCode.NONE);
-    assert.equal(typeof client.ask(METADATA, NO_TOPICS, 1), 'object');
+    assert.equal(errorCodeOf(client.authenticate()), ErrorCode.NONE);
+    assert.equal(typeof client.request(METADATA, NO_TOPICS, 1), 'object');
   }
 });
 
 test('the reason for a rejected token is logged even if the client ignores the error challenge', () => {
   const client = new Client(0, () => new OAuthServer((_, done) => done(invalidToken('it has expired'))));
-  const { refusals } = client;
-  client.logIn({ authBytes: Buffer.from('n,,\u0001auth=Bearer a.b.\u0001\u0001') });
-  assert.deepEqual(refusals, []);
-  client.ask(METADATA, NO_TOPICS);
-  assert.deepEqual([refusals, client.isClosed], [['it has expired'], true]);
+  const { failureReasons } = client;
+  client.authenticate({ authBytes: Buffer.from('n,,\u0001auth=Bearer a.b.\u0001\u0001') });
+  assert.deepEqual(failureReasons, []);
+  client.request(METADATA, NO_TOPICS);
+  assert.deepEqual([failureReasons, client.isClosed], [['it has expired'], true]);
 });

@@ -26,39 +26,39 @@ import type { EnabledMechanism } from '../../security/sasl/listener-sasl.ts';
 import type { Identity, ServerMechanism, ServerStep } from '../../security/sasl/server-mechanism.ts';
 import type { Connection } from '../connection.ts';
 import type { Dispatcher, ParsedRequest } from '../dispatcher.ts';
-import { errorAnswer } from '../faults/error-answer.ts';
+import { buildErrorResponse } from '../faults/error-answer.ts';
 import type { Frame } from '../frame.ts';
-import { type AnswerSink, RequestContext, type SaslExchange } from '../request-context.ts';
+import { type ResponseSink, RequestContext, type SaslExchange } from '../request-context.ts';
 import type { SaslServices } from './sasl-services.ts';
 
-type Handshake = RequestContext<InputOf<typeof SaslHandshakeResponse>>;
-type Authenticate = RequestContext<InputOf<typeof SaslAuthenticateResponse>>;
+type HandshakeContext = RequestContext<InputOf<typeof SaslHandshakeResponse>>;
+type AuthenticateContext = RequestContext<InputOf<typeof SaslAuthenticateResponse>>;
 
 const SIZE_BYTES = 4;
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BYTES = Buffer.alloc(0);
 /** Minimum session age before re-authentication is allowed. */
 const MIN_SESSION_MS = 1000;
 
 /** An authentication in progress with a negotiated mechanism. */
-interface Login {
+interface AuthenticationAttempt {
   readonly name: string;
   readonly mechanism: EnabledMechanism;
   readonly server: ServerMechanism;
   /** An error found during the handshake, reported when the client sends its first token. */
-  readonly problem: string | null;
+  readonly handshakeError: string | null;
 }
 
 export class SaslSession implements Dispatcher, SaslExchange {
   readonly #services: SaslServices;
   readonly #connection: Connection;
   #state: 'handshake' | 'raw-token' | 'authenticate' | 'complete' = 'handshake';
-  #versionsTold = false;
-  #login: Login | null = null;
+  #apiVersionsServed = false;
+  #attempt: AuthenticationAttempt | null = null;
   /** A failure that was sent to the client as a challenge and has not been acknowledged yet. */
   #failure: string | null = null;
   /** Mechanism of the current session, or null before the first authentication. */
   #sessionMechanism: string | null = null;
-  #beganMs = 0;
+  #sessionStartMs = 0;
   #expiresMs = Number.POSITIVE_INFINITY;
 
   constructor(services: SaslServices, connection: Connection) {
@@ -71,13 +71,13 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return this.#state === 'complete' && this.#services.table.overlaps(apiKey);
   }
 
-  parse(connection: Connection, frame: Frame, sink: AnswerSink): ParsedRequest | string {
+  parse(connection: Connection, frame: Frame, sink: ResponseSink): ParsedRequest | string {
     const { table, maxTokenBytes } = this.#services;
     if (this.#state === 'complete') return table.parse(connection, frame, sink);
     const lengthBytes = frame.end - frame.start;
     if (lengthBytes > maxTokenBytes)
       return `frame of ${lengthBytes} bytes exceeds the limit of ${maxTokenBytes} bytes before SASL authentication`;
-    if (this.#state === 'raw-token') return this.#parseToken(frame, sink);
+    if (this.#state === 'raw-token') return this.#parseRawToken(frame, sink);
     const apiKey = lengthBytes < 2 ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
       return `unexpected API ${apiKey} before SASL authentication; the client may not be configured for SASL`;
@@ -89,13 +89,13 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const { context, body } = request;
     const { apiKey, apiVersion } = context;
     if (this.#state === 'raw-token')
-      return this.#takeToken(context, (body as { readonly authBytes: Buffer }).authBytes);
+      return this.#handleRawToken(context, (body as { readonly authBytes: Buffer }).authBytes);
     if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
       return context.closeConnection();
     if (this.#state === 'authenticate' && apiKey !== ApiKey.SASL_AUTHENTICATE)
-      return this.#refuse(
+      return this.#reject(
         context,
-        errorAnswer(table.handler(apiKey), apiVersion, body ?? {}, ErrorCode.ILLEGAL_SASL_STATE),
+        buildErrorResponse(table.handler(apiKey), apiVersion, body ?? {}, ErrorCode.ILLEGAL_SASL_STATE),
         this.#failure ?? `unexpected API ${apiKey} during SASL authentication`,
       );
     return table.handle(request);
@@ -105,61 +105,61 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return this.#services.table.encode(context, body);
   }
 
-  versionsAsked(): boolean {
+  onApiVersionsRequest(): boolean {
     if (this.#state === 'complete') return true;
-    const isFirst = !this.#versionsTold;
-    this.#versionsTold = true;
+    const isFirst = !this.#apiVersionsServed;
+    this.#apiVersionsServed = true;
     return isFirst;
   }
 
-  handshake(context: Handshake, name: string): void {
+  handshake(context: HandshakeContext, name: string): void {
     const { mechanisms } = this.#services.sasl;
-    if (this.#state === 'complete' && !this.#mayRenew())
+    if (this.#state === 'complete' && !this.#mayReauthenticate())
       return context.respond({ errorCode: ErrorCode.ILLEGAL_SASL_STATE, mechanisms: [] });
     const mechanism = mechanisms.get(name);
     const enabled = [...mechanisms.keys()];
     if (mechanism === undefined)
-      return this.#refuse(
+      return this.#reject(
         context,
         { errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms: enabled },
         'the mechanism is not enabled',
       );
     const current = this.#sessionMechanism;
-    const problem =
+    const handshakeError =
       current === null || current === name
         ? null
         : `SASL mechanism '${name}' requested by client is not supported for re-authentication of mechanism '${current}'`;
-    this.#login = { name, mechanism, server: mechanism.start(), problem };
+    this.#attempt = { name, mechanism, server: mechanism.createServer(), handshakeError };
     this.#state = context.apiVersion === 0 ? 'raw-token' : 'authenticate';
     this.#connection.dispatcher = this;
     return context.respond({ errorCode: ErrorCode.NONE, mechanisms: enabled });
   }
 
-  authenticate(context: Authenticate, authBytes: Buffer): void {
+  authenticate(context: AuthenticateContext, authBytes: Buffer): void {
     if (this.#state !== 'authenticate')
       return context.respond({
         errorCode: ErrorCode.ILLEGAL_SASL_STATE,
         errorMessage: 'SaslAuthenticate request received after successful authentication',
-        authBytes: NOTHING,
+        authBytes: EMPTY_BYTES,
       });
-    return this.#step(context, authBytes, {
-      goOn: (token, sessionLifetimeMs) =>
+    return this.#evaluateToken(context, authBytes, {
+      proceed: (token, sessionLifetimeMs) =>
         context.respond({
           errorCode: ErrorCode.NONE,
           errorMessage: '',
           authBytes: token,
           sessionLifetimeMs,
         }),
-      refuse: (errorMessage, detail = errorMessage) =>
-        this.#refuse(
+      reject: (errorMessage, detail = errorMessage) =>
+        this.#reject(
           context,
-          { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: NOTHING },
+          { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: EMPTY_BYTES },
           detail,
         ),
     });
   }
 
-  #parseToken(frame: Frame, sink: AnswerSink): ParsedRequest {
+  #parseRawToken(frame: Frame, sink: ResponseSink): ParsedRequest {
     const receivedMs = this.#services.monotonicMs();
     const context = new RequestContext(sink, {
       connection: this.#connection,
@@ -175,93 +175,93 @@ export class SaslSession implements Dispatcher, SaslExchange {
     return { context, body: { authBytes }, keepsFrame: false };
   }
 
-  #takeToken(context: RequestContext, token: Buffer): void {
-    this.#step(context, token, {
-      goOn(answer) {
+  #handleRawToken(context: RequestContext, token: Buffer): void {
+    this.#evaluateToken(context, token, {
+      proceed(responseToken) {
         const size = Buffer.alloc(SIZE_BYTES);
-        size.writeInt32BE(answer.length);
-        context.respondEncoded([size, answer]);
+        size.writeInt32BE(responseToken.length);
+        context.respondEncoded([size, responseToken]);
       },
-      refuse: (message, detail = message) => this.#refuse(context, null, detail),
+      reject: (message, detail = message) => this.#reject(context, null, detail),
     });
   }
 
-  #step(
+  #evaluateToken(
     context: RequestContext,
     token: Buffer,
-    answer: {
-      readonly goOn: (token: Buffer, sessionLifetimeMs: number) => void;
-      readonly refuse: (message: string, detail?: string) => void;
+    responder: {
+      readonly proceed: (token: Buffer, sessionLifetimeMs: number) => void;
+      readonly reject: (message: string, detail?: string) => void;
     },
   ): void {
-    const login = this.#login;
-    assert(login !== null, 'a mechanism must have been negotiated');
-    if (login.problem !== null) return answer.refuse(login.problem);
-    const take = (step: ServerStep) => {
+    const attempt = this.#attempt;
+    assert(attempt !== null, 'a mechanism must have been negotiated');
+    if (attempt.handshakeError !== null) return responder.reject(attempt.handshakeError);
+    const onStep = (step: ServerStep) => {
       this.#failure = step.kind === 'challenge' ? (step.failure ?? null) : null;
-      if (step.kind === 'challenge') return answer.goOn(step.token, 0);
+      if (step.kind === 'challenge') return responder.proceed(step.token, 0);
       if (step.kind === 'refused')
-        return answer.refuse(step.message ?? this.#usualRefusal(login), step.detail);
-      const change = this.#changeOf(step.identity);
-      return change === null
-        ? answer.goOn(step.token, this.#begin(login, step.identity))
-        : answer.refuse(change);
+        return responder.reject(step.message ?? this.#defaultFailureMessage(attempt), step.detail);
+      const principalError = this.#checkPrincipalUnchanged(step.identity);
+      return principalError === null
+        ? responder.proceed(step.token, this.#startSession(attempt, step.identity))
+        : responder.reject(principalError);
     };
-    return login.server.step(Buffer.from(token), (step) => {
-      if (!context.cancelled) context.guard(() => take(step));
+    return attempt.server.step(Buffer.from(token), (step) => {
+      if (!context.cancelled) context.guard(() => onStep(step));
     });
   }
 
   /** Starts an authenticated session. Returns its lifetime in milliseconds, or 0 if it does not expire. */
-  #begin({ name, mechanism }: Login, identity: Identity): number {
+  #startSession({ name, mechanism }: AuthenticationAttempt, identity: Identity): number {
     const { monotonicMs, nowMs, table } = this.#services;
     const connection = this.#connection;
     connection.principal = identity.principal;
     connection.isTokenAuthenticated = identity.isTokenAuthenticated;
-    this.#login = null;
+    this.#attempt = null;
     this.#sessionMechanism = name;
     this.#state = 'complete';
-    this.#beganMs = monotonicMs();
-    const lives: number[] = [];
-    if (mechanism.maxSessionMs > 0) lives.push(mechanism.maxSessionMs);
-    if (identity.expiresAtMs !== null) lives.push(Math.max(0, identity.expiresAtMs - nowMs()));
-    const lifeMs = Math.min(...lives, Number.MAX_SAFE_INTEGER);
-    this.#expiresMs = this.#beganMs + lifeMs;
-    connection.dispatcher = lives.length === 0 ? table : this;
-    return lives.length === 0 ? 0 : lifeMs;
+    this.#sessionStartMs = monotonicMs();
+    const lifetimes: number[] = [];
+    if (mechanism.maxSessionMs > 0) lifetimes.push(mechanism.maxSessionMs);
+    if (identity.expiresAtMs !== null) lifetimes.push(Math.max(0, identity.expiresAtMs - nowMs()));
+    const lifetimeMs = Math.min(...lifetimes, Number.MAX_SAFE_INTEGER);
+    this.#expiresMs = this.#sessionStartMs + lifetimeMs;
+    connection.dispatcher = lifetimes.length === 0 ? table : this;
+    return lifetimes.length === 0 ? 0 : lifetimeMs;
   }
 
-  #mayRenew(): boolean {
+  #mayReauthenticate(): boolean {
     return (
       this.#expiresMs < Number.POSITIVE_INFINITY &&
-      this.#services.monotonicMs() - this.#beganMs >= MIN_SESSION_MS
+      this.#services.monotonicMs() - this.#sessionStartMs >= MIN_SESSION_MS
     );
   }
 
   /** Returns an error if re-authentication would change the principal, otherwise null. */
-  #changeOf({ principal }: Identity): string | null {
+  #checkPrincipalUnchanged({ principal }: Identity): string | null {
     const current = this.#connection.principal;
     return this.#sessionMechanism === null || current === principal
       ? null
-      : `Cannot change principals during re-authentication from ${dotted(current)}: ${dotted(principal)}`;
+      : `Cannot change principals during re-authentication from ${formatPrincipal(current)}: ${formatPrincipal(principal)}`;
   }
 
-  #usualRefusal({ name }: Login): string {
-    const what = this.#sessionMechanism === null ? 'authentication' : 're-authentication';
-    return `Authentication failed during ${what} due to invalid credentials with SASL mechanism ${name}`;
+  #defaultFailureMessage({ name }: AuthenticationAttempt): string {
+    const phase = this.#sessionMechanism === null ? 'authentication' : 're-authentication';
+    return `Authentication failed during ${phase} due to invalid credentials with SASL mechanism ${name}`;
   }
 
   /**
    * Responds and closes the connection after a delay that slows down brute-force attacks.
    * @param body null to close without a response.
    */
-  #refuse(context: RequestContext, body: object | null, reason: string): void {
+  #reject(context: RequestContext, body: object | null, reason: string): void {
     const { failureDelayMs, monotonicMs, peerLogger, wheel } = this.#services;
     const { listener, peerHost, peerPort } = this.#connection;
     peerLogger.warn('SASL authentication failed', {
       event: 'sasl.authentication_failed',
       reason,
-      mechanism: this.#login?.name,
+      mechanism: this.#attempt?.name,
       peer: `${peerHost}:${peerPort}`,
       listener,
     });
@@ -277,6 +277,6 @@ export class SaslSession implements Dispatcher, SaslExchange {
   }
 }
 
-function dotted(principal: string): string {
+function formatPrincipal(principal: string): string {
   return principal.replace(':', '.');
 }

@@ -7,7 +7,7 @@ import { ApiKey, API_KEYS, apiByKey } from '../../protocol/api-keys.ts';
 import { codecOf } from '../../protocol/codec.ts';
 import { type FieldLayout, layoutOf, type StructLayout } from '../../protocol/layout.ts';
 import type { UntypedMessage } from '../../protocol/schema.ts';
-import { errorAnswer, mentionsTopic } from './error-answer.ts';
+import { buildErrorResponse, mentionsTopic } from './error-answer.ts';
 
 const CODE = ErrorCode.NOT_LEADER_OR_FOLLOWER;
 
@@ -38,8 +38,8 @@ function sample(struct: StructLayout): UntypedMessage {
 function codesIn(value: unknown): unknown[] {
   if (Array.isArray(value)) return value.flatMap(codesIn);
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return [];
-  return Object.entries(value).flatMap(([name, each]) =>
-    /^(partitionE|e)rrorCode$/.test(name) ? [each] : codesIn(each),
+  return Object.entries(value).flatMap(([name, field]) =>
+    /^(partitionE|e)rrorCode$/.test(name) ? [field] : codesIn(field),
   );
 }
 
@@ -49,26 +49,26 @@ test('an error response can be built for every version of every API', () => {
     for (let version = api.minVersion; version <= api.maxVersion; version++) {
       const request = sample(layoutOf(api.request, version).root);
       const codec = codecOf(api.response, version);
-      const answer = codec.decode(codec.encode(errorAnswer(api, version, request, CODE)));
-      assert.ok(codesIn(answer).includes(CODE), `${api.name} ${version}: ${inspect(answer)}`);
-      assert.equal(answer['throttleTimeMs'] ?? 0, 0);
+      const response = codec.decode(codec.encode(buildErrorResponse(api, version, request, CODE)));
+      assert.ok(codesIn(response).includes(CODE), `${api.name} ${version}: ${inspect(response)}`);
+      assert.equal(response['throttleTimeMs'] ?? 0, 0);
       count++;
     }
   assert.ok(count > 200);
 });
 
 /** Builds the error response to `request`, keeping only identifiers and error codes. */
-function answerOf(key: number, version: number, request: object, code: ErrorCode): unknown {
+function summarizeErrorResponse(key: number, version: number, request: object, code: ErrorCode): unknown {
   const api = apiByKey(key);
   assert.ok(api !== null);
-  const named = new Set(['errorCode', 'topic', 'name', 'topicName', 'groupId', 'key']);
-  const isNamed = (name: string, value: unknown) =>
-    named.has(name) ||
+  const keptFields = new Set(['errorCode', 'topic', 'name', 'topicName', 'groupId', 'key']);
+  const isKept = (name: string, value: unknown) =>
+    keptFields.has(name) ||
     /^(index|partition(Index|Id)?)$/.test(name) ||
     (Array.isArray(value) && value.length > 0);
   return JSON.parse(
-    JSON.stringify(errorAnswer(api, version, request, code), (name, value: unknown) =>
-      name === '' || /^\d+$/.test(name) || isNamed(name, value) ? value : undefined,
+    JSON.stringify(buildErrorResponse(api, version, request, code), (name, value: unknown) =>
+      name === '' || /^\d+$/.test(name) || isKept(name, value) ? value : undefined,
     ),
   );
 }
@@ -77,12 +77,12 @@ test('a partition-level error is set on each requested partition', () => {
   const partitions = [{ partition: 3 }, { partition: 5 }];
   const request = { topics: [{ topic: 'a', partitions }], forgottenTopicsData: [] };
   const failed = [3, 5].map((partitionIndex) => ({ partitionIndex, errorCode: CODE }));
-  assert.deepEqual(answerOf(1, 12, request, CODE), {
+  assert.deepEqual(summarizeErrorResponse(1, 12, request, CODE), {
     errorCode: 0,
     responses: [{ topic: 'a', partitions: failed }],
   });
   const dirs = [{ path: '/a', topics: [{ name: 't', partitions: [0] }] }];
-  assert.deepEqual(answerOf(34, 2, { dirs }, CODE), {
+  assert.deepEqual(summarizeErrorResponse(34, 2, { dirs }, CODE), {
     results: [{ topicName: 't', partitions: [{ partitionIndex: 0, errorCode: CODE }] }],
   });
 });
@@ -90,15 +90,18 @@ test('a partition-level error is set on each requested partition', () => {
 test('a group-level error is set on the group as well as on its partitions', () => {
   const code = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   const topics = [{ name: 't', partitionIndexes: [4] }];
-  const answered = [{ name: 't', partitions: [{ partitionIndex: 4, errorCode: code }] }];
-  assert.deepEqual(answerOf(9, 8, { groups: [{ groupId: 'g', topics }] }, code), {
-    groups: [{ groupId: 'g', topics: answered, errorCode: code }],
+  const expectedTopics = [{ name: 't', partitions: [{ partitionIndex: 4, errorCode: code }] }];
+  assert.deepEqual(summarizeErrorResponse(9, 8, { groups: [{ groupId: 'g', topics }] }, code), {
+    groups: [{ groupId: 'g', topics: expectedTopics, errorCode: code }],
   });
-  assert.deepEqual(answerOf(9, 7, { groupId: 'g', topics }, code), { topics: answered, errorCode: code });
-  assert.deepEqual(answerOf(42, 2, { groupsNames: ['g'] }, code), {
+  assert.deepEqual(summarizeErrorResponse(9, 7, { groupId: 'g', topics }, code), {
+    topics: expectedTopics,
+    errorCode: code,
+  });
+  assert.deepEqual(summarizeErrorResponse(42, 2, { groupsNames: ['g'] }, code), {
     results: [{ groupId: 'g', errorCode: code }],
   });
-  assert.deepEqual(answerOf(9, 7, { groupId: 'g', topics: null }, CODE), { errorCode: CODE });
+  assert.deepEqual(summarizeErrorResponse(9, 7, { groupId: 'g', topics: null }, CODE), { errorCode: CODE });
 });
 
 test('mentionsTopic matches a topic by name or id', () => {

@@ -8,13 +8,13 @@ import { type FieldLayout, layoutOf, type StructLayout } from '../../protocol/la
 import type { MessageSpec, PrimitiveName, UntypedMessage } from '../../protocol/schema.ts';
 
 /** A request or one of its array elements, together with its layout. */
-interface Asked {
+interface RequestNode {
   readonly element: PrimitiveName | StructLayout;
   readonly value: unknown;
 }
 
 /** Topic-level and partition-level errors, in addition to those that invalidate client metadata. */
-const OF_PARTS: ReadonlySet<ErrorCode> = new Set([
+const PARTITION_LEVEL_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.OFFSET_OUT_OF_RANGE,
   ErrorCode.CORRUPT_MESSAGE,
   ErrorCode.MESSAGE_TOO_LARGE,
@@ -28,44 +28,44 @@ const OF_PARTS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /** Builds a response in which every part of `request` fails with `code`. */
-export function errorAnswer(
+export function buildErrorResponse(
   api: { readonly request: MessageSpec; readonly response: MessageSpec },
   version: number,
   request: object,
   code: ErrorCode,
 ): UntypedMessage {
-  const asked: Asked = { element: layoutOf(api.request, version).root, value: request };
-  const answer = structOf(layoutOf(api.response, version).root, asked, undefined);
-  putError(api.response, version, answer, code);
-  return answer;
+  const node: RequestNode = { element: layoutOf(api.request, version).root, value: request };
+  const response = buildStruct(layoutOf(api.response, version).root, node, undefined);
+  setErrorCode(api.response, version, response, code);
+  return response;
 }
 
 /**
  * Sets the error code throughout a response. Clients do not look for topic and partition errors at the top
  * level, so those go there only if the response has no nested error field.
  */
-export function putError(
+export function setErrorCode(
   response: MessageSpec,
   version: number,
-  answer: UntypedMessage,
+  body: UntypedMessage,
   code: ErrorCode,
 ): void {
   const { root } = layoutOf(response, version);
-  const count = putIntoParts(root, answer, code);
-  const isOfParts = OF_PARTS.has(code) || invalidatesMetadata(code);
-  const own = root.fields.find(isErrorCode);
-  if (own !== undefined && !(isOfParts && count > 0)) answer[own.name] = code;
+  const count = setNestedErrorCodes(root, body, code);
+  const isPartitionLevel = PARTITION_LEVEL_ERRORS.has(code) || invalidatesMetadata(code);
+  const errorField = root.fields.find(isErrorCode);
+  if (errorField !== undefined && !(isPartitionLevel && count > 0)) body[errorField.name] = code;
 }
 
 /** Returns the number of fields set. */
-function putIntoParts(struct: StructLayout, answer: UntypedMessage, code: ErrorCode): number {
+function setNestedErrorCodes(struct: StructLayout, body: UntypedMessage, code: ErrorCode): number {
   let count = 0;
-  for (const { field, element } of partsWithErrors(struct)) {
-    const own = element.fields.find(isErrorCode);
-    for (const part of listOf(answer[field.name]).filter(isMessage)) {
-      count += putIntoParts(element, part, code);
-      if (own === undefined) continue;
-      part[own.name] = code;
+  for (const { field, element } of arraysWithErrorCodes(struct)) {
+    const errorField = element.fields.find(isErrorCode);
+    for (const part of listOf(body[field.name]).filter(isMessage)) {
+      count += setNestedErrorCodes(element, part, code);
+      if (errorField === undefined) continue;
+      part[errorField.name] = code;
       count++;
     }
   }
@@ -73,15 +73,15 @@ function putIntoParts(struct: StructLayout, answer: UntypedMessage, code: ErrorC
 }
 
 /** Returns the struct arrays that contain an error code at any depth. */
-function partsWithErrors(
+function arraysWithErrorCodes(
   struct: StructLayout,
 ): { readonly field: FieldLayout; readonly element: StructLayout }[] {
   return struct.fields.flatMap((field) => {
     const { element } = field;
     if (!field.present || field.type !== 'array' || element === null || typeof element === 'string')
       return [];
-    const has = element.fields.some(isErrorCode) || partsWithErrors(element).length > 0;
-    return has ? [{ field, element }] : [];
+    const hasErrorCode = element.fields.some(isErrorCode) || arraysWithErrorCodes(element).length > 0;
+    return hasErrorCode ? [{ field, element }] : [];
   });
 }
 
@@ -93,8 +93,8 @@ function isErrorCode(field: FieldLayout): boolean {
  * Builds a response struct, copying matching fields from the request and using defaults for the rest.
  * @param key the field that identifies the entry; undefined for the top-level struct.
  */
-function structOf(struct: StructLayout, asked: Asked, key: FieldLayout | undefined): UntypedMessage {
-  const parts = new Map(partsWithErrors(struct).map(({ field, element }) => [field, element]));
+function buildStruct(struct: StructLayout, node: RequestNode, key: FieldLayout | undefined): UntypedMessage {
+  const parts = new Map(arraysWithErrorCodes(struct).map(({ field, element }) => [field, element]));
   return Object.fromEntries(
     struct.fields
       .filter(({ present }) => present)
@@ -103,9 +103,11 @@ function structOf(struct: StructLayout, asked: Asked, key: FieldLayout | undefin
         if (element !== undefined)
           return [
             field.name,
-            namedParts(element, asked).map((part) => structOf(element, part, element.fields.find(isKey))),
+            correspondingElements(element, node).map((part) =>
+              buildStruct(element, part, element.fields.find(isKey)),
+            ),
           ];
-        return [field.name, askedValue(field, asked, field === key) ?? defaultOf(field)];
+        return [field.name, requestValue(field, node, field === key) ?? defaultOf(field)];
       }),
   );
 }
@@ -119,33 +121,38 @@ function isKey(field: FieldLayout): boolean {
  * Returns the request's value for the field with the same name and type. A key field falls back to the first
  * field of the same type.
  */
-function askedValue(field: FieldLayout, { element, value }: Asked, isTheKey: boolean): unknown {
-  if (typeof element === 'string') return isTheKey && element === field.type ? value : undefined;
+function requestValue(field: FieldLayout, { element, value }: RequestNode, isKeyField: boolean): unknown {
+  if (typeof element === 'string') return isKeyField && element === field.type ? value : undefined;
   // Offsets and timestamps of a request do not identify anything, and may be sentinels.
   if (!isMessage(value) || ['array', 'struct', 'int64'].includes(field.type)) return undefined;
-  const isAlike = (other: FieldLayout): boolean => other.present && other.type === field.type;
-  const same =
-    element.fields.find((other) => isAlike(other) && other.name === field.name) ??
-    (isTheKey ? element.fields.find(isAlike) : undefined);
-  return same === undefined ? undefined : value[same.name];
+  const hasSameType = (other: FieldLayout): boolean => other.present && other.type === field.type;
+  const match =
+    element.fields.find((other) => hasSameType(other) && other.name === field.name) ??
+    (isKeyField ? element.fields.find(hasSameType) : undefined);
+  return match === undefined ? undefined : value[match.name];
 }
 
 /**
  * Returns the request elements that correspond to the elements of a response array: the topics if the
  * response elements have a topic name, otherwise the elements of the request's first array.
  */
-function namedParts(answered: StructLayout, asked: Asked): Asked[] {
-  const arrays = arraysOf(asked);
-  if (answered.fields.some(namesTopic)) {
-    const topics = arrays.find(({ field }) => namesTopic(field) || elementsNameTopics(field));
+function correspondingElements(responseElement: StructLayout, node: RequestNode): RequestNode[] {
+  const arrays = arraysOf(node);
+  if (responseElement.fields.some(isTopicName)) {
+    const topics = arrays.find(({ field }) => isTopicName(field) || elementsHaveTopicName(field));
     if (topics !== undefined) return topics.parts;
-    const inner = arrays.flatMap(({ parts }) => parts.flatMap((part) => namedParts(answered, part)));
+    const inner = arrays.flatMap(({ parts }) =>
+      parts.flatMap((part) => correspondingElements(responseElement, part)),
+    );
     if (inner.length > 0) return inner;
   }
   return arrays[0]?.parts ?? [];
 }
 
-function arraysOf({ element, value }: Asked): { readonly field: FieldLayout; readonly parts: Asked[] }[] {
+function arraysOf({
+  element,
+  value,
+}: RequestNode): { readonly field: FieldLayout; readonly parts: RequestNode[] }[] {
   if (typeof element === 'string' || !isMessage(value)) return [];
   return element.fields.flatMap((field) => {
     const { element: inner } = field;
@@ -154,11 +161,11 @@ function arraysOf({ element, value }: Asked): { readonly field: FieldLayout; rea
   });
 }
 
-function elementsNameTopics({ element }: FieldLayout): boolean {
-  return element !== null && typeof element !== 'string' && element.fields.some(namesTopic);
+function elementsHaveTopicName({ element }: FieldLayout): boolean {
+  return element !== null && typeof element !== 'string' && element.fields.some(isTopicName);
 }
 
-function namesTopic(field: FieldLayout): boolean {
+function isTopicName(field: FieldLayout): boolean {
   return field.present && field.entityType === 'topicName';
 }
 
@@ -169,11 +176,12 @@ export function mentionsTopic(
   request: object,
   isTopic: (nameOrId: unknown) => boolean,
 ): boolean {
-  const mentions = ({ element, value }: Asked): boolean => {
+  const mentions = ({ element, value }: RequestNode): boolean => {
     if (typeof element === 'string' || !isMessage(value)) return false;
     return (
       element.fields.some(
-        (field) => (namesTopic(field) || field.name === 'topicId') && listOf(value[field.name]).some(isTopic),
+        (field) =>
+          (isTopicName(field) || field.name === 'topicId') && listOf(value[field.name]).some(isTopic),
       ) || arraysOf({ element, value }).some(({ parts }) => parts.some(mentions))
     );
   };
@@ -181,7 +189,7 @@ export function mentionsTopic(
 }
 
 function defaultOf(field: FieldLayout): unknown {
-  if (field.stated !== undefined) return field.stated;
+  if (field.declaredDefault !== undefined) return field.declaredDefault;
   if (field.nullable) return null;
   const { element } = field;
   if (field.type === 'struct' && element !== null && typeof element !== 'string')

@@ -10,8 +10,8 @@ import type { SendPart } from '../../io/network.ts';
 import { isBytes } from '../../io/send-queue.ts';
 import { releaseParts } from '../connection.ts';
 import type { ApiHandler, DispatchTable } from '../dispatch.ts';
-import { type AnswerSink, RequestContext } from '../request-context.ts';
-import { errorAnswer, putError } from './error-answer.ts';
+import { type ResponseSink, RequestContext } from '../request-context.ts';
+import { buildErrorResponse, setErrorCode } from './error-answer.ts';
 
 /** A fault to inject into matching requests. */
 export interface Fault {
@@ -24,35 +24,35 @@ export interface Fault {
   /** Number of requests to affect; at least 1. */
   readonly times: number;
   /** Whether the fault applies to this request. */
-  readonly isFor: (context: RequestContext, request: object) => boolean;
+  readonly matches: (context: RequestContext, request: object) => boolean;
 }
 
 /** A registered fault. */
 export interface PendingFault {
   readonly fault: Fault;
   /** Number of requests affected so far. */
-  struck: number;
+  triggerCount: number;
 }
 
 /** A request that is being delayed by a fault. */
-interface Delayed {
+interface DelayedRequest {
   readonly timer: CallbackTimer;
-  readonly strike: () => void;
+  readonly resume: () => void;
 }
 
 /**
  * Read-only APIs are executed normally and the error code is then set in the real response. Clients ignore a
  * Metadata response that lists no brokers.
  */
-const READS = /^(Metadata|Describe|List)/;
+const READ_ONLY_APIS = /^(Metadata|Describe|List)/;
 
-export class Faults {
+export class FaultInjector {
   readonly #table: DispatchTable;
   readonly #wheel: TimerWheel;
   readonly #monotonicMs: () => number;
   /** Keyed by the original handler, in registration order. */
   readonly #pending = new Map<ApiHandler, PendingFault[]>();
-  readonly #delayed = new Set<Delayed>();
+  readonly #delayed = new Set<DelayedRequest>();
 
   constructor(options: {
     readonly table: DispatchTable;
@@ -65,7 +65,7 @@ export class Faults {
   }
 
   /** Whether the API has a handler. */
-  isServed(apiKey: number): boolean {
+  isSupported(apiKey: number): boolean {
     return this.#table.handlers().some((handler) => handler.apiKey === apiKey);
   }
 
@@ -73,10 +73,10 @@ export class Faults {
    * Injects a fault into the next matching requests of a supported API, after any faults registered earlier.
    */
   add(apiKey: number, fault: Fault): PendingFault {
-    const pending = { fault, struck: 0 };
-    const known = [...this.#pending].find(([handler]) => handler.apiKey === apiKey);
-    if (known !== undefined) {
-      known[1].push(pending);
+    const pending = { fault, triggerCount: 0 };
+    const existing = [...this.#pending].find(([handler]) => handler.apiKey === apiKey);
+    if (existing !== undefined) {
+      existing[1].push(pending);
       return pending;
     }
     const handler = this.#table.handler(apiKey);
@@ -91,7 +91,7 @@ export class Faults {
   /** Removes a fault, or all faults if none is given. Requests that are already delayed stay delayed. */
   clear(fault?: PendingFault): void {
     for (const [handler, faults] of this.#pending)
-      this.#keep(handler, fault === undefined ? [] : faults.filter((one) => one !== fault));
+      this.#setFaults(handler, fault === undefined ? [] : faults.filter((candidate) => candidate !== fault));
   }
 
   /** Removes all faults and resumes the delayed requests. Called on shutdown. */
@@ -99,11 +99,11 @@ export class Faults {
     this.clear();
     for (const delayed of this.#delayed) {
       this.#wheel.cancel(delayed.timer);
-      delayed.strike();
+      delayed.resume();
     }
   }
 
-  #keep(handler: ApiHandler, faults: PendingFault[]): void {
+  #setFaults(handler: ApiHandler, faults: PendingFault[]): void {
     if (faults.length > 0) {
       this.#pending.set(handler, faults);
       return;
@@ -114,28 +114,30 @@ export class Faults {
 
   #handle(handler: ApiHandler, context: RequestContext, request: object): void {
     const faults = this.#pending.get(handler) ?? [];
-    const next = faults.find(({ fault }) => fault.isFor(context, request));
+    const next = faults.find(({ fault }) => fault.matches(context, request));
     if (next === undefined) return handler.handle(context, request);
-    next.struck++;
-    if (next.struck >= next.fault.times) this.clear(next);
+    next.triggerCount++;
+    if (next.triggerCount >= next.fault.times) this.clear(next);
     const { delayMs } = next.fault;
-    if (delayMs <= 0) return strike(this.#table, handler, next.fault, context, request);
-    return this.#delay(context, delayMs, () => strike(this.#table, handler, next.fault, context, request));
+    if (delayMs <= 0) return injectFault(this.#table, handler, next.fault, context, request);
+    return this.#delay(context, delayMs, () =>
+      injectFault(this.#table, handler, next.fault, context, request),
+    );
   }
 
   #delay(context: RequestContext, delayMs: number, work: () => void): void {
-    const delayed: Delayed = {
-      timer: new CallbackTimer(() => delayed.strike()),
-      strike: () => {
+    const delayed: DelayedRequest = {
+      timer: new CallbackTimer(() => delayed.resume()),
+      resume: () => {
         this.#delayed.delete(delayed);
         context.onCancelled = null;
         if (context.cancelled) return;
-        context.holdsLater = false;
+        context.blocksLaterRequests = false;
         context.guard(work);
-        if (!context.holdsLater && context.outcome === 'pending') context.letLaterPass();
+        if (!context.blocksLaterRequests && context.outcome === 'pending') context.unblockLaterRequests();
       },
     };
-    context.holdsLater = true;
+    context.blocksLaterRequests = true;
     context.onCancelled = () => {
       this.#wheel.cancel(delayed.timer);
       this.#delayed.delete(delayed);
@@ -145,7 +147,7 @@ export class Faults {
   }
 }
 
-function strike(
+function injectFault(
   table: DispatchTable,
   handler: ApiHandler,
   { disconnect, errorCode }: Fault,
@@ -154,7 +156,7 @@ function strike(
 ): void {
   if (disconnect === 'before') return context.closeConnection();
   if (disconnect === 'after')
-    return carryOut(table, handler, context, request, (parts) => {
+    return executeAndIntercept(table, handler, context, request, (parts) => {
       releaseParts(parts);
       context.closeConnection();
     });
@@ -162,40 +164,40 @@ function strike(
   // Like Kafka, report an error to an acks=0 producer by closing the connection.
   if ('acks' in request && request.acks === 0) return context.closeConnection();
   const { apiVersion } = context;
-  if (!READS.test(handler.request.name))
-    return context.respond(errorAnswer(handler, apiVersion, request, errorCode));
-  return carryOut(table, handler, context, request, (parts) => {
+  if (!READ_ONLY_APIS.test(handler.request.name))
+    return context.respond(buildErrorResponse(handler, apiVersion, request, errorCode));
+  return executeAndIntercept(table, handler, context, request, (parts) => {
     const frame = Buffer.concat((parts ?? []).filter(isBytes));
-    const start = responseBodyStart(handler, apiVersion, frame, SIZE_BYTES, frame.length);
-    const answer = codecOf(handler.response, apiVersion).decode(frame, start, frame.length);
-    putError(handler.response, apiVersion, answer, errorCode);
-    context.respond(answer);
+    const start = responseBodyStart(handler, apiVersion, frame, SIZE_PREFIX_BYTES, frame.length);
+    const response = codecOf(handler.response, apiVersion).decode(frame, start, frame.length);
+    setErrorCode(handler.response, apiVersion, response, errorCode);
+    context.respond(response);
   });
 }
 
-const SIZE_BYTES = 4;
+const SIZE_PREFIX_BYTES = 4;
 
 /** Runs the original handler and passes its encoded response, or null if there is none, to `onResponse`. */
-function carryOut(
+function executeAndIntercept(
   table: DispatchTable,
   handler: ApiHandler,
   context: RequestContext,
   request: object,
-  answered: (parts: SendPart[] | null) => void,
+  onResponse: (parts: SendPart[] | null) => void,
 ): void {
-  const sink: AnswerSink = {
+  const sink: ResponseSink = {
     encode: (inner, body) => table.encode(inner, body),
-    settled: (inner) => {
+    onCompleted: (inner) => {
       if (context.cancelled) releaseParts(inner.parts);
       else if (inner.outcome === 'close') context.closeConnection();
-      else context.guard(() => answered(inner.parts));
+      else context.guard(() => onResponse(inner.parts));
     },
-    frameReleased: () => context.releaseFrame(),
-    laterMayPass: () => context.letLaterPass(),
-    failed: (_, error) => context.fail(error),
+    onFrameReleased: () => context.releaseFrame(),
+    onUnblocked: () => context.unblockLaterRequests(),
+    onFailed: (_, error) => context.fail(error),
   };
   const inner = new RequestContext(sink, context);
-  context.holdsLater = true;
+  context.blocksLaterRequests = true;
   context.onCancelled = () => {
     inner.cancelled = true;
     inner.onCancelled?.();

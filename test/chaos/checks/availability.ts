@@ -23,10 +23,10 @@ export function availabilityViolations(
   victims: Victims,
   timeouts: Timeouts,
 ): [invariant: string, detail: string][] {
-  const found: [string, string][] = [];
+  const violations: [string, string][] = [];
   for (const id of fenced)
     if (!victims.has(id) || victims.get(id)?.keepsSession)
-      found.push(['no healthy broker is fenced', `broker ${id} was fenced`]);
+      violations.push(['no healthy broker is fenced', `broker ${id} was fenced`]);
   for (const { name, replicas, longestMs } of outages) {
     const allowedMs = allowedOutageMs(replicas, victims, timeouts);
     if (longestMs <= allowedMs) continue;
@@ -34,7 +34,7 @@ export function availabilityViolations(
       ? 'a partition recovers from a faulty replica in time'
       : 'a partition with healthy replicas stays writable';
     const outage = `accepted no write for ${Math.round(longestMs)} ms (limit: ${allowedMs} ms)`;
-    found.push([invariant, `${name} on brokers ${replicas.join(', ')} ${outage}`]);
+    violations.push([invariant, `${name} on brokers ${replicas.join(', ')} ${outage}`]);
   }
-  return found;
+  return violations;
 }

@@ -11,8 +11,8 @@ const KILLED: Victims = new Map([[1, { recovery: 'fencing' }]]);
 
 function violated(victims: Victims, replicas: number[], longestMs: number, fenced: number[] = []): string[] {
   const outages = [{ name: 'probes-0', replicas, longestMs, currentMs: 0 }];
-  const found = availabilityViolations({ outages, fenced: new Set(fenced) }, victims, DEFAULT_TIMEOUTS);
-  return found.map(([invariant]) => invariant);
+  const violations = availabilityViolations({ outages, fenced: new Set(fenced) }, victims, DEFAULT_TIMEOUTS);
+  return violations.map(([invariant]) => invariant);
 }
 
 function logLine(level: LogLevel, message: string, fields?: LogFields): string {

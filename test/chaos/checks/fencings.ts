@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { decodeRecord } from '../../../src/metadata/metadata-record.ts';
 import { readRecords } from '../../../src/records/reader.ts';
-import { batchesIn } from '../replica-logs.ts';
+import { readBatches } from '../replica-logs.ts';
 
 const FENCED = 1;
 
@@ -11,8 +11,8 @@ const FENCED = 1;
  */
 export function fencedSince(metadataDirectory: string, sinceMs: number): Set<number> {
   const fenced = new Set<number>();
-  for (const { view, isWhole } of batchesIn(join(metadataDirectory, '__cluster_metadata-0'))) {
-    if (!isWhole || view.isControl || view.maxTimestamp < sinceMs) continue;
+  for (const { view, isValid } of readBatches(join(metadataDirectory, '__cluster_metadata-0'))) {
+    if (!isValid || view.isControl || view.maxTimestamp < sinceMs) continue;
     for (const { value, offset } of readRecords(view.buffer, view.start)) {
       const record = decodeRecord(value as Buffer, offset);
       if (record.type === 'BrokerRegistrationChangeRecord' && record.value.fenced === FENCED)

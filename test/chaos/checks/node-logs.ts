@@ -1,7 +1,7 @@
 /** Scans the output of Odradek nodes for failed assertions and for errors that no injected fault explains. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { eventOf, isEvent } from '../../harness/logged-events.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 import type { History } from '../history.ts';
 
 /** The logger adds a stack to errors that are bugs; Node prints one when the process crashes. */
@@ -16,17 +16,17 @@ const REPEAT_SUMMARY = /"suppressed":\d/;
 const MAX_SHOWN_CHARACTERS = 1_500;
 
 /** The faults that may explain a node's errors. */
-export interface Circumstances {
+export interface FaultContext {
   readonly hasBrokenStorage: boolean;
   /** The node itself was faulty, or the quorum may have been lost. */
   readonly mayHaveLostQuorum: boolean;
 }
 
 /** A node without faults in a healthy cluster. */
-export const HEALTHY: Circumstances = { hasBrokenStorage: false, mayHaveLostQuorum: false };
+export const HEALTHY: FaultContext = { hasBrokenStorage: false, mayHaveLostQuorum: false };
 
 /** Whether a log line is an anomaly. */
-export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: Circumstances): boolean {
+export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuorum }: FaultContext): boolean {
   if (BUG.test(line)) return true;
   if (!ERROR.test(line) || REPEAT_SUMMARY.test(line) || hasBrokenStorage) return false;
   const isOutage = eventOf(line) === undefined ? OUTAGE_MESSAGE.test(line) : isOutageEvent(line);
@@ -35,20 +35,20 @@ export function isUnexplained(line: string, { hasBrokenStorage, mayHaveLostQuoru
 
 /** Tails the log files of all nodes. */
 export class NodeLogs {
-  readonly #arena: Arena;
+  readonly #testbed: Testbed;
   readonly #history: History;
   readonly #positions = new Map<number, number>();
 
-  constructor(arena: Arena, history: History) {
-    this.#arena = arena;
+  constructor(testbed: Testbed, history: History) {
+    this.#testbed = testbed;
     this.#history = history;
   }
 
   /** Reports the first anomaly that each node has logged since the last call. */
-  check(circumstancesOf: (id: number) => Circumstances = () => HEALTHY): void {
-    if (this.#arena.plan.target === 'kafka') return;
-    for (const id of this.#arena.ids) {
-      const lines = this.#newLines(id).filter((line) => isUnexplained(line, circumstancesOf(id)));
+  check(contextOf: (id: number) => FaultContext = () => HEALTHY): void {
+    if (this.#testbed.plan.target === 'kafka') return;
+    for (const id of this.#testbed.ids) {
+      const lines = this.#newLines(id).filter((line) => isUnexplained(line, contextOf(id)));
       if (lines.length === 0) continue;
       const first = lines[0]?.slice(0, MAX_SHOWN_CHARACTERS);
       this.#history.report('every logged error has a cause', `node ${id}, ${lines.length} lines: ${first}`);
@@ -57,7 +57,7 @@ export class NodeLogs {
 
   #newLines(id: number): string[] {
     const position = this.#positions.get(id) ?? 0;
-    const file = openSync(this.#arena.logFileOf(id), 'r');
+    const file = openSync(this.#testbed.logFileOf(id), 'r');
     try {
       const bytes = Buffer.alloc(fstatSync(file).size - position);
       const end = bytes.subarray(0, readSync(file, bytes, { position })).lastIndexOf('\n') + 1;

@@ -8,7 +8,7 @@ import { buildBatch } from '../../../src/records/builder.ts';
 import { Metadata, Produce } from '../../broker/apis.ts';
 import { TestClient } from '../../broker/test-client.ts';
 import { realPorts } from '../../harness/own-client.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 
 const TICK_MS = 200;
 /** A request that has no response after this time is retried on a new connection. */
@@ -49,12 +49,12 @@ class ProbeConnection {
 
   send(request: (client: TestClient) => Promise<void>): void {
     if (this.#sentMs !== null && performance.now() - this.#sentMs < REQUEST_TIMEOUT_MS) return;
-    if (this.#sentMs !== null || this.#client?.closed !== null) this.close();
+    if (this.#sentMs !== null || this.#client?.closeReason !== null) this.close();
     const client = (this.#client ??= this.#open());
     this.#sentMs = performance.now();
     void client
       .open()
-      .then(() => (client.closed === null ? request(client) : undefined))
+      .then(() => (client.closeReason === null ? request(client) : undefined))
       .catch(() => undefined)
       .finally(() => {
         if (this.#client === client) this.#sentMs = null;
@@ -62,7 +62,7 @@ class ProbeConnection {
   }
 
   close(): void {
-    if (this.#client?.closed === null) this.#client.close();
+    if (this.#client?.closeReason === null) this.#client.close();
     this.#client = null;
   }
 }
@@ -76,12 +76,12 @@ export class WriteProbes {
   readonly #partitions: readonly ProbedPartition[];
   readonly #metadata: ReadonlyMap<number, ProbeConnection>;
   readonly #timer: NodeJS.Timeout;
-  #tickedMs = performance.now();
+  #lastTickMs = performance.now();
 
-  private constructor(arena: Arena, topics: ReadonlyMap<string, readonly (readonly number[])[]>) {
+  private constructor(testbed: Testbed, topics: ReadonlyMap<string, readonly (readonly number[])[]>) {
     const connect = (ids: readonly number[]): Map<number, ProbeConnection> =>
-      new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, arena.listenerOf(id))]));
-    this.#metadata = connect(arena.brokerIds);
+      new Map(ids.map((id) => [id, new ProbeConnection(this.#ports.ports.network, testbed.listenerOf(id))]));
+    this.#metadata = connect(testbed.brokerIds);
     this.#partitions = [...topics].flatMap(([topic, assignments]) =>
       assignments.map((replicas, index) => {
         const state = { leader: -1, leaderEpoch: -1, longestMs: 0, currentMs: 0 };
@@ -99,20 +99,20 @@ export class WriteProbes {
   }
 
   /** Creates the topics and starts writing. */
-  static async start(arena: Arena): Promise<WriteProbes> {
-    const { brokerIds, plan } = arena;
+  static async start(testbed: Testbed): Promise<WriteProbes> {
+    const { brokerIds, plan } = testbed;
     const ring = (size: number): number[][] =>
       brokerIds.map((_, first) => [...brokerIds, ...brokerIds].slice(first, first + size));
     const topics = new Map([['probes', ring(plan.replicationFactor)]]);
     if (plan.replicationFactor > 2) topics.set('probes-of-two', ring(2));
-    await arena.createTopics(
+    await testbed.createTopics(
       [...topics].map(([name, assignments]) => ({
         name,
         assignments: assignments.map((ids, partitionIndex) => ({ partitionIndex, brokerIds: ids })),
         configs: { 'min.insync.replicas': String(Math.max(1, (assignments[0]?.length ?? 0) - 1)) },
       })),
     );
-    return new WriteProbes(arena, topics);
+    return new WriteProbes(testbed, topics);
   }
 
   /** Per-partition outages since the last `reset`. */
@@ -131,15 +131,15 @@ export class WriteProbes {
 
   async close(): Promise<void> {
     clearInterval(this.#timer);
-    for (const connections of [this.#metadata, ...this.#partitions.map((one) => one.connections)])
+    for (const connections of [this.#metadata, ...this.#partitions.map((partition) => partition.connections)])
       for (const connection of connections.values()) connection.close();
     await this.#ports.close();
   }
 
   #tick(topics: readonly string[]): void {
     // Cap the elapsed time so that a stall of this process is not counted as a cluster outage.
-    const elapsedMs = Math.min(performance.now() - this.#tickedMs, 2 * TICK_MS);
-    this.#tickedMs = performance.now();
+    const elapsedMs = Math.min(performance.now() - this.#lastTickMs, 2 * TICK_MS);
+    this.#lastTickMs = performance.now();
     for (const connection of this.#metadata.values())
       connection.send((client) => this.#findLeaders(client, topics));
     for (const partition of this.#partitions) {

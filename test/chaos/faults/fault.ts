@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/base/random.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 import type { Recovery } from '../timeouts.ts';
 
 /** Ends a fault. The caller restarts the node if it is not running afterwards. */
@@ -28,8 +28,8 @@ export interface Fault {
   /** The fault does not apply to dedicated controllers. */
   readonly needsBroker?: true;
   /** Returns why the fault cannot be injected in this environment, or null if it can. */
-  readonly obstacle: (arena: Arena) => string | null;
-  readonly inject: (arena: Arena, id: number, random: Random) => Repair | Promise<Repair>;
+  readonly skipReason: (testbed: Testbed) => string | null;
+  readonly inject: (testbed: Testbed, id: number, random: Random) => Repair | Promise<Repair>;
 }
 
 /** For faults that end when the node is restarted. */

@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/base/random.ts';
 import { findTool } from '../../harness/environment.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 import type { DropRules, NodeNetwork } from '../node-network.ts';
 import type { Fault } from './fault.ts';
 
@@ -14,7 +14,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     title: 'network partition',
     weight: 2,
     recovery: 'fencing',
-    ...dropping((network, arena, id) => network.trafficWith(peersOf(arena, id))),
+    ...firewallFault((network, testbed, id) => network.trafficWith(peersOf(testbed, id))),
   },
   {
     kind: 'link',
@@ -22,7 +22,9 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     weight: 2,
     recovery: null,
     affectsPeer: true,
-    ...dropping((network, arena, id, random) => network.trafficWith([random.pick(peersOf(arena, id))])),
+    ...firewallFault((network, testbed, id, random) =>
+      network.trafficWith([random.pick(peersOf(testbed, id))]),
+    ),
   },
   {
     kind: 'outbound',
@@ -30,7 +32,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     weight: 2,
     // The active controller does not fence its own broker.
     recovery: 'isr-shrink',
-    ...dropping((network, _, id) => network.connections(id, 'outbound')),
+    ...firewallFault((network, _, id) => network.connections(id, 'outbound')),
   },
   {
     kind: 'inbound',
@@ -38,7 +40,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     weight: 2,
     // As in Apache Kafka, the node keeps its session and leadership while its ISRs shrink below the minimum.
     recovery: null,
-    ...dropping((network, _, id) => network.connections(id, 'inbound')),
+    ...firewallFault((network, _, id) => network.connections(id, 'inbound')),
   },
   {
     kind: 'idle',
@@ -46,7 +48,7 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     weight: 2,
     recovery: 'uninterrupted',
     keepsSession: true,
-    ...dropping((network, _, id) => network.idleConnections(id, IDLE_MS)),
+    ...firewallFault((network, _, id) => network.idleConnections(id, IDLE_MS)),
   },
   {
     kind: 'lag',
@@ -54,8 +56,8 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     weight: 2,
     recovery: 'isr-shrink',
     needsBroker: true,
-    ...dropping((network, { cluster }) =>
-      network.metadataFetches(cluster.nodes.flatMap(({ place }) => place.controllerPort ?? [])),
+    ...firewallFault((network, { cluster }) =>
+      network.metadataFetches(cluster.nodes.flatMap(({ spec }) => spec.controllerPort ?? [])),
     ),
   },
   {
@@ -63,11 +65,11 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     title: 'host unreachable and killed',
     weight: 2,
     recovery: 'fencing',
-    obstacle: firewallObstacle,
-    inject: async (arena, id) => {
-      const network = networkOf(arena);
+    skipReason: requireFirewall,
+    inject: async (testbed, id) => {
+      const network = networkOf(testbed);
       const repair = network.drop(id, network.allTraffic());
-      await arena.cluster.node(id).process.kill();
+      await testbed.cluster.node(id).process.kill();
       return repair;
     },
   },
@@ -76,36 +78,37 @@ export const NETWORK_FAULTS: readonly Fault[] = [
     title: 'kill -9 with slow DNS',
     weight: 1,
     recovery: 'fencing',
-    obstacle: ({ network }) => (network === null ? 'root privileges are required' : null),
-    inject: async (arena, id) => {
-      const network = networkOf(arena);
+    skipReason: ({ network }) => (network === null ? 'root privileges are required' : null),
+    inject: async (testbed, id) => {
+      const network = networkOf(testbed);
       network.setResolvable(id, false);
-      await arena.cluster.node(id).process.kill();
+      await testbed.cluster.node(id).process.kill();
       return () => network.setResolvable(id, true);
     },
   },
 ];
 
-function dropping(
-  rules: (network: NodeNetwork, arena: Arena, id: number, random: Random) => DropRules,
-): Pick<Fault, 'obstacle' | 'inject'> {
+function firewallFault(
+  rules: (network: NodeNetwork, testbed: Testbed, id: number, random: Random) => DropRules,
+): Pick<Fault, 'skipReason' | 'inject'> {
   return {
-    obstacle: firewallObstacle,
-    inject: (arena, id, random) => networkOf(arena).drop(id, rules(networkOf(arena), arena, id, random)),
+    skipReason: requireFirewall,
+    inject: (testbed, id, random) =>
+      networkOf(testbed).drop(id, rules(networkOf(testbed), testbed, id, random)),
   };
 }
 
-function firewallObstacle({ network, ids }: Arena): string | null {
+function requireFirewall({ network, ids }: Testbed): string | null {
   if (network === null) return 'root privileges are required';
   if (ids.length === 1) return 'there is only one node';
   return findTool('nft') === null ? 'nft is not installed' : null;
 }
 
-function networkOf({ network }: Arena): NodeNetwork {
+function networkOf({ network }: Testbed): NodeNetwork {
   if (network === null) throw new Error('the nodes are not running in network namespaces');
   return network;
 }
 
-function peersOf({ ids }: Arena, id: number): number[] {
+function peersOf({ ids }: Testbed, id: number): number[] {
   return ids.filter((other) => other !== id);
 }

@@ -12,9 +12,9 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     title: 'kill -9',
     weight: 4,
     recovery: 'fencing',
-    obstacle: () => null,
-    inject: async (arena, id) => {
-      await arena.cluster.node(id).process.kill();
+    skipReason: () => null,
+    inject: async (testbed, id) => {
+      await testbed.cluster.node(id).process.kill();
       return NO_REPAIR;
     },
   },
@@ -23,9 +23,9 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     title: 'SIGSTOP',
     weight: 3,
     recovery: 'fencing',
-    obstacle: () => null,
-    inject: (arena, id) => {
-      const { process } = arena.cluster.node(id);
+    skipReason: () => null,
+    inject: (testbed, id) => {
+      const { process } = testbed.cluster.node(id);
       process.signal('SIGSTOP');
       return () => process.signal('SIGCONT');
     },
@@ -35,9 +35,9 @@ export const PROCESS_FAULTS: readonly Fault[] = [
     title: 'graceful restart',
     weight: 4,
     recovery: 'handover',
-    obstacle: () => null,
-    inject: async (arena, id) => {
-      const { process } = arena.cluster.node(id);
+    skipReason: () => null,
+    inject: async (testbed, id) => {
+      const { process } = testbed.cluster.node(id);
       await process.stop(STOP_TIMEOUT_MS).catch(() => undefined);
       return NO_REPAIR;
     },

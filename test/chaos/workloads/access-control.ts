@@ -11,13 +11,13 @@ import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/security/sas
 import { setScramPassword } from '../../../src/client/scram-users.ts';
 import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/cluster/sasl-listeners.ts';
 import { sleep, untilHolds } from '../../harness/wait.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 import type { History } from '../history.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
 /** Allowed to read and write the topics of the third-party clients. */
 export const WRITER: ScramCredentials = { mechanism: 'SCRAM-SHA-512', ...PLAIN_USER };
-const OUTSIDER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
+const UNAUTHORIZED_USER: ScramCredentials = { ...WRITER, username: 'outsider', password: 'o-secret' };
 
 const RESOURCE = { topic: 2, group: 3, transactionalId: 5 } as const;
 const PROTECTED_TOPIC = 'records';
@@ -27,7 +27,7 @@ const TIMEOUT_MS = 2_000;
 /** Creates both users and the writer's ACLs, and waits until every broker has them. */
 export async function createUsers(
   ports: ClientPorts,
-  arena: Arena,
+  testbed: Testbed,
   topics: readonly string[],
 ): Promise<void> {
   const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === WRITER.mechanism) as ScramMechanism;
@@ -46,25 +46,25 @@ export async function createUsers(
       permission: 'allow' as const,
     })),
   );
-  await arena.ask(async (admin) => {
+  await testbed.withAdmin(async (admin) => {
     for (const error of await createAcls(admin, acls)) if (error !== null) throw error;
-    for (const { username, password } of [WRITER, OUTSIDER])
+    for (const { username, password } of [WRITER, UNAUTHORIZED_USER])
       await setScramPassword(admin, username, password, {
         mechanism,
         iterations: 4096,
         secrets: nodeSecrets,
       });
   });
-  for (const address of arena.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
+  for (const address of testbed.saslBootstrap) await untilHolds(() => visibleTopics(ports, address));
 }
 
 /** Continuously checks that every broker, even one that has just started, denies a user without ACLs. */
-export class Outsider {
+export class UnauthorizedClient {
   #isStopped = false;
   deniedCount = 0;
 
-  constructor(ports: ClientPorts, arena: Arena, history: History) {
-    for (const address of arena.saslBootstrap) void this.#run(ports, address, history);
+  constructor(ports: ClientPorts, testbed: Testbed, history: History) {
+    for (const address of testbed.saslBootstrap) void this.#run(ports, address, history);
   }
 
   close(): void {
@@ -88,7 +88,7 @@ export class Outsider {
 }
 
 async function visibleTopics(ports: ClientPorts, address: string): Promise<(string | null)[]> {
-  const security = scramSecurity(OUTSIDER);
+  const security = scramSecurity(UNAUTHORIZED_USER);
   const admin = new Admin(ports, { bootstrap: [address], security, timeoutMs: TIMEOUT_MS });
   try {
     const request = { topics: [{ name: PROTECTED_TOPIC }], allowAutoTopicCreation: false };

@@ -18,7 +18,7 @@ import { TRANSACTION_STATE_TOPIC } from '../../../src/metadata/internal-topics.t
 import { MIXED, sizedValue } from '../../harness/sized-records.ts';
 import { sleep } from '../../harness/wait.ts';
 import { TRANSACTIONS, type TransactionLoad } from '../../migration/transactions.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
 const LAST_EPOCH = 32_766;
@@ -55,11 +55,11 @@ export class EpochOverflow {
   }
 
   /** Creates `__transaction_state` and writes the ids to it. */
-  static async seed(ports: ClientPorts, arena: Arena): Promise<void> {
-    const bootstrap = arena.cluster.bootstrap.split(',');
+  static async seed(ports: ClientPorts, testbed: Testbed): Promise<void> {
+    const bootstrap = testbed.cluster.bootstrap.split(',');
     const first = new Producer(ports, { bootstrap, transactionalId: 'creates-the-topic' });
     await first.begin().finally(() => first.close());
-    const [topic] = await arena.ask((admin) => admin.describeTopics([TRANSACTION_STATE_TOPIC]));
+    const [topic] = await testbed.withAdmin((admin) => admin.describeTopics([TRANSACTION_STATE_TOPIC]));
     // Brokers accept writes to internal topics only from this client id.
     const producer = new Producer(ports, { bootstrap, clientId: '__admin_client', idempotent: false });
     const writes = Array.from({ length: ID_COUNT }, (_, i) => {
@@ -88,17 +88,17 @@ export class EpochOverflow {
       await sleep(POLL_MS);
       const listed = await this.#admin.list({ states: ['Empty'] }).catch(() => []);
       const loaded = new Set(listed.map(({ transactionalId }) => transactionalId));
-      const i = [...unused].find((one) => loaded.has(idOf(one)));
+      const i = [...unused].find((index) => loaded.has(idOf(index)));
       if (i === undefined) continue;
       unused.delete(i);
       if (timesOut(i)) await this.#abandonTransaction(idOf(i));
-      const transactor = this.#load.addTransactor(idOf(i));
-      const isAcross = (): boolean =>
+      const transactor = this.#load.addProducer(idOf(i));
+      const hasOverflowed = (): boolean =>
         transactor.committedCount + transactor.abortedCount >= TRANSACTIONS_PER_ID;
-      while (!this.#isStopped && !isAcross()) await sleep(POLL_MS);
+      while (!this.#isStopped && !hasOverflowed()) await sleep(POLL_MS);
       await transactor.stop();
       transactor.close();
-      if (isAcross()) this.overflowCount++;
+      if (hasOverflowed()) this.overflowCount++;
     }
   }
 

@@ -18,14 +18,14 @@ import type { History } from '../history.ts';
 export const JAVA_CLIENT_ID = 'java';
 
 /** Longer than any run, so that a failed record or transaction is always a violation. */
-const NEVER_MS = 4 * 3600_000;
+const CLIENT_TIMEOUT_MS = 4 * 3600_000;
 const JAVA_PROPERTIES = {
   'transactional.id': JAVA_CLIENT_ID,
   'transaction.timeout.ms': 900_000,
   'request.timeout.ms': 5_000,
-  'delivery.timeout.ms': NEVER_MS,
-  'max.block.ms': NEVER_MS,
-  'default.api.timeout.ms': NEVER_MS,
+  'delivery.timeout.ms': CLIENT_TIMEOUT_MS,
+  'max.block.ms': CLIENT_TIMEOUT_MS,
+  'default.api.timeout.ms': CLIENT_TIMEOUT_MS,
   'group.id': JAVA_CLIENT_ID,
   'group.protocol': 'consumer',
   'auto.offset.reset': 'earliest',
@@ -34,7 +34,7 @@ const JAVA_PROPERTIES = {
 const MAX_RECORDS = 20;
 const ABORT_CHANCE = 0.25;
 const PAUSE_MS = 300;
-const KEPT_ERROR_CHARACTERS = 1_500;
+const MAX_STDERR_LENGTH = 1_500;
 const WAIT = { timeoutMs: 30_000 };
 
 export interface ThirdPartyPlan {
@@ -103,7 +103,7 @@ export class ThirdPartyTransactions {
     child.stdin.on('error', () => undefined);
     child.stderr.on(
       'data',
-      (text: Buffer) => (errors = (errors + text.toString()).slice(-KEPT_ERROR_CHARACTERS)),
+      (text: Buffer) => (errors = (errors + text.toString()).slice(-MAX_STDERR_LENGTH)),
     );
     child.once('close', () => {
       if (!this.#isClosed)

@@ -1,10 +1,10 @@
 import type { Random } from '../../../src/base/random.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import { sleep } from '../../harness/wait.ts';
-import type { Arena } from '../arena.ts';
+import type { Testbed } from '../arena.ts';
 
 /** Long pauses let the connections to the controller go idle. */
-const PAUSE_MS = { least: 500, most: 8_000 };
+const PAUSE_MS = { min: 500, max: 8_000 };
 const NAME = 'churn';
 
 /**
@@ -16,8 +16,8 @@ export class TopicChurn {
   readonly #stopped = Promise.withResolvers<void>();
   #isStopped = false;
 
-  constructor(arena: Arena, random: Random) {
-    this.#done = this.#run(arena, random);
+  constructor(testbed: Testbed, random: Random) {
+    this.#done = this.#run(testbed, random);
   }
 
   async stop(): Promise<void> {
@@ -30,18 +30,18 @@ export class TopicChurn {
     this.#stopped.resolve();
   }
 
-  async #run(arena: Arena, random: Random): Promise<void> {
-    const topic = { name: NAME, numPartitions: arena.brokerIds.length };
+  async #run(testbed: Testbed, random: Random): Promise<void> {
+    const topic = { name: NAME, numPartitions: testbed.brokerIds.length };
     for (let step = 0; !this.#isStopped; step++) {
       try {
-        await arena.ask((admin) =>
+        await testbed.withAdmin((admin) =>
           step % 2 === 0 ? admin.createTopics([topic]) : admin.deleteTopics([NAME]),
         );
       } catch (error) {
         // There may be no active controller.
         if (!(error instanceof ClientError)) throw error;
       }
-      await Promise.race([sleep(random.between(PAUSE_MS.least, PAUSE_MS.most)), this.#stopped.promise]);
+      await Promise.race([sleep(random.between(PAUSE_MS.min, PAUSE_MS.max)), this.#stopped.promise]);
     }
   }
 }

@@ -4,12 +4,12 @@ import { realPorts } from '../../harness/own-client.ts';
 import { ACCOUNTS, AccountLoad } from '../../migration/accounts.ts';
 import { compareCompacted } from '../../migration/compacted-replicas.ts';
 import { TRANSACTIONS, TransactionLoad } from '../../migration/transactions.ts';
-import type { Arena } from '../arena.ts';
-import { foreignClients } from '../foreign-producers.ts';
+import type { Testbed } from '../arena.ts';
+import { thirdPartyClients } from '../foreign-producers.ts';
 import type { History } from '../history.ts';
 import { Load } from '../load.ts';
 import { compareReplicas } from '../replica-logs.ts';
-import { createUsers, Outsider, WRITER } from './access-control.ts';
+import { createUsers, UnauthorizedClient, WRITER } from './access-control.ts';
 import { EpochOverflow } from './epoch-overflow.ts';
 import { ThirdPartyTransactions } from './third-party-transactions.ts';
 import { TopicChurn } from './topic-churn.ts';
@@ -25,7 +25,7 @@ export interface WorkloadPlan {
 
 /** All clients of a chaos run. */
 export class Workloads {
-  readonly #arena: Arena;
+  readonly #testbed: Testbed;
   readonly #history: History;
   readonly #ports = realPorts();
   #records: Load | null = null;
@@ -34,31 +34,31 @@ export class Workloads {
   #thirdParty: ThirdPartyTransactions | null = null;
   #overflow: EpochOverflow | null = null;
   #churn: TopicChurn | null = null;
-  #outsider: Outsider | null = null;
-  #compared = 'the replicas were not compared';
+  #unauthorized: UnauthorizedClient | null = null;
+  #comparisonSummary = 'the replicas were not compared';
 
-  constructor(arena: Arena, history: History) {
-    this.#arena = arena;
+  constructor(testbed: Testbed, history: History) {
+    this.#testbed = testbed;
     this.#history = history;
   }
 
   /** Creates users and topics, and starts the clients. */
   async start({ isFull, overflowsEpochs }: WorkloadPlan, random: Random): Promise<void> {
-    const [arena, history, { ports }] = [this.#arena, this.#history, this.#ports];
-    const bootstrap = arena.cluster.bootstrap.split(',');
-    const { saslBootstrap } = arena;
+    const [testbed, history, { ports }] = [this.#testbed, this.#history, this.#ports];
+    const bootstrap = testbed.cluster.bootstrap.split(',');
+    const { saslBootstrap } = testbed;
     const sasl =
       saslBootstrap.length === 0 ? null : { bootstrap: saslBootstrap.join(','), credentials: WRITER };
-    const clients = await foreignClients(sasl);
+    const clients = await thirdPartyClients(sasl);
     if (sasl !== null) {
       const topics = [...clients, TRANSACTIONS].map(({ name }) => name);
-      await createUsers(ports, arena, topics);
-      this.#outsider = new Outsider(ports, arena, history);
+      await createUsers(ports, testbed, topics);
+      this.#unauthorized = new UnauthorizedClient(ports, testbed, history);
     }
-    if (overflowsEpochs) await EpochOverflow.seed(ports, arena);
-    this.#records = await Load.start(arena, history, { clients, random: random.fork() });
+    if (overflowsEpochs) await EpochOverflow.seed(ports, testbed);
+    this.#records = await Load.start(testbed, history, { clients, random: random.fork() });
     if (!isFull) return;
-    await arena.createTopics(
+    await testbed.createTopics(
       [ACCOUNTS, TRANSACTIONS].map(({ partitions, ...topic }) => ({ ...topic, numPartitions: partitions })),
     );
     this.#accounts = new AccountLoad(ports, bootstrap, history, random.fork());
@@ -73,32 +73,33 @@ export class Workloads {
       },
       random.fork(),
     );
-    this.#churn = new TopicChurn(arena, random.fork());
+    this.#churn = new TopicChurn(testbed, random.fork());
     if (overflowsEpochs) this.#overflow = new EpochOverflow(ports, bootstrap, this.#transactions);
   }
 
   /** Stops producing and checks that everything acknowledged to the clients can be consumed. */
   async finish(): Promise<void> {
-    this.#outsider?.close();
+    this.#unauthorized?.close();
     await Promise.all([this.#churn?.stop(), this.#overflow?.stop(), this.#thirdParty?.finish()]);
     await Promise.all([this.#transactions?.finish(), this.#accounts?.finish(), this.#records?.finish()]);
   }
 
   /** Compares the logs of the stopped brokers. */
   compareReplicas(): void {
-    const arena = this.#arena;
-    const places = {
-      ids: arena.brokerIds,
-      replicationFactor: arena.plan.replicationFactor,
-      dataDirectoryOf: (id: number) => arena.dataDirectoryOf(id),
+    const testbed = this.#testbed;
+    const locations = {
+      ids: testbed.brokerIds,
+      replicationFactor: testbed.plan.replicationFactor,
+      dataDirectoryOf: (id: number) => testbed.dataDirectoryOf(id),
     };
     const length = this.#transactions === null ? 0 : TRANSACTIONS.partitions;
     const transactional = Array.from({ length }, (_, partition) => ({ topic: TRANSACTIONS.name, partition }));
     const partitions = [...(this.#records?.partitions ?? []), ...transactional];
-    const batches = compareReplicas(places, partitions, this.#history);
-    const ids = arena.brokerIds.filter((id) => arena.hasReplica(id, `${ACCOUNTS.name}-0`));
-    const keys = ids.length === 0 ? 0 : compareCompacted({ ...places, ids }, [ACCOUNTS.name], this.#history);
-    this.#compared = `${batches} batches and ${keys} compacted keys compared on ${places.replicationFactor} replicas`;
+    const batches = compareReplicas(locations, partitions, this.#history);
+    const ids = testbed.brokerIds.filter((id) => testbed.hasReplica(id, `${ACCOUNTS.name}-0`));
+    const keys =
+      ids.length === 0 ? 0 : compareCompacted({ ...locations, ids }, [ACCOUNTS.name], this.#history);
+    this.#comparisonSummary = `${batches} batches and ${keys} compacted keys compared on ${locations.replicationFactor} replicas`;
   }
 
   /** Summary lines for the end of the run. */
@@ -109,16 +110,22 @@ export class Workloads {
       this.#transactions?.summary,
       this.#thirdParty && `${this.#thirdParty.committedCount} transactions committed by the Java producer`,
       this.#overflow && `${this.#overflow.overflowCount} producer epochs overflowed`,
-      this.#outsider && `${this.#outsider.deniedCount} requests without an ACL denied`,
-      this.#compared,
+      this.#unauthorized && `${this.#unauthorized.deniedCount} requests without an ACL denied`,
+      this.#comparisonSummary,
     ].filter((line) => typeof line === 'string');
   }
 
   /** Closes all clients without draining them. */
   async close(): Promise<void> {
     this.#thirdParty?.close();
-    for (const one of [this.#outsider, this.#churn, this.#overflow, this.#transactions, this.#accounts])
-      one?.close();
+    for (const workload of [
+      this.#unauthorized,
+      this.#churn,
+      this.#overflow,
+      this.#transactions,
+      this.#accounts,
+    ])
+      workload?.close();
     await this.#records?.close();
     await this.#ports.close();
   }

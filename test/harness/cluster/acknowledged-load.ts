@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { Consumer } from '../../../src/client/consumer.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { realPorts } from '../own-client.ts';
-import { MIXED, numberOfSized, sizedValue } from '../sized-records.ts';
-import { eventually, PATIENCE } from '../wait.ts';
+import { MIXED, parseSizedValue, sizedValue } from '../sized-records.ts';
+import { eventually, TIMEOUT_FACTOR } from '../wait.ts';
 
 /** Maximum number of unacknowledged records. */
 const IN_FLIGHT = 8;
 const READ_TIMEOUT_MS = 60_000;
 
-export interface LoadedTopic {
+export interface LoadTarget {
   readonly bootstrap: string;
   readonly topic: string;
   readonly partitions: number;
@@ -20,17 +20,17 @@ export interface LoadedTopic {
  * tracks the offset of each acknowledged record. A non-retriable error ends the load.
  */
 export class AcknowledgedLoad {
-  readonly #topic: LoadedTopic;
+  readonly #topic: LoadTarget;
   readonly #ports = realPorts();
   readonly #producer: Producer;
   /** Record numbers by partition and acknowledged offset. */
   readonly #acknowledged: readonly Map<number, number>[];
   readonly #writers: Promise<void>;
-  #next = 0;
-  #count = 0;
+  #nextNumber = 0;
+  #acknowledgedCount = 0;
   #isStopping = false;
 
-  constructor(topic: LoadedTopic) {
+  constructor(topic: LoadTarget) {
     this.#topic = topic;
     const bootstrap = topic.bootstrap.split(',');
     this.#producer = new Producer(this.#ports.ports, { bootstrap, lingerMs: 0 });
@@ -40,13 +40,13 @@ export class AcknowledgedLoad {
   }
 
   /** Waits until `count` more records are acknowledged in each partition. */
-  async more(count: number): Promise<void> {
-    const wanted = this.#acknowledged.map(({ size }) => size + count);
+  async waitForMore(count: number): Promise<void> {
+    const targetCounts = this.#acknowledged.map(({ size }) => size + count);
     await Promise.race([
       this.#writers,
       eventually(
         `${count} more records are acknowledged in each partition`,
-        () => this.#acknowledged.every(({ size }, partition) => size >= (wanted[partition] as number)),
+        () => this.#acknowledged.every(({ size }, partition) => size >= (targetCounts[partition] as number)),
         { timeoutMs: READ_TIMEOUT_MS },
       ),
     ]);
@@ -57,20 +57,20 @@ export class AcknowledgedLoad {
     this.#isStopping = true;
     await this.#writers;
     await this.check();
-    return this.#count;
+    return this.#acknowledgedCount;
   }
 
   /** Asserts that every record acknowledged so far can be read exactly once, at its acknowledged offset. */
   async check(): Promise<void> {
     const { topic, bootstrap } = this.#topic;
-    const left = this.#acknowledged.map((records) => new Map(records));
+    const unread = this.#acknowledged.map((records) => new Map(records));
     const consumer = new Consumer(this.#ports.ports, { bootstrap: bootstrap.split(',') });
-    consumer.assign(left.map((_, partition) => ({ topic, partition, offset: 'earliest' })));
-    const deadlineMs = performance.now() + READ_TIMEOUT_MS * PATIENCE;
+    consumer.assign(unread.map((_, partition) => ({ topic, partition, offset: 'earliest' })));
+    const deadlineMs = performance.now() + READ_TIMEOUT_MS * TIMEOUT_FACTOR;
     const seen = new Set<number>();
     try {
-      while (left.some(({ size }) => size > 0)) {
-        const missing = left.flatMap((records, partition) =>
+      while (unread.some(({ size }) => size > 0)) {
+        const missing = unread.flatMap((records, partition) =>
           [...records]
             .slice(0, 3)
             .map(([offset, number]) => `record ${number} at offset ${offset} of partition ${partition}`),
@@ -78,13 +78,13 @@ export class AcknowledgedLoad {
         assert.ok(performance.now() < deadlineMs, `cannot read acknowledged records: ${missing.join()}`);
         for (const { partition, records } of await consumer.fetch(1_000))
           for (const { offset, value } of records) {
-            const number = numberOfSized(value, MIXED);
+            const number = parseSizedValue(value, MIXED);
             assert.ok(number !== null && !seen.has(number), `record ${number} is corrupt or duplicated`);
             seen.add(number);
-            const expected = left[partition]?.get(offset);
+            const expected = unread[partition]?.get(offset);
             if (expected !== undefined)
               assert.equal(number, expected, `offset ${offset} of partition ${partition}`);
-            left[partition]?.delete(offset);
+            unread[partition]?.delete(offset);
           }
       }
     } finally {
@@ -103,11 +103,11 @@ export class AcknowledgedLoad {
   async #write(): Promise<void> {
     const { topic, partitions } = this.#topic;
     while (!this.#isStopping) {
-      const number = this.#next++;
+      const number = this.#nextNumber++;
       const partition = number % partitions;
       const { offset } = await this.#producer.send({ topic, partition, value: sizedValue(number, MIXED) });
       this.#acknowledged[partition]?.set(offset, number);
-      this.#count++;
+      this.#acknowledgedCount++;
     }
   }
 }

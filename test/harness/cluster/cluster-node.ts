@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseMetaProperties } from '../../../src/log/meta-properties.ts';
 import { BrokerProcess } from '../broker-process.ts';
-import type { Formatting, NodeProgram } from './node-program.ts';
+import type { FormatOptions, NodeProgram } from './node-program.ts';
 
 /** The value of `process.roles`. */
 export type Roles = 'controller' | 'broker' | 'broker,controller';
 
 /** A node's addresses, directory and configuration, independent of the program that runs it. */
-export interface NodePlace {
+export interface NodeSpec {
   readonly id: number;
   readonly roles: Roles;
   /** Host of both listeners. */
@@ -30,21 +30,21 @@ export interface NodePlace {
  * replaced between restarts.
  */
 export class ClusterNode {
-  readonly place: NodePlace;
+  readonly spec: NodeSpec;
   readonly propertiesFile: string;
   #program: NodeProgram;
   #process: BrokerProcess;
 
-  constructor(place: NodePlace, program: NodeProgram) {
-    this.place = place;
-    this.propertiesFile = join(place.directory, 'server.properties');
+  constructor(spec: NodeSpec, program: NodeProgram) {
+    this.spec = spec;
+    this.propertiesFile = join(spec.directory, 'server.properties');
     this.#program = program;
-    this.#process = this.#prepare();
+    this.#process = this.#createProcess();
     this.configure({});
   }
 
   get id(): number {
-    return this.place.id;
+    return this.spec.id;
   }
 
   get program(): NodeProgram {
@@ -57,7 +57,7 @@ export class ClusterNode {
   }
 
   get dataDirectory(): string {
-    return join(this.place.directory, 'data');
+    return join(this.spec.directory, 'data');
   }
 
   /** The directory ID from `meta.properties`. */
@@ -71,31 +71,31 @@ export class ClusterNode {
 
   /** Address for `--bootstrap-controller`. */
   get controllerAddress(): string {
-    if (this.place.controllerPort === null) throw new Error(`node ${this.id} is not a controller`);
-    return `${this.place.host}:${this.place.controllerPort}`;
+    if (this.spec.controllerPort === null) throw new Error(`node ${this.id} is not a controller`);
+    return `${this.spec.host}:${this.spec.controllerPort}`;
   }
 
   /** Writes the configuration for the next start: the planned properties, overridden by `changes`. */
   configure(changes: Readonly<Record<string, string>>): void {
-    const lines = Object.entries({ ...this.place.properties, ...changes }).map(
+    const lines = Object.entries({ ...this.spec.properties, ...changes }).map(
       ([name, value]) => `${name}=${value}\n`,
     );
     writeFileSync(this.propertiesFile, lines.join(''));
   }
 
-  async format(clusterId: string, formatting: Formatting): Promise<void> {
-    await this.#program.format(this.propertiesFile, clusterId, formatting);
+  async format(clusterId: string, formatOptions: FormatOptions): Promise<void> {
+    await this.#program.format(this.propertiesFile, clusterId, formatOptions);
   }
 
   /** Replaces the program. The node must be stopped. */
   changeProgram(program: NodeProgram): void {
     if (this.#process.running) throw new Error(`node ${this.id} is still running`);
     this.#program = program;
-    this.#process = this.#prepare();
+    this.#process = this.#createProcess();
   }
 
-  #prepare(): BrokerProcess {
-    const { id, host, port, controllerPort, logFile } = this.place;
+  #createProcess(): BrokerProcess {
+    const { id, host, port, controllerPort, logFile } = this.spec;
     return new BrokerProcess({
       name: `${this.#program.name} ${id}`,
       ...this.#program.command(this.propertiesFile),

@@ -8,20 +8,22 @@ import {
 } from '../../../src/protocol/messages/describe-quorum.ts';
 import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/metadata.ts';
 import type { TestClient } from '../../broker/test-client.ts';
-import { latest, withClient } from '../node-content.ts';
+import { callLatest, withClient } from '../node-content.ts';
 import { eventually } from '../wait.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
 /** Delay between topic creations. */
-const PACE_MS = 50;
+const CREATE_INTERVAL_MS = 50;
 /** Minimum number of topics created per kill. */
-const TOPICS_A_KILL = 4;
+const TOPICS_PER_KILL = 4;
 /** How long the quorum must be stable before the next kill. */
-const CALM_MS = 500;
+const STABLE_MS = 500;
 /** An acknowledgement this soon after a kill was already in flight, because no failover is that fast. */
-const ON_THE_WAY_MS = 50;
-const PATIENT = { timeoutMs: 60_000, intervalMs: 50 };
-const METADATA = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] };
+const IN_FLIGHT_MS = 50;
+const WAIT = { timeoutMs: 60_000, intervalMs: 50 };
+const DESCRIBE_QUORUM_REQUEST = {
+  topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }],
+};
 
 export interface KillReport {
   /** Time from each kill to the next successful topic creation. */
@@ -35,67 +37,72 @@ export interface KillReport {
  * @throws AssertionError if an acknowledged topic is lost.
  */
 export async function killControllers(cluster: NodeCluster, kills: number): Promise<KillReport> {
-  const broker = cluster.nodes.find(({ place }) => place.roles === 'broker');
-  const port = broker?.place.port ?? null;
+  const broker = cluster.nodes.find(({ spec }) => spec.roles === 'broker');
+  const port = broker?.spec.port ?? null;
   assert.ok(port !== null, 'the cluster needs a broker-only node');
   return await withClient(port, async (client) => {
-    const creating = new TopicCreation(client);
+    const creator = new TopicCreator(client);
     const gapsMs: number[] = [];
     try {
       for (let i = 0; i < kills; i++) {
-        const least = TOPICS_A_KILL * (i + 1);
-        await eventually(`${least} topics are created`, () => creating.created.length >= least, PATIENT);
-        const leaderId = await calmLeader(client);
+        const minTopics = TOPICS_PER_KILL * (i + 1);
+        await eventually(`${minTopics} topics are created`, () => creator.created.length >= minTopics, WAIT);
+        const leaderId = await stableLeader(client);
         const leader = cluster.nodes.find(({ id }) => id === leaderId);
         assert.ok(leader, `leader ${leaderId} is not a node of the cluster`);
         const killedMs = performance.now();
         await leader.process.kill();
-        gapsMs.push((await creating.nextAfter(killedMs)) - killedMs);
+        gapsMs.push((await creator.nextAfter(killedMs)) - killedMs);
         await leader.process.start();
       }
     } finally {
-      await creating.stop();
+      await creator.stop();
     }
-    const { topics } = await latest(client, MetadataRequest, MetadataResponse, {
+    const { topics } = await callLatest(client, MetadataRequest, MetadataResponse, {
       topics: null,
       allowAutoTopicCreation: false,
     });
-    const there = new Set(topics.map(({ name }) => name));
+    const existing = new Set(topics.map(({ name }) => name));
     assert.deepEqual(
-      creating.created.filter((name) => !there.has(name)),
+      creator.created.filter((name) => !existing.has(name)),
       [],
       'acknowledged topics were lost',
     );
-    return { gapsMs, topicCount: creating.created.length };
+    return { gapsMs, topicCount: creator.created.length };
   });
 }
 
 /** Returns the leader's ID once all voters have been caught up for `STABLE_MS`. */
-async function calmLeader(client: TestClient): Promise<number> {
+async function stableLeader(client: TestClient): Promise<number> {
   const leader = async (): Promise<number | null> => {
-    const answer = await latest(client, DescribeQuorumRequest, DescribeQuorumResponse, METADATA);
-    const partition = answer.topics[0]?.partitions[0];
+    const response = await callLatest(
+      client,
+      DescribeQuorumRequest,
+      DescribeQuorumResponse,
+      DESCRIBE_QUORUM_REQUEST,
+    );
+    const partition = response.topics[0]?.partitions[0];
     if (partition === undefined || partition.errorCode !== ErrorCode.NONE) return null;
     const { leaderId, highWatermark, currentVoters } = partition;
-    const isCalm = currentVoters.every(
+    const isCaughtUp = currentVoters.every(
       ({ logEndOffset, lastFetchTimestamp }) =>
-        logEndOffset >= highWatermark - 10 && Date.now() - lastFetchTimestamp < 2 * CALM_MS,
+        logEndOffset >= highWatermark - 10 && Date.now() - lastFetchTimestamp < 2 * STABLE_MS,
     );
-    return isCalm ? leaderId : null;
+    return isCaughtUp ? leaderId : null;
   };
-  const before = await eventually('all voters have caught up', leader, PATIENT);
-  await sleep(CALM_MS);
-  const after = await eventually('all voters have caught up', leader, PATIENT);
-  return before === after ? after : await calmLeader(client);
+  const before = await eventually('all voters have caught up', leader, WAIT);
+  await sleep(STABLE_MS);
+  const after = await eventually('all voters have caught up', leader, WAIT);
+  return before === after ? after : await stableLeader(client);
 }
 
 /** Creates topics sequentially, retrying each until it is acknowledged. */
-class TopicCreation {
+class TopicCreator {
   readonly created: string[] = [];
   readonly #client: TestClient;
   readonly #done: Promise<void>;
   #isStopped = false;
-  #waiting: { readonly sinceMs: number; readonly resolve: (atMs: number) => void } | null = null;
+  #waiter: { readonly sinceMs: number; readonly resolve: (atMs: number) => void } | null = null;
 
   constructor(client: TestClient) {
     this.#client = client;
@@ -105,7 +112,7 @@ class TopicCreation {
   /** Resolves with the time of the first topic creation after `sinceMs`. */
   async nextAfter(sinceMs: number): Promise<number> {
     return await new Promise((resolve) => {
-      this.#waiting = { sinceMs, resolve };
+      this.#waiter = { sinceMs, resolve };
     });
   }
 
@@ -119,19 +126,19 @@ class TopicCreation {
       const name = `topic-${this.created.length}`;
       if (!(await this.#create(name))) continue;
       this.created.push(name);
-      const waiting = this.#waiting;
+      const waiter = this.#waiter;
       const nowMs = performance.now();
-      if (waiting !== null && nowMs > waiting.sinceMs + ON_THE_WAY_MS) {
-        this.#waiting = null;
-        waiting.resolve(nowMs);
+      if (waiter !== null && nowMs > waiter.sinceMs + IN_FLIGHT_MS) {
+        this.#waiter = null;
+        waiter.resolve(nowMs);
       }
-      await sleep(PACE_MS);
+      await sleep(CREATE_INTERVAL_MS);
     }
   }
 
   async #create(name: string): Promise<boolean> {
     const topic = { name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
-    const { topics } = await latest(this.#client, CreateTopicsRequest, CreateTopicsResponse, {
+    const { topics } = await callLatest(this.#client, CreateTopicsRequest, CreateTopicsResponse, {
       topics: [topic],
       timeoutMs: 30_000,
       validateOnly: false,
@@ -139,7 +146,7 @@ class TopicCreation {
     const code = topics[0]?.errorCode;
     // An earlier attempt may have created the topic.
     if (code === ErrorCode.NONE || code === ErrorCode.TOPIC_ALREADY_EXISTS) return true;
-    await sleep(PACE_MS);
+    await sleep(CREATE_INTERVAL_MS);
     return false;
   }
 }

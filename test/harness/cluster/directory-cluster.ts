@@ -12,11 +12,11 @@ import { metadataOnDisk } from './metadata-on-disk.ts';
 import { type ClusterOwner, type ClusterPlan, NodeCluster } from './node-cluster.ts';
 
 /** Long enough for a broker session to expire and a replica to be copied. */
-const SOON = { timeoutMs: 40_000, intervalMs: 100 };
+const WAIT = { timeoutMs: 40_000, intervalMs: 100 };
 
 /** Log directories of each node, relative to the node's directory. */
-const NAMES = ['a', 'b'] as const;
-export type DirectoryName = (typeof NAMES)[number];
+const DIRECTORY_NAMES = ['a', 'b'] as const;
+export type DirectoryName = (typeof DIRECTORY_NAMES)[number];
 
 /**
  * A cluster whose nodes each have two log directories, `a` and `b`, and a separate metadata directory.
@@ -41,7 +41,7 @@ export class DirectoryCluster {
       await close();
     });
     const cluster = new DirectoryCluster(nodes, admin);
-    for (const { id } of cluster.nodes.nodes) cluster.useDirectories(id, NAMES);
+    for (const { id } of cluster.nodes.nodes) cluster.useDirectories(id, DIRECTORY_NAMES);
     return cluster;
   }
 
@@ -54,11 +54,11 @@ export class DirectoryCluster {
   }
 
   pathOf(id: number, name: DirectoryName): string {
-    return join(this.nodes.node(id).place.directory, name);
+    return join(this.nodes.node(id).spec.directory, name);
   }
 
   metadataPath(id: number): string {
-    return join(this.nodes.node(id).place.directory, 'metadata');
+    return join(this.nodes.node(id).spec.directory, 'metadata');
   }
 
   /** Returns a CLI connected to the given broker. */
@@ -73,7 +73,7 @@ export class DirectoryCluster {
   }
 
   /** Waits until every replica of a topic is in sync. */
-  async allInSync(topic: string): Promise<void> {
+  async untilAllInSync(topic: string): Promise<void> {
     await eventually(
       `all replicas of ${topic} are in sync`,
       async () => {
@@ -82,13 +82,13 @@ export class DirectoryCluster {
           partitions.length > 0 && partitions.every(({ isr, replicas }) => isr.length === replicas.length)
         );
       },
-      SOON,
+      WAIT,
     );
   }
 
   /** Returns the directory that contains a partition's log (such as `orders-0`) on a node, or null. */
-  placeOf(id: number, partition: string): DirectoryName | null {
-    return NAMES.find((name) => existsSync(join(this.pathOf(id, name), partition))) ?? null;
+  directoryOnDisk(id: number, partition: string): DirectoryName | null {
+    return DIRECTORY_NAMES.find((name) => existsSync(join(this.pathOf(id, name), partition))) ?? null;
   }
 
   /**
@@ -96,9 +96,9 @@ export class DirectoryCluster {
    * latest metadata. Unrecognized directory IDs are returned unchanged.
    * @param from the node whose metadata log is read.
    */
-  assigned(id: number, topic: string, from = id): readonly string[] {
+  assignedDirectories(id: number, topic: string, from = id): readonly string[] {
     const found = metadataOnDisk(this.metadataPath(from)).topics.byName(topic);
-    const names = new Map(NAMES.map((name) => [this.#idOf(id, name), name]));
+    const names = new Map(DIRECTORY_NAMES.map((name) => [this.#directoryId(id, name), name]));
     return [...(found?.partitions ?? [])]
       .toSorted(([a], [b]) => a - b)
       .map(([, partition]) => directoryOf(partition, id))
@@ -106,19 +106,22 @@ export class DirectoryCluster {
   }
 
   /** Waits until the directory assignments in the metadata match the replicas on disk. */
-  async untilKnown(topic: string, ids: readonly number[], from = ids[0] as number): Promise<void> {
+  async untilAssignmentsMatch(topic: string, ids: readonly number[], from = ids[0] as number): Promise<void> {
     for (const id of ids)
       await eventually(
         `the directory assignments of node ${id} match its disk`,
         () => {
-          const places = this.assigned(id, topic, from);
-          return places.length > 0 && places.every((name, i) => name === this.placeOf(id, `${topic}-${i}`));
+          const assignments = this.assignedDirectories(id, topic, from);
+          return (
+            assignments.length > 0 &&
+            assignments.every((name, i) => name === this.directoryOnDisk(id, `${topic}-${i}`))
+          );
         },
-        SOON,
+        WAIT,
       );
   }
 
-  #idOf(id: number, name: DirectoryName): string | null {
+  #directoryId(id: number, name: DirectoryName): string | null {
     const file = join(this.pathOf(id, name), 'meta.properties');
     return existsSync(file) ? parseMetaProperties(readFileSync(file, 'utf8')).directoryId : null;
   }

@@ -8,12 +8,12 @@ const WAIT = { timeoutMs: 20_000, intervalMs: 100 };
 const MAX_ROUNDS = 5;
 
 /** Long timeouts for controllers that must not win, so that a candidate starts an election first. */
-const SLOW = {
+const SLOW_ELECTION = {
   'controller.quorum.election.timeout.ms': '4000',
   'controller.quorum.fetch.timeout.ms': '4000',
 };
 
-interface Described {
+interface ClusterDescription {
   readonly controllerId: number;
   readonly nodes: readonly {
     readonly nodeId: number;
@@ -27,17 +27,17 @@ interface Described {
 export async function leaderOf(cluster: NodeCluster): Promise<ClusterNode> {
   return await eventually(
     'there is an active controller',
-    async () => cluster.node((await describe(cluster)).controllerId),
+    async () => cluster.node((await describeCluster(cluster)).controllerId),
     WAIT,
   );
 }
 
 /** Waits until the nodes are registered as brokers or controllers and replicate the metadata log. */
-export async function untilKnown(cli: Cli, ids: readonly number[]): Promise<void> {
+export async function untilRegistered(cli: Cli, ids: readonly number[]): Promise<void> {
   await eventually(
     `nodes ${ids.join(', ')} are registered`,
     async () => {
-      const { nodes, quorum } = (await cli.json(['cluster'])) as Described;
+      const { nodes, quorum } = (await cli.json(['cluster'])) as ClusterDescription;
       return ids.every(
         (id) =>
           nodes.some(({ nodeId, roles, state }) => nodeId === id && roles.length > 0 && state === 'active') &&
@@ -61,7 +61,7 @@ export async function elect(cluster: NodeCluster, program: NodeProgram): Promise
   await eventually(
     'all nodes follow the active controller',
     async () => {
-      const { replicas } = (await describe(cluster)).quorum;
+      const { replicas } = (await describeCluster(cluster)).quorum;
       return cluster.nodes.every(({ id }) => replicas.some(({ nodeId }) => nodeId === id));
     },
     WAIT,
@@ -75,26 +75,26 @@ export async function elect(cluster: NodeCluster, program: NodeProgram): Promise
  */
 async function replaceLeader(cluster: NodeCluster, program: NodeProgram): Promise<void> {
   const leader = await leaderOf(cluster);
-  const controllers = cluster.nodes.filter(({ place }) => place.controllerPort !== null);
+  const controllers = cluster.nodes.filter(({ spec }) => spec.controllerPort !== null);
   const candidates = controllers.filter((node) => node.program === program).map(({ id }) => id);
   const voters = controllers.filter((node) => node !== leader && !candidates.includes(node.id));
   await Promise.all(voters.map(({ process }) => process.kill()));
   await eventually(
     `the ${program.name} controllers have caught up`,
     async () => {
-      const { replicas } = (await describe(cluster)).quorum;
+      const { replicas } = (await describeCluster(cluster)).quorum;
       return replicas.every(({ nodeId, lag }) => !candidates.includes(nodeId) || lag === 0);
     },
     WAIT,
   );
   await leader.process.kill();
-  for (const node of voters) node.configure(SLOW);
+  for (const node of voters) node.configure(SLOW_ELECTION);
   await cluster.start(voters.map(({ id }) => id));
   await leaderOf(cluster);
   await leader.process.start();
 }
 
 /** Can fail on a controller that has just started: it has no metadata yet and reports an outdated version. */
-async function describe(cluster: NodeCluster): Promise<Described> {
-  return (await controllerCli(cluster.bootstrapControllers).json(['cluster'])) as Described;
+async function describeCluster(cluster: NodeCluster): Promise<ClusterDescription> {
+  return (await controllerCli(cluster.bootstrapControllers).json(['cluster'])) as ClusterDescription;
 }

@@ -5,7 +5,7 @@ import { eventually } from '../wait.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 /** A Metadata version that all Odradek releases support. */
-const VERSION = 9;
+const METADATA_VERSION = 9;
 const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
 
 /**
@@ -13,26 +13,26 @@ const WAIT = { timeoutMs: 30_000, intervalMs: 50 };
  * before it is unfenced and before the others learn about it, so creating a replicated topic earlier can
  * fail.
  */
-export async function untilMembers(brokers: readonly ClusterNode[]): Promise<void> {
+export async function untilBrokersVisible(brokers: readonly ClusterNode[]): Promise<void> {
   const { ports, close } = realPorts();
-  const known = async ({ place }: ClusterNode): Promise<number[]> => {
-    const client = new TestClient(ports.network, { host: place.host, port: place.port ?? 0 });
+  const listedBrokers = async ({ spec }: ClusterNode): Promise<number[]> => {
+    const client = new TestClient(ports.network, { host: spec.host, port: spec.port ?? 0 });
     try {
       await client.open();
       const request = { topics: [], allowAutoTopicCreation: false };
-      return (await client.call(Metadata, VERSION, request)).brokers.map(({ nodeId }) => nodeId);
+      return (await client.call(Metadata, METADATA_VERSION, request)).brokers.map(({ nodeId }) => nodeId);
     } finally {
       client.close();
     }
   };
-  const knowsAll = async (broker: ClusterNode): Promise<boolean> => {
-    const ids = await known(broker);
+  const listsAll = async (broker: ClusterNode): Promise<boolean> => {
+    const ids = await listedBrokers(broker);
     return brokers.every(({ id }) => ids.includes(id));
   };
   try {
     await Promise.all(
       brokers.map((broker) =>
-        eventually(`broker ${broker.id} lists all brokers`, () => knowsAll(broker), WAIT),
+        eventually(`broker ${broker.id} lists all brokers`, () => listsAll(broker), WAIT),
       ),
     );
   } finally {

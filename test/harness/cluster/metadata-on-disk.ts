@@ -17,15 +17,15 @@ export function metadataOnDisk(directory: string): MetadataImage {
   const view = new BatchView();
   let offset = -1;
   for (const name of readdirSync(path)
-    .filter((one) => /^\d{20}\.log$/.test(one))
+    .filter((fileName) => /^\d{20}\.log$/.test(fileName))
     .sort()) {
     const bytes = readFileSync(join(path, name));
-    for (let at = 0; at + BATCH_HEADER_BYTES <= bytes.length; at += view.sizeBytes) {
-      view.at(bytes, at);
+    for (let position = 0; position + BATCH_HEADER_BYTES <= bytes.length; position += view.sizeBytes) {
+      view.at(bytes, position);
       // The remainder is a partial write or preallocated space.
-      if (view.magic !== 2 || at + view.sizeBytes > bytes.length) break;
+      if (view.magic !== 2 || position + view.sizeBytes > bytes.length) break;
       if (!view.isControl)
-        for (const record of readRecords(bytes, at))
+        for (const record of readRecords(bytes, position))
           loader.replay(decodeRecord(record.value as Buffer, record.offset), record.offset);
       offset = view.endOffset - 1;
     }

@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { Random } from '../../../src/base/random.ts';
 import { randomUuid } from '../../../src/base/uuid.ts';
 import { freePort, temporaryDirectory } from '../temporary.ts';
-import { ClusterNode, type NodePlace, type Roles } from './cluster-node.ts';
-import { untilMembers } from './membership.ts';
-import type { Formatting, NodeProgram } from './node-program.ts';
+import { ClusterNode, type NodeSpec, type Roles } from './cluster-node.ts';
+import { untilBrokersVisible } from './membership.ts';
+import type { FormatOptions, NodeProgram } from './node-program.ts';
 
 /** How the voters of the metadata quorum are defined. */
 export type Voters =
@@ -17,7 +17,7 @@ export type Voters =
   /** The first controller, formatted with `--standalone`; the others are observers (kraft.version 1). */
   | 'standalone';
 
-export interface PlannedNode {
+export interface NodePlan {
   readonly id: number;
   readonly roles: Roles;
   readonly program: NodeProgram;
@@ -31,11 +31,11 @@ export interface PlannedNode {
 
 /** Registers cleanup for the cluster. Usually a test context. */
 export interface ClusterOwner {
-  after(end: () => Promise<void>): void;
+  after(cleanup: () => Promise<void>): void;
 }
 
 export interface ClusterPlan {
-  readonly nodes: readonly PlannedNode[];
+  readonly nodes: readonly NodePlan[];
   readonly voters: Voters;
   /** Overrides the default settings on every node. */
   readonly settings?: Readonly<Record<string, string>>;
@@ -48,7 +48,7 @@ const LOOPBACK = '127.0.0.1';
 /**
  * Defaults for test clusters: little memory, internal topics that fit a single broker, no rebalance delay.
  */
-const SETTINGS = {
+const DEFAULT_SETTINGS = {
   'log.cleaner.dedupe.buffer.size': '4194304',
   'offsets.topic.num.partitions': '3',
   'offsets.topic.replication.factor': '1',
@@ -65,12 +65,16 @@ const SETTINGS = {
 export class NodeCluster {
   readonly clusterId: string;
   readonly nodes: readonly ClusterNode[];
-  readonly #formattings: readonly Formatting[];
+  readonly #formatOptions: readonly FormatOptions[];
 
-  private constructor(clusterId: string, nodes: readonly ClusterNode[], formattings: readonly Formatting[]) {
+  private constructor(
+    clusterId: string,
+    nodes: readonly ClusterNode[],
+    formatOptions: readonly FormatOptions[],
+  ) {
     this.clusterId = clusterId;
     this.nodes = nodes;
-    this.#formattings = formattings;
+    this.#formatOptions = formatOptions;
   }
 
   /** Prepares, formats and starts a cluster. */
@@ -86,14 +90,14 @@ export class NodeCluster {
    * directory is removed.
    */
   static async prepare(t: ClusterOwner, plan: ClusterPlan): Promise<NodeCluster> {
-    const home = plan.directory === undefined ? temporaryDirectory('cluster') : null;
-    const parent = plan.directory ?? (home?.path as string);
+    const temporary = plan.directory === undefined ? temporaryDirectory('cluster') : null;
+    const parent = plan.directory ?? (temporary?.path as string);
     const random = new Random(randomBytes(4).readUInt32BE(0));
-    const places: Omit<NodePlace, 'properties'>[] = [];
+    const layouts: Omit<NodeSpec, 'properties'>[] = [];
     for (const { id, roles, host = LOOPBACK, logFile } of plan.nodes) {
       const directory = join(parent, String(id));
       mkdirSync(directory, { recursive: true });
-      places.push({
+      layouts.push({
         id,
         roles,
         host,
@@ -104,14 +108,14 @@ export class NodeCluster {
       });
     }
     const nodes = plan.nodes.map(({ program, settings }, i) => {
-      const place = places[i] as NodePlace;
-      const properties = { ...propertiesOf(place, places, plan), ...settings };
-      return new ClusterNode({ ...place, properties }, program);
+      const spec = layouts[i] as NodeSpec;
+      const properties = { ...propertiesOf(spec, layouts, plan), ...settings };
+      return new ClusterNode({ ...spec, properties }, program);
     });
-    const cluster = new NodeCluster(randomUuid(random), nodes, formattingsOf(places, plan, random));
+    const cluster = new NodeCluster(randomUuid(random), nodes, formatOptionsFor(layouts, plan, random));
     t.after(async () => {
       await cluster.kill();
-      home?.remove();
+      temporary?.remove();
     });
     return cluster;
   }
@@ -127,7 +131,7 @@ export class NodeCluster {
   }
 
   node(id: number): ClusterNode {
-    const node = this.nodes.find((one) => one.id === id);
+    const node = this.nodes.find((candidate) => candidate.id === id);
     if (node === undefined) throw new Error(`the cluster has no node ${id}`);
     return node;
   }
@@ -136,7 +140,7 @@ export class NodeCluster {
   async format(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     await Promise.all(
       this.nodes.map(async (node, i) => {
-        if (ids.includes(node.id)) await node.format(this.clusterId, this.#formattings[i] as Formatting);
+        if (ids.includes(node.id)) await node.format(this.clusterId, this.#formatOptions[i] as FormatOptions);
       }),
     );
   }
@@ -148,7 +152,7 @@ export class NodeCluster {
   async start(ids: readonly number[] = this.nodes.map(({ id }) => id)): Promise<void> {
     const outcomes = await Promise.allSettled(ids.map((id) => this.node(id).process.start()));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-    await untilMembers(ids.map((id) => this.node(id)).filter(({ place }) => place.port !== null));
+    await untilBrokersVisible(ids.map((id) => this.node(id)).filter(({ spec }) => spec.port !== null));
   }
 
   /** Kills all running nodes. */
@@ -156,29 +160,33 @@ export class NodeCluster {
     await Promise.all(this.nodes.map(({ process }) => process.kill()));
   }
 
-  #addresses(portOf: (place: NodePlace) => number | null): string {
+  #addresses(portOf: (spec: NodeSpec) => number | null): string {
     return this.nodes
-      .filter(({ place }) => portOf(place) !== null)
-      .map(({ place }) => `${place.host}:${portOf(place)}`)
+      .filter(({ spec }) => portOf(spec) !== null)
+      .map(({ spec }) => `${spec.host}:${portOf(spec)}`)
       .join(',');
   }
 }
 
-type PlaceWithPorts = Omit<NodePlace, 'properties'>;
+type NodeLayout = Omit<NodeSpec, 'properties'>;
 
 function propertiesOf(
-  place: PlaceWithPorts,
-  places: readonly PlaceWithPorts[],
+  spec: NodeLayout,
+  layouts: readonly NodeLayout[],
   plan: ClusterPlan,
 ): Record<string, string> {
-  const controllers = places.filter(({ controllerPort }) => controllerPort !== null);
+  const controllers = layouts.filter(({ controllerPort }) => controllerPort !== null);
   const addresses = controllers.map(({ host, controllerPort }) => `${host}:${controllerPort}`);
-  const { id, roles, host, port, controllerPort } = place;
+  const { id, roles, host, port, controllerPort } = spec;
   return {
     'process.roles': roles,
     'node.id': String(id),
     ...(plan.voters === 'configured'
-      ? { 'controller.quorum.voters': controllers.map((one, i) => `${one.id}@${addresses[i]}`).join(',') }
+      ? {
+          'controller.quorum.voters': controllers
+            .map((controller, i) => `${controller.id}@${addresses[i]}`)
+            .join(','),
+        }
       : { 'controller.quorum.bootstrap.servers': addresses.join(',') }),
     'controller.listener.names': 'CONTROLLER',
     listeners: [
@@ -186,21 +194,21 @@ function propertiesOf(
       ...(controllerPort === null ? [] : [`CONTROLLER://${host}:${controllerPort}`]),
     ].join(','),
     'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT',
-    'log.dirs': join(place.directory, 'data'),
-    ...SETTINGS,
+    'log.dirs': join(spec.directory, 'data'),
+    ...DEFAULT_SETTINGS,
     ...plan.settings,
   };
 }
 
-function formattingsOf(places: readonly PlaceWithPorts[], { voters }: ClusterPlan, random: Random) {
-  const controllers = places.filter(({ controllerPort }) => controllerPort !== null);
+function formatOptionsFor(layouts: readonly NodeLayout[], { voters }: ClusterPlan, random: Random) {
+  const controllers = layouts.filter(({ controllerPort }) => controllerPort !== null);
   const initial = controllers
     .map(({ id, host, controllerPort }) => `${id}@${host}:${controllerPort}:${randomUuid(random)}`)
     .join(',');
-  return places.map((place): Formatting => {
+  return layouts.map((spec): FormatOptions => {
     if (voters === 'configured') return { voters };
-    if (!controllers.includes(place)) return { voters: 'unknown' };
+    if (!controllers.includes(spec)) return { voters: 'unknown' };
     if (voters === 'initial') return { voters: 'listed', initial };
-    return { voters: place === controllers[0] ? 'itself' : 'unknown' };
+    return { voters: spec === controllers[0] ? 'itself' : 'unknown' };
   });
 }

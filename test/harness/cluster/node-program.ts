@@ -4,7 +4,7 @@ import { ODRADEK_PROGRAM } from '../odradek-broker.ts';
 import { run } from '../run.ts';
 
 /** How the initial voters are specified when a node is formatted. */
-export type Formatting =
+export type FormatOptions =
   /** A static quorum, defined by `controller.quorum.voters` (kraft.version 0). */
   | { readonly voters: 'configured' }
   /** The node is the only voter of a new quorum (kraft.version 1). */
@@ -22,7 +22,7 @@ export interface NodeProgram {
    * Formats the directories named in the properties file, skipping any that are already formatted.
    * @throws Error with the program's output.
    */
-  format(propertiesFile: string, clusterId: string, formatting: Formatting): Promise<void>;
+  format(propertiesFile: string, clusterId: string, formatOptions: FormatOptions): Promise<void>;
   /** Returns the command that runs the node in the foreground. */
   command(propertiesFile: string): { readonly command: string; readonly args: readonly string[] };
 }
@@ -30,7 +30,7 @@ export interface NodeProgram {
 const HEAP_MEGABYTES = 192;
 
 /** JVM flags for running several short-lived JVMs concurrently: a small heap and no C2 compiler. */
-export function smallFlags(heapMegabytes: number): readonly string[] {
+export function smallJvmFlags(heapMegabytes: number): readonly string[] {
   return [`-Xmx${heapMegabytes}m`, '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
 }
 
@@ -41,13 +41,13 @@ export function smallFlags(heapMegabytes: number): readonly string[] {
  */
 export function kafkaProgram(
   tools: KafkaTools,
-  flags: readonly string[] = smallFlags(HEAP_MEGABYTES),
+  flags: readonly string[] = smallJvmFlags(HEAP_MEGABYTES),
   releaseVersion?: string,
 ): NodeProgram {
   return {
     name: 'Apache Kafka',
     startTimeoutMs: 60_000,
-    async format(propertiesFile, clusterId, formatting) {
+    async format(propertiesFile, clusterId, formatOptions) {
       const args = [
         'format',
         '--ignore-formatted',
@@ -56,7 +56,7 @@ export function kafkaProgram(
         '-c',
         propertiesFile,
         ...(releaseVersion === undefined ? [] : ['--release-version', releaseVersion]),
-        ...storageToolOptions(formatting),
+        ...storageToolOptions(formatOptions),
       ];
       await tools.run('kafka.tools.StorageTool', args, { timeoutMs: 60_000 });
     },
@@ -68,14 +68,14 @@ export function kafkaProgram(
 }
 
 /** Returns the voter options accepted by both Kafka's StorageTool and `odradek format`. */
-function storageToolOptions(formatting: Formatting): readonly string[] {
-  switch (formatting.voters) {
+function storageToolOptions(formatOptions: FormatOptions): readonly string[] {
+  switch (formatOptions.voters) {
     case 'configured':
       return [];
     case 'itself':
       return ['--standalone'];
     case 'listed':
-      return ['--initial-controllers', formatting.initial];
+      return ['--initial-controllers', formatOptions.initial];
     case 'unknown':
       return ['--no-initial-controllers'];
   }
@@ -89,7 +89,7 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
   return {
     name,
     startTimeoutMs: 30_000,
-    async format(propertiesFile, clusterId, formatting) {
+    async format(propertiesFile, clusterId, formatOptions) {
       const args = [
         'format',
         '--ignore-formatted',
@@ -97,7 +97,7 @@ export function odradekProgram(path: string, name = 'Odradek'): NodeProgram {
         clusterId,
         '-c',
         propertiesFile,
-        ...storageToolOptions(formatting),
+        ...storageToolOptions(formatOptions),
       ];
       await run(process.execPath, [path, ...args], { timeoutMs: 30_000 });
     },

@@ -20,33 +20,33 @@ function contentOf(cluster: NodeCluster, id: number, topic: string): Buffer | nu
 }
 
 /** Flips a byte in the middle of the batch that contains `offset`. */
-export function damage(
+export function corruptBatch(
   cluster: NodeCluster,
   id: number,
   { topic, offset }: { readonly topic: string; readonly offset: number },
 ): void {
   for (const path of segmentsOf(cluster, id, topic)) {
     const bytes = readFileSync(path);
-    for (let at = 0; at + 61 <= bytes.length; ) {
-      const sizeBytes = bytes.readInt32BE(at + 8) + 12;
-      const baseOffset = Number(bytes.readBigInt64BE(at));
-      if (baseOffset <= offset && offset <= baseOffset + bytes.readInt32BE(at + 23)) {
+    for (let batchStart = 0; batchStart + 61 <= bytes.length; ) {
+      const sizeBytes = bytes.readInt32BE(batchStart + 8) + 12;
+      const baseOffset = Number(bytes.readBigInt64BE(batchStart));
+      if (baseOffset <= offset && offset <= baseOffset + bytes.readInt32BE(batchStart + 23)) {
         const file = openSync(path, 'r+');
         const byte = Buffer.alloc(1);
-        const position = at + 61 + Math.floor((sizeBytes - 61) / 2);
+        const position = batchStart + 61 + Math.floor((sizeBytes - 61) / 2);
         readSync(file, byte, 0, 1, position);
         writeSync(file, Buffer.from([(byte[0] as number) ^ 0xff]), 0, 1, position);
         closeSync(file);
         return;
       }
-      at += sizeBytes;
+      batchStart += sizeBytes;
     }
   }
   assert.fail(`node ${id} has no batch containing offset ${offset}`);
 }
 
 /** Whether nodes 1 to 3 have byte-identical logs for partition 0. */
-export function areEqual(cluster: NodeCluster, topic: string): boolean {
+export function replicasAreEqual(cluster: NodeCluster, topic: string): boolean {
   const [first, ...others] = [1, 2, 3].map((id) => contentOf(cluster, id, topic));
   return first !== null && others.every((other) => other !== null && first?.equals(other) === true);
 }

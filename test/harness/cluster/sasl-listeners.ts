@@ -1,7 +1,7 @@
 /** SASL and ACLs for the nodes of a `NodeCluster`. */
 import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import type { PeerSecurity } from '../../../src/security/peer-security.ts';
-import { clientLogin } from '../../../src/security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../../../src/security/sasl/client-login.ts';
 import { freePort } from '../temporary.ts';
 import type { NodeCluster } from './node-cluster.ts';
 
@@ -42,7 +42,7 @@ export interface ScramCredentials {
 export async function addSaslListeners(cluster: NodeCluster): Promise<string[]> {
   const addresses: string[] = [];
   for (const node of cluster.nodes) {
-    const { host, port, properties } = node.place;
+    const { host, port, properties } = node.spec;
     if (port === null) {
       node.configure(SETTINGS);
       continue;
@@ -70,6 +70,9 @@ export function scramProperties(credentials: ScramCredentials): Record<string, s
 export function scramSecurity(credentials: ScramCredentials): PeerSecurity {
   return {
     tls: null,
-    login: clientLogin(nodeSecurityPorts, new Map(Object.entries(scramProperties(credentials)))),
+    createSaslClient: saslClientFromProperties(
+      nodeSecurityPorts,
+      new Map(Object.entries(scramProperties(credentials))),
+    ),
   };
 }

@@ -99,22 +99,22 @@ export class VirtualBrokers {
   }
 
   /** Runs the cluster until `condition` holds; fails if that takes more than `limitMs` of virtual time. */
-  async until(what: string, condition: () => boolean, limitMs = 60_000): Promise<void> {
+  async until(description: string, condition: () => boolean, limitMs = 60_000): Promise<void> {
     assert.ok(
       await this.clock.driveUntilTrue(condition, limitMs),
-      `timed out after ${limitMs} ms waiting until ${what}`,
+      `timed out after ${limitMs} ms waiting until ${description}`,
     );
   }
 
   /** Runs the cluster for `durationMs` of virtual time. */
-  async pass(durationMs: number): Promise<void> {
+  async runFor(durationMs: number): Promise<void> {
     await this.clock.driveUntilTrue(() => false, durationMs);
   }
 
   async startNode(id: number): Promise<void> {
     const clock = this.clock.forHost();
     const network = this.#internet.host(`n${id}`);
-    const starting = Broker.start({
+    const startup = Broker.start({
       config: this.#config(id),
       ports: {
         clock,
@@ -139,7 +139,7 @@ export class VirtualBrokers {
         },
       },
     });
-    const broker = await this.wait(starting);
+    const broker = await this.wait(startup);
     const stop = async (): Promise<void> => {
       await broker.close();
       await new Promise<void>((done) => network.shutdown(done));

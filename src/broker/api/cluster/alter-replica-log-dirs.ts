@@ -27,19 +27,19 @@ export function alterReplicaLogDirsApi(services: Services, moves: ReplicaMoves):
         CLUSTER_RESOURCE,
       );
       // If a replica is listed twice, the last directory wins and the response has a single entry for it.
-      const wanted = new Map<string, Map<number, string>>();
+      const requestedDirs = new Map<string, Map<number, string>>();
       for (const { path, topics } of request.dirs) {
         for (const { name, partitions } of topics) {
-          const places = wanted.get(name) ?? new Map<number, string>();
-          wanted.set(name, places);
-          for (const partition of partitions) places.set(partition, path);
+          const dirByPartition = requestedDirs.get(name) ?? new Map<number, string>();
+          requestedDirs.set(name, dirByPartition);
+          for (const partition of partitions) dirByPartition.set(partition, path);
         }
       }
       context.respond({
         throttleTimeMs: 0,
-        results: [...wanted].map(([topicName, places]) => ({
+        results: [...requestedDirs].map(([topicName, dirByPartition]) => ({
           topicName,
-          partitions: [...places].map(([partitionIndex, path]) => ({
+          partitions: [...dirByPartition].map(([partitionIndex, path]) => ({
             partitionIndex,
             errorCode: mayAlter
               ? moves.move(topicName, partitionIndex, path)

@@ -14,17 +14,17 @@ export function describeBrokers(services: Services): ClusterDescription {
     endpointType: EndpointType.BROKER,
     clusterId,
     authorizer,
-    neededOperation: null,
+    requiredOperation: null,
     controllerId: (listener) => controllerIdFor(services, listener),
-    nodes: (listener, withFenced) => brokersOf(view, listener, withFenced),
+    nodes: (listener, includeFenced) => listBrokers(view, listener, includeFenced),
   };
 }
 
-function brokersOf(view: Services['view'], listener: string, withFenced: boolean): ClusterNode[] {
+function listBrokers(view: Services['view'], listener: string, includeFenced: boolean): ClusterNode[] {
   const brokers: ClusterNode[] = [];
   for (const broker of view.image.cluster.brokers.values()) {
     const endpoint = broker.endpoints.find(({ name }) => name === listener);
-    if (endpoint === undefined || (broker.fenced && !withFenced)) continue;
+    if (endpoint === undefined || (broker.fenced && !includeFenced)) continue;
     const { host, port } = endpoint;
     brokers.push({ brokerId: broker.id, host, port, rack: broker.rack, isFenced: broker.fenced });
   }

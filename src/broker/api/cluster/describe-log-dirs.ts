@@ -43,46 +43,46 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
         });
         return;
       }
-      const isWanted = wantedBy(request);
-      const answer = (): void =>
+      const isRequested = requestedLogFilter(request);
+      const respond = (): void =>
         context.respond({
           throttleTimeMs: 0,
           errorCode: ErrorCode.NONE,
-          results: logs.directories.map((directory) => describe(directory, logs, isWanted)),
+          results: logs.directories.map((directory) => describeLogDir(directory, logs, isRequested)),
         });
       // Shortly after startup many logs are not open yet.
       services.partitions.whenSettled(() => {
-        if (!context.cancelled) context.guard(answer);
+        if (!context.cancelled) context.guard(respond);
       });
     },
   });
 }
 
 /** Returns a predicate that matches the requested logs. A null topic list matches all logs. */
-function wantedBy({ topics }: DescribeLogDirsRequest): (log: PartitionLog) => boolean {
+function requestedLogFilter({ topics }: DescribeLogDirsRequest): (log: PartitionLog) => boolean {
   if (topics === null) return () => true;
-  const wanted = new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-  return ({ topic, partition }) => wanted.get(topic)?.has(partition) ?? false;
+  const requested = new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+  return ({ topic, partition }) => requested.get(topic)?.has(partition) ?? false;
 }
 
-function describe(
+function describeLogDir(
   directory: LogDirectory,
   logs: LogManager,
-  isWanted: (log: PartitionLog) => boolean,
+  isRequested: (log: PartitionLog) => boolean,
 ): Result {
-  const failed = {
+  const errorResult = {
     errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
     logDir: directory.path,
     topics: [],
     totalBytes: UNKNOWN_BYTES,
     usableBytes: UNKNOWN_BYTES,
   };
-  if (directory.offline) return failed;
+  if (directory.offline) return errorResult;
   try {
-    const { totalBytes, usableBytes } = logs.roomIn(directory);
+    const { totalBytes, usableBytes } = logs.diskSpace(directory);
     const topics = new Map<string, Result['topics'][number]['partitions'][number][]>();
     for (const log of logs.all()) {
-      if (log.directory !== directory || !isWanted(log)) continue;
+      if (log.directory !== directory || !isRequested(log)) continue;
       const { topic, partition: partitionIndex, sizeBytes, highWatermark, logEndOffset } = log;
       const partitions = topics.get(topic) ?? [];
       topics.set(topic, partitions);
@@ -90,7 +90,7 @@ function describe(
       partitions.push({ partitionIndex, partitionSize: sizeBytes, offsetLag, isFutureKey: false });
     }
     for (const future of logs.futures.all()) {
-      if (future.directory !== directory || !isWanted(future)) continue;
+      if (future.directory !== directory || !isRequested(future)) continue;
       const { topic, partition: partitionIndex, sizeBytes, logEndOffset } = future;
       const partitions = topics.get(topic) ?? [];
       topics.set(topic, partitions);
@@ -106,6 +106,6 @@ function describe(
     };
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    return failed;
+    return errorResult;
   }
 }

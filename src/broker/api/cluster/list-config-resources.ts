@@ -27,22 +27,24 @@ export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandl
     request: ListConfigResourcesRequest,
     response: ListConfigResourcesResponse,
     handle(context, { resourceTypes }) {
-      const refuse = (errorCode: ErrorCode) =>
+      const reject = (errorCode: ErrorCode) =>
         context.respond({ throttleTimeMs: 0, errorCode, configResources: [] });
       if (
         !authorizer.authorize(context, AclOperation.DESCRIBE_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE)
       )
-        return refuse(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+        return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
       if (resourceTypes.some((type) => !ALL_TYPES.includes(type)))
-        return refuse(ErrorCode.UNSUPPORTED_VERSION);
-      const asked = resourceTypes.length === 0 ? ALL_TYPES : resourceTypes;
-      const wanted =
-        context.apiVersion === 0 ? [CLIENT_METRICS] : ALL_TYPES.filter((type) => asked.includes(type));
+        return reject(ErrorCode.UNSUPPORTED_VERSION);
+      const requestedTypes = resourceTypes.length === 0 ? ALL_TYPES : resourceTypes;
+      const types =
+        context.apiVersion === 0
+          ? [CLIENT_METRICS]
+          : ALL_TYPES.filter((type) => requestedTypes.includes(type));
       return context.respond({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
-        configResources: wanted.flatMap((resourceType) =>
-          namesOf(view.image, resourceType).map((resourceName) => ({ resourceName, resourceType })),
+        configResources: types.flatMap((resourceType) =>
+          resourceNames(view.image, resourceType).map((resourceName) => ({ resourceName, resourceType })),
         ),
       });
     },
@@ -53,7 +55,7 @@ export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandl
  * Lists all topics or brokers. Groups and client metrics subscriptions are listed only if they have a config
  * set.
  */
-function namesOf({ topics, cluster, configs }: MetadataImage, type: number): string[] {
+function resourceNames({ topics, cluster, configs }: MetadataImage, type: number): string[] {
   if (type === TOPIC) return [...topics.all()].map(({ name }) => name);
   if (type === BROKER) return [...cluster.brokers.keys()].map(String);
   return [...configs.resources.keys()]

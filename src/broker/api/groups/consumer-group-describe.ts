@@ -2,9 +2,9 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import {
   type DescribedConsumerGroup,
-  failedDescription,
+  describeGroupError,
 } from '../../../coordinator/group/consumer/consumer-describe.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ConsumerGroupDescribeRequest,
@@ -25,21 +25,21 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
     handle(context, request) {
       const { authorizer } = services;
       if (!groups.isConsumerProtocolEnabled) {
-        const refused = request.groupIds.map((id) => failedDescription(id, ErrorCode.UNSUPPORTED_VERSION));
-        context.respond({ throttleTimeMs: 0, groups: refused });
+        const rejected = request.groupIds.map((id) => describeGroupError(id, ErrorCode.UNSUPPORTED_VERSION));
+        context.respond({ throttleTimeMs: 0, groups: rejected });
         return;
       }
       const described: DescribedConsumerGroup[] = [];
       for (const groupId of request.groupIds) {
         if (!authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.GROUP, groupId)) {
-          described.push(failedDescription(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
-        } else if (groupId === '') described.push(failedDescription('', ErrorCode.INVALID_GROUP_ID));
+          described.push(describeGroupError(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
+        } else if (groupId === '') described.push(describeGroupError('', ErrorCode.INVALID_GROUP_ID));
         else {
           groups.read(
             groupId,
             (shard) => shard.describeConsumer(groupId),
             (errorCode, group) =>
-              described.push(group ?? failedDescription(groupId, appendErrorToAnswer(errorCode))),
+              described.push(group ?? describeGroupError(groupId, appendErrorToResponseError(errorCode))),
           );
         }
       }
@@ -52,7 +52,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
         authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
       context.respond({
         throttleTimeMs: 0,
-        groups: described.map((group) => withOperations(hideTopics(group, mayDescribe))),
+        groups: described.map((group) => withOperations(checkTopicAccess(group, mayDescribe))),
       });
     },
   });
@@ -62,7 +62,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
  * Replaces the description with an error if a member's assignment includes a topic that the client may not
  * describe.
  */
-function hideTopics(
+function checkTopicAccess(
   group: DescribedConsumerGroup,
   mayDescribe: (topic: string) => boolean,
 ): DescribedConsumerGroup {
@@ -72,7 +72,7 @@ function hideTopics(
       topics.add(topicName);
   }
   if ([...topics].every(mayDescribe)) return group;
-  return failedDescription(
+  return describeGroupError(
     group.groupId,
     ErrorCode.TOPIC_AUTHORIZATION_FAILED,
     'The group has described topic(s) that the client is not authorized to describe.',

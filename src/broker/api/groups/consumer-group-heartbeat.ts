@@ -1,8 +1,8 @@
 /** ConsumerGroupHeartbeat, versions 0–1 (KIP-848). Version 1 adds regex subscriptions. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { ConsumerHeartbeatAnswer } from '../../../coordinator/group/consumer/consumer-heartbeat.ts';
-import { checkHeartbeat } from '../../../coordinator/group/consumer/heartbeat-check.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import type { ConsumerHeartbeatResponseData } from '../../../coordinator/group/consumer/consumer-heartbeat.ts';
+import { validateHeartbeat } from '../../../coordinator/group/consumer/heartbeat-check.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   ConsumerGroupHeartbeatRequest,
@@ -38,15 +38,15 @@ export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoord
       const names = request.subscribedTopicNames ?? [];
       if (!names.every((name) => authorizer.authorize(context, DESCRIBE, ResourceType.TOPIC, name)))
         return fail(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-      const refusal = checkHeartbeat(request, context.apiVersion, groups.assignors);
-      if (refusal !== null) return fail(refusal.errorCode, refusal.message);
+      const rejection = validateHeartbeat(request, context.apiVersion, groups.assignors);
+      if (rejection !== null) return fail(rejection.errorCode, rejection.message);
       const { clientId, connection } = context;
       const caller = { clientId, clientHost: connection.peerHost, mayDescribe };
       return groups.write(
         groupId,
         (shard) => shard.consumerHeartbeat(caller, request),
-        (errorCode, response: ConsumerHeartbeatAnswer | null) => {
-          if (response === null) fail(appendErrorToAnswer(errorCode));
+        (errorCode, response: ConsumerHeartbeatResponseData | null) => {
+          if (response === null) fail(appendErrorToResponseError(errorCode));
           else reply(response);
         },
       );

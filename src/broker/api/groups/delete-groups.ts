@@ -1,7 +1,7 @@
 /** DeleteGroups, versions 0–2. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { DeletedGroup } from '../../../coordinator/group/group-deletion.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -14,7 +14,7 @@ import type { Services } from '../services.ts';
 import { replyOnce } from './group-reply.ts';
 
 /** Number of groups to process before yielding. */
-const GROUPS_AT_ONCE = 256;
+const GROUPS_PER_STEP = 256;
 
 export function deleteGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
@@ -26,12 +26,12 @@ export function deleteGroupsApi(services: Services, groups: GroupCoordinator): A
     response: DeleteGroupsResponse,
     handle(context, request) {
       const reply = replyOnce(context);
-      const sorting = sort(services, groups, context, request);
-      runner.run(sorting, (error, sorted) => {
-        if (sorted === undefined) return context.fail(error);
+      const steps = authorizeGroups(services, groups, context, request);
+      runner.run(steps, (error, authorized) => {
+        if (authorized === undefined) return context.fail(error);
         return context.guard(() =>
-          deleteAll(services, groups, sorted.byPartition, (results) =>
-            reply({ throttleTimeMs: 0, results: [...results, ...sorted.refused] }),
+          deleteAll(services, groups, authorized.byPartition, (results) =>
+            reply({ throttleTimeMs: 0, results: [...results, ...authorized.rejected] }),
           ),
         );
       });
@@ -39,33 +39,33 @@ export function deleteGroupsApi(services: Services, groups: GroupCoordinator): A
   });
 }
 
-interface Sorted {
-  readonly refused: readonly DeletedGroup[];
+interface AuthorizedGroups {
+  readonly rejected: readonly DeletedGroup[];
   readonly byPartition: ReadonlyMap<number, readonly string[]>;
 }
 
 /** Authorizes the groups and buckets the permitted ones by offsets topic partition. */
-function* sort(
+function* authorizeGroups(
   { authorizer }: Services,
   groups: GroupCoordinator,
   context: RequestContext,
   request: DeleteGroupsRequest,
-): Steps<Sorted> {
-  const refused: DeletedGroup[] = [];
+): Steps<AuthorizedGroups> {
+  const rejected: DeletedGroup[] = [];
   const byPartition = new Map<number, string[]>();
   let count = 0;
   for (const groupId of new Set(request.groupsNames)) {
-    if (++count % GROUPS_AT_ONCE === 0) yield;
+    if (++count % GROUPS_PER_STEP === 0) yield;
     if (!authorizer.authorize(context, AclOperation.DELETE, ResourceType.GROUP, groupId)) {
-      refused.push({ groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
+      rejected.push({ groupId, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
       continue;
     }
     const partition = groups.partitionFor(groupId);
-    const sharing = byPartition.get(partition);
-    if (sharing === undefined) byPartition.set(partition, [groupId]);
-    else sharing.push(groupId);
+    const groupIds = byPartition.get(partition);
+    if (groupIds === undefined) byPartition.set(partition, [groupId]);
+    else groupIds.push(groupId);
   }
-  return { refused, byPartition };
+  return { rejected, byPartition };
 }
 
 /** Deletes the groups partition by partition, one step per event loop iteration. */
@@ -82,16 +82,17 @@ function deleteAll(
     if (value === undefined) done(results);
     else step(...value);
   };
-  const step = (partition: number, left: readonly string[]): void =>
-    groups.writeTo(
+  const step = (partition: number, groupIds: readonly string[]): void =>
+    groups.writeToPartition(
       partition,
-      (shard) => shard.delete(left),
+      (shard) => shard.delete(groupIds),
       (errorCode, progress) => {
-        const told = appendErrorToAnswer(errorCode);
-        for (const result of progress?.results ?? left.map((groupId) => ({ groupId, errorCode: told })))
+        const responseError = appendErrorToResponseError(errorCode);
+        for (const result of progress?.results ??
+          groupIds.map((groupId) => ({ groupId, errorCode: responseError })))
           results.push(result);
-        const rest = progress?.left ?? [];
-        clock.defer(() => (rest.length === 0 ? next() : step(partition, rest)));
+        const remaining = progress?.remaining ?? [];
+        clock.defer(() => (remaining.length === 0 ? next() : step(partition, remaining)));
       },
     );
   next();

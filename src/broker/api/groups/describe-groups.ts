@@ -1,7 +1,7 @@
 /** DescribeGroups, versions 0–6: describes classic groups. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { DescribedGroup } from '../../../coordinator/group/group-administration.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { DescribeGroupsRequest, DescribeGroupsResponse } from '../../../protocol/messages/describe-groups.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
@@ -17,7 +17,7 @@ import { respondInSteps, SteppedEncoding } from '../../../server/large-answer.ts
 type Response = InputOf<typeof DescribeGroupsResponse>;
 
 /** Number of groups to describe before yielding. */
-const GROUPS_AT_ONCE = 256;
+const GROUPS_PER_STEP = 256;
 const ENCODING = new SteppedEncoding(DescribeGroupsResponse, ['groups']);
 
 export function describeGroupsApi(services: Services, groups: GroupCoordinator): ApiHandler {
@@ -41,19 +41,19 @@ function* describe(
   context: RequestContext,
   request: DescribeGroupsRequest,
 ): Steps<Response> {
-  const refused: DescribedGroup[] = [];
+  const rejected: DescribedGroup[] = [];
   const described: DescribedGroup[] = [];
   for (const [i, groupId] of request.groups.entries()) {
-    if (i % GROUPS_AT_ONCE === GROUPS_AT_ONCE - 1) yield;
+    if (i % GROUPS_PER_STEP === GROUPS_PER_STEP - 1) yield;
     if (!authorizer.authorize(context, AclOperation.DESCRIBE, ResourceType.GROUP, groupId)) {
-      refused.push(failed(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
+      rejected.push(errorDescription(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
       continue;
     }
     groups.read(
       groupId,
       (shard) => shard.describe(groupId, context.apiVersion),
       (errorCode, group) => {
-        if (group === null) described.push(failed(groupId, appendErrorToAnswer(errorCode)));
+        if (group === null) described.push(errorDescription(groupId, appendErrorToResponseError(errorCode)));
         else if (!request.includeAuthorizedOperations || group.errorCode !== ErrorCode.NONE)
           described.push(group);
         else {
@@ -63,9 +63,9 @@ function* describe(
       },
     );
   }
-  return { groups: [...refused, ...described] };
+  return { groups: [...rejected, ...described] };
 }
 
-function failed(groupId: string, errorCode: ErrorCode): DescribedGroup {
+function errorDescription(groupId: string, errorCode: ErrorCode): DescribedGroup {
   return { errorCode, groupId, groupState: '', protocolType: '', protocolData: '', members: [] };
 }

@@ -24,11 +24,11 @@ import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 
 const KeyType = { GROUP: 0, TRANSACTION: 1, SHARE: 2 } as const;
-const FIRST_VERSION_WITH_MANY_KEYS = 4;
+const FIRST_VERSION_WITH_BATCHED_KEYS = 4;
 const FIRST_VERSION_WITH_SHARE_GROUPS = 6;
 /** Minimum interval between log messages saying that the internal topic cannot be created yet. */
-const REFUSAL_LOG_INTERVAL_MS = 60_000;
-const NOWHERE = { nodeId: -1, host: '', port: -1 } as const;
+const CREATION_FAILURE_LOG_INTERVAL_MS = 60_000;
+const NO_NODE = { nodeId: -1, host: '', port: -1 } as const;
 
 /** Kafka's default messages for the errors this API returns. */
 const MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
@@ -42,7 +42,7 @@ const MESSAGES: ReadonlyMap<ErrorCode, string> = new Map([
   ],
 ]);
 
-interface Found {
+interface CoordinatorResult {
   readonly errorCode: ErrorCode;
   readonly nodeId: number;
   readonly host: string;
@@ -60,24 +60,24 @@ export function findCoordinatorApi(
     [KeyType.GROUP, offsetsTopicSettings(config)],
     [KeyType.TRANSACTION, transactionTopicSettings(config)],
   ]);
-  const find = (context: RequestContext, keyType: number, key: string): Found => {
+  const find = (context: RequestContext, keyType: number, key: string): CoordinatorResult => {
     if (keyType === KeyType.GROUP) {
       const { leaderId } = services.view.leader(GROUP_METADATA_TOPIC, groups.partitionFor(key));
-      return locate(services, context, leaderId);
+      return coordinatorEndpoint(services, context, leaderId);
     }
     if (keyType === KeyType.TRANSACTION) {
       const { leaderId } = services.view.leader(TRANSACTION_STATE_TOPIC, transactions.partitionFor(key));
-      return locate(services, context, leaderId);
+      return coordinatorEndpoint(services, context, leaderId);
     }
-    return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   };
   // Rate-limit the log: clients retry several times a second until enough brokers have registered.
   const { logger } = limitRepeats(services.logger, {
     maxPerInterval: 1,
-    intervalMs: REFUSAL_LOG_INTERVAL_MS,
+    intervalMs: CREATION_FAILURE_LOG_INTERVAL_MS,
     monotonicMs: () => services.clock.monotonicMs(),
   });
-  const creation = { ...services, logger };
+  const creationServices = { ...services, logger };
   return api({
     apiKey: ApiKey.FIND_COORDINATOR,
     minVersion: 0,
@@ -85,40 +85,40 @@ export function findCoordinatorApi(
     request: FindCoordinatorRequest,
     response: FindCoordinatorResponse,
     handle(context, request) {
-      const { keyType, coordinatorKeys, key: onlyKey } = request;
-      const isMany = context.apiVersion >= FIRST_VERSION_WITH_MANY_KEYS;
-      const refusals = (isMany ? coordinatorKeys : [onlyKey]).map((key) =>
-        refusalOf(services, context, keyType, key),
+      const { keyType, coordinatorKeys, key: singleKey } = request;
+      const isBatched = context.apiVersion >= FIRST_VERSION_WITH_BATCHED_KEYS;
+      const keyErrors = (isBatched ? coordinatorKeys : [singleKey]).map((key) =>
+        checkKey(services, context, keyType, key),
       );
-      const findUnlessRefused = (key: string, i: number): Found => {
-        const refusal = refusals[i] ?? ErrorCode.NONE;
-        return refusal === ErrorCode.NONE ? find(context, keyType, key) : failed(refusal);
+      const resultFor = (key: string, i: number): CoordinatorResult => {
+        const keyError = keyErrors[i] ?? ErrorCode.NONE;
+        return keyError === ErrorCode.NONE ? find(context, keyType, key) : errorResult(keyError);
       };
-      const answer = (): void => {
-        if (isMany) {
+      const respond = (): void => {
+        if (isBatched) {
           const coordinators = coordinatorKeys.map((key, i) => ({
             key,
             errorMessage: '',
-            ...findUnlessRefused(key, i),
+            ...resultFor(key, i),
           }));
           context.respond({ coordinators });
           return;
         }
-        const found = findUnlessRefused(onlyKey, 0);
-        context.respond({ errorMessage: MESSAGES.get(found.errorCode) ?? null, ...found });
+        const result = resultFor(singleKey, 0);
+        context.respond({ errorMessage: MESSAGES.get(result.errorCode) ?? null, ...result });
       };
       const topic = stateTopics.get(keyType);
-      const isThere = topic === undefined || services.view.image.topics.byName(topic.name) !== undefined;
-      if (isThere || !refusals.includes(ErrorCode.NONE)) return answer();
-      return createInternalTopic(creation, topic, () => {
-        if (!context.cancelled) context.guard(answer);
+      const topicExists = topic === undefined || services.view.image.topics.byName(topic.name) !== undefined;
+      if (topicExists || !keyErrors.includes(ErrorCode.NONE)) return respond();
+      return createInternalTopic(creationServices, topic, () => {
+        if (!context.cancelled) context.guard(respond);
       });
     },
   });
 }
 
 /** Validates and authorizes a key. Returns `NONE` if the client may look up its coordinator. */
-function refusalOf(
+function checkKey(
   { authorizer }: Services,
   context: RequestContext,
   keyType: number,
@@ -141,12 +141,16 @@ function refusalOf(
 }
 
 /** Returns the broker's endpoint on the client's listener. */
-function locate({ view }: Services, context: RequestContext, brokerId: number): Found {
+function coordinatorEndpoint(
+  { view }: Services,
+  context: RequestContext,
+  brokerId: number,
+): CoordinatorResult {
   const node = brokerId < 0 ? null : view.node(brokerId, context.connection.listener);
-  if (node === null) return failed(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+  if (node === null) return errorResult(ErrorCode.COORDINATOR_NOT_AVAILABLE);
   return { errorCode: ErrorCode.NONE, nodeId: node.nodeId, host: node.host, port: node.port };
 }
 
-function failed(errorCode: ErrorCode): Found {
-  return { errorCode, ...NOWHERE };
+function errorResult(errorCode: ErrorCode): CoordinatorResult {
+  return { errorCode, ...NO_NODE };
 }

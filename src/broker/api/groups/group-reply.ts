@@ -18,20 +18,20 @@ export function replyOnce<R extends object>(context: RequestContext<R>): (respon
  * immediately.
  */
 export function whenAll(count: number, done: () => void): () => void {
-  let left = count;
-  if (left === 0) done();
+  let remaining = count;
+  if (remaining === 0) done();
   return () => {
-    if (--left === 0) done();
+    if (--remaining === 0) done();
   };
 }
 
 /** Splits a request's partitions into existing and missing ones, preserving their order. */
-export function partsOf<P>(
+export function splitByExistence<P>(
   partitions: readonly P[],
-  isThere: (partition: P) => boolean,
-): { readonly exists: P[]; readonly missing: P[] } {
-  const exists: P[] = [];
+  partitionExists: (partition: P) => boolean,
+): { readonly existing: P[]; readonly missing: P[] } {
+  const existing: P[] = [];
   const missing: P[] = [];
-  for (const partition of partitions) (isThere(partition) ? exists : missing).push(partition);
-  return { exists, missing };
+  for (const partition of partitions) (partitionExists(partition) ? existing : missing).push(partition);
+  return { existing, missing };
 }

@@ -1,6 +1,6 @@
 /** Heartbeat, versions 0–4. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../../protocol/messages/heartbeat.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -27,7 +27,7 @@ export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiH
         (errorCode, response) => {
           // Report success while the coordinator is loading so that the member does not rejoin.
           const loading = errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
-          reply(response ?? { errorCode: loading ? ErrorCode.NONE : appendErrorToAnswer(errorCode) });
+          reply(response ?? { errorCode: loading ? ErrorCode.NONE : appendErrorToResponseError(errorCode) });
         },
       );
     },

@@ -1,7 +1,7 @@
 /** JoinGroup, versions 0–9. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { JoinAnswer } from '../../../coordinator/group/classic/classic-member.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import type { JoinGroupResponseData } from '../../../coordinator/group/classic/classic-member.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { JoinGroupRequest, JoinGroupResponse } from '../../../protocol/messages/join-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -22,7 +22,7 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
     handle(context, request) {
       const { groupId, memberId } = request;
       const reply = replyOnce(context);
-      const answer = (response: JoinAnswer): void => {
+      const respond = (response: JoinGroupResponseData): void => {
         const protocolName =
           context.apiVersion < FIRST_VERSION_WITH_NULL_PROTOCOL
             ? (response.protocolName ?? '')
@@ -30,7 +30,7 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
         reply({ ...response, protocolName });
       };
       const fail = (errorCode: ErrorCode): void =>
-        answer({ errorCode, generationId: -1, protocolName: null, leader: '', memberId, members: [] });
+        respond({ errorCode, generationId: -1, protocolName: null, leader: '', memberId, members: [] });
       if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
         return fail(ErrorCode.GROUP_AUTHORIZATION_FAILED);
       }
@@ -38,9 +38,9 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
       const caller = { clientId, clientHost: connection.peerHost, apiVersion };
       return groups.write(
         groupId,
-        (shard) => shard.join(caller, request, answer),
+        (shard) => shard.join(caller, request, respond),
         (errorCode) => {
-          if (errorCode !== ErrorCode.NONE) fail(appendErrorToAnswer(errorCode));
+          if (errorCode !== ErrorCode.NONE) fail(appendErrorToResponseError(errorCode));
         },
       );
     },

@@ -1,7 +1,7 @@
 /** LeaveGroup, versions 0–5. Version 3 adds batched members. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { LeaveAnswer } from '../../../coordinator/group/classic/classic-leave.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import type { LeaveGroupResponseData } from '../../../coordinator/group/classic/classic-leave.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { LeaveGroupRequest, LeaveGroupResponse } from '../../../protocol/messages/leave-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -21,10 +21,11 @@ export function leaveGroupApi(services: Services, groups: GroupCoordinator): Api
     response: LeaveGroupResponse,
     handle(context, request) {
       const reply = replyOnce(context);
-      const answer = (response: LeaveAnswer): void => reply(inForm(context.apiVersion, response));
+      const respond = (response: LeaveGroupResponseData): void =>
+        reply(responseForVersion(context.apiVersion, response));
       const { groupId, memberId } = request;
       if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
-        return answer({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, members: [] });
+        return respond({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, members: [] });
       }
       const members =
         context.apiVersion >= FIRST_VERSION_WITH_MEMBERS
@@ -34,14 +35,14 @@ export function leaveGroupApi(services: Services, groups: GroupCoordinator): Api
         groupId,
         (shard) => shard.leave({ groupId, members }),
         (errorCode, response) =>
-          answer(response ?? { errorCode: appendErrorToAnswer(errorCode), members: [] }),
+          respond(response ?? { errorCode: appendErrorToResponseError(errorCode), members: [] }),
       );
     },
   });
 }
 
 /** Before version 3 a request has a single member, whose error is returned as the top-level error. */
-function inForm(apiVersion: number, response: LeaveAnswer): LeaveAnswer {
+function responseForVersion(apiVersion: number, response: LeaveGroupResponseData): LeaveGroupResponseData {
   if (apiVersion >= FIRST_VERSION_WITH_MEMBERS) return response;
   const { errorCode, members } = response;
   return {

@@ -30,17 +30,26 @@ export function listGroupsApi(services: Services, groups: GroupCoordinator): Api
     handle(context, request) {
       const { authorizer } = services;
       const { DESCRIBE } = AclOperation;
-      const all = authorizer.permits(context, DESCRIBE, ResourceType.CLUSTER, CLUSTER_RESOURCE);
+      const mayDescribeCluster = authorizer.permits(
+        context,
+        DESCRIBE,
+        ResourceType.CLUSTER,
+        CLUSTER_RESOURCE,
+      );
       const isVisible = (groupId: string): boolean =>
-        all || authorizer.permits(context, DESCRIBE, ResourceType.GROUP, groupId);
-      const { errorCode, found } = groups.readAll((shard) => shard.list(request));
+        mayDescribeCluster || authorizer.permits(context, DESCRIBE, ResourceType.GROUP, groupId);
+      const { errorCode, results } = groups.readAll((shard) => shard.list(request));
       if (errorCode !== ErrorCode.NONE) context.respond({ errorCode, groups: [] });
-      else respondInSteps(runner, context, { body: listed(found, isVisible), encoding: ENCODING });
+      else
+        respondInSteps(runner, context, {
+          body: collectVisibleGroups(results, isVisible),
+          encoding: ENCODING,
+        });
     },
   });
 }
 
-function* listed(
+function* collectVisibleGroups(
   shards: readonly Steps<ListedGroup[]>[],
   isVisible: (groupId: string) => boolean,
 ): Steps<Response> {

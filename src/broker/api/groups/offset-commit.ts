@@ -1,6 +1,6 @@
 /** OffsetCommit, versions 2–10. Version 10 identifies topics by id. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../../protocol/messages/offset-commit.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
@@ -9,12 +9,12 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { partsOf, replyOnce } from './group-reply.ts';
+import { splitByExistence, replyOnce } from './group-reply.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 
 type Topic = OffsetCommitRequest['topics'][number];
-type TopicAnswer = InputOf<typeof OffsetCommitResponse>['topics'][number];
+type TopicResponse = InputOf<typeof OffsetCommitResponse>['topics'][number];
 
 export function offsetCommitApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
@@ -27,20 +27,27 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
       const { groupId } = request;
       const reply = replyOnce(context);
       if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
-        reply({ topics: request.topics.map((topic) => refuse(topic, ErrorCode.GROUP_AUTHORIZATION_FAILED)) });
+        reply({
+          topics: request.topics.map((topic) => topicError(topic, ErrorCode.GROUP_AUTHORIZATION_FAILED)),
+        });
         return;
       }
-      const { allowed, refused } = sort(services, context, request.topics);
+      const { allowed, refused: rejected } = validateTopics(services, context, request.topics);
       if (allowed.length === 0) {
-        reply({ topics: refused });
+        reply({ topics: rejected });
         return;
       }
       groups.write(
         groupId,
         (shard) => shard.commitOffsets({ ...request, topics: allowed }, context.apiVersion),
         (errorCode, response) => {
-          const told = appendErrorToAnswer(errorCode);
-          reply({ topics: merge(refused, response?.topics ?? allowed.map((topic) => refuse(topic, told))) });
+          const responseError = appendErrorToResponseError(errorCode);
+          reply({
+            topics: merge(
+              rejected,
+              response?.topics ?? allowed.map((topic) => topicError(topic, responseError)),
+            ),
+          });
         },
       );
     },
@@ -51,31 +58,31 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
  * Resolves topic names and splits the request into partitions that may be committed and error responses for
  * the rest.
  */
-function sort(services: Services, context: RequestContext, topics: readonly Topic[]) {
+function validateTopics(services: Services, context: RequestContext, topics: readonly Topic[]) {
   const { view, authorizer } = services;
   const allowed: Topic[] = [];
-  const refused: TopicAnswer[] = [];
-  for (const given of topics) {
+  const rejected: TopicResponse[] = [];
+  for (const requested of topics) {
     const byId = context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const name = byId ? (view.image.topics.byId(given.topicId)?.name ?? '') : given.name;
-    const topic = { ...given, name };
-    if (byId && name === '') refused.push(refuse(topic, ErrorCode.UNKNOWN_TOPIC_ID));
+    const name = byId ? (view.image.topics.byId(requested.topicId)?.name ?? '') : requested.name;
+    const topic = { ...requested, name };
+    if (byId && name === '') rejected.push(topicError(topic, ErrorCode.UNKNOWN_TOPIC_ID));
     else if (!authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name)) {
-      refused.push(refuse(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+      rejected.push(topicError(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
     } else {
-      const { exists, missing } = partsOf(topic.partitions, ({ partitionIndex }) =>
+      const { existing, missing } = splitByExistence(topic.partitions, ({ partitionIndex }) =>
         view.hasPartition(name, partitionIndex),
       );
-      if (exists.length > 0) allowed.push({ ...topic, partitions: exists });
-      if (missing.length > 0 || exists.length === 0) {
-        refused.push(refuse({ ...topic, partitions: missing }, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+      if (existing.length > 0) allowed.push({ ...topic, partitions: existing });
+      if (missing.length > 0 || existing.length === 0) {
+        rejected.push(topicError({ ...topic, partitions: missing }, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
       }
     }
   }
-  return { allowed, refused };
+  return { allowed, refused: rejected };
 }
 
-function refuse({ name, topicId, partitions }: Topic, errorCode: ErrorCode): TopicAnswer {
+function topicError({ name, topicId, partitions }: Topic, errorCode: ErrorCode): TopicResponse {
   return {
     name,
     topicId,
@@ -84,15 +91,17 @@ function refuse({ name, topicId, partitions }: Topic, errorCode: ErrorCode): Top
 }
 
 /** Merges the two lists into one entry per topic, with the rejected partitions first. */
-function merge(refused: readonly TopicAnswer[], answers: readonly TopicAnswer[]): TopicAnswer[] {
-  if (refused.length === 0) return [...answers];
-  const merged = new Map<string, TopicAnswer>();
-  for (const topic of [...refused, ...answers]) {
+function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {
+  if (rejected.length === 0) return [...responses];
+  const merged = new Map<string, TopicResponse>();
+  for (const topic of [...rejected, ...responses]) {
     const key = `${topic.name ?? ''}\0${topic.topicId ?? ''}`;
-    const known = merged.get(key);
+    const previous = merged.get(key);
     merged.set(
       key,
-      known === undefined ? topic : { ...topic, partitions: [...known.partitions, ...topic.partitions] },
+      previous === undefined
+        ? topic
+        : { ...topic, partitions: [...previous.partitions, ...topic.partitions] },
     );
   }
   return [...merged.values()];

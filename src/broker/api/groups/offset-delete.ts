@@ -1,6 +1,6 @@
 /** OffsetDelete, version 0. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/messages/offset-delete.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
@@ -9,10 +9,10 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { partsOf, replyOnce } from './group-reply.ts';
+import { splitByExistence, replyOnce } from './group-reply.ts';
 
 type Topic = OffsetDeleteRequest['topics'][number];
-type TopicAnswer = InputOf<typeof OffsetDeleteResponse>['topics'][number];
+type TopicResponse = InputOf<typeof OffsetDeleteResponse>['topics'][number];
 
 export function offsetDeleteApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({
@@ -32,47 +32,49 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
         reply({ errorCode: ErrorCode.INVALID_GROUP_ID, topics: [] });
         return;
       }
-      const { allowed, refused } = sort(services, context, request.topics);
+      const { allowed, refused: rejected } = validateTopics(services, context, request.topics);
       groups.write(
         groupId,
         (shard) => shard.deleteOffsets({ groupId, topics: allowed }),
         (errorCode, response) => {
-          if (response === null) reply({ errorCode: appendErrorToAnswer(errorCode), topics: [] });
-          else reply({ ...response, topics: merge(refused, response.topics) });
+          if (response === null) reply({ errorCode: appendErrorToResponseError(errorCode), topics: [] });
+          else reply({ ...response, topics: merge(rejected, response.topics) });
         },
       );
     },
   });
 }
 
-function sort(services: Services, context: RequestContext, topics: readonly Topic[]) {
+function validateTopics(services: Services, context: RequestContext, topics: readonly Topic[]) {
   const { view, authorizer } = services;
   const allowed: Topic[] = [];
-  const refused: TopicAnswer[] = [];
+  const rejected: TopicResponse[] = [];
   for (const { name, partitions } of topics) {
     const mayRead = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
     const code = mayRead ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    const { exists, missing } = partsOf(
+    const { existing, missing } = splitByExistence(
       partitions,
       ({ partitionIndex }) => mayRead && view.hasPartition(name, partitionIndex),
     );
-    if (exists.length > 0) allowed.push({ name, partitions: exists });
-    if (missing.length === 0 && exists.length > 0) continue;
-    refused.push({
+    if (existing.length > 0) allowed.push({ name, partitions: existing });
+    if (missing.length === 0 && existing.length > 0) continue;
+    rejected.push({
       name,
       partitions: missing.map(({ partitionIndex }) => ({ partitionIndex, errorCode: code })),
     });
   }
-  return { allowed, refused };
+  return { allowed, refused: rejected };
 }
 
-function merge(refused: readonly TopicAnswer[], answers: readonly TopicAnswer[]): TopicAnswer[] {
-  const merged = new Map<string, TopicAnswer>();
-  for (const topic of [...refused, ...answers]) {
-    const known = merged.get(topic.name);
+function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {
+  const merged = new Map<string, TopicResponse>();
+  for (const topic of [...rejected, ...responses]) {
+    const previous = merged.get(topic.name);
     merged.set(
       topic.name,
-      known === undefined ? topic : { ...topic, partitions: [...known.partitions, ...topic.partitions] },
+      previous === undefined
+        ? topic
+        : { ...topic, partitions: [...previous.partitions, ...topic.partitions] },
     );
   }
   return [...merged.values()];

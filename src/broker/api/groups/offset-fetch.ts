@@ -6,11 +6,11 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { Steps } from '../../../base/steps.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
 import type {
-  FetchedGroup,
-  FetchedGroupAnswer,
-  FetchedTopicAnswer,
+  OffsetFetchGroupRequest,
+  OffsetFetchGroupResponse,
+  OffsetFetchTopicResponse,
 } from '../../../coordinator/group/offsets/offset-fetch.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messages/offset-fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
@@ -29,20 +29,20 @@ const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 const FIRST_VERSION_WITH_GROUP_ERROR = 2;
 
 type Response = InputOf<typeof OffsetFetchResponse>;
-type Topic = NonNullable<FetchedGroup['topics']>[number];
-type TopicAnswer = FetchedTopicAnswer;
+type Topic = NonNullable<OffsetFetchGroupRequest['topics']>[number];
+type TopicResponse = OffsetFetchTopicResponse;
 
 /** Responses with more offsets than this are encoded incrementally. */
-const MAX_OFFSETS_AT_ONCE = 2_000;
+const MAX_OFFSETS_PER_STEP = 2_000;
 /**
  * Average number of offsets per topic at which encoding also splits within topics. For many small topics the
  * overhead outweighs the benefit.
  */
 const MIN_SPLIT_OFFSETS = 100;
-const GROUPS = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics']);
-const GROUPS_OF_LARGE_TOPICS = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics', 'partitions']);
-const ONE_GROUP = new SteppedEncoding(OffsetFetchResponse, ['topics']);
-const ONE_GROUP_OF_LARGE_TOPICS = new SteppedEncoding(OffsetFetchResponse, ['topics', 'partitions']);
+const BATCHED_BY_TOPIC = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics']);
+const BATCHED_BY_PARTITION = new SteppedEncoding(OffsetFetchResponse, ['groups', 'topics', 'partitions']);
+const SINGLE_GROUP_BY_TOPIC = new SteppedEncoding(OffsetFetchResponse, ['topics']);
+const SINGLE_GROUP_BY_PARTITION = new SteppedEncoding(OffsetFetchResponse, ['topics', 'partitions']);
 
 export function offsetFetchApi(services: Services, groups: GroupCoordinator): ApiHandler {
   const runner = new StepRunner(services.clock);
@@ -54,19 +54,19 @@ export function offsetFetchApi(services: Services, groups: GroupCoordinator): Ap
     response: OffsetFetchResponse,
     handle(context, request) {
       const reply = replyOnce(context);
-      const wanted = wantedGroups(context.apiVersion, request);
-      const answers: FetchedGroupAnswer[] = [];
-      const done = whenAll(wanted.length, () => {
-        const body = response(context.apiVersion, answers);
-        const encoding = context.cancelled ? null : encodingOf(context.apiVersion, answers);
+      const requested = requestedGroups(context.apiVersion, request);
+      const results: OffsetFetchGroupResponse[] = [];
+      const done = whenAll(requested.length, () => {
+        const body = response(context.apiVersion, results);
+        const encoding = context.cancelled ? null : chooseEncoding(context.apiVersion, results);
         return encoding === null ? reply(body) : respondLarge(runner, context, { body, encoding });
       });
       const call = new OffsetFetchCall({ services, groups, runner }, context, request.requireStable);
       const fetchAll = function* (): Steps<void> {
-        for (const [i, group] of wanted.entries()) {
+        for (const [i, group] of requested.entries()) {
           if (context.cancelled) return;
-          call.fetch(group, (answer) => {
-            answers[i] = answer;
+          call.fetch(group, (result) => {
+            results[i] = result;
             done();
           });
           yield;
@@ -83,31 +83,38 @@ export function offsetFetchApi(services: Services, groups: GroupCoordinator): Ap
  * Chooses the incremental encoding for a response, or returns null if the response is small enough to encode
  * in one step.
  */
-function encodingOf(apiVersion: number, answers: readonly FetchedGroupAnswer[]): SteppedEncoding | null {
+function chooseEncoding(
+  apiVersion: number,
+  results: readonly OffsetFetchGroupResponse[],
+): SteppedEncoding | null {
   let topicCount = 0;
   let offsetCount = 0;
-  for (const { topics } of answers) {
+  for (const { topics } of results) {
     topicCount += topics?.length ?? 0;
     for (const topic of topics ?? []) offsetCount += topic.partitions?.length ?? 0;
   }
-  if (offsetCount <= MAX_OFFSETS_AT_ONCE) return null;
-  const isOfLargeTopics = offsetCount >= topicCount * MIN_SPLIT_OFFSETS;
-  if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return isOfLargeTopics ? GROUPS_OF_LARGE_TOPICS : GROUPS;
-  return isOfLargeTopics ? ONE_GROUP_OF_LARGE_TOPICS : ONE_GROUP;
+  if (offsetCount <= MAX_OFFSETS_PER_STEP) return null;
+  const hasLargeTopics = offsetCount >= topicCount * MIN_SPLIT_OFFSETS;
+  if (apiVersion >= FIRST_VERSION_WITH_GROUPS)
+    return hasLargeTopics ? BATCHED_BY_PARTITION : BATCHED_BY_TOPIC;
+  return hasLargeTopics ? SINGLE_GROUP_BY_PARTITION : SINGLE_GROUP_BY_TOPIC;
 }
 
-function wantedGroups(apiVersion: number, request: OffsetFetchRequest): readonly FetchedGroup[] {
+function requestedGroups(
+  apiVersion: number,
+  request: OffsetFetchRequest,
+): readonly OffsetFetchGroupRequest[] {
   if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return request.groups;
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
   return [{ groupId: request.groupId, memberId: null, memberEpoch: -1, topics }];
 }
 
 /** Builds the response for the API version. Before version 8 it holds a single group. */
-function response(apiVersion: number, answers: readonly FetchedGroupAnswer[]): Response {
-  if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return { groups: answers, topics: [] };
-  const [answer] = answers;
-  const topics = (answer?.topics ?? []).map(({ name, partitions }) => ({ name: name ?? '', partitions }));
-  return { topics, errorCode: answer?.errorCode ?? ErrorCode.NONE, groups: [] };
+function response(apiVersion: number, results: readonly OffsetFetchGroupResponse[]): Response {
+  if (apiVersion >= FIRST_VERSION_WITH_GROUPS) return { groups: results, topics: [] };
+  const [result] = results;
+  const topics = (result?.topics ?? []).map(({ name, partitions }) => ({ name: name ?? '', partitions }));
+  return { topics, errorCode: result?.errorCode ?? ErrorCode.NONE, groups: [] };
 }
 
 /** An OffsetFetch request in progress. */
@@ -119,46 +126,49 @@ class OffsetFetchCall {
   readonly #runner: StepRunner;
 
   constructor(
-    parts: { readonly services: Services; readonly groups: GroupCoordinator; readonly runner: StepRunner },
+    deps: { readonly services: Services; readonly groups: GroupCoordinator; readonly runner: StepRunner },
     context: RequestContext,
     requireStable: boolean,
   ) {
-    this.#services = parts.services;
-    this.#groups = parts.groups;
-    this.#runner = parts.runner;
+    this.#services = deps.services;
+    this.#groups = deps.groups;
+    this.#runner = deps.runner;
     this.#context = context;
     this.#requireStable = requireStable;
   }
 
-  fetch(group: FetchedGroup, done: (answer: FetchedGroupAnswer) => void): void {
+  fetch(group: OffsetFetchGroupRequest, done: (result: OffsetFetchGroupResponse) => void): void {
     const { authorizer } = this.#services;
     if (!authorizer.authorize(this.#context, AclOperation.DESCRIBE, ResourceType.GROUP, group.groupId)) {
-      done(this.#failed(group, ErrorCode.GROUP_AUTHORIZATION_FAILED));
+      done(this.#groupError(group, ErrorCode.GROUP_AUTHORIZATION_FAILED));
       return;
     }
-    this.#groups.confirm(group.groupId, (errorCode) => {
+    this.#groups.confirmLeadership(group.groupId, (errorCode) => {
       if (errorCode === ErrorCode.NONE) this.#fetch(group, done);
-      else done(this.#failed(group, unstableError(errorCode)));
+      else done(this.#groupError(group, toRetriableError(errorCode)));
     });
   }
 
-  #fetch(group: FetchedGroup, done: (answer: FetchedGroupAnswer) => void): void {
-    const { topics, refused } = this.#sort(group);
-    this.#ask({ ...group, topics }, (errorCode, answer) => {
-      if (answer === null) done(this.#failed(group, errorCode));
-      else if (topics === null) done({ ...answer, topics: this.#visible(answer.topics ?? []) });
-      else done({ ...answer, topics: [...(answer.topics ?? []), ...refused] });
+  #fetch(group: OffsetFetchGroupRequest, done: (result: OffsetFetchGroupResponse) => void): void {
+    const { topics, rejected } = this.#validateTopics(group);
+    this.#readOffsets({ ...group, topics }, (errorCode, result) => {
+      if (result === null) done(this.#groupError(group, errorCode));
+      else if (topics === null) done({ ...result, topics: this.#visibleTopics(result.topics ?? []) });
+      else done({ ...result, topics: [...(result.topics ?? []), ...rejected] });
     });
   }
 
-  #ask(group: FetchedGroup, done: (errorCode: ErrorCode, answer: FetchedGroupAnswer | null) => void): void {
+  #readOffsets(
+    group: OffsetFetchGroupRequest,
+    done: (errorCode: ErrorCode, result: OffsetFetchGroupResponse | null) => void,
+  ): void {
     if (this.#requireStable) {
       this.#groups.write(
         group.groupId,
         (shard) => shard.fetchStableOffsets(group),
-        (errorCode, answer) => {
-          if (answer === null) done(unstableError(errorCode), null);
-          else this.#tell(answer, done);
+        (errorCode, result) => {
+          if (result === null) done(toRetriableError(errorCode), null);
+          else this.#buildResult(result, done);
         },
       );
       return;
@@ -167,45 +177,50 @@ class OffsetFetchCall {
       group.groupId,
       (shard) => shard.fetchCommittedOffsets(group),
       (errorCode, outcome) => {
-        if (outcome === null || outcome.answer === null) return done(outcome?.errorCode ?? errorCode, null);
-        return this.#tell(outcome.answer, done);
+        if (outcome === null || outcome.response === null) return done(outcome?.errorCode ?? errorCode, null);
+        return this.#buildResult(outcome.response, done);
       },
     );
   }
 
   /** Builds the group's result, across several event loop iterations if necessary. */
-  #tell(
-    slices: Steps<FetchedGroupAnswer>,
-    done: (errorCode: ErrorCode, answer: FetchedGroupAnswer | null) => void,
+  #buildResult(
+    steps: Steps<OffsetFetchGroupResponse>,
+    done: (errorCode: ErrorCode, result: OffsetFetchGroupResponse | null) => void,
   ): void {
-    this.#runner.run(slices, (error, answer) => {
+    this.#runner.run(steps, (error, result) => {
       if (error !== null) this.#context.fail(error);
-      else done(ErrorCode.NONE, answer ?? null);
+      else done(ErrorCode.NONE, result ?? null);
     });
   }
 
   /** Resolves topic names and builds error responses for unknown or unauthorized topics. */
-  #sort(group: FetchedGroup): { readonly topics: Topic[] | null; readonly refused: TopicAnswer[] } {
-    if (group.topics === null) return { topics: null, refused: [] };
+  #validateTopics(group: OffsetFetchGroupRequest): {
+    readonly topics: Topic[] | null;
+    readonly rejected: TopicResponse[];
+  } {
+    if (group.topics === null) return { topics: null, rejected: [] };
     const byId = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
     const topics: Topic[] = [];
-    const refused: TopicAnswer[] = [];
-    for (const given of group.topics) {
-      const name = byId ? (this.#services.view.image.topics.byId(given.topicId)?.name ?? '') : given.name;
-      if (byId && name === '') refused.push(refuse(given, ErrorCode.UNKNOWN_TOPIC_ID));
-      else if (this.#mayDescribe(name)) topics.push({ ...given, name });
-      else refused.push(refuse({ ...given, name }, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+    const rejected: TopicResponse[] = [];
+    for (const requested of group.topics) {
+      const name = byId
+        ? (this.#services.view.image.topics.byId(requested.topicId)?.name ?? '')
+        : requested.name;
+      if (byId && name === '') rejected.push(topicError(requested, ErrorCode.UNKNOWN_TOPIC_ID));
+      else if (this.#mayDescribe(name)) topics.push({ ...requested, name });
+      else rejected.push(topicError({ ...requested, name }, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
     }
-    return { topics, refused };
+    return { topics, rejected };
   }
 
   /**
    * Filters the result of a fetch for all offsets to the topics that the client may describe. Versions that
    * use topic ids also omit topics that no longer exist.
    */
-  #visible(topics: readonly TopicAnswer[]): TopicAnswer[] {
+  #visibleTopics(topics: readonly TopicResponse[]): TopicResponse[] {
     const byId = this.#context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
-    const visible: TopicAnswer[] = [];
+    const visible: TopicResponse[] = [];
     for (const topic of topics) {
       if (!this.#mayDescribe(topic.name ?? '')) continue;
       if (!byId) visible.push(topic);
@@ -226,12 +241,12 @@ class OffsetFetchCall {
     );
   }
 
-  #failed({ groupId, topics }: FetchedGroup, errorCode: ErrorCode): FetchedGroupAnswer {
+  #groupError({ groupId, topics }: OffsetFetchGroupRequest, errorCode: ErrorCode): OffsetFetchGroupResponse {
     const perPartition = this.#context.apiVersion < FIRST_VERSION_WITH_GROUP_ERROR;
     return {
       groupId,
       errorCode,
-      topics: perPartition ? (topics ?? []).map((topic) => refuse(topic, errorCode)) : [],
+      topics: perPartition ? (topics ?? []).map((topic) => topicError(topic, errorCode)) : [],
     };
   }
 }
@@ -240,12 +255,12 @@ class OffsetFetchCall {
  * Maps COORDINATOR_NOT_AVAILABLE to NOT_COORDINATOR, because clients before Kafka 3.9 do not retry on the
  * former.
  */
-function unstableError(errorCode: ErrorCode): ErrorCode {
-  const told = appendErrorToAnswer(errorCode);
-  return told === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : told;
+function toRetriableError(errorCode: ErrorCode): ErrorCode {
+  const responseError = appendErrorToResponseError(errorCode);
+  return responseError === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.NOT_COORDINATOR : responseError;
 }
 
-function refuse({ name, topicId, partitionIndexes }: Topic, errorCode: ErrorCode): TopicAnswer {
+function topicError({ name, topicId, partitionIndexes }: Topic, errorCode: ErrorCode): TopicResponse {
   return {
     name,
     topicId,

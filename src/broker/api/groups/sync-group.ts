@@ -1,7 +1,10 @@
 /** SyncGroup, versions 0–5. */
 import { ErrorCode } from '../../../base/errors.ts';
-import { NO_ASSIGNMENT, type SyncAnswer } from '../../../coordinator/group/classic/classic-member.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import {
+  NO_ASSIGNMENT,
+  type SyncGroupResponseData,
+} from '../../../coordinator/group/classic/classic-member.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/messages/sync-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
@@ -20,11 +23,11 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
     request: SyncGroupRequest,
     response: SyncGroupResponse,
     handle(context, request) {
-      const reply: (answer: SyncAnswer) => void = replyOnce(context);
+      const reply: (response: SyncGroupResponseData) => void = replyOnce(context);
       const fail = (errorCode: ErrorCode): void => reply({ errorCode, assignment: NO_ASSIGNMENT });
       const { groupId, protocolType, protocolName } = request;
-      const namesProtocol = protocolType !== null && protocolName !== null;
-      if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && !namesProtocol) {
+      const hasProtocol = protocolType !== null && protocolName !== null;
+      if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && !hasProtocol) {
         return fail(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
       }
       if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId)) {
@@ -34,7 +37,7 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
         groupId,
         (shard) => shard.sync(request, reply),
         (errorCode) => {
-          if (errorCode !== ErrorCode.NONE) fail(appendErrorToAnswer(errorCode));
+          if (errorCode !== ErrorCode.NONE) fail(appendErrorToResponseError(errorCode));
         },
       );
     },

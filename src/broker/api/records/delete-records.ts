@@ -16,8 +16,8 @@ import type { Services } from '../services.ts';
 import { distinctPartitions } from './distinct-partitions.ts';
 
 type Response = InputOf<typeof DeleteRecordsResponse>;
-type Results = Response['topics'][number]['partitions'][number];
-type Result = { -readonly [K in keyof Results]: Results[K] };
+type PartitionResponse = Response['topics'][number]['partitions'][number];
+type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] };
 
 export function deleteRecordsApi(services: Services): ApiHandler {
   return api({
@@ -38,7 +38,7 @@ class DeleteRecordsCall extends Timer {
   readonly #context: RequestContext<Response>;
   #topics: { readonly name: string; readonly partitions: Result[] }[] = [];
   /** Number of pending partitions, plus one while `start` runs. 0 once the response has been sent. */
-  #open = 1;
+  #pendingCount = 1;
 
   constructor(services: Services, context: RequestContext<Response>) {
     super();
@@ -50,50 +50,54 @@ class DeleteRecordsCall extends Timer {
     const { clock, wheel } = this.#services;
     const context = this.#context;
     this.#topics = distinctPartitions(request.topics).map(({ name, partitions }) => {
-      const problem = whyNot(this.#services, context, name);
-      return { name, partitions: partitions.map((wanted) => this.#delete(name, wanted, problem)) };
+      const topicError = checkTopic(this.#services, context, name);
+      return { name, partitions: partitions.map((requested) => this.#delete(name, requested, topicError)) };
     });
-    this.#settled();
-    if (this.#open === 0) return;
+    this.#completeOne();
+    if (this.#pendingCount === 0) return;
     context.onCancelled = () => wheel.cancel(this);
     // The request timeout is meant for replication; a short one must not interrupt the wait for the local
     // disk.
     wheel.schedule(this, Math.max(context.deadlineMs, clock.monotonicMs() + request.timeoutMs));
   }
 
-  #delete(topic: string, wanted: { partitionIndex: number; offset: number }, problem: ErrorCode): Result {
-    const { partitionIndex, offset } = wanted;
-    const result: Result = { partitionIndex, lowWatermark: -1, errorCode: problem };
-    if (problem !== ErrorCode.NONE) return result;
+  #delete(
+    topic: string,
+    requested: { partitionIndex: number; offset: number },
+    topicError: ErrorCode,
+  ): Result {
+    const { partitionIndex, offset } = requested;
+    const result: Result = { partitionIndex, lowWatermark: -1, errorCode: topicError };
+    if (topicError !== ErrorCode.NONE) return result;
     // Reported if the deadline passes before the deletion completes.
     result.errorCode = ErrorCode.REQUEST_TIMED_OUT;
-    this.#open++;
-    deleteBelow(this.#services, topic, partitionIndex, offset, (errorCode, lowWatermark) => {
-      if (this.#open === 0) return;
+    this.#pendingCount++;
+    deleteRecordsBefore(this.#services, topic, partitionIndex, offset, (errorCode, lowWatermark) => {
+      if (this.#pendingCount === 0) return;
       result.errorCode = errorCode;
       result.lowWatermark = lowWatermark;
-      this.#settled();
+      this.#completeOne();
     });
     return result;
   }
 
-  #settled(): void {
-    if (--this.#open === 0) this.#answer();
+  #completeOne(): void {
+    if (--this.#pendingCount === 0) this.#respond();
   }
 
   /** On timeout the records are already hidden from consumers, but the deletion may not be durable yet. */
   override onDeadline(): void {
-    this.#open = 0;
-    this.#answer();
+    this.#pendingCount = 0;
+    this.#respond();
   }
 
-  #answer(): void {
+  #respond(): void {
     this.#services.wheel.cancel(this);
     if (!this.#context.cancelled) this.#context.respond({ throttleTimeMs: 0, topics: this.#topics });
   }
 }
 
-function whyNot(services: Services, context: RequestContext, topic: string): ErrorCode {
+function checkTopic(services: Services, context: RequestContext, topic: string): ErrorCode {
   const { authorizer } = services;
   if (!authorizer.authorize(context, AclOperation.DELETE, ResourceType.TOPIC, topic)) {
     return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
@@ -101,7 +105,7 @@ function whyNot(services: Services, context: RequestContext, topic: string): Err
   return isInternalTopic(topic) ? ErrorCode.INVALID_TOPIC_EXCEPTION : ErrorCode.NONE;
 }
 
-function deleteBelow(
+function deleteRecordsBefore(
   { partitions }: Services,
   topic: string,
   index: number,
@@ -109,6 +113,6 @@ function deleteBelow(
   done: (errorCode: ErrorCode, lowWatermark: number) => void,
 ): void {
   const partition = partitions.find(topic, index);
-  if (partition === null) done(partitions.whyMissing(topic, index), -1);
+  if (partition === null) done(partitions.missingPartitionError(topic, index), -1);
   else partition.deleteRecords(offset, done);
 }

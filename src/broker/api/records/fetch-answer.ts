@@ -15,7 +15,7 @@ export const NO_TRANSACTIONS: readonly AbortedTransaction[] = [];
  * Partition errors that do not complete a delayed fetch early. They are reported when the fetch completes;
  * otherwise a client that keeps fetching a deleted topic would busy-loop.
  */
-export const ERRORS_THAT_WAIT: ReadonlySet<ErrorCode> = new Set([
+export const DEFERRED_ERRORS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_ID,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
@@ -26,10 +26,10 @@ type TopicResponse = Response['responses'][number];
 type PartitionData = TopicResponse['partitions'][number];
 
 /** Properties of the client that determine the form of the response. */
-export interface Asker {
+export interface FetchClient {
   readonly apiVersion: number;
   /** Whether the client uses read_committed and therefore needs the aborted transactions. */
-  readonly committed: boolean;
+  readonly readCommitted: boolean;
   /** Source of current leader hints, or null if the request version does not support them. */
   readonly hints: LeaderHints | null;
 }
@@ -38,18 +38,21 @@ export interface Asker {
  * Groups consecutive partitions by topic. Ownership of each partition's leased file range moves to the
  * response.
  */
-export function topicsOf(partitions: readonly FetchPartition[], asker: Asker): TopicResponse[] {
+export function buildTopicResponses(
+  partitions: readonly FetchPartition[],
+  client: FetchClient,
+): TopicResponse[] {
   let topics: TopicResponse[] | null = null;
   let data: PartitionData[] = [];
   let last: FetchPartition | null = null;
   for (const partition of partitions) {
     const { topic, topicId } = partition;
-    const found = partitionData(partition, asker);
+    const entry = partitionData(partition, client);
     if (last !== null && last.topic === topic && last.topicId === topicId) {
-      data.push(found);
+      data.push(entry);
     } else {
       // Most responses have one partition, and pushing to an empty array would over-allocate.
-      data = [found];
+      data = [entry];
       const next = { topic, topicId, partitions: data };
       if (topics === null) topics = [next];
       else topics.push(next);
@@ -59,11 +62,11 @@ export function topicsOf(partitions: readonly FetchPartition[], asker: Asker): T
   return topics ?? [];
 }
 
-function partitionData(partition: FetchPartition, asker: Asker): PartitionData {
+function partitionData(partition: FetchPartition, client: FetchClient): PartitionData {
   const records = partition.range ?? NO_RECORDS;
   partition.range = null;
   const { errorCode } = partition;
-  if (errorCode !== ErrorCode.NONE) return partitionError(partition, errorCode, asker);
+  if (errorCode !== ErrorCode.NONE) return partitionError(partition, errorCode, client);
   return {
     partitionIndex: partition.partition,
     errorCode,
@@ -71,7 +74,7 @@ function partitionData(partition: FetchPartition, asker: Asker): PartitionData {
     lastStableOffset: partition.lastStableOffset,
     logStartOffset: partition.logStartOffset,
     divergingEpoch: partition.divergingEpoch ?? undefined,
-    abortedTransactions: asker.committed ? partition.aborted : null,
+    abortedTransactions: client.readCommitted ? partition.aborted : null,
     preferredReadReplica: partition.preferredReplica,
     records,
   };
@@ -80,17 +83,18 @@ function partitionData(partition: FetchPartition, asker: Asker): PartitionData {
 function partitionError(
   { topic, partition }: FetchPartition,
   errorCode: ErrorCode,
-  { apiVersion, hints }: Asker,
+  { apiVersion, hints }: FetchClient,
 ): PartitionData {
-  const moved = errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
+  const leaderChanged =
+    errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER || errorCode === ErrorCode.FENCED_LEADER_EPOCH;
   const unknownToClient =
     errorCode === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < FIRST_VERSION_WITH_STORAGE_ERROR;
   return {
     partitionIndex: partition,
     errorCode: unknownToClient ? ErrorCode.NOT_LEADER_OR_FOLLOWER : errorCode,
     highWatermark: -1,
-    abortedTransactions: ERRORS_THAT_WAIT.has(errorCode) ? NO_TRANSACTIONS : null,
-    currentLeader: moved && hints !== null ? hints.of(topic, partition) : undefined,
+    abortedTransactions: DEFERRED_ERRORS.has(errorCode) ? NO_TRANSACTIONS : null,
+    currentLeader: leaderChanged && hints !== null ? hints.of(topic, partition) : undefined,
     records: NO_RECORDS,
   };
 }

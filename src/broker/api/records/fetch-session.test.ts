@@ -6,7 +6,7 @@ import { codecOf } from '../../../protocol/codec.ts';
 import { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { Counters } from '../../../server/counters.ts';
-import { type FetchPartition, type FetchPlan, FetchSessions } from './fetch-session.ts';
+import { type FetchPartition, type FetchPlan, FetchSessionCache } from './fetch-session.ts';
 
 type Input = InputOf<typeof FetchRequest>;
 
@@ -30,12 +30,17 @@ function topics(...partitions: number[]): Input['topics'] {
   ];
 }
 
-function cache(maxSessions = 10) {
-  return new FetchSessions({ maxSessions }, new Random(1), new Counters());
+function newCache(maxSessions = 10) {
+  return new FetchSessionCache({ maxSessions }, new Random(1), new Counters());
 }
 
 /** Simulates a read that returned the given byte count per partition, and completes the plan. */
-function answer(sessions: FetchSessions, plan: FetchPlan, bytes: Record<number, number> = {}, nowMs = 0) {
+function complete(
+  sessions: FetchSessionCache,
+  plan: FetchPlan,
+  bytes: Record<number, number> = {},
+  nowMs = 0,
+) {
   for (const partition of plan.partitions) {
     partition.errorCode = ErrorCode.NONE;
     partition.highWatermark = 5;
@@ -45,70 +50,70 @@ function answer(sessions: FetchSessions, plan: FetchPlan, bytes: Record<number, 
   return sessions.finish(plan, nowMs);
 }
 
-function numbers(partitions: readonly FetchPartition[]): number[] {
+function partitionIndexes(partitions: readonly FetchPartition[]): number[] {
   return partitions.map(({ partition }) => partition);
 }
 
-function open(sessions: FetchSessions, partitions: number[], nowMs = 0): number {
+function openSession(sessions: FetchSessionCache, partitions: number[], nowMs = 0): number {
   const plan = sessions.begin(
     request({ sessionEpoch: 0, topics: topics(...partitions) }),
     VERSION,
     false,
     nowMs,
   );
-  return answer(sessions, plan, {}, nowMs).sessionId;
+  return complete(sessions, plan, {}, nowMs).sessionId;
 }
 
 test('a sessionless fetch does not create a session', () => {
-  const sessions = cache();
+  const sessions = newCache();
   const plan = sessions.begin(request({ sessionEpoch: -1, topics: topics(0, 1) }), VERSION, false, 0);
-  const { sessionId, partitions } = answer(sessions, plan);
+  const { sessionId, partitions } = complete(sessions, plan);
   assert.equal(sessionId, 0);
-  assert.deepEqual(numbers(partitions), [0, 1]);
+  assert.deepEqual(partitionIndexes(partitions), [0, 1]);
   assert.equal(sessions.size, 0);
 });
 
 test('a session can start empty and gain partitions later', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, []);
+  const sessions = newCache();
+  const sessionId = openSession(sessions, []);
   assert.ok(sessionId > 0);
   sessions.checkInvariants();
   const next = sessions.begin(request({ sessionId, sessionEpoch: 1, topics: topics(3) }), VERSION, false, 0);
-  assert.deepEqual(numbers(answer(sessions, next).partitions), [3]);
+  assert.deepEqual(partitionIndexes(complete(sessions, next).partitions), [3]);
 });
 
 test('a request superseded by a later one in its session fails and changes nothing', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0, 1]);
-  const former = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
-  const latter = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
-  assert.deepEqual(answer(sessions, former, { 1: 50 }), {
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0, 1]);
+  const earlier = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
+  const later = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
+  assert.deepEqual(complete(sessions, earlier, { 1: 50 }), {
     errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
     sessionId,
     partitions: [],
   });
-  const { errorCode, partitions } = answer(sessions, latter, { 1: 50 });
+  const { errorCode, partitions } = complete(sessions, later, { 1: 50 });
   assert.equal(errorCode, ErrorCode.NONE);
-  assert.deepEqual(numbers(partitions), [1]);
+  assert.deepEqual(partitionIndexes(partitions), [1]);
 });
 
 test('a session caches its partitions and responds only with those that changed', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0, 1, 2]);
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0, 1, 2]);
   assert.ok(sessionId > 0);
-  const quiet = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
-  assert.deepEqual(numbers(quiet.partitions), [0, 1, 2]);
-  assert.deepEqual(quiet.partitions[2]?.fetchOffset, 20);
-  assert.deepEqual(numbers(answer(sessions, quiet).partitions), []);
-  const some = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
-  assert.deepEqual(numbers(answer(sessions, some, { 1: 50 }).partitions), [1]);
+  const unchanged = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
+  assert.deepEqual(partitionIndexes(unchanged.partitions), [0, 1, 2]);
+  assert.deepEqual(unchanged.partitions[2]?.fetchOffset, 20);
+  assert.deepEqual(partitionIndexes(complete(sessions, unchanged).partitions), []);
+  const withRecords = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
+  assert.deepEqual(partitionIndexes(complete(sessions, withRecords, { 1: 50 }).partitions), [1]);
   sessions.checkInvariants();
 });
 
 test('a partition is included when its high watermark or log start offset changes, or an error occurs or clears', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0]);
-  const told: boolean[] = [];
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0]);
+  const included: boolean[] = [];
   const states: Partial<FetchPartition>[] = [
     { highWatermark: 5 },
     { highWatermark: 6 },
@@ -130,14 +135,14 @@ test('a partition is included when its high watermark or log start offset change
       };
       Object.assign(partition, read);
     }
-    told.push(sessions.finish(plan, 0).partitions.length > 0);
+    included.push(sessions.finish(plan, 0).partitions.length > 0);
   }
-  assert.deepEqual(told, [false, true, false, true, true, true, true]);
+  assert.deepEqual(included, [false, true, false, true, true, true, true]);
 });
 
 test('an incremental request adds, updates and removes partitions', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0, 1]);
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0, 1]);
   const plan = sessions.begin(
     request({
       sessionId,
@@ -160,10 +165,10 @@ test('an incremental request adds, updates and removes partitions', () => {
     false,
     0,
   );
-  assert.deepEqual(numbers(plan.partitions), [1, 5]);
+  assert.deepEqual(partitionIndexes(plan.partitions), [1, 5]);
   assert.equal(plan.partitions[0]?.fetchOffset, 99);
   assert.equal(plan.partitions[0]?.maxBytes, 7);
-  answer(sessions, plan);
+  complete(sessions, plan);
   const last = sessions.begin(
     request({ sessionId, sessionEpoch: 2, forgottenTopicsData: [{ topic: 't', partitions: [1, 5] }] }),
     VERSION,
@@ -171,24 +176,24 @@ test('an incremental request adds, updates and removes partitions', () => {
     0,
   );
   assert.equal(last.errorCode, ErrorCode.NONE);
-  assert.deepEqual(answer(sessions, last), { errorCode: ErrorCode.NONE, sessionId: 0, partitions: [] });
+  assert.deepEqual(complete(sessions, last), { errorCode: ErrorCode.NONE, sessionId: 0, partitions: [] });
   assert.equal(sessions.size, 0);
 });
 
 test('partitions that returned records are read after those that did not', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0, 1, 2, 3]);
-  answer(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0), {
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0, 1, 2, 3]);
+  complete(sessions, sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0), {
     0: 10,
     2: 10,
   });
   const next = sessions.begin(request({ sessionId, sessionEpoch: 2 }), VERSION, false, 0);
-  assert.deepEqual(numbers(next.partitions), [1, 3, 0, 2]);
+  assert.deepEqual(partitionIndexes(next.partitions), [1, 3, 0, 2]);
 });
 
 test('an unknown session id, a wrong epoch and a switch between topic names and ids are rejected', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0]);
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0]);
   const code = (fields: Partial<Input>, version = VERSION) =>
     sessions.begin(request(fields, version), version, false, 0).errorCode;
   assert.equal(code({ sessionId: sessionId + 1, sessionEpoch: 1 }), ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -200,28 +205,28 @@ test('an unknown session id, a wrong epoch and a switch between topic names and 
 });
 
 test('epoch -1 or 0 with a session id closes that session', () => {
-  const sessions = cache();
-  const first = open(sessions, [0]);
-  answer(
+  const sessions = newCache();
+  const first = openSession(sessions, [0]);
+  complete(
     sessions,
     sessions.begin(request({ sessionId: first, sessionEpoch: -1, topics: topics(0) }), VERSION, false, 0),
   );
   assert.equal(sessions.size, 0);
-  const second = open(sessions, [0]);
+  const second = openSession(sessions, [0]);
   const replaced = sessions.begin(
     request({ sessionId: second, sessionEpoch: 0, topics: topics(0) }),
     VERSION,
     false,
     0,
   );
-  const third = answer(sessions, replaced).sessionId;
+  const third = complete(sessions, replaced).sessionId;
   assert.notEqual(third, second);
   assert.equal(sessions.size, 1);
 });
 
 test('the epoch wraps from 2147483647 to 1', () => {
-  const sessions = cache();
-  const sessionId = open(sessions, [0]);
+  const sessions = newCache();
+  const sessionId = openSession(sessions, [0]);
   const plan = sessions.begin(request({ sessionId, sessionEpoch: 1 }), VERSION, false, 0);
   (plan.session as { epoch: number }).epoch = 0x7fffffff;
   sessions.begin(request({ sessionId, sessionEpoch: 0x7fffffff }), VERSION, false, 0);
@@ -232,53 +237,53 @@ test('the epoch wraps from 2147483647 to 1', () => {
 });
 
 test('a full cache admits no new session until one has been idle for two minutes', () => {
-  const sessions = cache(2);
-  const first = open(sessions, [0], 0);
-  open(sessions, [1], 100_000);
-  assert.equal(open(sessions, [2], 110_000), 0);
-  const third = open(sessions, [2], 120_001);
+  const sessions = newCache(2);
+  const first = openSession(sessions, [0], 0);
+  openSession(sessions, [1], 100_000);
+  assert.equal(openSession(sessions, [2], 110_000), 0);
+  const third = openSession(sessions, [2], 120_001);
   assert.ok(third > 0);
   assert.equal(sessions.size, 2);
-  const gone = sessions.begin(request({ sessionId: first, sessionEpoch: 1 }), VERSION, false, 120_001);
-  assert.equal(gone.errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+  const evicted = sessions.begin(request({ sessionId: first, sessionEpoch: 1 }), VERSION, false, 120_001);
+  assert.equal(evicted.errorCode, ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
 });
 
 test('a larger session evicts an active one only if that is older than two minutes', () => {
-  const sessions = cache(1);
-  const sessionId = open(sessions, [0], 0);
+  const sessions = newCache(1);
+  const sessionId = openSession(sessions, [0], 0);
   let epoch = 1;
   const use = (nowMs: number) =>
-    answer(
+    complete(
       sessions,
       sessions.begin(request({ sessionId, sessionEpoch: epoch++ }), VERSION, false, nowMs),
       {},
       nowMs,
     );
   use(60_000);
-  assert.equal(open(sessions, [0, 1], 60_001), 0);
+  assert.equal(openSession(sessions, [0, 1], 60_001), 0);
   use(121_000);
-  assert.equal(open(sessions, [5], 121_001), 0);
-  assert.ok(open(sessions, [0, 1], 121_002) > 0);
+  assert.equal(openSession(sessions, [5], 121_001), 0);
+  assert.ok(openSession(sessions, [0, 1], 121_002) > 0);
   assert.equal(sessions.size, 1);
 });
 
 test('a follower session evicts a consumer session', () => {
-  const sessions = cache(1);
-  open(sessions, [0, 1], 0);
+  const sessions = newCache(1);
+  openSession(sessions, [0, 1], 0);
   const plan = sessions.begin(request({ sessionEpoch: 0, topics: topics(0) }), VERSION, true, 1);
-  assert.ok(answer(sessions, plan, {}, 1).sessionId > 0);
+  assert.ok(complete(sessions, plan, {}, 1).sessionId > 0);
   const consumer = sessions.begin(request({ sessionEpoch: 0, topics: topics(0, 1, 2) }), VERSION, false, 2);
-  assert.equal(answer(sessions, consumer, {}, 2).sessionId, 0);
+  assert.equal(complete(sessions, consumer, {}, 2).sessionId, 0);
 });
 
 test('a partition listed twice in a full fetch is cached once', () => {
-  const sessions = cache();
+  const sessions = newCache();
   const plan = sessions.begin(
     request({ sessionEpoch: 0, topics: [...topics(0), ...topics(0)] }),
     VERSION,
     false,
     0,
   );
-  assert.deepEqual(numbers(answer(sessions, plan).partitions), [0]);
+  assert.deepEqual(partitionIndexes(complete(sessions, plan).partitions), [0]);
   sessions.checkInvariants();
 });

@@ -25,7 +25,7 @@ const FINAL_EPOCH = -1;
 const INITIAL_EPOCH = 0;
 const MAX_EPOCH = 0x7fffffff;
 /** The first version that identifies topics by id. */
-const TOPIC_ID_VERSION = 13;
+const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 /**
  * A session idle for this long may be evicted by any new session
  * (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
@@ -51,7 +51,7 @@ export class FetchPartition implements PartitionRead {
   /** Log start offset of the fetching follower. */
   followerStartOffset = -1;
   /** The cached local replica. Looked up again once it has stopped. */
-  target: Partition | null = null;
+  replica: Partition | null = null;
 
   errorCode: ErrorCode = ErrorCode.NONE;
   highWatermark = -1;
@@ -66,9 +66,9 @@ export class FetchPartition implements PartitionRead {
   /** Aborted transactions that overlap the fetched records (read_committed only). */
   aborted: readonly AbortedTransaction[] = [];
 
-  toldHighWatermark = -1;
-  toldLogStartOffset = -1;
-  toldErrorCode: ErrorCode = ErrorCode.NONE;
+  sentHighWatermark = -1;
+  sentLogStartOffset = -1;
+  sentErrorCode: ErrorCode = ErrorCode.NONE;
 
   constructor(topic: string, topicId: Uuid, request: RequestPartition) {
     this.topic = topic;
@@ -93,14 +93,14 @@ export class FetchPartition implements PartitionRead {
   }
 
   /** Whether an incremental response must include this partition. */
-  get hasNews(): boolean {
+  get mustRespond(): boolean {
     return (
       this.lengthBytes > 0 ||
       this.errorCode !== ErrorCode.NONE ||
       this.divergingEpoch !== null ||
       this.preferredReplica >= 0 ||
-      this.highWatermark !== this.toldHighWatermark ||
-      this.logStartOffset !== this.toldLogStartOffset
+      this.highWatermark !== this.sentHighWatermark ||
+      this.logStartOffset !== this.sentLogStartOffset
     );
   }
 
@@ -108,10 +108,10 @@ export class FetchPartition implements PartitionRead {
    * Records the values sent to the client. After an error, the partition is included again once the error
    * clears.
    */
-  told(): void {
-    this.toldHighWatermark = this.errorCode === ErrorCode.NONE ? this.highWatermark : -1;
-    this.toldLogStartOffset = this.logStartOffset;
-    this.toldErrorCode = this.errorCode;
+  markSent(): void {
+    this.sentHighWatermark = this.errorCode === ErrorCode.NONE ? this.highWatermark : -1;
+    this.sentLogStartOffset = this.logStartOffset;
+    this.sentErrorCode = this.errorCode;
   }
 }
 
@@ -153,17 +153,17 @@ class FetchSession {
   /** Applies the changes in an incremental request. */
   update(request: FetchRequest): void {
     for (const topic of request.topics) {
-      const known = this.#byTopic.get(this.usesTopicIds ? topic.topicId : topic.topic);
+      const cached = this.#byTopic.get(this.usesTopicIds ? topic.topicId : topic.topic);
       for (const partition of topic.partitions) {
-        const existing = known?.get(partition.partition);
+        const existing = cached?.get(partition.partition);
         if (existing !== undefined) existing.update(partition);
         else this.add(new FetchPartition(topic.topic, topic.topicId, partition));
       }
     }
-    if (request.forgottenTopicsData.length > 0) this.#forget(request);
+    if (request.forgottenTopicsData.length > 0) this.#removeForgotten(request);
   }
 
-  #forget(request: FetchRequest): void {
+  #removeForgotten(request: FetchRequest): void {
     const forgotten = new Set<FetchPartition>();
     for (const topic of request.forgottenTopicsData) {
       const key = this.usesTopicIds ? topic.topicId : topic.topic;
@@ -182,9 +182,9 @@ class FetchSession {
 
   /** Moves partitions that returned records to the end, so that the byte limits do not starve the others. */
   rotate(): void {
-    const quiet = this.order.filter((partition) => partition.lengthBytes === 0);
-    if (quiet.length === 0 || quiet.length === this.order.length) return;
-    this.order = [...quiet, ...this.order.filter((partition) => partition.lengthBytes > 0)];
+    const withoutRecords = this.order.filter((partition) => partition.lengthBytes === 0);
+    if (withoutRecords.length === 0 || withoutRecords.length === this.order.length) return;
+    this.order = [...withoutRecords, ...this.order.filter((partition) => partition.lengthBytes > 0)];
   }
 }
 
@@ -198,7 +198,7 @@ export interface FetchPlan {
   /** The session's epoch after this request. A different value means that a newer request has arrived. */
   readonly sessionEpoch: number;
   /** Whether to create a session when the fetch completes. */
-  readonly wantsSession: boolean;
+  readonly createSession: boolean;
   readonly usesTopicIds: boolean;
   readonly privileged: boolean;
 }
@@ -217,7 +217,7 @@ export interface FetchSessionLimits {
 }
 
 /** The broker's fetch session cache. */
-export class FetchSessions {
+export class FetchSessionCache {
   readonly #limits: FetchSessionLimits;
   readonly #random: Random;
   readonly #counters: Counters;
@@ -246,11 +246,11 @@ export class FetchSessions {
    * @param nowMs monotonic time.
    */
   begin(request: FetchRequest, version: number, privileged: boolean, nowMs: number): FetchPlan {
-    const usesTopicIds = version >= TOPIC_ID_VERSION;
+    const usesTopicIds = version >= FIRST_VERSION_WITH_TOPIC_IDS;
     if (request.sessionEpoch === FINAL_EPOCH || request.sessionEpoch === INITIAL_EPOCH) {
       if (request.sessionId !== 0) this.#byId.delete(request.sessionId);
-      const wantsSession = request.sessionEpoch === INITIAL_EPOCH;
-      return plan({ partitions: partitionsOf(request), wantsSession, usesTopicIds, privileged });
+      const createSession = request.sessionEpoch === INITIAL_EPOCH;
+      return plan({ partitions: requestedPartitions(request), createSession, usesTopicIds, privileged });
     }
     const session = this.#byId.get(request.sessionId);
     if (session === undefined) return plan({ errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND });
@@ -283,12 +283,12 @@ export class FetchSessions {
     }
     const errorCode = ErrorCode.NONE;
     if (session !== null) {
-      const partitions = fetchPlan.partitions.filter((partition) => partition.hasNews);
-      for (const partition of partitions) partition.told();
+      const partitions = fetchPlan.partitions.filter((partition) => partition.mustRespond);
+      for (const partition of partitions) partition.markSent();
       session.rotate();
       return { errorCode, sessionId: session.id, partitions };
     }
-    if (!fetchPlan.wantsSession) return { errorCode, sessionId: 0, partitions: fetchPlan.partitions };
+    if (!fetchPlan.createSession) return { errorCode, sessionId: 0, partitions: fetchPlan.partitions };
     const created = this.#create(fetchPlan, nowMs);
     const partitions = created?.order.slice() ?? fetchPlan.partitions;
     created?.rotate();
@@ -296,7 +296,7 @@ export class FetchSessions {
   }
 
   #create(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
-    if (!this.#makeRoom(fetchPlan, nowMs)) return null;
+    if (!this.#ensureCapacity(fetchPlan, nowMs)) return null;
     let id = 0;
     do id = this.#random.between(1, MAX_EPOCH);
     while (this.#byId.has(id));
@@ -304,7 +304,7 @@ export class FetchSessions {
     const session = new FetchSession({ id, usesTopicIds, privileged, nowMs });
     for (const partition of fetchPlan.partitions) {
       // If a partition is listed twice, the first entry wins.
-      if (session.add(partition)) partition.told();
+      if (session.add(partition)) partition.markSent();
       else partition.releaseRange();
     }
     this.#byId.set(id, session);
@@ -313,27 +313,28 @@ export class FetchSessions {
   }
 
   /** Returns whether the cache has a slot for a new session, evicting an eligible session if necessary. */
-  #makeRoom(fetchPlan: FetchPlan, nowMs: number): boolean {
+  #ensureCapacity(fetchPlan: FetchPlan, nowMs: number): boolean {
     if (this.#limits.maxSessions <= 0) return false;
     if (this.#byId.size < this.#limits.maxSessions) return true;
-    const victim = this.#victim(fetchPlan, nowMs);
+    const victim = this.#evictionCandidate(fetchPlan, nowMs);
     if (victim === null) return false;
     this.#byId.delete(victim.id);
     this.#counters.sessionsEvicted++;
     return true;
   }
 
-  #victim(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
+  #evictionCandidate(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
     let stalest: FetchSession | null = null;
     let smallest: FetchSession | null = null;
     for (const session of this.#byId.values()) {
       if (stalest === null || session.lastUsedMs < stalest.lastUsedMs) stalest = session;
-      const yields =
+      const isEvictable =
         (fetchPlan.privileged && !session.privileged) ||
         (session.privileged === fetchPlan.privileged &&
           nowMs - session.createdMs > EVICTION_MS &&
           session.order.length < fetchPlan.partitions.length);
-      if (yields && (smallest === null || session.order.length < smallest.order.length)) smallest = session;
+      if (isEvictable && (smallest === null || session.order.length < smallest.order.length))
+        smallest = session;
     }
     if (stalest !== null && nowMs - stalest.lastUsedMs > EVICTION_MS) return stalest;
     return smallest;
@@ -353,19 +354,19 @@ export class FetchSessions {
   }
 }
 
-function plan(given: Partial<FetchPlan>): FetchPlan {
+function plan(fields: Partial<FetchPlan>): FetchPlan {
   return {
-    errorCode: given.errorCode ?? ErrorCode.NONE,
-    partitions: given.partitions ?? [],
-    session: given.session ?? null,
-    sessionEpoch: given.sessionEpoch ?? 0,
-    wantsSession: given.wantsSession ?? false,
-    usesTopicIds: given.usesTopicIds ?? false,
-    privileged: given.privileged ?? false,
+    errorCode: fields.errorCode ?? ErrorCode.NONE,
+    partitions: fields.partitions ?? [],
+    session: fields.session ?? null,
+    sessionEpoch: fields.sessionEpoch ?? 0,
+    createSession: fields.createSession ?? false,
+    usesTopicIds: fields.usesTopicIds ?? false,
+    privileged: fields.privileged ?? false,
   };
 }
 
-function partitionsOf(request: FetchRequest): FetchPartition[] {
+function requestedPartitions(request: FetchRequest): FetchPartition[] {
   const partitions: FetchPartition[] = [];
   for (const topic of request.topics) {
     const topicId = topic.topicId === '' ? ZERO_UUID : topic.topicId;

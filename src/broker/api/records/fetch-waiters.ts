@@ -1,20 +1,20 @@
-import { LastAnswers } from './last-answers.ts';
+import { LastFetchResponses } from './last-answers.ts';
 
 /** A fetch that is waiting for records. */
-export interface WaitingFetch {
+export interface DelayedFetch {
   /** Completes the fetch with the data available so far. */
   onDeadline(): void;
 }
 
 /** Tracks the broker's delayed fetches. */
-export class FetchWaiters {
+export class DelayedFetches {
   /** The most recent fetch responses sent to consumers. */
-  readonly answers: LastAnswers = new LastAnswers();
-  readonly #calls = new Set<WaitingFetch>();
+  readonly lastResponses: LastFetchResponses = new LastFetchResponses();
+  readonly #fetches = new Set<DelayedFetch>();
   #stopped = false;
 
   get size(): number {
-    return this.#calls.size;
+    return this.#fetches.size;
   }
 
   /** Whether fetches must complete immediately because the broker is shutting down. */
@@ -22,17 +22,17 @@ export class FetchWaiters {
     return this.#stopped;
   }
 
-  add(call: WaitingFetch): void {
-    this.#calls.add(call);
+  add(fetch: DelayedFetch): void {
+    this.#fetches.add(fetch);
   }
 
-  delete(call: WaitingFetch): void {
-    this.#calls.delete(call);
+  delete(fetch: DelayedFetch): void {
+    this.#fetches.delete(fetch);
   }
 
   /** Completes all delayed fetches with the data available, and prevents new fetches from waiting. */
   stopWaiting(): void {
     this.#stopped = true;
-    for (const call of this.#calls) call.onDeadline();
+    for (const fetch of this.#fetches) fetch.onDeadline();
   }
 }

@@ -25,11 +25,11 @@ import { ProgressLink, type ProgressWatcher } from '../../../replication/progres
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import type { FetchPartition, FetchPlan } from './fetch-session.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { ERRORS_THAT_WAIT, NO_TRANSACTIONS, type Response, topicsOf } from './fetch-answer.ts';
-import type { FetchWaiters } from './fetch-waiters.ts';
+import { DEFERRED_ERRORS, NO_TRANSACTIONS, type Response, buildTopicResponses } from './fetch-answer.ts';
+import type { DelayedFetches } from './fetch-waiters.ts';
 import { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
-import type { NearbyReader } from './read-replicas.ts';
+import type { ConsumerLocation } from './read-replicas.ts';
 import type { Services } from '../services.ts';
 import type { DelayedOperation } from '../../replicas/wake-queue.ts';
 
@@ -54,7 +54,7 @@ const NO_LINKS: ProgressLink[] = [];
 type Context = RequestContext<Response>;
 
 /** Creates the Fetch handler. Delayed fetches complete immediately once `stopWaiting` has been called. */
-export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler {
+export function fetchApi(services: Services, delayedFetches: DelayedFetches): ApiHandler {
   return api({
     apiKey: ApiKey.FETCH,
     minVersion: 4,
@@ -70,7 +70,7 @@ export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler 
         context.respond({ errorCode: plan.errorCode, sessionId: 0, responses: [] });
         return;
       }
-      new FetchCall(services, waiters, context, request, plan).start(nowMs);
+      new FetchCall(services, delayedFetches, context, request, plan).start(nowMs);
     },
   });
 }
@@ -78,7 +78,7 @@ export function fetchApi(services: Services, waiters: FetchWaiters): ApiHandler 
 /** A Fetch request in progress. */
 class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   readonly #services: Services;
-  readonly #waiters: FetchWaiters;
+  readonly #delayedFetches: DelayedFetches;
   readonly #context: Context;
   readonly #plan: FetchPlan;
   readonly #isReplica: boolean;
@@ -87,40 +87,40 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   /** The follower's fetch state. Cleared after the first read so that it is recorded only once. */
   #follower: { -readonly [K in keyof FollowerFetch]: FollowerFetch[K] } | null = null;
   /** Set only for a consumer that sent a rack id, if fetching from followers is enabled. */
-  readonly #nearby: NearbyReader | null;
+  readonly #consumerLocation: ConsumerLocation | null;
   /**
    * Whether a high watermark change completes this follower fetch, since consumers may be waiting on the
    * follower.
    */
-  readonly #tellsHighWatermark: boolean;
+  readonly #propagatesHighWatermark: boolean;
   readonly #maxWaitMs: number;
   /** Set when the fetch is first delayed. */
-  #latestMs = 0;
+  #deadlineMs = 0;
   /** Replication throttle time determined by the last read, or 0 if no partition was throttled. */
-  #heldMs = 0;
+  #replicationThrottleMs = 0;
   readonly #minBytes: number;
   readonly #maxBytes: number;
-  readonly #committed: boolean;
+  readonly #readCommitted: boolean;
   readonly #options: { -readonly [K in keyof PartitionReadOptions]: PartitionReadOptions[K] };
   #links: ProgressLink[] = NO_LINKS;
   /** Indexes of the partitions that advanced since the last read. Null unless the fetch is delayed. */
-  #moved: Set<number> | null = null;
+  #advanced: Set<number> | null = null;
   /** Total bytes available across the partitions as of their last read. */
   #availableBytes = 0;
   /** Whether the last full read found partitions that need a disk read. */
-  #anyCold = false;
+  #hasColdPartitions = false;
   wakePending = false;
 
   constructor(
     services: Services,
-    waiters: FetchWaiters,
+    delayedFetches: DelayedFetches,
     context: Context,
     request: FetchRequest,
     plan: FetchPlan,
   ) {
     super();
     this.#services = services;
-    this.#waiters = waiters;
+    this.#delayedFetches = delayedFetches;
     this.#context = context;
     this.#plan = plan;
     const replicaId = replicaIdOf(request, context.apiVersion);
@@ -131,10 +131,10 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       this.#follower = { replicaId, brokerEpoch, fetchOffset: 0, logStartOffset: 0 };
       if (mayReplicate(services, context)) context.connection.isReplica = true;
     }
-    const { readReplicas } = services;
-    this.#tellsHighWatermark = this.#isReplica && readReplicas !== null;
-    this.#nearby =
-      this.#isReplica || readReplicas === null || request.rackId === ''
+    const { replicaSelector } = services;
+    this.#propagatesHighWatermark = this.#isReplica && replicaSelector !== null;
+    this.#consumerLocation =
+      this.#isReplica || replicaSelector === null || request.rackId === ''
         ? null
         : { rack: request.rackId, listener: context.connection.listener };
     this.#maxWaitMs = request.maxWaitMs;
@@ -144,11 +144,11 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       services.quotas.maxFetchBytes(context),
     );
     this.#minBytes = Math.min(request.minBytes, this.#maxBytes);
-    this.#committed = request.isolationLevel === READ_COMMITTED;
+    this.#readCommitted = request.isolationLevel === READ_COMMITTED;
     this.#options = {
       maxBytes: 0,
       minOneBatch: true,
-      isolation: isolationOf(this.#isReplica, this.#committed),
+      isolation: isolationOf(this.#isReplica, this.#readCommitted),
       currentLeaderEpoch: -1,
       lastFetchedEpoch: -1,
       withoutWaiting: true,
@@ -163,23 +163,23 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    */
   start(nowMs: number, coldReads = 0): void {
     if (coldReads === 0 && !this.#isReplica)
-      this.#waiters.answers.asked(this.#context.connection, this.#plan);
+      this.#delayedFetches.lastResponses.onRequest(this.#context.connection, this.#plan);
     // Fall back to a blocking read if pages keep being evicted as fast as they are loaded.
-    const mustAnswer = this.#readAll(coldReads < MAX_COLD_READS);
+    const mustRespond = this.#readAll(coldReads < MAX_COLD_READS);
     this.#follower = null;
-    if (this.#anyCold && (coldReads === 0 || (this.#availableBytes === 0 && !mustAnswer))) {
+    if (this.#hasColdPartitions && (coldReads === 0 || (this.#availableBytes === 0 && !mustRespond))) {
       this.#releaseAll();
-      this.#warm(() => this.start(this.#services.clock.monotonicMs(), coldReads + 1));
+      this.#prefetch(() => this.start(this.#services.clock.monotonicMs(), coldReads + 1));
       return;
     }
     if (
-      mustAnswer ||
-      this.#anyCold ||
+      mustRespond ||
+      this.#hasColdPartitions ||
       this.#maxWaitMs <= 0 ||
       this.#availableBytes >= this.#minBytes ||
-      this.#waiters.stopped
+      this.#delayedFetches.stopped
     ) {
-      this.#answer();
+      this.#respond();
       return;
     }
     this.#releaseAll();
@@ -187,51 +187,54 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /** Loads the data that the offset lookups need on the thread pool, then calls `resume`. */
-  #warm(goOn: () => void): void {
+  #prefetch(resume: () => void): void {
     const cold = this.#plan.partitions
       .flatMap((partition) => partition.cold ?? [])
       .slice(0, MAX_COLD_PARTITIONS);
     this.#services.counters.coldLookups += cold.length;
-    let waiting = cold.length;
+    let pending = cold.length;
     for (const read of cold) {
       read.warm(() => {
-        if (--waiting > 0 || this.#context.cancelled) return;
-        this.#context.guard(goOn);
+        if (--pending > 0 || this.#context.cancelled) return;
+        this.#context.guard(resume);
       });
     }
   }
 
   #wait(nowMs: number): void {
-    if (this.#latestMs === 0) {
+    if (this.#deadlineMs === 0) {
       this.#services.counters.fetchesDelayed++;
-      this.#latestMs = nowMs + this.#maxWaitMs;
+      this.#deadlineMs = nowMs + this.#maxWaitMs;
     }
-    const lookMs = this.#heldMs > 0 ? Math.min(this.#latestMs, nowMs + this.#heldMs) : this.#latestMs;
-    this.#services.wheel.schedule(this, lookMs);
-    this.#waiters.add(this);
+    const wakeupMs =
+      this.#replicationThrottleMs > 0
+        ? Math.min(this.#deadlineMs, nowMs + this.#replicationThrottleMs)
+        : this.#deadlineMs;
+    this.#services.wheel.schedule(this, wakeupMs);
+    this.#delayedFetches.add(this);
     this.#context.onCancelled = () => this.#stopWaiting();
     const { partitions } = this.#plan;
     this.#links = [];
     for (let i = 0; i < partitions.length; i++) {
-      const { target } = partitions[i] as FetchPartition;
-      if (target === null) continue;
+      const { replica } = partitions[i] as FetchPartition;
+      if (replica === null) continue;
       const link = new ProgressLink(this, i);
       this.#links.push(link);
-      target.watch(link);
+      replica.watch(link);
     }
   }
 
   #stopWaiting(): void {
     for (const link of this.#links) link.unlink();
     this.#links = NO_LINKS;
-    this.#moved = null;
+    this.#advanced = null;
     this.#services.wheel.cancel(this);
-    this.#waiters.delete(this);
+    this.#delayedFetches.delete(this);
   }
 
   onProgress(link: ProgressLink): void {
-    this.#moved ??= new Set();
-    this.#moved.add(link.index);
+    this.#advanced ??= new Set();
+    this.#advanced.add(link.index);
     this.#services.wakes.wake(this);
   }
 
@@ -239,20 +242,20 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   onWake(): void {
     if (this.#links.length === 0) return;
     try {
-      let mustAnswer = false;
+      let mustRespond = false;
       this.#options.minOneBatch = true;
-      for (const index of this.#moved ?? []) {
+      for (const index of this.#advanced ?? []) {
         const partition = this.#plan.partitions[index] as FetchPartition;
-        const before = partition.lengthBytes;
-        if (this.#read(partition, this.#maxBytes)) mustAnswer = true;
+        const previousBytes = partition.lengthBytes;
+        if (this.#read(partition, this.#maxBytes)) mustRespond = true;
         // DeleteRecords waits for followers to reach the new log start offset, so propagate it promptly.
-        if (this.#isReplica && partition.logStartOffset !== partition.toldLogStartOffset) mustAnswer = true;
-        if (this.#isHighWatermarkNews(partition)) mustAnswer = true;
+        if (this.#isReplica && partition.logStartOffset !== partition.sentLogStartOffset) mustRespond = true;
+        if (this.#canAdvanceHighWatermark(partition)) mustRespond = true;
         partition.releaseRange();
-        this.#availableBytes += partition.lengthBytes - before;
+        this.#availableBytes += partition.lengthBytes - previousBytes;
       }
-      this.#moved?.clear();
-      if (mustAnswer || this.#availableBytes >= this.#minBytes) this.#answerNow();
+      this.#advanced?.clear();
+      if (mustRespond || this.#availableBytes >= this.#minBytes) this.#forceComplete();
     } catch (error) {
       this.#fail(error);
     }
@@ -261,7 +264,8 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   /** Called when the maximum wait time or the replication throttle time has elapsed. */
   override onDeadline(): void {
     const nowMs = this.#services.clock.monotonicMs();
-    if (this.#heldMs === 0 || nowMs >= this.#latestMs || this.#waiters.stopped) return this.#answerNow();
+    if (this.#replicationThrottleMs === 0 || nowMs >= this.#deadlineMs || this.#delayedFetches.stopped)
+      return this.#forceComplete();
     this.#stopWaiting();
     try {
       return this.start(nowMs);
@@ -271,11 +275,11 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 
   /** Responds with the data available now. */
-  #answerNow(): void {
+  #forceComplete(): void {
     this.#stopWaiting();
     try {
       this.#readAll(false);
-      this.#answer();
+      this.#respond();
     } catch (error) {
       this.#fail(error);
     }
@@ -292,32 +296,32 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    * error, a diverging epoch, or no partition to wait for. If `nonBlocking` is false, reads block on the disk
    * until some records are found.
    */
-  #readAll(withoutWaiting: boolean): boolean {
-    let mustAnswer = false;
+  #readAll(nonBlocking: boolean): boolean {
+    let mustRespond = false;
     let waitable = 0;
     let remainingBytes = this.#maxBytes;
     let ranges = 0;
-    this.#anyCold = false;
-    this.#heldMs = 0;
+    this.#hasColdPartitions = false;
+    this.#replicationThrottleMs = 0;
     this.#availableBytes = 0;
     this.#options.minOneBatch = true;
     for (const partition of this.#plan.partitions) {
-      this.#options.withoutWaiting = withoutWaiting || this.#availableBytes > 0;
+      this.#options.withoutWaiting = nonBlocking || this.#availableBytes > 0;
       const isFinal = this.#read(partition, remainingBytes);
-      const isAside = ERRORS_THAT_WAIT.has(partition.errorCode);
-      if (isFinal && !isAside) mustAnswer = true;
+      const isDeferredError = DEFERRED_ERRORS.has(partition.errorCode);
+      if (isFinal && !isDeferredError) mustRespond = true;
       // Without a session, the leader does not know which high watermark it last sent.
-      if (this.#plan.session !== null && this.#isHighWatermarkNews(partition)) mustAnswer = true;
+      if (this.#plan.session !== null && this.#canAdvanceHighWatermark(partition)) mustRespond = true;
       // An error that the client has already received does not trigger another immediate response.
-      if (!isAside || partition.errorCode === partition.toldErrorCode) waitable++;
-      if (partition.cold !== null) this.#anyCold = true;
+      if (!isDeferredError || partition.errorCode === partition.sentErrorCode) waitable++;
+      if (partition.cold !== null) this.#hasColdPartitions = true;
       if (partition.lengthBytes === 0) continue;
       this.#options.minOneBatch = false;
       this.#availableBytes += partition.lengthBytes;
       remainingBytes = ++ranges < MAX_RANGES ? Math.max(0, remainingBytes - partition.lengthBytes) : 0;
     }
     this.#options.withoutWaiting = false;
-    return mustAnswer || waitable === 0;
+    return mustRespond || waitable === 0;
   }
 
   /**
@@ -326,7 +330,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    */
   #read(partition: FetchPartition, remainingBytes: number): boolean {
     const errorCode = this.#resolve(partition);
-    if (errorCode !== ErrorCode.NONE || partition.target === null) {
+    if (errorCode !== ErrorCode.NONE || partition.replica === null) {
       failPartition(partition, errorCode);
       return true;
     }
@@ -338,30 +342,34 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     }
     options.follower = follower;
     const { minOneBatch } = options;
-    const isHeld = this.#isReplica && this.#isHeldBack(partition.target);
-    options.maxBytes = isHeld ? 0 : Math.min(partition.maxBytes, remainingBytes);
-    options.minOneBatch = minOneBatch && !isHeld;
+    const isThrottled = this.#isReplica && this.#shouldThrottle(partition.replica);
+    options.maxBytes = isThrottled ? 0 : Math.min(partition.maxBytes, remainingBytes);
+    options.minOneBatch = minOneBatch && !isThrottled;
     options.currentLeaderEpoch = partition.currentLeaderEpoch;
     options.lastFetchedEpoch = partition.lastFetchedEpoch;
     partition.preferredReplica = -1;
-    if (this.#nearby !== null && this.#sendAway(partition, partition.target, this.#nearby)) return true;
-    partition.target.read(partition.fetchOffset, options, partition);
+    if (
+      this.#consumerLocation !== null &&
+      this.#redirectToFollower(partition, partition.replica, this.#consumerLocation)
+    )
+      return true;
+    partition.replica.read(partition.fetchOffset, options, partition);
     options.minOneBatch = minOneBatch;
-    if (this.#committed) this.#findAborted(partition, options.withoutWaiting);
+    if (this.#readCommitted) this.#findAborted(partition, options.withoutWaiting);
     return partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null;
   }
 
   /** Whether the follower could advance its high watermark, which cannot pass its own log end offset. */
-  #isHighWatermarkNews({ highWatermark, toldHighWatermark, fetchOffset }: FetchPartition): boolean {
-    return this.#tellsHighWatermark && Math.min(highWatermark, fetchOffset) > toldHighWatermark;
+  #canAdvanceHighWatermark({ highWatermark, sentHighWatermark, fetchOffset }: FetchPartition): boolean {
+    return this.#propagatesHighWatermark && Math.min(highWatermark, fetchOffset) > sentHighWatermark;
   }
 
   /** Redirects the consumer to a follower in its rack. Returns false if it should read from this broker. */
-  #sendAway(partition: FetchPartition, target: Partition, reader: NearbyReader): boolean {
-    const replicaId = this.#services.readReplicas?.choose(target, partition.fetchOffset, reader) ?? -1;
+  #redirectToFollower(partition: FetchPartition, replica: Partition, location: ConsumerLocation): boolean {
+    const replicaId = this.#services.replicaSelector?.select(replica, partition.fetchOffset, location) ?? -1;
     if (replicaId < 0) return false;
     // A zero-byte read validates the request and fills in the partition's offsets.
-    target.read(partition.fetchOffset, { ...this.#options, maxBytes: 0, minOneBatch: false }, partition);
+    replica.read(partition.fetchOffset, { ...this.#options, maxBytes: 0, minOneBatch: false }, partition);
     if (partition.errorCode !== ErrorCode.NONE || partition.divergingEpoch !== null) return true;
     partition.preferredReplica = replicaId;
     partition.aborted = NO_TRANSACTIONS;
@@ -371,12 +379,12 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   /**
    * Whether the replica is subject to the replication quota, is outside the ISR, and the quota is exceeded.
    */
-  #isHeldBack(target: Partition): boolean {
+  #shouldThrottle(replica: Partition): boolean {
     const { clock, replicationQuota } = this.#services;
-    if (!replicationQuota.covers(target.topic, target.partition) || target.isInSync(this.#replicaId))
+    if (!replicationQuota.isThrottled(replica.topic, replica.partition) || replica.isInSync(this.#replicaId))
       return false;
     const waitMs = replicationQuota.waitMs(clock.monotonicMs());
-    if (waitMs > 0) this.#heldMs = waitMs;
+    if (waitMs > 0) this.#replicationThrottleMs = waitMs;
     return waitMs > 0;
   }
 
@@ -385,22 +393,23 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     const { partitions, view, authorizer } = this.#services;
     if (this.#isReplica && !mayReplicate(this.#services, this.#context))
       return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    if (partition.target?.stopped) partition.target = null;
-    if (partition.target === null) {
+    if (partition.replica?.stopped) partition.replica = null;
+    if (partition.replica === null) {
       if (this.#plan.usesTopicIds) {
         const topic = partition.topicId === ZERO_UUID ? undefined : view.image.topics.byId(partition.topicId);
         if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
         partition.topic = topic.name;
-        partition.target = partitions.findById(partition.topicId, partition.partition);
+        partition.replica = partitions.findById(partition.topicId, partition.partition);
       } else {
-        partition.target = partitions.find(partition.topic, partition.partition);
+        partition.replica = partitions.find(partition.topic, partition.partition);
       }
     }
     const mayRead =
       this.#isReplica ||
       authorizer.authorize(this.#context, AclOperation.READ, ResourceType.TOPIC, partition.topic);
     if (!mayRead) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    if (partition.target === null) return partitions.whyMissing(partition.topic, partition.partition);
+    if (partition.replica === null)
+      return partitions.missingPartitionError(partition.topic, partition.partition);
     return ErrorCode.NONE;
   }
 
@@ -408,7 +417,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     for (const partition of this.#plan.partitions) partition.releaseRange();
   }
 
-  #answer(): void {
+  #respond(): void {
     const { counters, quotas, sessions, clock, view } = this.#services;
     const context = this.#context;
     const throttleMs = quotas.fetchThrottleMs(context, this.#availableBytes);
@@ -420,7 +429,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       return;
     }
     // The time is needed only when a session is created.
-    const finished = sessions.finish(this.#plan, this.#plan.wantsSession ? clock.monotonicMs() : 0);
+    const finished = sessions.finish(this.#plan, this.#plan.createSession ? clock.monotonicMs() : 0);
     const hints =
       context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS
         ? new LeaderHints(view, context.connection.listener)
@@ -429,13 +438,13 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
       this.#releaseAll();
       counters.api(context.apiKey).errors++;
     }
-    this.#count(finished.partitions);
-    const asker = { apiVersion: context.apiVersion, committed: this.#committed, hints };
-    const responses = topicsOf(finished.partitions, asker);
+    this.#recordMetrics(finished.partitions);
+    const client = { apiVersion: context.apiVersion, readCommitted: this.#readCommitted, hints };
+    const responses = buildTopicResponses(finished.partitions, client);
     if (this.#isReplica) counters.replicationBytesOut += this.#availableBytes;
     else {
       counters.recordBytesFetched += this.#availableBytes;
-      this.#waiters.answers.onResponse(
+      this.#delayedFetches.lastResponses.onResponse(
         context.connection,
         this.#availableBytes > 0 ? this.#plan.partitions : null,
       );
@@ -453,13 +462,13 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    * Records error metrics and replication quota usage. Throttled replicas use up the quota even when in the
    * ISR.
    */
-  #count(partitions: readonly FetchPartition[]): void {
+  #recordMetrics(partitions: readonly FetchPartition[]): void {
     const { clock, counters, replicationQuota } = this.#services;
-    for (const { topic, partition, errorCode, lengthBytes, target, fetchOffset } of partitions) {
+    for (const { topic, partition, errorCode, lengthBytes, replica, fetchOffset } of partitions) {
       if (errorCode !== ErrorCode.NONE) counters.api(this.#context.apiKey).errors++;
       else if (this.#isReplica && lengthBytes > 0) {
-        target?.sentToFollower(this.#replicaId, fetchOffset, lengthBytes);
-        if (replicationQuota.covers(topic, partition))
+        replica?.onSentToFollower(this.#replicaId, fetchOffset, lengthBytes);
+        if (replicationQuota.isThrottled(topic, partition))
           replicationQuota.record(lengthBytes, clock.monotonicMs());
       }
     }
@@ -469,12 +478,12 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    * Looks up the aborted transactions in the range just read. If the lookup fails, the partition fails too,
    * because the consumer would treat aborted records as committed.
    */
-  #findAborted(partition: FetchPartition, withoutWaiting = false): void {
-    const { range, target, fetchOffset, lastStableOffset } = partition;
+  #findAborted(partition: FetchPartition, nonBlocking = false): void {
+    const { range, replica, fetchOffset, lastStableOffset } = partition;
     partition.aborted = NO_TRANSACTIONS;
-    if (range === null || target === null) return;
+    if (range === null || replica === null) return;
     const aborted =
-      target.log?.abortedTransactions(fetchOffset, range, lastStableOffset, withoutWaiting) ?? null;
+      replica.log?.abortedTransactions(fetchOffset, range, lastStableOffset, nonBlocking) ?? null;
     if (Array.isArray(aborted)) {
       partition.aborted = aborted;
       return;
@@ -486,9 +495,9 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
   }
 }
 
-function isolationOf(isReplica: boolean, committed: boolean): ReadIsolation {
+function isolationOf(isReplica: boolean, readCommitted: boolean): ReadIsolation {
   if (isReplica) return 'log-end';
-  return committed ? 'last-stable' : 'high-watermark';
+  return readCommitted ? 'last-stable' : 'high-watermark';
 }
 
 function replicaIdOf(request: FetchRequest, version: number): number {

@@ -25,7 +25,7 @@ const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
 const EARLIEST_PENDING_UPLOAD = -6;
 /** The first version that supports each sentinel timestamp. */
-const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
+const MIN_VERSION_BY_SENTINEL: ReadonlyMap<number, number> = new Map([
   [LATEST, 1],
   [EARLIEST, 1],
   [MAX_TIMESTAMP, 7],
@@ -34,9 +34,9 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
   [EARLIEST_PENDING_UPLOAD, 11],
 ]);
 /** Requests up to this size start immediately instead of queuing in the shared step runner. */
-const MAX_PARTITIONS_AT_ONCE = 32;
+const MAX_INLINE_PARTITIONS = 32;
 /** Maximum concurrent timestamp searches per request. Each may issue reads on the thread pool. */
-const MAX_SEARCHES = 16;
+const MAX_CONCURRENT_SEARCHES = 16;
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5;
 const CONSUMER_REPLICA_ID = -1;
 const READ_COMMITTED = 1;
@@ -44,8 +44,8 @@ const READ_COMMITTED = 1;
 type Response = InputOf<typeof ListOffsetsResponse>;
 type Context = RequestContext<Response>;
 type RequestPartition = ListOffsetsRequest['topics'][number]['partitions'][number];
-type Results = Response['topics'][number]['partitions'][number];
-type Result = { -readonly [K in keyof Results]: Results[K] };
+type PartitionResponse = Response['topics'][number]['partitions'][number];
+type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] };
 
 export function listOffsetsApi(services: Services): ApiHandler {
   // Large requests share one runner, so together they block the event loop no longer than a single one would.
@@ -60,7 +60,7 @@ export function listOffsetsApi(services: Services): ApiHandler {
       const call = new ListOffsetsCall(services, context, request);
       const count = request.topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
       const done = (error: unknown): void => (error === null ? undefined : context.fail(error));
-      if (count <= MAX_PARTITIONS_AT_ONCE) runSteps(services.clock, call.steps(), done);
+      if (count <= MAX_INLINE_PARTITIONS) runSteps(services.clock, call.steps(), done);
       else runner.run(call.steps(), done);
     },
   });
@@ -71,7 +71,7 @@ class ListOffsetsCall {
   readonly #services: Services;
   readonly #context: Context;
   readonly #request: ListOffsetsRequest;
-  #searching = 0;
+  #pendingSearches = 0;
   /** Resumes `steps` when a search completes. */
   #resume: (() => void) | null = null;
   readonly #topics: Response['topics'][number][] = [];
@@ -93,49 +93,50 @@ class ListOffsetsCall {
         const result: Result = { partitionIndex: partition.partitionIndex, errorCode: ErrorCode.NONE };
         results.push(result);
         if (!allowed) result.errorCode = ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-        else if (topic.repeated.has(partition.partitionIndex)) result.errorCode = ErrorCode.INVALID_REQUEST;
+        else if (topic.duplicates.has(partition.partitionIndex)) result.errorCode = ErrorCode.INVALID_REQUEST;
         else this.#find(topic.name, partition, result);
-        yield this.#searching < MAX_SEARCHES ? undefined : this.#searchEnds();
+        yield this.#pendingSearches < MAX_CONCURRENT_SEARCHES ? undefined : this.#waitForSearch();
         if (context.cancelled) return;
       }
       this.#topics.push({ name: topic.name, partitions: results });
     }
-    while (this.#searching > 0) yield this.#searchEnds();
+    while (this.#pendingSearches > 0) yield this.#waitForSearch();
     if (!context.cancelled) context.respond({ topics: this.#topics });
   }
 
-  #searchEnds(): Wait {
+  #waitForSearch(): Wait {
     return (resume) => {
       this.#resume = resume;
     };
   }
 
-  #find(topic: string, wanted: RequestPartition, result: Result): void {
+  #find(topic: string, requested: RequestPartition, result: Result): void {
     const { partitions } = this.#services;
-    const timestampMs = Number(wanted.timestamp);
+    const timestampMs = Number(requested.timestamp);
     if (
       timestampMs < 0 &&
-      (SPECIAL_SINCE.get(timestampMs) ?? Number.POSITIVE_INFINITY) > this.#context.apiVersion
+      (MIN_VERSION_BY_SENTINEL.get(timestampMs) ?? Number.POSITIVE_INFINITY) > this.#context.apiVersion
     ) {
       result.errorCode = ErrorCode.UNSUPPORTED_VERSION;
       return;
     }
-    const partition = partitions.find(topic, wanted.partitionIndex);
+    const partition = partitions.find(topic, requested.partitionIndex);
     const errorCode =
-      partition?.checkLeader(wanted.currentLeaderEpoch) ??
-      partitions.whyMissing(topic, wanted.partitionIndex);
+      partition?.checkLeader(requested.currentLeaderEpoch) ??
+      partitions.missingPartitionError(topic, requested.partitionIndex);
     if (partition === null || errorCode !== ErrorCode.NONE) {
       result.errorCode = errorCode;
       return;
     }
-    if (timestampMs === LATEST) this.#latest(partition, result);
-    else if (timestampMs === EARLIEST || timestampMs === EARLIEST_LOCAL) this.#earliest(partition, result);
+    if (timestampMs === LATEST) this.#findLatest(partition, result);
+    else if (timestampMs === EARLIEST || timestampMs === EARLIEST_LOCAL)
+      this.#findEarliest(partition, result);
     else if (timestampMs === MAX_TIMESTAMP || timestampMs >= 0) this.#search(partition, timestampMs, result);
     // Tiered storage lookups leave the result empty, which means no offset was found.
   }
 
   /** The exclusive upper bound of the offsets that this client may read. */
-  #fetchableEnd(partition: Partition): number {
+  #lastFetchableOffset(partition: Partition): number {
     if (this.#request.replicaId !== CONSUMER_REPLICA_ID) return partition.upperBound('log-end');
     return partition.upperBound(
       this.#request.isolationLevel === READ_COMMITTED ? 'last-stable' : 'high-watermark',
@@ -146,29 +147,29 @@ class ListOffsetsCall {
    * Whether a new leader's high watermark is still below the start of its epoch, so offsets could appear to
    * go backward (KIP-207).
    */
-  #offsetsUnknown(partition: Partition): boolean {
+  #isHighWatermarkLagging(partition: Partition): boolean {
     return (
       this.#request.replicaId === CONSUMER_REPLICA_ID && partition.epochStartOffset > partition.highWatermark
     );
   }
 
-  #unknown(result: Result): void {
+  #setOffsetNotAvailable(result: Result): void {
     result.errorCode =
       this.#context.apiVersion >= FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE
         ? ErrorCode.OFFSET_NOT_AVAILABLE
         : ErrorCode.LEADER_NOT_AVAILABLE;
   }
 
-  #latest(partition: Partition, result: Result): void {
-    if (this.#offsetsUnknown(partition)) {
-      this.#unknown(result);
+  #findLatest(partition: Partition, result: Result): void {
+    if (this.#isHighWatermarkLagging(partition)) {
+      this.#setOffsetNotAvailable(result);
       return;
     }
-    result.offset = this.#fetchableEnd(partition);
+    result.offset = this.#lastFetchableOffset(partition);
     this.#setEpoch(result, partition.leaderEpoch);
   }
 
-  #earliest(partition: Partition, result: Result): void {
+  #findEarliest(partition: Partition, result: Result): void {
     const { log } = partition;
     if (log === null) return;
     result.offset = log.logStartOffset;
@@ -178,11 +179,11 @@ class ListOffsetsCall {
   #search(partition: Partition, timestampMs: number, result: Result): void {
     const { log } = partition;
     if (log === null) return;
-    this.#searching++;
+    this.#pendingSearches++;
     const done = (errorCode: ErrorCode, found: TimestampAndOffset | null): void =>
       this.#context.guard(() => {
-        this.#searching--;
-        this.#found(partition, result, errorCode, found);
+        this.#pendingSearches--;
+        this.#onSearchResult(partition, result, errorCode, found);
         const resume = this.#resume;
         this.#resume = null;
         resume?.();
@@ -191,11 +192,16 @@ class ListOffsetsCall {
     else log.offsetForTimestamp(timestampMs, done);
   }
 
-  #found(partition: Partition, result: Result, errorCode: ErrorCode, found: TimestampAndOffset | null): void {
+  #onSearchResult(
+    partition: Partition,
+    result: Result,
+    errorCode: ErrorCode,
+    found: TimestampAndOffset | null,
+  ): void {
     result.errorCode = errorCode;
     if (errorCode !== ErrorCode.NONE) return;
-    if (found === null || found.offset >= this.#fetchableEnd(partition)) {
-      if (this.#offsetsUnknown(partition)) this.#unknown(result);
+    if (found === null || found.offset >= this.#lastFetchableOffset(partition)) {
+      if (this.#isHighWatermarkLagging(partition)) this.#setOffsetNotAvailable(result);
       return;
     }
     result.timestamp = found.timestampMs;

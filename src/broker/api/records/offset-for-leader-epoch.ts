@@ -13,7 +13,7 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 
-type Wanted = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number];
+type RequestPartition = OffsetForLeaderEpochRequest['topics'][number]['partitions'][number];
 type Result = InputOf<typeof OffsetForLeaderEpochResponse>['topics'][number]['partitions'][number];
 
 export function offsetForLeaderEpochApi(services: Services): ApiHandler {
@@ -31,8 +31,10 @@ export function offsetForLeaderEpochApi(services: Services): ApiHandler {
         const allowed = isBroker || authorizer.authorize(context, AclOperation.DESCRIBE, TOPIC, topic);
         return {
           topic,
-          partitions: partitions.map((wanted) =>
-            allowed ? endOf(services, topic, wanted) : failed(wanted, ErrorCode.TOPIC_AUTHORIZATION_FAILED),
+          partitions: partitions.map((requested) =>
+            allowed
+              ? epochEndOffset(services, topic, requested)
+              : errorResult(requested, ErrorCode.TOPIC_AUTHORIZATION_FAILED),
           ),
         };
       });
@@ -41,21 +43,22 @@ export function offsetForLeaderEpochApi(services: Services): ApiHandler {
   });
 }
 
-function endOf(services: Services, topic: string, wanted: Wanted): Result {
+function epochEndOffset(services: Services, topic: string, requested: RequestPartition): Result {
   const { partitions } = services;
-  const partition = partitions.find(topic, wanted.partition);
-  if (partition === null) return failed(wanted, partitions.whyMissing(topic, wanted.partition));
-  const errorCode = partition.checkLeader(wanted.currentLeaderEpoch);
-  if (errorCode !== ErrorCode.NONE) return failed(wanted, errorCode);
-  const end = partition.log?.endOffsetForEpoch(wanted.leaderEpoch) ?? null;
+  const partition = partitions.find(topic, requested.partition);
+  if (partition === null)
+    return errorResult(requested, partitions.missingPartitionError(topic, requested.partition));
+  const errorCode = partition.checkLeader(requested.currentLeaderEpoch);
+  if (errorCode !== ErrorCode.NONE) return errorResult(requested, errorCode);
+  const end = partition.log?.endOffsetForEpoch(requested.leaderEpoch) ?? null;
   return {
-    partition: wanted.partition,
+    partition: requested.partition,
     errorCode: ErrorCode.NONE,
     leaderEpoch: end?.epoch ?? -1,
     endOffset: end?.endOffset ?? -1,
   };
 }
 
-function failed(wanted: Wanted, errorCode: ErrorCode): Result {
-  return { partition: wanted.partition, errorCode };
+function errorResult(requested: RequestPartition, errorCode: ErrorCode): Result {
+  return { partition: requested.partition, errorCode };
 }

@@ -12,7 +12,7 @@ import type { Partitions } from '../../replicas/partitions.ts';
 /**
  * From this version, the partition leader adds partitions to the transaction instead of the client (KIP-890).
  */
-const FIRST_VERSION_THAT_ADDS = 12;
+const FIRST_VERSION_WITH_IMPLICIT_ADD = 12;
 /** The first version that supports TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 11;
 
@@ -29,7 +29,7 @@ export function isTransactional(records: Buffer | null): boolean {
 }
 
 /** Whether the transactional batches of a request differ in producer id or epoch. */
-export function hasSeveralProducers({ topicData }: ProduceRequest): boolean {
+export function hasMultipleProducers({ topicData }: ProduceRequest): boolean {
   let first: ProducerIdentity | null = null;
   for (const { partitionData } of topicData)
     for (const { records } of partitionData) {
@@ -43,7 +43,7 @@ export function hasSeveralProducers({ topicData }: ProduceRequest): boolean {
 }
 
 /** The result of verifying the transactional batches of a request. */
-export class ProduceVerdict {
+export class VerificationResult {
   readonly #verifications: ReadonlyMap<Partition, PartitionVerification>;
   readonly #codes: VerificationCodes | null;
   readonly #apiVersion: number;
@@ -60,7 +60,7 @@ export class ProduceVerdict {
   }
 
   /** Returns `NONE` if a transactional batch may be appended, using `guardOf(partition)` as its guard. */
-  codeOf(partition: Partition): ErrorCode {
+  errorFor(partition: Partition): ErrorCode {
     const verification = this.#verifications.get(partition);
     if (verification === undefined || !verification.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (!verification.needsCoordinator || this.#codes === null) return ErrorCode.NONE;
@@ -69,7 +69,7 @@ export class ProduceVerdict {
       case ErrorCode.TRANSACTION_ABORTABLE:
         return this.#apiVersion < FIRST_VERSION_WITH_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code;
       case ErrorCode.CONCURRENT_TRANSACTIONS:
-        return this.#apiVersion < FIRST_VERSION_THAT_ADDS ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
+        return this.#apiVersion < FIRST_VERSION_WITH_IMPLICIT_ADD ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
       // Not all producers retry a Produce request that fails with a coordinator error.
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:
         return ErrorCode.NOT_ENOUGH_REPLICAS;
@@ -94,17 +94,17 @@ export function verifyTransaction(
   partitions: Partitions,
   request: ProduceRequest,
   apiVersion: number,
-  nameOf: (topic: ProduceRequest['topicData'][number]) => string,
-  done: (verdict: ProduceVerdict | null) => void,
+  topicName: (topic: ProduceRequest['topicData'][number]) => string,
+  done: (result: VerificationResult | null) => void,
 ): void {
-  const adds = apiVersion >= FIRST_VERSION_THAT_ADDS;
+  const addsPartitions = apiVersion >= FIRST_VERSION_WITH_IMPLICIT_ADD;
   const { transactionalId } = request;
-  if (transactionalId === null || (!adds && !isEnabled())) return done(null);
+  if (transactionalId === null || (!addsPartitions && !isEnabled())) return done(null);
   const verifications = new Map<Partition, PartitionVerification>();
   const topics = new Map<string, number[]>();
   let producer: ProducerIdentity | null = null;
   for (const topic of request.topicData) {
-    const name = nameOf(topic);
+    const name = topicName(topic);
     for (const { index, records } of topic.partitionData) {
       if (records === null || !isTransactional(records)) continue;
       producer ??= producerOf(records);
@@ -113,18 +113,18 @@ export function verifyTransaction(
       if (!Number.isSafeInteger(producer.producerId) || producer.producerId < 0) return done(null);
       const partition = partitions.find(name, index);
       if (partition === null || !partition.isLeader || verifications.has(partition)) continue;
-      const verification = new PartitionVerification(partition, producer, adds);
+      const verification = new PartitionVerification(partition, producer, addsPartitions);
       verifications.set(partition, verification);
       if (!verification.needsCoordinator) continue;
-      const known = topics.get(name);
-      if (known === undefined) topics.set(name, [index]);
-      else known.push(index);
+      const indexes = topics.get(name);
+      if (indexes === undefined) topics.set(name, [index]);
+      else indexes.push(index);
     }
   }
   if (producer === null || topics.size === 0)
-    return done(new ProduceVerdict(verifications, null, apiVersion));
-  return verifier.verify({ transactionalId, producer, topics, adds }, (codes) =>
-    done(new ProduceVerdict(verifications, codes, apiVersion)),
+    return done(new VerificationResult(verifications, null, apiVersion));
+  return verifier.verify({ transactionalId, producer, topics, addsPartitions }, (codes) =>
+    done(new VerificationResult(verifications, codes, apiVersion)),
   );
 }
 

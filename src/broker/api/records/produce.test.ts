@@ -4,7 +4,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { ErrorCode } from '../../../base/errors.ts';
-import type { AppendOutcome } from '../../../log/append-request.ts';
+import type { AppendResult } from '../../../log/append-request.ts';
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts';
 import type { AcknowledgementWaiter } from '../../../replication/acknowledgement.ts';
 import type { LeaderAppend } from '../../../replication/leader-append.ts';
@@ -13,7 +13,7 @@ import type { Services } from '../services.ts';
 import type { ProduceVerification } from './produce-verification.ts';
 import { produceApi } from './produce.ts';
 
-const APPENDED: AppendOutcome = {
+const APPENDED: AppendResult = {
   errorCode: ErrorCode.NONE,
   errorMessage: null,
   recordErrors: [],
@@ -25,9 +25,9 @@ const APPENDED: AppendOutcome = {
 };
 
 /** Starts an acks=all Produce to one stub partition whose append and high watermark the test controls. */
-function waiting() {
+function startProduce() {
   const state = {
-    appended: null as ((outcome: AppendOutcome) => void) | null,
+    appended: null as ((outcome: AppendResult) => void) | null,
     waiters: new Set<AcknowledgementWaiter>(),
     timers: new Set<object>(),
     frameReleased: false,
@@ -37,7 +37,7 @@ function waiting() {
   const partition = {
     topic: 't',
     leaderEpoch: 0,
-    append(_append: LeaderAppend, done: (outcome: AppendOutcome) => void) {
+    append(_append: LeaderAppend, done: (outcome: AppendResult) => void) {
       state.appended = done;
       return ErrorCode.NONE;
     },
@@ -69,13 +69,13 @@ function waiting() {
     },
   }) as unknown as RequestContext;
   let records: Buffer | null = Buffer.alloc(1000);
-  const held = new WeakRef(records);
-  produceApi(services, {} as ProduceVerification).handle(context, requestOf(records));
+  const recordsRef = new WeakRef(records);
+  produceApi(services, {} as ProduceVerification).handle(context, produceRequest(records));
   records = null;
-  return { state, held };
+  return { state, held: recordsRef };
 }
 
-function requestOf(records: Buffer): ProduceRequest {
+function produceRequest(records: Buffer): ProduceRequest {
   return {
     transactionalId: null,
     acks: -1,
@@ -87,18 +87,18 @@ function requestOf(records: Buffer): ProduceRequest {
 test('a request waiting for acknowledgment does not retain its records', async () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
-  const { state, held } = waiting();
+  const { state, held: recordsRef } = startProduce();
   state.appended?.(APPENDED);
   state.appended = null;
   await nextIteration();
   collectGarbage();
   assert.equal(state.waiters.size, 1, 'the request is still waiting');
   assert.equal(state.frameReleased, true);
-  assert.equal(held.deref(), undefined, 'the frame was garbage collected');
+  assert.equal(recordsRef.deref(), undefined, 'the frame was garbage collected');
 });
 
 test('a request whose connection closes during the append does not wait for acknowledgment', () => {
-  const { state } = waiting();
+  const { state } = startProduce();
   state.cancelled = true;
   state.onCancelled?.();
   state.appended?.(APPENDED);

@@ -13,7 +13,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import { finishSteps, type Steps, type Wait } from '../../../base/steps.ts';
 import { Timer } from '../../../base/timer-wheel.ts';
-import type { AppendOutcome } from '../../../log/append-request.ts';
+import type { AppendResult } from '../../../log/append-request.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ProduceRequest, ProduceResponse } from '../../../protocol/messages/produce.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
@@ -26,9 +26,9 @@ import { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import {
-  hasSeveralProducers,
+  hasMultipleProducers,
   isTransactional,
-  type ProduceVerdict,
+  type VerificationResult,
   type ProduceVerification,
   verifyTransaction,
 } from './produce-verification.ts';
@@ -42,21 +42,21 @@ const ADMIN_CLIENT_ID = '__admin_client';
  * Requests up to this size are processed in a single event loop iteration; larger ones are processed in
  * steps.
  */
-const MAX_PARTITIONS_AT_ONCE = 32;
+const MAX_INLINE_PARTITIONS = 32;
 /**
  * Maximum in-flight appends for a request processed in steps, since the thread pool may complete all of them
  * in the same event loop iteration.
  */
-const MAX_APPENDING = 64;
+const MAX_IN_FLIGHT_APPENDS = 64;
 /** Minimum interval between checks for a pending flush once the request timeout has expired. */
-const FLUSH_WAIT_MS = 10;
+const MIN_FLUSH_CHECK_INTERVAL_MS = 10;
 
 type Response = InputOf<typeof ProduceResponse>;
 type Context = RequestContext<Response>;
 type TopicData = ProduceRequest['topicData'][number];
-type Results = Response['responses'][number]['partitionResponses'][number];
+type PartitionResponse = Response['responses'][number]['partitionResponses'][number];
 /** A partition's response, filled in as the append progresses. */
-type Result = { -readonly [K in keyof Results]: Results[K] } & { errorCode: number };
+type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] } & { errorCode: number };
 
 export function produceApi(services: Services, verification: ProduceVerification): ApiHandler {
   // Large requests share one runner, so together they block the event loop no longer than a single one would.
@@ -72,23 +72,30 @@ export function produceApi(services: Services, verification: ProduceVerification
     keepsFrame: true,
     handle(context, request) {
       const call = new ProduceCall(services, context, request);
-      if (request.transactionalId === null || call.isRefused) return call.start(request, runner, null);
+      if (request.transactionalId === null || call.isRejected) return call.start(request, runner, null);
       // Topics that the client may not write to must not be added to the transaction.
-      const nameOf = (topic: TopicData): string => {
-        const { name, errorCode } = call.nameOf(topic);
+      const writableTopicName = (topic: TopicData): string => {
+        const { name, errorCode } = call.resolveTopic(topic);
         return errorCode === ErrorCode.NONE ? name : '';
       };
       let isWaiting = false;
-      verifyTransaction(verification, services.partitions, request, context.apiVersion, nameOf, (verdict) => {
-        if (!isWaiting) return call.start(request, runner, verdict);
-        return context.guard(() => {
-          context.holdsLater = false;
-          call.start(request, runner, verdict);
-          if (!context.holdsLater) context.letLaterPass();
-        });
-      });
+      verifyTransaction(
+        verification,
+        services.partitions,
+        request,
+        context.apiVersion,
+        writableTopicName,
+        (result) => {
+          if (!isWaiting) return call.start(request, runner, result);
+          return context.guard(() => {
+            context.blocksLaterRequests = false;
+            call.start(request, runner, result);
+            if (!context.blocksLaterRequests) context.unblockLaterRequests();
+          });
+        },
+      );
       isWaiting = !call.hasStarted;
-      if (isWaiting) context.holdsLater = true;
+      if (isWaiting) context.blocksLaterRequests = true;
     },
   });
 }
@@ -104,15 +111,15 @@ class ProduceCall extends Timer {
   readonly nowMs: number;
   readonly #timeoutMs: number;
   readonly #responses: Response['responses'][number][] = [];
-  readonly #waiting: PartitionAppend[] = [];
+  readonly #ackWaiters: PartitionAppend[] = [];
   readonly #hints: LeaderHints | null;
-  readonly #wholeError: ErrorCode;
-  #appending = 1;
+  readonly #requestError: ErrorCode;
+  #pendingAppends = 1;
   #resume: (() => void) | null = null;
-  #unacknowledged = 0;
+  #pendingAcks = 0;
   #failed = false;
-  #released = false;
-  #verdict: ProduceVerdict | null = null;
+  #appendsComplete = false;
+  #verification: VerificationResult | null = null;
   /** Whether `start` has been called. */
   hasStarted = false;
 
@@ -123,7 +130,7 @@ class ProduceCall extends Timer {
     this.acks = request.acks;
     this.nowMs = services.clock.wallMs();
     this.#timeoutMs = Math.max(0, request.timeoutMs);
-    this.#wholeError = this.#checkWhole(request);
+    this.#requestError = this.#validateRequest(request);
     this.#hints =
       context.apiVersion >= FIRST_VERSION_WITH_LEADER_HINTS
         ? new LeaderHints(services.view, context.connection.listener)
@@ -135,21 +142,21 @@ class ProduceCall extends Timer {
    * which preserves per-partition ordering.
    * @param verification the coordinator's result if the request starts a transaction in any partition.
    */
-  start(request: ProduceRequest, runner: StepRunner, verdict: ProduceVerdict | null): void {
+  start(request: ProduceRequest, runner: StepRunner, verification: VerificationResult | null): void {
     const { context } = this;
     this.hasStarted = true;
-    this.#verdict = verdict;
+    this.#verification = verification;
     const steps = this.#startTopics(request);
     const count = request.topicData.reduce((sum, { partitionData }) => sum + partitionData.length, 0);
-    if (count <= MAX_PARTITIONS_AT_ONCE) {
+    if (count <= MAX_INLINE_PARTITIONS) {
       finishSteps(steps);
-      this.appended();
+      this.onAppendComplete();
       return;
     }
-    context.holdsLater = true;
+    context.blocksLaterRequests = true;
     runner.run(steps, (error) => {
-      context.letLaterPass();
-      if (error === null) context.guard(() => this.appended());
+      context.unblockLaterRequests();
+      if (error === null) context.guard(() => this.onAppendComplete());
       else context.fail(error);
     });
   }
@@ -159,7 +166,7 @@ class ProduceCall extends Timer {
   }
 
   /** Returns an error that applies to every partition, or `NONE`. */
-  #checkWhole(request: ProduceRequest): ErrorCode {
+  #validateRequest(request: ProduceRequest): ErrorCode {
     const { transactionalId, topicData } = request;
     if (topicData.some((topic) => topic.partitionData.some(({ records }) => isTransactional(records)))) {
       const { authorizer } = this.services;
@@ -172,43 +179,43 @@ class ProduceCall extends Timer {
           transactionalId,
         );
       if (!mayWrite) return ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-      if (hasSeveralProducers(request)) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+      if (hasMultipleProducers(request)) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
     }
     return this.acks < ACKS_ALL || this.acks > 1 ? ErrorCode.INVALID_REQUIRED_ACKS : ErrorCode.NONE;
   }
 
   /** Whether the entire request is rejected, in which case verification is skipped. */
-  get isRefused(): boolean {
-    return this.#wholeError !== ErrorCode.NONE;
+  get isRejected(): boolean {
+    return this.#requestError !== ErrorCode.NONE;
   }
 
   *#startTopic(topic: TopicData): Steps<void> {
-    const named = this.nameOf(topic);
-    const topicError = this.isRefused ? this.#wholeError : named.errorCode;
+    const resolved = this.resolveTopic(topic);
+    const topicError = this.isRejected ? this.#requestError : resolved.errorCode;
     const results: Result[] = [];
     for (const { index, records } of topic.partitionData) {
       const result: Result = { index, errorCode: topicError, baseOffset: -1 };
       results.push(result);
       if (topicError !== ErrorCode.NONE) this.#failed = true;
-      else this.#startPartition(named.name, result, records);
-      yield this.#appending <= MAX_APPENDING ? undefined : this.#appendEnds();
+      else this.#startPartition(resolved.name, result, records);
+      yield this.#pendingAppends <= MAX_IN_FLIGHT_APPENDS ? undefined : this.#waitForAppend();
     }
     this.#responses.push({ name: topic.name, topicId: topic.topicId, partitionResponses: results });
   }
 
-  #appendEnds(): Wait {
+  #waitForAppend(): Wait {
     return (resume) => {
       this.#resume = resume;
     };
   }
 
   /** Resolves a topic's name and checks that the client may write to it. */
-  nameOf(topic: TopicData): { readonly name: string; readonly errorCode: ErrorCode } {
+  resolveTopic(topic: TopicData): { readonly name: string; readonly errorCode: ErrorCode } {
     let { name } = topic;
     if (this.context.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS) {
-      const known = this.services.view.image.topics.byId(topic.topicId);
-      if (known === undefined) return { name: '', errorCode: ErrorCode.UNKNOWN_TOPIC_ID };
-      name = known.name;
+      const topicImage = this.services.view.image.topics.byId(topic.topicId);
+      if (topicImage === undefined) return { name: '', errorCode: ErrorCode.UNKNOWN_TOPIC_ID };
+      name = topicImage.name;
     }
     if (!this.services.authorizer.authorize(this.context, AclOperation.WRITE, ResourceType.TOPIC, name)) {
       return { name, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
@@ -234,23 +241,23 @@ class ProduceCall extends Timer {
   #startPartition(topic: string, result: Result, records: Buffer | null): void {
     const partition = this.services.partitions.find(topic, result.index);
     if (partition === null) {
-      this.#refuse(topic, result, this.services.partitions.whyMissing(topic, result.index));
+      this.#reject(topic, result, this.services.partitions.missingPartitionError(topic, result.index));
       return;
     }
     if (records === null || records.length === 0) {
-      this.#refuse(topic, result, ErrorCode.INVALID_RECORD);
+      this.#reject(topic, result, ErrorCode.INVALID_RECORD);
       return;
     }
-    const verdict = this.#verdict !== null && isTransactional(records) ? this.#verdict : null;
-    const rejection = verdict?.codeOf(partition) ?? ErrorCode.NONE;
+    const verification = this.#verification !== null && isTransactional(records) ? this.#verification : null;
+    const rejection = verification?.errorFor(partition) ?? ErrorCode.NONE;
     if (rejection !== ErrorCode.NONE) {
       if (partition.isLeader) this.services.counters.failedTransactionVerifications++;
-      partition.log?.turnedAway(records);
-      this.#refuse(topic, result, rejection);
+      partition.log?.onAppendRejected(records);
+      this.#reject(topic, result, rejection);
       return;
     }
-    const item = new PartitionAppend(this, partition, result, records.length);
-    this.#appending++;
+    const append = new PartitionAppend(this, partition, result, records.length);
+    this.#pendingAppends++;
     const errorCode = partition.append(
       {
         buffer: records,
@@ -260,17 +267,17 @@ class ProduceCall extends Timer {
         produceVersion: this.context.apiVersion,
         nowMs: this.nowMs,
         acks: this.acks,
-        guard: verdict?.guardOf(partition),
+        guard: verification?.guardOf(partition),
       },
-      (outcome) => this.context.guard(() => item.onAppended(outcome)),
+      (outcome) => this.context.guard(() => append.onAppended(outcome)),
     );
     if (errorCode === ErrorCode.NONE) return;
-    this.#appending--;
-    if (verdict !== null) partition.log?.turnedAway(records);
-    this.#refuse(topic, result, errorCode);
+    this.#pendingAppends--;
+    if (verification !== null) partition.log?.onAppendRejected(records);
+    this.#reject(topic, result, errorCode);
   }
 
-  #refuse(topic: string, result: Result, errorCode: ErrorCode): void {
+  #reject(topic: string, result: Result, errorCode: ErrorCode): void {
     result.errorCode = errorCode;
     this.#failed = true;
     if (errorCode !== ErrorCode.NOT_LEADER_OR_FOLLOWER || this.#hints === null) return;
@@ -278,45 +285,45 @@ class ProduceCall extends Timer {
   }
 
   /** Called when an append completes, and once when `start` finishes. */
-  appended(): void {
-    this.#appending--;
+  onAppendComplete(): void {
+    this.#pendingAppends--;
     const resume = this.#resume;
     this.#resume = null;
     resume?.();
-    if (this.#appending > 0) return;
-    this.#verdict = null;
-    this.#released = true;
-    if (this.#unacknowledged === 0) {
-      this.#answer();
+    if (this.#pendingAppends > 0) return;
+    this.#verification = null;
+    this.#appendsComplete = true;
+    if (this.#pendingAcks === 0) {
+      this.#respond();
       return;
     }
     this.context.releaseFrame();
     if (this.context.cancelled) {
       // The connection closed during the append, so `onCancelled` would never be called.
-      this.#giveUp(ErrorCode.NONE);
+      this.#abandonPendingAcks(ErrorCode.NONE);
       return;
     }
-    this.services.counters.acknowledgementsDelayed++;
+    this.services.counters.acksDelayed++;
     this.services.wheel.schedule(this, this.services.clock.monotonicMs() + this.#timeoutMs);
-    this.context.onCancelled = () => this.#giveUp(ErrorCode.NONE);
+    this.context.onCancelled = () => this.#abandonPendingAcks(ErrorCode.NONE);
   }
 
   /** Registers an acks=all append that is waiting for the high watermark. */
-  wait(item: PartitionAppend): void {
-    this.#waiting.push(item);
-    this.#unacknowledged++;
+  addPendingAck(append: PartitionAppend): void {
+    this.#ackWaiters.push(append);
+    this.#pendingAcks++;
   }
 
   /** Called when an append registered with `addPendingAck` has its result. */
-  acknowledged(): void {
-    if (--this.#unacknowledged > 0 || !this.#released) return;
+  onAckComplete(): void {
+    if (--this.#pendingAcks > 0 || !this.#appendsComplete) return;
     this.services.wheel.cancel(this);
-    this.#answer();
+    this.#respond();
   }
 
   /** Called when a partition's append or acknowledgment fails. */
-  failed(item: PartitionAppend, errorCode: ErrorCode): void {
-    this.#refuse(item.partition.topic, item.result, errorCode);
+  onPartitionError(append: PartitionAppend, errorCode: ErrorCode): void {
+    this.#reject(append.partition.topic, append.result, errorCode);
     this.services.counters.failedAppends++;
   }
 
@@ -324,34 +331,34 @@ class ProduceCall extends Timer {
    * Extends the timer and returns true if a local flush is pending. The request timeout covers replication
    * only; the local disk has until the context's deadline.
    */
-  #isFlushing(): boolean {
+  #extendIfFlushing(): boolean {
     const nowMs = this.services.clock.monotonicMs();
     const { deadlineMs, receivedMs } = this.context;
-    if (nowMs >= deadlineMs || !this.#waiting.some((item) => item.isFlushing)) return false;
-    const waitMs = Math.max(FLUSH_WAIT_MS, nowMs - receivedMs);
+    if (nowMs >= deadlineMs || !this.#ackWaiters.some((append) => append.isFlushing)) return false;
+    const waitMs = Math.max(MIN_FLUSH_CHECK_INTERVAL_MS, nowMs - receivedMs);
     this.services.wheel.schedule(this, Math.min(deadlineMs, nowMs + waitMs));
     return true;
   }
 
   override onDeadline(): void {
     this.context.guard(() => {
-      if (this.#isFlushing()) return;
-      this.#giveUp(ErrorCode.REQUEST_TIMED_OUT);
-      this.#answer();
+      if (this.#extendIfFlushing()) return;
+      this.#abandonPendingAcks(ErrorCode.REQUEST_TIMED_OUT);
+      this.#respond();
     });
   }
 
-  #giveUp(errorCode: ErrorCode): void {
+  #abandonPendingAcks(errorCode: ErrorCode): void {
     this.services.wheel.cancel(this);
-    for (const item of this.#waiting) {
-      if (!item.queued) continue;
-      item.partition.giveUp(item);
-      item.result.errorCode = errorCode;
+    for (const append of this.#ackWaiters) {
+      if (!append.queued) continue;
+      append.partition.cancelAcknowledgement(append);
+      append.result.errorCode = errorCode;
       this.#failed = true;
     }
   }
 
-  #answer(): void {
+  #respond(): void {
     const { context, services } = this;
     if (context.cancelled) {
       context.releaseFrame();
@@ -361,7 +368,7 @@ class ProduceCall extends Timer {
     context.throttleMs = services.quotas.produceThrottleMs(context);
     if (this.acks === 0) {
       if (this.#failed) context.closeConnection();
-      else context.settleSilently();
+      else context.completeWithoutResponse();
       return;
     }
     context.respond({
@@ -395,22 +402,22 @@ class PartitionAppend extends AcknowledgementWaiter {
     return this.queued && log !== null && log.acknowledgedEndOffset < this.endOffset;
   }
 
-  onAppended(outcome: AppendOutcome): void {
+  onAppended(outcome: AppendResult): void {
     const { result } = this;
     result.baseOffset = outcome.baseOffset;
     result.logAppendTimeMs = outcome.logAppendTimeMs;
     // On failure, Kafka returns the log start offset only with per-record errors.
     if (outcome.errorCode === ErrorCode.NONE || outcome.recordErrors.length > 0)
       result.logStartOffset = outcome.logStartOffset;
-    if (outcome.errorCode !== ErrorCode.NONE) this.#refused(outcome);
-    else this.#accepted(outcome);
-    this.#call.appended();
+    if (outcome.errorCode !== ErrorCode.NONE) this.#onRejected(outcome);
+    else this.#onAccepted(outcome);
+    this.#call.onAppendComplete();
   }
 
-  #refused(outcome: AppendOutcome): void {
+  #onRejected(outcome: AppendResult): void {
     // An append in flight when the replica stopped fails on the closing log. That is not a disk failure.
     if (outcome.errorCode === ErrorCode.KAFKA_STORAGE_ERROR && this.partition.stopped) {
-      this.#call.failed(this, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      this.#call.onPartitionError(this, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       return;
     }
     this.result.errorMessage = outcome.errorMessage;
@@ -420,10 +427,10 @@ class PartitionAppend extends AcknowledgementWaiter {
         batchIndexErrorMessage: message,
       }));
     }
-    this.#call.failed(this, outcome.errorCode);
+    this.#call.onPartitionError(this, outcome.errorCode);
   }
 
-  #accepted(outcome: AppendOutcome): void {
+  #onAccepted(outcome: AppendResult): void {
     if (!outcome.duplicate) {
       const { counters } = this.#call.services;
       counters.recordsAppended += outcome.endOffset - outcome.baseOffset;
@@ -431,15 +438,15 @@ class PartitionAppend extends AcknowledgementWaiter {
     }
     if (this.#call.acks !== ACKS_ALL) return;
     this.endOffset = outcome.endOffset;
-    const known = this.partition.awaitAcknowledgement(this, this.#leaderEpoch);
-    if (known === null) this.#call.wait(this);
-    else if (known !== ErrorCode.NONE) this.#call.failed(this, known);
+    const immediateResult = this.partition.awaitAcknowledgement(this, this.#leaderEpoch);
+    if (immediateResult === null) this.#call.addPendingAck(this);
+    else if (immediateResult !== ErrorCode.NONE) this.#call.onPartitionError(this, immediateResult);
   }
 
   override onAcknowledged(errorCode: ErrorCode): void {
     this.#call.context.guard(() => {
-      if (errorCode !== ErrorCode.NONE) this.#call.failed(this, errorCode);
-      this.#call.acknowledged();
+      if (errorCode !== ErrorCode.NONE) this.#call.onPartitionError(this, errorCode);
+      this.#call.onAckComplete();
     });
   }
 }

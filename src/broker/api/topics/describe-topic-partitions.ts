@@ -19,7 +19,7 @@ import type { Services } from '../services.ts';
 import { Reachability } from './topic-description.ts';
 
 type Response = InputOf<typeof DescribeTopicPartitionsResponse>;
-type TopicAnswer = Response['topics'][number];
+type TopicResponse = Response['topics'][number];
 type Cursor = NonNullable<Response['nextCursor']>;
 
 export function describeTopicPartitionsApi(services: Services): ApiHandler {
@@ -31,18 +31,27 @@ export function describeTopicPartitionsApi(services: Services): ApiHandler {
     response: DescribeTopicPartitionsResponse,
     handle(context, request) {
       const { cursor } = request;
-      const all = request.topics.length === 0;
-      const named = request.topics.map(({ name }) => name);
-      if (cursor !== null && (cursor.partitionIndex < 0 || (!all && !named.includes(cursor.topicName)))) {
-        const topics = named.map((name) => ({ errorCode: ErrorCode.INVALID_REQUEST, name, partitions: [] }));
+      const isAllTopics = request.topics.length === 0;
+      const requestedNames = request.topics.map(({ name }) => name);
+      if (
+        cursor !== null &&
+        (cursor.partitionIndex < 0 || (!isAllTopics && !requestedNames.includes(cursor.topicName)))
+      ) {
+        const topics = requestedNames.map((name) => ({
+          errorCode: ErrorCode.INVALID_REQUEST,
+          name,
+          partitions: [],
+        }));
         context.respond({ topics });
         return;
       }
       const existing = (): string[] => [...services.view.image.topics.all()].map(({ name }) => name);
       const from = cursor?.topicName ?? '';
-      const names = [...new Set(all ? existing() : named)].filter((name) => name >= from).sort();
+      const names = [...new Set(isAllTopics ? existing() : requestedNames)]
+        .filter((name) => name >= from)
+        .sort();
       const page = new Page(services, context, request, cursor);
-      for (const name of names) if (!page.add(name, all)) break;
+      for (const name of names) if (!page.add(name, isAllTopics)) break;
       context.respond({ topics: page.topics, nextCursor: page.nextCursor });
     },
   });
@@ -50,7 +59,7 @@ export function describeTopicPartitionsApi(services: Services): ApiHandler {
 
 /** Accumulates one page of the response. */
 class Page {
-  readonly topics: TopicAnswer[] = [];
+  readonly topics: TopicResponse[] = [];
   nextCursor: Cursor | null = null;
   readonly #services: Services;
   readonly #context: RequestContext;
@@ -70,18 +79,18 @@ class Page {
     this.#cursor = cursor;
     this.#remaining = Math.max(
       1,
-      Math.min(request.responsePartitionLimit, services.limits.maxPartitionsPerAnswer),
+      Math.min(request.responsePartitionLimit, services.limits.maxPartitionsPerResponse),
     );
   }
 
   /** Adds as many of a topic's partitions as fit. Returns false when the page is full. */
-  add(name: string, all: boolean): boolean {
+  add(name: string, isAllTopics: boolean): boolean {
     const { authorizer, view } = this.#services;
-    const mayDescribe = all
+    const mayDescribe = isAllTopics
       ? authorizer.permits(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name)
       : authorizer.authorize(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name);
     if (!mayDescribe) {
-      if (!all) this.topics.push(failed(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
+      if (!isAllTopics) this.topics.push(topicError(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
       return true;
     }
     const topic = view.image.topics.byName(name);
@@ -94,7 +103,7 @@ class Page {
         ResourceType.TOPIC,
         name,
       );
-      this.topics.push({ ...failed(name, errorCode), topicAuthorizedOperations });
+      this.topics.push({ ...topicError(name, errorCode), topicAuthorizedOperations });
       return true;
     }
     if (this.#remaining <= 0) {
@@ -103,7 +112,7 @@ class Page {
     }
     const first = this.#cursor?.topicName === name ? this.#cursor.partitionIndex : 0;
     const end = Math.min(topic.partitionCount, first + this.#remaining);
-    const partitions: TopicAnswer['partitions'][number][] = [];
+    const partitions: TopicResponse['partitions'][number][] = [];
     for (let index = first; index < end; index++) {
       const registration = topic.partition(index);
       if (registration === undefined) continue;
@@ -128,6 +137,6 @@ class Page {
   }
 }
 
-function failed(name: string, errorCode: ErrorCode): TopicAnswer {
+function topicError(name: string, errorCode: ErrorCode): TopicResponse {
   return { errorCode, name, isInternal: isInternalTopic(name), partitions: [] };
 }

@@ -23,7 +23,7 @@ import { isValidTopicName } from '../../../metadata/topic-names.ts';
 import { isInternalTopic } from '../../../metadata/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { encodeInSteps, MAX_PARTITIONS_AT_ONCE } from './metadata-pieces.ts';
+import { encodeInSteps, MAX_PARTITIONS_PER_STEP } from './metadata-pieces.ts';
 import { controllerIdFor, Reachability } from './topic-description.ts';
 
 /** Maximum wait for auto-created topics. Clients retry on LEADER_NOT_AVAILABLE. */
@@ -34,11 +34,11 @@ const NO_OPERATIONS = -2147483648;
 
 type Response = InputOf<typeof MetadataResponse>;
 type Context = RequestContext<Response>;
-type TopicAnswer = Response['topics'][number];
+type TopicResponse = Response['topics'][number];
 type RequestTopic = NonNullable<MetadataRequest['topics']>[number];
 
 /** An existing topic, or the error response for one that cannot be described. */
-type Item = TopicImage | TopicAnswer;
+type TopicOrError = TopicImage | TopicResponse;
 
 export function metadataApi(services: Services, offsetsTopic: NewTopicSettings): ApiHandler {
   // Large responses share one runner, so together they block the event loop no longer than a single one
@@ -57,7 +57,7 @@ export function metadataApi(services: Services, offsetsTopic: NewTopicSettings):
 }
 
 /** Dependencies shared by all Metadata requests. */
-interface Shared {
+interface MetadataDeps {
   readonly services: Services;
   readonly runner: StepRunner;
   /** Settings for creating `__consumer_offsets`. */
@@ -75,7 +75,7 @@ class MetadataCall {
   /** Auto-creation errors by topic name. */
   readonly #creationErrors = new Map<string, ErrorCode>();
 
-  constructor({ services, runner, offsetsTopic }: Shared, context: Context, request: MetadataRequest) {
+  constructor({ services, runner, offsetsTopic }: MetadataDeps, context: Context, request: MetadataRequest) {
     this.#services = services;
     this.#runner = runner;
     this.#offsetsTopic = offsetsTopic;
@@ -85,9 +85,9 @@ class MetadataCall {
   }
 
   start(): void {
-    const topics = this.#wanted();
+    const topics = this.#requestedTopics();
     if (topics === null) {
-      this.#answer(this.#allTopics());
+      this.#respondWithTopics(this.#allTopics());
       return;
     }
     if (topics.some((topic) => this.#isInvalid(topic))) {
@@ -98,13 +98,13 @@ class MetadataCall {
       });
       return;
     }
-    const missing = this.#missing(topics);
-    if (missing.length === 0) this.#answer(this.#describe(topics));
+    const missing = this.#topicsToCreate(topics);
+    if (missing.length === 0) this.#respondWithTopics(this.#resolveTopics(topics));
     else this.#createAndRespond(topics, missing);
   }
 
   /** Returns null if all topics are requested. */
-  #wanted(): readonly RequestTopic[] | null {
+  #requestedTopics(): readonly RequestTopic[] | null {
     const { topics } = this.#request;
     return topics === null || (this.#context.apiVersion === 0 && topics.length === 0) ? null : topics;
   }
@@ -116,15 +116,15 @@ class MetadataCall {
   }
 
   /** Returns the names of the topics to auto-create before responding. */
-  #missing(topics: readonly RequestTopic[]): string[] {
+  #topicsToCreate(topics: readonly RequestTopic[]): string[] {
     const { limits, view, authorizer } = this.#services;
     if (!limits.autoCreateTopics || !this.#request.allowAutoTopicCreation) return [];
     const missing = new Set<string>();
     for (const { name, topicId } of topics) {
       if (name === null || topicId !== ZERO_UUID || view.image.topics.byName(name) !== undefined) continue;
       // Other internal topics are never auto-created by a Metadata request.
-      const isForeign = isInternalTopic(name) && name !== this.#offsetsTopic.name;
-      if (!isValidTopicName(name) || isForeign || !this.#mayDescribe(name)) continue;
+      const isOtherInternalTopic = isInternalTopic(name) && name !== this.#offsetsTopic.name;
+      if (!isValidTopicName(name) || isOtherInternalTopic || !this.#mayDescribe(name)) continue;
       if (mayCreateTopic(authorizer, this.#context, name)) missing.add(name);
       else this.#creationErrors.set(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     }
@@ -135,13 +135,13 @@ class MetadataCall {
     const services = this.#services;
     const context = this.#context;
     let waiting = true;
-    const answer = (): void => {
+    const complete = (): void => {
       if (!waiting) return;
       waiting = false;
       services.wheel.cancel(timer);
-      if (!context.cancelled) context.guard(() => this.#answer(this.#describe(topics)));
+      if (!context.cancelled) context.guard(() => this.#respondWithTopics(this.#resolveTopics(topics)));
     };
-    const timer = new CallbackTimer(answer);
+    const timer = new CallbackTimer(complete);
     const deadlineMs = Math.min(context.deadlineMs, context.receivedMs + MAX_CREATION_WAIT_MS);
     services.wheel.schedule(timer, deadlineMs);
     const settings = missing.map((name) =>
@@ -150,9 +150,9 @@ class MetadataCall {
     createMissingTopics(services, this.#context, settings, (errors) => {
       for (const [name, errorCode] of errors) this.#creationErrors.set(name, errorCode);
       services.view.wait(() => {
-        if (waiting && !missing.every((name) => this.#creationErrors.has(name) || this.#isServed(name)))
+        if (waiting && !missing.every((name) => this.#creationErrors.has(name) || this.#isReady(name)))
           return false;
-        answer();
+        complete();
         return true;
       });
     });
@@ -162,7 +162,7 @@ class MetadataCall {
    * Whether every partition of the topic has a leader, and this broker has assumed leadership of those
    * assigned to it.
    */
-  #isServed(name: string): boolean {
+  #isReady(name: string): boolean {
     const { view, partitions, nodeId } = this.#services;
     const topic = view.image.topics.byName(name);
     if (topic === undefined) return false;
@@ -182,9 +182,9 @@ class MetadataCall {
     );
   }
 
-  #allTopics(): Item[] {
+  #allTopics(): TopicOrError[] {
     const { authorizer, view } = this.#services;
-    const items: Item[] = [];
+    const items: TopicOrError[] = [];
     for (const topic of view.image.topics.all()) {
       if (authorizer.permits(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic.name))
         items.push(topic);
@@ -192,8 +192,8 @@ class MetadataCall {
     return items;
   }
 
-  #describe(topics: readonly RequestTopic[]): Item[] {
-    const answers: Item[] = [];
+  #resolveTopics(topics: readonly RequestTopic[]): TopicOrError[] {
+    const items: TopicOrError[] = [];
     const seen = new Set<string>();
     // If any topic is requested by id, names are ignored.
     const byId = topics.some(({ topicId }) => topicId !== ZERO_UUID);
@@ -201,12 +201,12 @@ class MetadataCall {
       const key = byId ? topicId : (name ?? '');
       if (seen.has(key) || (byId && topicId === ZERO_UUID)) continue;
       seen.add(key);
-      answers.push(byId || name === null ? this.#byId(topicId) : this.#byName(name));
+      items.push(byId || name === null ? this.#byId(topicId) : this.#byName(name));
     }
-    return answers;
+    return items;
   }
 
-  #byId(topicId: string): Item {
+  #byId(topicId: string): TopicOrError {
     const topic = this.#services.view.image.topics.byId(topicId);
     if (topic === undefined) {
       return {
@@ -221,7 +221,7 @@ class MetadataCall {
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, name: null, topicId, partitions: [] };
   }
 
-  #byName(name: string): Item {
+  #byName(name: string): TopicOrError {
     if (!this.#mayDescribe(name)) {
       return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, name, partitions: [] };
     }
@@ -241,12 +241,12 @@ class MetadataCall {
   }
 
   /** Describes a topic with the partitions in `[from, end)`. */
-  readonly #topic = (topic: TopicImage, from: number, end: number): TopicAnswer => {
-    const knowsListenerError = this.#context.apiVersion >= FIRST_VERSION_WITH_LISTENER_ERROR;
+  readonly #describeTopic = (topic: TopicImage, from: number, end: number): TopicResponse => {
+    const supportsListenerError = this.#context.apiVersion >= FIRST_VERSION_WITH_LISTENER_ERROR;
     const partitions = [];
     for (let index = from; index < end; index++) {
       const registration = topic.partition(index) as PartitionRegistration;
-      partitions.push(this.#reachability.describe(index, registration, knowsListenerError));
+      partitions.push(this.#reachability.describe(index, registration, supportsListenerError));
     }
     return {
       errorCode: ErrorCode.NONE,
@@ -259,26 +259,28 @@ class MetadataCall {
   };
 
   /** Responds immediately, or in steps if the response is large. */
-  #answer(items: readonly Item[]): void {
+  #respondWithTopics(items: readonly TopicOrError[]): void {
     let partitions = items.length;
     for (const item of items) if (item instanceof TopicImage) partitions += item.partitionCount;
-    if (partitions > MAX_PARTITIONS_AT_ONCE) return this.#answerInSteps(items);
+    if (partitions > MAX_PARTITIONS_PER_STEP) return this.#respondInSteps(items);
     return this.#respond(
-      items.map((item) => (item instanceof TopicImage ? this.#topic(item, 0, item.partitionCount) : item)),
+      items.map((item) =>
+        item instanceof TopicImage ? this.#describeTopic(item, 0, item.partitionCount) : item,
+      ),
     );
   }
 
-  #answerInSteps(items: readonly Item[]): void {
+  #respondInSteps(items: readonly TopicOrError[]): void {
     const context = this.#context;
     // Cache every broker's reachability now so that the response stays consistent if brokers change between
     // steps.
-    for (const id of this.#services.view.image.cluster.brokers.keys()) this.#reachability.reaches(id);
+    for (const id of this.#services.view.image.cluster.brokers.keys()) this.#reachability.isReachable(id);
     const steps = encodeInSteps({
-      envelope: this.#body([]),
+      envelope: this.#buildResponse([]),
       version: context.apiVersion,
       correlationId: context.correlationId,
       items,
-      describe: this.#topic,
+      describe: this.#describeTopic,
       isCancelled: () => context.cancelled,
     });
     this.#runner.run(steps, (error, parts) => {
@@ -287,11 +289,11 @@ class MetadataCall {
     });
   }
 
-  #respond(topics: readonly TopicAnswer[]): void {
-    this.#context.respond(this.#body(topics));
+  #respond(topics: readonly TopicResponse[]): void {
+    this.#context.respond(this.#buildResponse(topics));
   }
 
-  #body(topics: readonly TopicAnswer[]): Response {
+  #buildResponse(topics: readonly TopicResponse[]): Response {
     const { view, clusterId } = this.#services;
     const { listener } = this.#context.connection;
     return {

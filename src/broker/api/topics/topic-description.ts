@@ -22,7 +22,7 @@ export class Reachability {
   readonly #view: MetadataCache;
   readonly #listener: string;
   /** Online log directories by broker id, or null if the broker is unreachable. */
-  readonly #known = new Map<number, readonly Uuid[] | null>();
+  readonly #directoriesByBroker = new Map<number, readonly Uuid[] | null>();
 
   constructor(view: MetadataCache, listener: string) {
     this.#view = view;
@@ -30,16 +30,16 @@ export class Reachability {
   }
 
   /** Whether the broker is unfenced and has an endpoint on the listener. */
-  reaches(brokerId: number): boolean {
+  isReachable(brokerId: number): boolean {
     return this.#directoriesOf(brokerId) !== null;
   }
 
   #directoriesOf(brokerId: number): readonly Uuid[] | null {
-    let directories = this.#known.get(brokerId);
+    let directories = this.#directoriesByBroker.get(brokerId);
     if (directories === undefined) {
-      const reached = this.#view.node(brokerId, this.#listener) !== null;
-      directories = reached ? (this.#view.image.cluster.broker(brokerId)?.logDirs ?? []) : null;
-      this.#known.set(brokerId, directories);
+      const reachable = this.#view.node(brokerId, this.#listener) !== null;
+      directories = reachable ? (this.#view.image.cluster.broker(brokerId)?.logDirs ?? []) : null;
+      this.#directoriesByBroker.set(brokerId, directories);
     }
     return directories;
   }
@@ -54,17 +54,17 @@ export class Reachability {
   describe(
     partitionIndex: number,
     registration: PartitionRegistration,
-    knowsListenerError: boolean,
+    supportsListenerError: boolean,
   ): PartitionDescription {
     const { leader, leaderEpoch, replicas, isr } = registration;
     const offlineReplicas = replicas.every((id) => this.#isOnline(registration, id))
       ? NO_REPLICAS
       : replicas.filter((id) => !this.#isOnline(registration, id));
-    const reached = leader >= 0 && this.reaches(leader);
+    const reachable = leader >= 0 && this.isReachable(leader);
     return {
-      errorCode: reached ? ErrorCode.NONE : this.#leaderError(leader, knowsListenerError),
+      errorCode: reachable ? ErrorCode.NONE : this.#leaderError(leader, supportsListenerError),
       partitionIndex,
-      leaderId: reached ? leader : -1,
+      leaderId: reachable ? leader : -1,
       leaderEpoch,
       replicaNodes: replicas,
       isrNodes: isr,
@@ -72,9 +72,11 @@ export class Reachability {
     };
   }
 
-  #leaderError(leader: number, knowsListenerError: boolean): ErrorCode {
+  #leaderError(leader: number, supportsListenerError: boolean): ErrorCode {
     const registered = this.#view.image.cluster.broker(leader) !== undefined;
-    return registered && knowsListenerError ? ErrorCode.LISTENER_NOT_FOUND : ErrorCode.LEADER_NOT_AVAILABLE;
+    return registered && supportsListenerError
+      ? ErrorCode.LISTENER_NOT_FOUND
+      : ErrorCode.LEADER_NOT_AVAILABLE;
   }
 }
 

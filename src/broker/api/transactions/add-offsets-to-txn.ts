@@ -12,7 +12,7 @@ import { createInternalTopic, type NewTopicSettings } from '../../cluster/topic-
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { fencedCode } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-code.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 
@@ -33,21 +33,21 @@ export function addOffsetsToTxnApi(
     response: AddOffsetsToTxnResponse,
     handle(context, request) {
       const { transactionalId, groupId } = request;
-      const answer = (code: ErrorCode): void => {
-        const errorCode = fencedCode(code, context.apiVersion >= FIRST_VERSION_WITH_FENCED);
+      const respond = (code: ErrorCode): void => {
+        const errorCode = downgradeFencedError(code, context.apiVersion >= FIRST_VERSION_WITH_FENCED);
         if (!context.cancelled) context.respond({ throttleTimeMs: 0, errorCode });
       };
       if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
-        return answer(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        return respond(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
       if (!authorizer.authorize(context, AclOperation.READ, ResourceType.GROUP, groupId))
-        return answer(ErrorCode.GROUP_AUTHORIZATION_FAILED);
-      if (transactionalId === '') return answer(ErrorCode.INVALID_REQUEST);
+        return respond(ErrorCode.GROUP_AUTHORIZATION_FAILED);
+      if (transactionalId === '') return respond(ErrorCode.INVALID_REQUEST);
       const add = (): void => {
         const partition = groups.partitionFor(groupId);
-        if (partition < 0) return answer(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+        if (partition < 0) return respond(ErrorCode.COORDINATOR_NOT_AVAILABLE);
         const partitions = new Map([[GROUP_METADATA_TOPIC, new Set([partition])]]);
         return transactions.addPartitions(transactionalId, request, partitions, (errorCode, added) =>
-          answer(added ?? errorCode),
+          respond(added ?? errorCode),
         );
       };
       // Many clients look up the group coordinator only after this request, so the offsets topic may not

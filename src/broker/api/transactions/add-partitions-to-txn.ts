@@ -19,16 +19,16 @@ import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { fencedCode } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-code.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
-const FIRST_VERSION_OF_BROKERS = 4;
+const FIRST_BROKER_VERSION = 4;
 
 type Topics = AddPartitionsToTxnRequest['v3AndBelowTopics'];
 type Response = InputOf<typeof AddPartitionsToTxnResponse>;
 type TopicResults = Response['resultsByTopicV3AndBelow'];
 type Context = RequestContext<Response>;
-type CodeOf = (topic: string, partition: number) => ErrorCode;
+type PartitionErrorLookup = (topic: string, partition: number) => ErrorCode;
 
 export function addPartitionsToTxnApi(services: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
@@ -38,8 +38,7 @@ export function addPartitionsToTxnApi(services: Services, transactions: Transact
     request: AddPartitionsToTxnRequest,
     response: AddPartitionsToTxnResponse,
     handle(context, request) {
-      if (context.apiVersion >= FIRST_VERSION_OF_BROKERS)
-        addForBroker(services, transactions, context, request);
+      if (context.apiVersion >= FIRST_BROKER_VERSION) addForBroker(services, transactions, context, request);
       else addForClient(services, transactions, context, request);
     },
   });
@@ -53,32 +52,38 @@ function addForClient(
 ): void {
   const transactionalId = request.v3AndBelowTransactionalId;
   const topics = request.v3AndBelowTopics;
-  const answer = (codeOf: CodeOf): void => {
+  const respond = (errorFor: PartitionErrorLookup): void => {
     if (!context.cancelled)
       context.respond({
         throttleTimeMs: 0,
         resultsByTransaction: [],
-        resultsByTopicV3AndBelow: resultsOf(topics, codeOf),
+        resultsByTopicV3AndBelow: buildTopicResults(topics, errorFor),
       });
   };
   const { authorizer, view } = services;
   if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
-    return answer(() => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-  if (transactionalId === '') return answer(() => ErrorCode.INVALID_REQUEST);
-  const problemOf: CodeOf = (topic, partition) => {
+    return respond(() => ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+  if (transactionalId === '') return respond(() => ErrorCode.INVALID_REQUEST);
+  const checkPartition: PartitionErrorLookup = (topic, partition) => {
     const mayWrite =
       !isInternalTopic(topic) && authorizer.authorize(context, AclOperation.WRITE, ResourceType.TOPIC, topic);
     if (!mayWrite) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
-    return existence(view, topic, partition);
+    return checkPartitionExists(view, topic, partition);
   };
-  const rejection = rejectionOf(topics, problemOf);
-  if (rejection !== null) return answer(rejection);
+  const rejection = validatePartitions(topics, checkPartition);
+  if (rejection !== null) return respond(rejection);
   const producer = {
     producerId: request.v3AndBelowProducerId,
     producerEpoch: request.v3AndBelowProducerEpoch,
   };
-  return transactions.addPartitions(transactionalId, producer, partitionsOf(topics), (errorCode, added) =>
-    answer(() => fencedCode(added ?? errorCode, context.apiVersion >= FIRST_VERSION_WITH_FENCED)),
+  return transactions.addPartitions(
+    transactionalId,
+    producer,
+    toTransactionPartitions(topics),
+    (errorCode, added) =>
+      respond(() =>
+        downgradeFencedError(added ?? errorCode, context.apiVersion >= FIRST_VERSION_WITH_FENCED),
+      ),
   );
 }
 
@@ -86,7 +91,7 @@ function addForBroker(
   { authorizer, view }: Services,
   transactions: TransactionCoordinator,
   context: Context,
-  { transactions: asked }: AddPartitionsToTxnRequest,
+  { transactions: requested }: AddPartitionsToTxnRequest,
 ): void {
   if (!authorizer.authorize(context, AclOperation.CLUSTER_ACTION, ResourceType.CLUSTER, CLUSTER_RESOURCE))
     return context.respond({
@@ -96,9 +101,9 @@ function addForBroker(
       resultsByTopicV3AndBelow: [],
     });
   const results: NonNullable<Response['resultsByTransaction']>[number][] = [];
-  let open = asked.length + 1;
+  let pending = requested.length + 1;
   const finish = (): void => {
-    if (--open === 0 && !context.cancelled)
+    if (--pending === 0 && !context.cancelled)
       context.respond({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NONE,
@@ -106,19 +111,21 @@ function addForBroker(
         resultsByTopicV3AndBelow: [],
       });
   };
-  for (const { transactionalId, topics, verifyOnly, ...producer } of asked) {
-    const done = (codeOf: CodeOf): void => {
-      results.push({ transactionalId, topicResults: resultsOf(topics, codeOf) });
+  for (const { transactionalId, topics, verifyOnly, ...producer } of requested) {
+    const done = (errorFor: PartitionErrorLookup): void => {
+      results.push({ transactionalId, topicResults: buildTopicResults(topics, errorFor) });
       finish();
     };
-    const rejection = rejectionOf(topics, (topic, partition) => existence(view, topic, partition));
+    const rejection = validatePartitions(topics, (topic, partition) =>
+      checkPartitionExists(view, topic, partition),
+    );
     if (rejection !== null) done(rejection);
     else if (transactionalId === '') done(() => ErrorCode.INVALID_REQUEST);
     else if (verifyOnly) verify(transactions, transactionalId, producer, topics, done);
     else
       transactions.write(
         transactionalId,
-        (shard) => shard.addPartitions(transactionalId, producer, partitionsOf(topics), 2),
+        (shard) => shard.addPartitions(transactionalId, producer, toTransactionPartitions(topics), 2),
         (errorCode, added) => done(() => added ?? errorCode),
       );
   }
@@ -129,7 +136,7 @@ function addForBroker(
  * The coordinator writes no marker for a partition missing from its metadata, so it must not accept such a
  * partition.
  */
-function existence(view: MetadataCache, topic: string, partition: number): ErrorCode {
+function checkPartitionExists(view: MetadataCache, topic: string, partition: number): ErrorCode {
   return view.hasPartition(topic, partition) ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
@@ -137,14 +144,17 @@ function existence(view: MetadataCache, topic: string, partition: number): Error
  * Returns per-partition error codes if any partition is invalid, in which case none is added. Returns null if
  * all are valid.
  */
-function rejectionOf(topics: Topics, problemOf: CodeOf): CodeOf | null {
+function validatePartitions(
+  topics: Topics,
+  checkPartition: PartitionErrorLookup,
+): PartitionErrorLookup | null {
   const isRejected = topics.some(({ name, partitions }) =>
-    partitions.some((partition) => problemOf(name, partition) !== ErrorCode.NONE),
+    partitions.some((partition) => checkPartition(name, partition) !== ErrorCode.NONE),
   );
   if (!isRejected) return null;
   return (topic, partition) => {
-    const problem = problemOf(topic, partition);
-    return problem === ErrorCode.NONE ? ErrorCode.OPERATION_NOT_ATTEMPTED : problem;
+    const errorCode = checkPartition(topic, partition);
+    return errorCode === ErrorCode.NONE ? ErrorCode.OPERATION_NOT_ATTEMPTED : errorCode;
   };
 }
 
@@ -153,34 +163,36 @@ function verify(
   transactionalId: string,
   producer: ProducerIdentity,
   topics: Topics,
-  done: (codeOf: CodeOf) => void,
+  done: (errorFor: PartitionErrorLookup) => void,
 ): void {
   transactions.write(
     transactionalId,
-    (shard) => shard.verifyPartitions(transactionalId, producer, partitionsOf(topics)),
-    (errorCode, found) =>
+    (shard) => shard.verifyPartitions(transactionalId, producer, toTransactionPartitions(topics)),
+    (errorCode, verified) =>
       done((topic, partition) => {
-        if (found === null || found.errorCode !== ErrorCode.NONE) return found?.errorCode ?? errorCode;
-        const isThere = found.partitions.get(topic)?.has(partition) === true;
-        return isThere ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE;
+        if (verified === null || verified.errorCode !== ErrorCode.NONE)
+          return verified?.errorCode ?? errorCode;
+        const isInTransaction = verified.partitions.get(topic)?.has(partition) === true;
+        return isInTransaction ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE;
       }),
   );
 }
 
 /** Merges duplicate topics. */
-function partitionsOf(topics: Topics): TransactionPartitions {
-  const all = new Map<string, Set<number>>();
+function toTransactionPartitions(topics: Topics): TransactionPartitions {
+  const byTopic = new Map<string, Set<number>>();
   for (const { name, partitions } of topics)
-    for (const partition of partitions) all.set(name, (all.get(name) ?? new Set<number>()).add(partition));
-  return all;
+    for (const partition of partitions)
+      byTopic.set(name, (byTopic.get(name) ?? new Set<number>()).add(partition));
+  return byTopic;
 }
 
-function resultsOf(topics: Topics, codeOf: CodeOf): TopicResults {
+function buildTopicResults(topics: Topics, errorFor: PartitionErrorLookup): TopicResults {
   return topics.map(({ name, partitions }) => ({
     name,
     resultsByPartition: partitions.map((partitionIndex) => ({
       partitionIndex,
-      partitionErrorCode: codeOf(name, partitionIndex),
+      partitionErrorCode: errorFor(name, partitionIndex),
     })),
   }));
 }

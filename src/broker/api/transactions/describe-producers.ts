@@ -3,7 +3,7 @@
  * Any replica can serve it, not only the leader.
  */
 import { ErrorCode } from '../../../base/errors.ts';
-import { topicNameProblem } from '../../../metadata/topic-names.ts';
+import { validateTopicName } from '../../../metadata/topic-names.ts';
 import type { ProducerEntry } from '../../../log/producer-entry.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -16,11 +16,11 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 
-type PartitionAnswer = InputOf<typeof DescribeProducersResponse>['topics'][number]['partitions'][number];
-type ProducerAnswer = NonNullable<PartitionAnswer['activeProducers']>[number];
+type PartitionResponse = InputOf<typeof DescribeProducersResponse>['topics'][number]['partitions'][number];
+type ProducerState = NonNullable<PartitionResponse['activeProducers']>[number];
 
 /** An error that applies to all partitions of a topic. */
-interface TopicProblem {
+interface TopicError {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string;
 }
@@ -34,11 +34,11 @@ export function describeProducersApi(services: Services): ApiHandler {
     response: DescribeProducersResponse,
     handle(context, request) {
       const topics = request.topics.map(({ name, partitionIndexes }) => {
-        const problem = problemOf(services, context, name);
+        const topicError = checkTopic(services, context, name);
         const partitions = partitionIndexes.map((partitionIndex) =>
-          problem === null
-            ? describe(services, name, partitionIndex)
-            : { partitionIndex, ...problem, activeProducers: [] },
+          topicError === null
+            ? describePartition(services, name, partitionIndex)
+            : { partitionIndex, ...topicError, activeProducers: [] },
         );
         return { name, partitions };
       });
@@ -47,9 +47,9 @@ export function describeProducersApi(services: Services): ApiHandler {
   });
 }
 
-function problemOf(services: Services, context: RequestContext, topic: string): TopicProblem | null {
-  const malformed = topicNameProblem(topic);
-  if (malformed !== null) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION, errorMessage: malformed };
+function checkTopic(services: Services, context: RequestContext, topic: string): TopicError | null {
+  const nameError = validateTopicName(topic);
+  if (nameError !== null) return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION, errorMessage: nameError };
   if (!services.authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, topic)) {
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, errorMessage: 'Topic authorization failed.' };
   }
@@ -58,19 +58,25 @@ function problemOf(services: Services, context: RequestContext, topic: string): 
   return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage };
 }
 
-function describe({ partitions }: Services, topic: string, partitionIndex: number): PartitionAnswer {
+function describePartition(
+  { partitions }: Services,
+  topic: string,
+  partitionIndex: number,
+): PartitionResponse {
   const partition = partitions.find(topic, partitionIndex);
   const log = partition?.log ?? null;
   if (partition === null || log === null || log.offline) {
-    const missing =
-      partition === null ? partitions.whyMissing(topic, partitionIndex) : partition.checkLeader(-1);
-    return { partitionIndex, errorCode: missing, activeProducers: [] };
+    const errorCode =
+      partition === null
+        ? partitions.missingPartitionError(topic, partitionIndex)
+        : partition.checkLeader(-1);
+    return { partitionIndex, errorCode, activeProducers: [] };
   }
-  const activeProducers = Array.from(log.producers(), producerOf);
+  const activeProducers = Array.from(log.producers(), toProducerState);
   return { partitionIndex, errorCode: ErrorCode.NONE, activeProducers };
 }
 
-function producerOf(entry: ProducerEntry): ProducerAnswer {
+function toProducerState(entry: ProducerEntry): ProducerState {
   return {
     producerId: entry.producerId,
     producerEpoch: entry.epoch,

@@ -12,7 +12,7 @@ import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
 
-type Described = InputOf<typeof DescribeTransactionsResponse>['transactionStates'][number];
+type TransactionDescription = InputOf<typeof DescribeTransactionsResponse>['transactionStates'][number];
 
 export function describeTransactionsApi(
   { authorizer }: Services,
@@ -25,7 +25,7 @@ export function describeTransactionsApi(
     request: DescribeTransactionsRequest,
     response: DescribeTransactionsResponse,
     handle(context, { transactionalIds }) {
-      const describe = (transactionalId: string): Described => {
+      const describe = (transactionalId: string): TransactionDescription => {
         if (
           !authorizer.authorize(
             context,
@@ -34,23 +34,23 @@ export function describeTransactionsApi(
             transactionalId,
           )
         )
-          return refused(transactionalId, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-        if (transactionalId === '') return refused(transactionalId, ErrorCode.INVALID_REQUEST);
-        let described = refused(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
-        transactions.read(transactionalId, (errorCode, found) => {
-          if (errorCode !== ErrorCode.NONE) described = refused(transactionalId, errorCode);
-          else if (found !== null) described = toDescribed(transactionalId, found);
+          return errorDescription(transactionalId, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        if (transactionalId === '') return errorDescription(transactionalId, ErrorCode.INVALID_REQUEST);
+        let description = errorDescription(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
+        transactions.read(transactionalId, (errorCode, transaction) => {
+          if (errorCode !== ErrorCode.NONE) description = errorDescription(transactionalId, errorCode);
+          else if (transaction !== null) description = toDescription(transactionalId, transaction);
         });
         const mayDescribe = ({ topic }: { readonly topic: string }): boolean =>
           authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.TOPIC, topic);
-        return { ...described, topics: described.topics.filter(mayDescribe) };
+        return { ...description, topics: description.topics.filter(mayDescribe) };
       };
       context.respond({ throttleTimeMs: 0, transactionStates: transactionalIds.map(describe) });
     },
   });
 }
 
-function toDescribed(transactionalId: string, transaction: Transaction): Described {
+function toDescription(transactionalId: string, transaction: Transaction): TransactionDescription {
   const { producerId, producerEpoch, timeoutMs, startMs, partitions } = transaction;
   return {
     errorCode: ErrorCode.NONE,
@@ -64,7 +64,7 @@ function toDescribed(transactionalId: string, transaction: Transaction): Describ
   };
 }
 
-function refused(transactionalId: string, errorCode: ErrorCode): Described {
+function errorDescription(transactionalId: string, errorCode: ErrorCode): TransactionDescription {
   return {
     errorCode,
     transactionalId,

@@ -9,11 +9,11 @@ import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { fencedCode } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-code.ts';
 
 const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 2;
-const FIRST_VERSION_WITH_NEW_EPOCHS = 5;
+const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
 
 export function endTxnApi({ authorizer }: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
@@ -25,23 +25,23 @@ export function endTxnApi({ authorizer }: Services, transactions: TransactionCoo
     handle(context, request) {
       const { transactionalId, committed } = request;
       const { apiVersion } = context;
-      const refuse = (code: ErrorCode): void => {
-        const errorCode = fencedCode(code, apiVersion >= FIRST_VERSION_WITH_FENCED);
+      const reject = (code: ErrorCode): void => {
+        const errorCode = downgradeFencedError(code, apiVersion >= FIRST_VERSION_WITH_FENCED);
         context.respond({ throttleTimeMs: 0, errorCode, producerId: NONE, producerEpoch: NONE });
       };
       if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
-        return refuse(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
-      if (transactionalId === '') return refuse(ErrorCode.INVALID_REQUEST);
-      const version = apiVersion >= FIRST_VERSION_WITH_NEW_EPOCHS ? 2 : 0;
-      return transactions.writeWithId(
+        return reject(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+      if (transactionalId === '') return reject(ErrorCode.INVALID_REQUEST);
+      const version = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? 2 : 0;
+      return transactions.writeWithProducerId(
         transactionalId,
         (shard, newProducerId) =>
           shard.endTransaction(transactionalId, request, committed, version, newProducerId),
-        (errorCode, answer) => {
+        (errorCode, result) => {
           if (context.cancelled) return;
-          const code = answer?.errorCode ?? errorCode;
-          if (answer === null || code !== ErrorCode.NONE) refuse(code);
-          else context.respond({ throttleTimeMs: 0, ...answer });
+          const code = result?.errorCode ?? errorCode;
+          if (result === null || code !== ErrorCode.NONE) reject(code);
+          else context.respond({ throttleTimeMs: 0, ...result });
         },
       );
     },

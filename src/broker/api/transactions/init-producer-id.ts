@@ -12,11 +12,11 @@ import {
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import type { ProducerIds } from '../../cluster/producer-ids.ts';
+import type { ProducerIdManager } from '../../cluster/producer-ids.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { fencedCode } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-code.ts';
 
 const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 4;
@@ -25,7 +25,7 @@ type Context = RequestContext<InputOf<typeof InitProducerIdResponse>>;
 
 export function initProducerIdApi(
   services: Services,
-  producerIds: ProducerIds,
+  producerIds: ProducerIdManager,
   transactions: TransactionCoordinator,
   maxTimeoutMs: number,
 ): ApiHandler {
@@ -36,8 +36,8 @@ export function initProducerIdApi(
     request: InitProducerIdRequest,
     response: InitProducerIdResponse,
     handle(context, request) {
-      const refusal = refusalOf(services, context, request);
-      if (refusal !== ErrorCode.NONE) return refuse(context, refusal);
+      const requestError = checkRequest(services, context, request);
+      if (requestError !== ErrorCode.NONE) return reject(context, requestError);
       const { transactionalId, transactionTimeoutMs: timeoutMs } = request;
       if (transactionalId === null)
         return producerIds.allocate((errorCode, producerId) => {
@@ -45,30 +45,34 @@ export function initProducerIdApi(
           context.respond({ errorCode, producerId, producerEpoch: errorCode === ErrorCode.NONE ? 0 : NONE });
         });
       if (timeoutMs <= 0 || timeoutMs > maxTimeoutMs)
-        return refuse(context, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
+        return reject(context, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
       const { producerId, producerEpoch } = request;
       const expected = producerId === NONE ? null : { producerId, producerEpoch };
-      return transactions.writeWithId(
+      return transactions.writeWithProducerId(
         transactionalId,
         (shard, newProducerId) =>
           shard.initProducerId({ transactionalId, timeoutMs, expected, newProducerId }),
-        (errorCode, answer) => {
+        (errorCode, result) => {
           if (context.cancelled) return;
-          const code = answer?.errorCode ?? errorCode;
-          if (answer === null || code !== ErrorCode.NONE) refuse(context, code);
-          else context.respond(answer);
+          const code = result?.errorCode ?? errorCode;
+          if (result === null || code !== ErrorCode.NONE) reject(context, code);
+          else context.respond(result);
         },
       );
     },
   });
 }
 
-function refuse(context: Context, code: ErrorCode): void {
-  const errorCode = fencedCode(code, context.apiVersion >= FIRST_VERSION_WITH_FENCED);
+function reject(context: Context, code: ErrorCode): void {
+  const errorCode = downgradeFencedError(code, context.apiVersion >= FIRST_VERSION_WITH_FENCED);
   context.respond({ errorCode, producerId: NONE, producerEpoch: NONE });
 }
 
-function refusalOf(services: Services, context: RequestContext, request: InitProducerIdRequest): ErrorCode {
+function checkRequest(
+  services: Services,
+  context: RequestContext,
+  request: InitProducerIdRequest,
+): ErrorCode {
   const { transactionalId, producerId, producerEpoch } = request;
   const { authorizer } = services;
   if (transactionalId !== null) {

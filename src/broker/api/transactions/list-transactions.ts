@@ -10,7 +10,7 @@ import {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../../protocol/messages/list-transactions.ts';
-import { boundedPattern } from '../../../coordinator/runtime/bounded-pattern.ts';
+import { compileBoundedPattern } from '../../../coordinator/runtime/bounded-pattern.ts';
 import { STATE_NAMES, type Transaction } from '../../../coordinator/transaction/transaction.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { type ApiHandler, api } from '../../../server/dispatch.ts';
@@ -19,7 +19,7 @@ import type { TransactionCoordinator } from '../../coordinators/transaction-coor
 import type { Services } from '../services.ts';
 
 /** Number of transactions to examine before yielding. Pattern matching lowers it; see `PATTERN_COST`. */
-const A_SLICE = 500;
+const TRANSACTIONS_PER_STEP = 500;
 /**
  * The product of pattern instructions and id length that costs about as much as examining one transaction.
  */
@@ -27,12 +27,12 @@ const PATTERN_COST = 400;
 const PATTERN_BOUNDS = { maxLength: 1000, maxProgramSize: 4000 };
 const ANY_DURATION = -1;
 /** States that Apache Kafka accepts as filters but that transactions never enter here. */
-const OTHER_STATES: readonly string[] = ['Dead', 'PrepareEpochFence'];
+const KAFKA_ONLY_STATES: readonly string[] = ['Dead', 'PrepareEpochFence'];
 
-type Listed = InputOf<typeof ListTransactionsResponse>['transactionStates'][number];
+type ListedTransaction = InputOf<typeof ListTransactionsResponse>['transactionStates'][number];
 
 interface Filter {
-  readonly fits: (transactionalId: string, transaction: Transaction) => boolean;
+  readonly matches: (transactionalId: string, transaction: Transaction) => boolean;
   /** Number of instructions in the compiled pattern, or 0 if there is no pattern. */
   readonly programSize: number;
 }
@@ -46,21 +46,22 @@ export function listTransactionsApi(services: Services, transactions: Transactio
     request: ListTransactionsRequest,
     response: ListTransactionsResponse,
     handle(context, request) {
-      const known = new Set([...Object.values(STATE_NAMES), ...OTHER_STATES]);
-      const unknownStateFilters = request.stateFilters.filter((name) => !known.has(name));
-      const answer = (errorCode: ErrorCode, transactionStates: Listed[]): void => {
+      const knownStates = new Set([...Object.values(STATE_NAMES), ...KAFKA_ONLY_STATES]);
+      const unknownStateFilters = request.stateFilters.filter((name) => !knownStates.has(name));
+      const respond = (errorCode: ErrorCode, transactionStates: ListedTransaction[]): void => {
         if (!context.cancelled)
           context.respond({ throttleTimeMs: 0, errorCode, unknownStateFilters, transactionStates });
       };
-      const filter = filterOf(request, clock.wallMs());
-      if (filter === null) return answer(ErrorCode.INVALID_REGULAR_EXPRESSION, []);
-      const { errorCode, found } = transactions.readAll();
-      if (errorCode !== ErrorCode.NONE) return answer(errorCode, []);
+      const filter = buildFilter(request, clock.wallMs());
+      if (filter === null) return respond(ErrorCode.INVALID_REGULAR_EXPRESSION, []);
+      const { errorCode, results } = transactions.readAll();
+      if (errorCode !== ErrorCode.NONE) return respond(errorCode, []);
       const mayDescribe = (transactionalId: string): boolean =>
         authorizer.permits(context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId);
-      const isListed: Filter['fits'] = (id, transaction) => mayDescribe(id) && filter.fits(id, transaction);
-      return runSteps(clock, list(found, { ...filter, fits: isListed }), (error, listed) => {
-        if (error === null) answer(ErrorCode.NONE, listed ?? []);
+      const isListed: Filter['matches'] = (id, transaction) =>
+        mayDescribe(id) && filter.matches(id, transaction);
+      return runSteps(clock, list(results, { ...filter, matches: isListed }), (error, listed) => {
+        if (error === null) respond(ErrorCode.NONE, listed ?? []);
         else context.fail(error);
       });
     },
@@ -68,19 +69,19 @@ export function listTransactionsApi(services: Services, transactions: Transactio
 }
 
 function* list(
-  all: readonly Iterable<readonly [string, Transaction]>[],
-  { fits, programSize }: Filter,
-): Steps<Listed[]> {
-  const listed: Listed[] = [];
-  let left = A_SLICE;
-  for (const shard of all)
+  shards: readonly Iterable<readonly [string, Transaction]>[],
+  { matches, programSize }: Filter,
+): Steps<ListedTransaction[]> {
+  const listed: ListedTransaction[] = [];
+  let budget = TRANSACTIONS_PER_STEP;
+  for (const shard of shards)
     for (const [transactionalId, transaction] of shard) {
-      if (left <= 0) {
-        left = A_SLICE;
+      if (budget <= 0) {
+        budget = TRANSACTIONS_PER_STEP;
         yield;
       }
-      left -= 1 + (programSize * transactionalId.length) / PATTERN_COST;
-      if (!fits(transactionalId, transaction)) continue;
+      budget -= 1 + (programSize * transactionalId.length) / PATTERN_COST;
+      if (!matches(transactionalId, transaction)) continue;
       const { producerId, state } = transaction;
       listed.push({ transactionalId, producerId, transactionState: STATE_NAMES[state] });
     }
@@ -88,18 +89,20 @@ function* list(
 }
 
 /** Returns null if the pattern is invalid. */
-function filterOf(request: ListTransactionsRequest, nowMs: number): Filter | null {
-  const { durationFilter: minMs, transactionalIdPattern } = request;
+function buildFilter(request: ListTransactionsRequest, nowMs: number): Filter | null {
+  const { durationFilter: minDurationMs, transactionalIdPattern } = request;
   const states = new Set(request.stateFilters);
   const producers = new Set(request.producerIdFilters);
-  const compiled = transactionalIdPattern ? boundedPattern(transactionalIdPattern, PATTERN_BOUNDS) : null;
+  const compiled = transactionalIdPattern
+    ? compileBoundedPattern(transactionalIdPattern, PATTERN_BOUNDS)
+    : null;
   if (typeof compiled === 'string') return null;
   const pattern: RE2JS | null = compiled;
-  const fits: Filter['fits'] = (transactionalId, { state, producerId, startMs }) => {
+  const matches: Filter['matches'] = (transactionalId, { state, producerId, startMs }) => {
     if (states.size > 0 && !states.has(STATE_NAMES[state])) return false;
     if (producers.size > 0 && !producers.has(producerId)) return false;
-    if (minMs !== ANY_DURATION && (startMs < 0 || nowMs - startMs <= minMs)) return false;
+    if (minDurationMs !== ANY_DURATION && (startMs < 0 || nowMs - startMs <= minDurationMs)) return false;
     return pattern === null || pattern.matches(transactionalId);
   };
-  return { fits, programSize: pattern?.programSize() ?? 0 };
+  return { matches, programSize: pattern?.programSize() ?? 0 };
 }

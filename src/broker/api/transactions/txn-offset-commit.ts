@@ -5,8 +5,8 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
-import type { OffsetCommitAnswer } from '../../../coordinator/group/offsets/offset-commit.ts';
-import { appendErrorToAnswer } from '../../../coordinator/runtime/append-error.ts';
+import type { OffsetCommitResponseData } from '../../../coordinator/group/offsets/offset-commit.ts';
+import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   TxnOffsetCommitRequest,
@@ -22,19 +22,19 @@ import { PartitionVerification } from '../../coordinators/partition-verification
 import type { ProduceVerification } from '../records/produce-verification.ts';
 import type { Services } from '../services.ts';
 
-const FIRST_VERSION_THAT_ADDS = 5;
+const FIRST_VERSION_WITH_IMPLICIT_ADD = 5;
 /** The first version that supports TRANSACTION_ABORTABLE. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
 /** Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal. */
 const FIRST_VERSION_WITH_LOADING = 2;
-const NO_RETENTION_OF_ITS_OWN = -1;
+const DEFAULT_RETENTION_TIME = -1;
 /** An OffsetCommit version that, like this API, returns ILLEGAL_GENERATION for an unknown group. */
 const COMMIT_VERSION = 8;
 
 type Topics = TxnOffsetCommitRequest['topics'];
-type CodeOf = (topic: string, partition: number) => ErrorCode;
+type PartitionErrorLookup = (topic: string, partition: number) => ErrorCode;
 
-interface Parts {
+interface Dependencies {
   readonly services: Services;
   readonly groups: GroupCoordinator;
   readonly verification: ProduceVerification;
@@ -54,22 +54,24 @@ export function txnOffsetCommitApi(
     handle(context, request) {
       const { groupId, topics } = request;
       const { apiVersion } = context;
-      const respond = (codeOf: CodeOf): void => {
-        if (!context.cancelled) context.respond({ throttleTimeMs: 0, topics: resultsOf(topics, codeOf) });
+      const respond = (errorFor: PartitionErrorLookup): void => {
+        if (!context.cancelled)
+          context.respond({ throttleTimeMs: 0, topics: buildTopicResults(topics, errorFor) });
       };
-      const refusal = refusalOf(services, context, request);
-      if (refusal !== ErrorCode.NONE) return respond(() => refusal);
-      const problems = problemsOf(services, context, topics);
-      const problemOf: CodeOf = (topic, partition) => problems.get(`${topic}-${partition}`) ?? ErrorCode.NONE;
-      const commit = toCommit(request, problemOf);
-      if (commit.topics.every(({ partitions }) => partitions.length === 0)) return respond(problemOf);
-      const finish = (errorCode: ErrorCode, committed: OffsetCommitAnswer | null): void => {
-        const codes = new Map(problems);
+      const requestError = checkRequest(services, context, request);
+      if (requestError !== ErrorCode.NONE) return respond(() => requestError);
+      const partitionErrors = validatePartitions(services, context, topics);
+      const partitionErrorFor: PartitionErrorLookup = (topic, partition) =>
+        partitionErrors.get(`${topic}-${partition}`) ?? ErrorCode.NONE;
+      const commit = toOffsetCommitRequest(request, partitionErrorFor);
+      if (commit.topics.every(({ partitions }) => partitions.length === 0)) return respond(partitionErrorFor);
+      const finish = (errorCode: ErrorCode, committed: OffsetCommitResponseData | null): void => {
+        const codes = new Map(partitionErrors);
         for (const { name, partitions } of committed?.topics ?? [])
           for (const { partitionIndex, errorCode: code } of partitions)
             codes.set(`${name}-${partitionIndex}`, code as ErrorCode);
         respond(
-          (topic, partition) => codes.get(`${topic}-${partition}`) ?? clientCode(errorCode, apiVersion),
+          (topic, partition) => codes.get(`${topic}-${partition}`) ?? errorForVersion(errorCode, apiVersion),
         );
       };
       return verify({ services, groups, verification }, context, request, (errorCode) => {
@@ -85,7 +87,7 @@ export function txnOffsetCommitApi(
  * synchronously.
  */
 function verify(
-  { services, groups, verification }: Parts,
+  { services, groups, verification }: Dependencies,
   context: RequestContext,
   { transactionalId, groupId, producerId, producerEpoch }: TxnOffsetCommitRequest,
   done: (errorCode: ErrorCode) => void,
@@ -95,21 +97,21 @@ function verify(
   const index = groups.partitionFor(groupId);
   const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
   if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
-  const adds = context.apiVersion >= FIRST_VERSION_THAT_ADDS;
+  const addsPartitions = context.apiVersion >= FIRST_VERSION_WITH_IMPLICIT_ADD;
   // As in Kafka, an error from the transaction coordinator takes precedence over this one.
-  const epochCode = producerEpoch < 0 ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.NONE;
-  if (!adds && !verification.isEnabled()) return done(epochCode);
+  const epochError = producerEpoch < 0 ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.NONE;
+  if (!addsPartitions && !verification.isEnabled()) return done(epochError);
   const producer = { producerId, producerEpoch };
-  const started = new PartitionVerification(partition, producer, adds);
+  const partitionVerification = new PartitionVerification(partition, producer, addsPartitions);
   // A batch that the log rejects would roll back the writes of other clients that are queued behind it.
   const admit = (): void => {
-    if (epochCode !== ErrorCode.NONE) done(epochCode);
+    if (epochError !== ErrorCode.NONE) done(epochError);
     else if (groups.hasUnwrittenMarker(index, producerId)) done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
-    else done(started.check());
+    else done(partitionVerification.check());
   };
-  if (!started.needsCoordinator) return admit();
+  if (!partitionVerification.needsCoordinator) return admit();
   const topics = new Map([[GROUP_METADATA_TOPIC, [index]]]);
-  return verification.verifier.verify({ transactionalId, producer, topics, adds }, (codes) =>
+  return verification.verifier.verify({ transactionalId, producer, topics, addsPartitions }, (codes) =>
     context.guard(() => {
       const code = codes(GROUP_METADATA_TOPIC, index);
       if (code === ErrorCode.NONE) admit();
@@ -119,15 +121,15 @@ function verify(
   );
 }
 
-function clientCode(code: ErrorCode, apiVersion: number): ErrorCode {
+function errorForVersion(code: ErrorCode, apiVersion: number): ErrorCode {
   if (code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS && apiVersion < FIRST_VERSION_WITH_LOADING)
     return ErrorCode.COORDINATOR_NOT_AVAILABLE;
   if (code === ErrorCode.TRANSACTION_ABORTABLE && apiVersion < FIRST_VERSION_WITH_ABORTABLE)
     return ErrorCode.INVALID_TXN_STATE;
-  return appendErrorToAnswer(code);
+  return appendErrorToResponseError(code);
 }
 
-function refusalOf(
+function checkRequest(
   { authorizer }: Services,
   context: RequestContext,
   { transactionalId, groupId }: TxnOffsetCommitRequest,
@@ -144,48 +146,51 @@ function refusalOf(
  * once because metadata and ACLs may change while the request waits, and the response must match what was
  * written.
  */
-function problemsOf(
+function validatePartitions(
   { authorizer, view }: Services,
   context: RequestContext,
   topics: Topics,
 ): Map<string, ErrorCode> {
-  const problems = new Map<string, ErrorCode>();
+  const partitionErrors = new Map<string, ErrorCode>();
   for (const { name, partitions } of topics) {
     const isAuthorized = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
-    const problem = isAuthorized
+    const errorCode = isAuthorized
       ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
       : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     for (const { partitionIndex } of partitions)
       if (!isAuthorized || !view.hasPartition(name, partitionIndex))
-        problems.set(`${name}-${partitionIndex}`, problem);
+        partitionErrors.set(`${name}-${partitionIndex}`, errorCode);
   }
-  return problems;
+  return partitionErrors;
 }
 
 /** Converts the request to an OffsetCommit request, omitting the rejected partitions. */
-function toCommit(request: TxnOffsetCommitRequest, problemOf: CodeOf) {
+function toOffsetCommitRequest(request: TxnOffsetCommitRequest, partitionErrorFor: PartitionErrorLookup) {
   return {
     groupId: request.groupId,
     generationIdOrMemberEpoch: request.generationId,
     memberId: request.memberId,
     groupInstanceId: request.groupInstanceId,
-    retentionTimeMs: NO_RETENTION_OF_ITS_OWN,
+    retentionTimeMs: DEFAULT_RETENTION_TIME,
     topics: request.topics.map(({ name, partitions }) => ({
       name,
       topicId: ZERO_UUID,
       partitions: partitions.filter(
-        ({ partitionIndex }) => problemOf(name, partitionIndex) === ErrorCode.NONE,
+        ({ partitionIndex }) => partitionErrorFor(name, partitionIndex) === ErrorCode.NONE,
       ),
     })),
   };
 }
 
-function resultsOf(topics: Topics, codeOf: CodeOf): InputOf<typeof TxnOffsetCommitResponse>['topics'] {
+function buildTopicResults(
+  topics: Topics,
+  errorFor: PartitionErrorLookup,
+): InputOf<typeof TxnOffsetCommitResponse>['topics'] {
   return topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex }) => ({
       partitionIndex,
-      errorCode: codeOf(name, partitionIndex),
+      errorCode: errorFor(name, partitionIndex),
     })),
   }));
 }

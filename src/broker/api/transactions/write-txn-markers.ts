@@ -3,7 +3,7 @@
  * Responds once all in-sync replicas have them.
  */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { TransactionEnd } from '../../../coordinator/runtime/shard-batch.ts';
+import type { TransactionMarker } from '../../../coordinator/runtime/shard-batch.ts';
 import type { Compute } from '../../../io/compute.ts';
 import { GROUP_METADATA_TOPIC } from '../../../metadata/internal-topics.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -32,10 +32,10 @@ const COORDINATOR_ERRORS: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 type Marker = WriteTxnMarkersRequest['markers'][number];
-type Results = InputOf<
+type PartitionResponse = InputOf<
   typeof WriteTxnMarkersResponse
 >['markers'][number]['topics'][number]['partitions'][number];
-type Result = { -readonly [K in keyof Results]: Results[K] };
+type Result = { -readonly [K in keyof PartitionResponse]: PartitionResponse[K] };
 
 export function writeTxnMarkersApi(
   services: Services,
@@ -54,12 +54,12 @@ export function writeTxnMarkersApi(
       const isAllowed =
         authorizer.permits(context, AclOperation.ALTER, CLUSTER, CLUSTER_RESOURCE) ||
         authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE);
-      let open = 1;
-      const settled = (): void => {
-        if (--open === 0 && !context.cancelled) context.respond({ markers: answers });
+      let pending = 1;
+      const completeOne = (): void => {
+        if (--pending === 0 && !context.cancelled) context.respond({ markers: results });
       };
       const nowMs = clock.wallMs();
-      const answers = markers.map((marker) => ({
+      const results = markers.map((marker) => ({
         producerId: marker.producerId,
         topics: marker.topics.map(({ name, partitionIndexes }) => ({
           name,
@@ -70,36 +70,37 @@ export function writeTxnMarkersApi(
               return { partitionIndex, errorCode: ErrorCode.INVALID_REQUEST };
             const partition = partitions.find(name, partitionIndex);
             if (partition === null) {
-              result.errorCode = partitions.whyMissing(name, partitionIndex);
+              result.errorCode = partitions.missingPartitionError(name, partitionIndex);
               return result;
             }
-            open++;
+            pending++;
             const done = (errorCode: ErrorCode): void => {
               result.errorCode = COORDINATOR_ERRORS.has(errorCode)
                 ? ErrorCode.NOT_LEADER_OR_FOLLOWER
                 : errorCode;
-              context.guard(settled);
+              context.guard(completeOne);
             };
             // The group coordinator writes these markers itself because it must commit or discard the pending
             // offsets.
-            if (name === GROUP_METADATA_TOPIC) groups.endTransaction(partitionIndex, endOf(marker), done);
-            else write(partition, marker, { compute, nowMs }, done);
+            if (name === GROUP_METADATA_TOPIC)
+              groups.endTransaction(partitionIndex, toTransactionEnd(marker), done);
+            else appendMarker(partition, marker, { compute, nowMs }, done);
             return result;
           }),
         })),
       }));
-      settled();
+      completeOne();
     },
   });
 }
 
-function endOf(marker: Marker): TransactionEnd {
+function toTransactionEnd(marker: Marker): TransactionMarker {
   const { transactionResult: isCommitted, transactionVersion: version } = marker;
   return { ...marker, isCommitted, version };
 }
 
 /** Appends a marker and calls `done` once all in-sync replicas have it or the write has failed. */
-function write(
+function appendMarker(
   partition: Partition,
   marker: Marker,
   { compute, nowMs }: { readonly compute: Compute; readonly nowMs: number },
@@ -112,7 +113,7 @@ function write(
     compute,
   );
   const { leaderEpoch } = partition;
-  const refused = partition.append(
+  const appendError = partition.append(
     {
       buffer,
       start: 0,
@@ -126,9 +127,9 @@ function write(
     ({ errorCode, endOffset }) => {
       if (errorCode !== ErrorCode.NONE) return done(errorCode);
       const waiter = new CallbackWaiter(endOffset, done);
-      const known = partition.awaitAcknowledgement(waiter, leaderEpoch);
-      return known === null ? undefined : done(known);
+      const immediateResult = partition.awaitAcknowledgement(waiter, leaderEpoch);
+      return immediateResult === null ? undefined : done(immediateResult);
     },
   );
-  if (refused !== ErrorCode.NONE) done(refused);
+  if (appendError !== ErrorCode.NONE) done(appendError);
 }

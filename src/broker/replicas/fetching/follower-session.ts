@@ -7,11 +7,11 @@ import type { Follower } from '../../../replication/follower.ts';
 const MAX_EPOCH = 0x7fffffff;
 
 type Request = InputOf<typeof FetchRequest>;
-type Topic = Request['topics'][number];
-type Partitions = Topic['partitions'][number][];
+type TopicEntry = Request['topics'][number];
+type PartitionEntries = TopicEntry['partitions'][number][];
 
 /** The session-dependent fields of a Fetch request. */
-export interface SessionPart {
+export interface SessionRequestFields {
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly topics: Request['topics'];
@@ -27,11 +27,11 @@ export class FollowerSession {
   #id = 0;
   #epoch = 0;
   /** The positions cached by the leader. */
-  readonly #told = new Map<Follower, FollowerPosition>();
+  readonly #sent = new Map<Follower, FollowerPosition>();
   /** New or changed partitions to list in the next request. */
-  readonly #wanted = new Set<Follower>();
+  readonly #toSend = new Set<Follower>();
   /** Partitions to remove from the session in the next request. */
-  readonly #unwanted = new Set<Follower>();
+  readonly #toForget = new Set<Follower>();
 
   /** @param maxBytes per-partition response size limit */
   constructor(maxBytes: number) {
@@ -40,78 +40,78 @@ export class FollowerSession {
 
   /** Whether the next request would fetch no partitions. */
   get isEmpty(): boolean {
-    return this.#told.size - this.#unwanted.size + this.#wanted.size === 0;
+    return this.#sent.size - this.#toForget.size + this.#toSend.size === 0;
   }
 
   /** Fetches the partition from its current position. Does nothing while that position is unknown. */
-  want(follower: Follower): void {
+  include(follower: Follower): void {
     if (!follower.isReady) return;
-    this.#unwanted.delete(follower);
-    const told = this.#told.get(follower);
-    if (told === undefined || !isSame(told, follower.position)) this.#wanted.add(follower);
+    this.#toForget.delete(follower);
+    const sent = this.#sent.get(follower);
+    if (sent === undefined || !isSamePosition(sent, follower.position)) this.#toSend.add(follower);
   }
 
   /**
    * Whether the leader was last sent the follower's current fetch offset. If not, the response may belong to
    * a previous leader epoch.
    */
-  hasAsked(follower: Follower): boolean {
-    return this.#told.get(follower)?.fetchOffset === follower.position.fetchOffset;
+  isPositionSent(follower: Follower): boolean {
+    return this.#sent.get(follower)?.fetchOffset === follower.position.fetchOffset;
   }
 
   /** Stops fetching the partition until `include` is called again. */
-  leaveOut(follower: Follower): void {
-    this.#wanted.delete(follower);
-    if (this.#told.has(follower)) this.#unwanted.add(follower);
+  exclude(follower: Follower): void {
+    this.#toSend.delete(follower);
+    if (this.#sent.has(follower)) this.#toForget.add(follower);
   }
 
   /** Builds the session fields of the next request and records its positions as sent. */
-  next(): SessionPart {
-    const forgotten = [...this.#unwanted];
-    this.#unwanted.clear();
-    for (const follower of forgotten) this.#told.delete(follower);
-    if (this.#epoch === 0) this.#wantAll();
+  nextRequest(): SessionRequestFields {
+    const forgotten = [...this.#toForget];
+    this.#toForget.clear();
+    for (const follower of forgotten) this.#sent.delete(follower);
+    if (this.#epoch === 0) this.#includeAll();
     const ids = { sessionId: this.#id, sessionEpoch: this.#epoch };
-    const forgottenTopicsData = this.#epoch === 0 ? [] : this.#without(forgotten);
-    return { ...ids, topics: this.#named(), forgottenTopicsData };
+    const forgottenTopicsData = this.#epoch === 0 ? [] : this.#buildForgottenTopics(forgotten);
+    return { ...ids, topics: this.#buildTopics(), forgottenTopicsData };
   }
 
   /**
    * A full request lists every partition. The leader fills the response in request order, so partitions that
    * just received records go last.
    */
-  #wantAll(): void {
-    const moved = [...this.#wanted];
-    this.#wanted.clear();
-    for (const follower of moved) this.#told.delete(follower);
-    for (const follower of [...this.#told.keys(), ...moved]) this.#wanted.add(follower);
+  #includeAll(): void {
+    const changed = [...this.#toSend];
+    this.#toSend.clear();
+    for (const follower of changed) this.#sent.delete(follower);
+    for (const follower of [...this.#sent.keys(), ...changed]) this.#toSend.add(follower);
   }
 
   /** Builds the list of forgotten partitions, except those that are re-added with a new leader epoch. */
-  #without(forgotten: readonly Follower[]): SessionPart['forgottenTopicsData'] {
+  #buildForgottenTopics(forgotten: readonly Follower[]): SessionRequestFields['forgottenTopicsData'] {
     if (forgotten.length === 0) return [];
-    const wanted = new Set([...this.#wanted].map(keyOf));
+    const readded = new Set([...this.#toSend].map(keyOf));
     return forgotten
-      .filter((follower) => !wanted.has(keyOf(follower)))
+      .filter((follower) => !readded.has(keyOf(follower)))
       .map(({ topic, topicId, partition }) => ({ topic, topicId, partitions: [partition] }));
   }
 
-  #named(): Topic[] {
-    const topics: (Topic & { readonly partitions: Partitions })[] = [];
-    for (const follower of this.#wanted) {
+  #buildTopics(): TopicEntry[] {
+    const topics: (TopicEntry & { readonly partitions: PartitionEntries })[] = [];
+    for (const follower of this.#toSend) {
       const { topic, topicId, position } = follower;
-      this.#told.set(follower, position);
+      this.#sent.set(follower, position);
       // Only consecutive partitions share a topic entry, which preserves the order.
-      let named = topics.at(-1);
-      if (named?.topicId !== topicId) topics.push((named = { topic, topicId, partitions: [] }));
-      named.partitions.push({
+      let entry = topics.at(-1);
+      if (entry?.topicId !== topicId) topics.push((entry = { topic, topicId, partitions: [] }));
+      entry.partitions.push({
         partition: follower.partition,
         currentLeaderEpoch: follower.leaderEpoch,
         partitionMaxBytes: this.#maxBytes,
         ...position,
       });
     }
-    this.#wanted.clear();
+    this.#toSend.clear();
     return topics;
   }
 
@@ -119,7 +119,7 @@ export class FollowerSession {
    * Updates the session id and epoch from a response. Returns false if the response's partitions must be
    * ignored.
    */
-  answered(errorCode: number, sessionId: number): boolean {
+  onResponse(errorCode: number, sessionId: number): boolean {
     if (errorCode !== ErrorCode.NONE) {
       // The leader does not know the session, so there is nothing to close.
       if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#id = 0;
@@ -142,12 +142,12 @@ export class FollowerSession {
    * Called when the leader's session state is unknown. The next request is a full fetch that closes the old
    * session.
    */
-  lost(): void {
+  reset(): void {
     this.#epoch = 0;
   }
 }
 
-function isSame(a: FollowerPosition, b: FollowerPosition): boolean {
+function isSamePosition(a: FollowerPosition, b: FollowerPosition): boolean {
   return (
     a.fetchOffset === b.fetchOffset &&
     a.lastFetchedEpoch === b.lastFetchedEpoch &&

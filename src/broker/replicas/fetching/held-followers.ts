@@ -3,7 +3,7 @@ import type { ReplicationQuota } from '../../../replication/replication-quota.ts
 import type { FollowerSession } from './follower-session.ts';
 
 /** The part of a partition's fetch state that throttling depends on. */
-export interface HoldableCopy {
+export interface ThrottleableState {
   readonly follower: Follower;
   /** The leader's high watermark in the last response; -1 before the first response. */
   readonly highWatermark: number;
@@ -17,34 +17,38 @@ export interface HoldableCopy {
  * partitions that are out of sync are excluded from requests. In-sync replicas keep fetching so that they
  * stay in the ISR.
  */
-export class HeldFollowers {
+export class FollowerThrottle {
   readonly #quota: ReplicationQuota;
   readonly #session: FollowerSession;
   /** All partitions of the fetcher. */
-  readonly #copies: ReadonlyMap<string, HoldableCopy>;
+  readonly #fetchStates: ReadonlyMap<string, ThrottleableState>;
   /** Partitions that are subject to the quota but not currently excluded. */
-  readonly #covered = new Set<HoldableCopy>();
-  readonly #held = new Set<HoldableCopy>();
-  #version = -1;
+  readonly #covered = new Set<ThrottleableState>();
+  readonly #excluded = new Set<ThrottleableState>();
+  #quotaVersion = -1;
 
-  constructor(quota: ReplicationQuota, session: FollowerSession, copies: ReadonlyMap<string, HoldableCopy>) {
+  constructor(
+    quota: ReplicationQuota,
+    session: FollowerSession,
+    fetchStates: ReadonlyMap<string, ThrottleableState>,
+  ) {
     this.#quota = quota;
     this.#session = session;
-    this.#copies = copies;
+    this.#fetchStates = fetchStates;
   }
 
-  add(copy: HoldableCopy): void {
-    if (this.#covers(copy)) this.#covered.add(copy);
+  add(fetchState: ThrottleableState): void {
+    if (this.#covers(fetchState)) this.#covered.add(fetchState);
   }
 
-  remove(copy: HoldableCopy): void {
-    this.#covered.delete(copy);
-    this.#held.delete(copy);
+  remove(fetchState: ThrottleableState): void {
+    this.#covered.delete(fetchState);
+    this.#excluded.delete(fetchState);
   }
 
   /** Charges fetched bytes to the quota if the partition is subject to it. */
-  record(copy: HoldableCopy, bytes: number, nowMs: number): void {
-    if (bytes > 0 && this.#covers(copy)) this.#quota.record(bytes, nowMs);
+  record(fetchState: ThrottleableState, bytes: number, nowMs: number): void {
+    if (bytes > 0 && this.#covers(fetchState)) this.#quota.record(bytes, nowMs);
   }
 
   /**
@@ -52,43 +56,44 @@ export class HeldFollowers {
    * or 0 if no partition is excluded.
    */
   update(nowMs: number): number {
-    if (this.#version !== this.#quota.version) this.#sort();
-    if (this.#covered.size + this.#held.size === 0) return 0;
+    if (this.#quotaVersion !== this.#quota.version) this.#rebuild();
+    if (this.#covered.size + this.#excluded.size === 0) return 0;
     const waitMs = this.#quota.waitMs(nowMs);
     if (waitMs === 0) {
       this.#release();
       return 0;
     }
-    for (const copy of this.#covered) {
-      if (copy.isWriting || copy.timer !== null || isInSync(copy)) continue;
-      this.#covered.delete(copy);
-      this.#held.add(copy);
-      this.#session.leaveOut(copy.follower);
+    for (const fetchState of this.#covered) {
+      if (fetchState.isWriting || fetchState.timer !== null || isInSync(fetchState)) continue;
+      this.#covered.delete(fetchState);
+      this.#excluded.add(fetchState);
+      this.#session.exclude(fetchState.follower);
     }
-    return this.#held.size === 0 ? 0 : waitMs;
+    return this.#excluded.size === 0 ? 0 : waitMs;
   }
 
-  #covers({ follower }: HoldableCopy): boolean {
-    return this.#quota.covers(follower.topic, follower.partition);
+  #covers({ follower }: ThrottleableState): boolean {
+    return this.#quota.isThrottled(follower.topic, follower.partition);
   }
 
   /** Called when the set of throttled replicas has changed. */
-  #sort(): void {
-    this.#version = this.#quota.version;
+  #rebuild(): void {
+    this.#quotaVersion = this.#quota.version;
     this.#release();
     this.#covered.clear();
-    for (const copy of this.#copies.values()) if (this.#covers(copy)) this.#covered.add(copy);
+    for (const fetchState of this.#fetchStates.values())
+      if (this.#covers(fetchState)) this.#covered.add(fetchState);
   }
 
   #release(): void {
-    for (const copy of this.#held) {
-      this.#session.want(copy.follower);
-      this.#covered.add(copy);
+    for (const fetchState of this.#excluded) {
+      this.#session.include(fetchState.follower);
+      this.#covered.add(fetchState);
     }
-    this.#held.clear();
+    this.#excluded.clear();
   }
 }
 
-function isInSync({ follower, highWatermark }: HoldableCopy): boolean {
+function isInSync({ follower, highWatermark }: ThrottleableState): boolean {
   return highWatermark < 0 ? follower.beganInSync : follower.position.fetchOffset >= highWatermark;
 }

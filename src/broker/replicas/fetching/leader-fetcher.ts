@@ -3,33 +3,33 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
-import type { PeerAddress, PeerLinks } from '../../../client/peer-links.ts';
+import type { PeerAddress, PeerConnections } from '../../../client/peer-links.ts';
 import type { Clock, TimerHandle } from '../../../io/clock.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { Counters } from '../../../server/counters.ts';
 import { FollowerSession } from './follower-session.ts';
-import { HeldFollowers } from './held-followers.ts';
+import { FollowerThrottle } from './held-followers.ts';
 
 /**
  * How long the next request waits for pending writes. After that it excludes the slow partitions and uses
  * this value as its `maxWaitMs`, so that they are fetched again soon.
  */
-const WRITE_MS = 10;
+const WRITE_WAIT_MS = 10;
 /** Doubles with each consecutive failure, up to `replica.fetch.backoff.ms`. */
-const FIRST_BACKOFF_MS = 20;
+const INITIAL_BACKOFF_MS = 20;
 /**
  * Maximum wait for a response during a handover. The idle connection may have been dropped silently, and the
  * fetcher that takes over is blocked.
  */
-const HAND_OVER_MS = 100;
-const EARLIEST = -2;
-const LATEST = -1;
+const HANDOVER_TIMEOUT_MS = 100;
+const EARLIEST_TIMESTAMP = -2;
+const LATEST_TIMESTAMP = -1;
 /**
  * Errors expected while a leader change propagates. A metadata update resolves them, so they are not logged.
  */
-const PASSING: ReadonlySet<number> = new Set([
+const TRANSIENT_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.FENCED_LEADER_EPOCH,
   ErrorCode.UNKNOWN_LEADER_EPOCH,
@@ -64,7 +64,7 @@ export interface LeaderFetcherOptions {
   /** Returns null while the metadata has no usable address for the leader. */
   readonly address: () => PeerAddress | null;
   /** Dedicated to this fetcher, which closes them. */
-  readonly links: PeerLinks;
+  readonly links: PeerConnections;
   readonly limits: FetchLimits;
   /** The follower replication quota. */
   readonly quota: ReplicationQuota;
@@ -75,10 +75,10 @@ export interface LeaderFetcherOptions {
    * Called before each request so that another fetcher can hand over partitions. The request is sent once
    * `proceed` is called.
    */
-  readonly beforeFetch?: (goOn: () => void) => void;
+  readonly beforeFetch?: (proceed: () => void) => void;
 }
 
-interface Copy {
+interface PartitionFetchState {
   readonly follower: Follower;
   /** The leader's high watermark in the last response; -1 before the first response. */
   highWatermark: number;
@@ -91,8 +91,8 @@ interface Copy {
 }
 
 /** Tracks the log writes that result from one response. */
-interface Round {
-  writing: number;
+interface WriteRound {
+  pendingWrites: number;
   /** Any record buffer from the response, used to recycle its memory. Null if the response has no records. */
   records: Buffer | null;
   /** A failed write may still be reading the response, so its memory must not be recycled. */
@@ -100,7 +100,7 @@ interface Round {
 }
 
 /** Called once, with `NONE` or the error that left the log unchanged. */
-type Written = (errorCode: number, errorMessage: string | null) => void;
+type WriteCallback = (errorCode: number, errorMessage: string | null) => void;
 
 /**
  * Replicates partitions from one leader. Only one request is in flight at a time, because each request
@@ -111,81 +111,87 @@ export class LeaderFetcher {
   readonly #options: LeaderFetcherOptions;
   readonly #session: FollowerSession;
   /** By topic id and partition. */
-  readonly #copies = new Map<string, Copy>();
+  readonly #fetchStates = new Map<string, PartitionFetchState>();
   #state: 'idle' | 'scheduled' | 'fetching' | 'writing' | 'backoff' | 'closed' = 'idle';
-  #round: Round | null = null;
+  #round: WriteRound | null = null;
   /** Number of slow writes that requests no longer wait for. */
-  #leftOut = 0;
+  #slowWrites = 0;
   #timer: TimerHandle | null = null;
   /** Number of consecutive failed requests. */
   #failures = 0;
-  readonly #held: HeldFollowers;
+  readonly #throttle: FollowerThrottle;
   /** Set while the fetcher is idle because all partitions are throttled. */
-  #heldTimer: TimerHandle | null = null;
+  #throttleTimer: TimerHandle | null = null;
   /** Destination of the most recent fetch. */
   #fetchAddress: PeerAddress | null = null;
-  #handOverTimer: TimerHandle | null = null;
-  #handOver: ((followers: readonly Follower[]) => void) | null = null;
+  #handoverTimer: TimerHandle | null = null;
+  #onHandover: ((followers: readonly Follower[]) => void) | null = null;
 
   constructor(options: LeaderFetcherOptions) {
     this.#options = options;
     this.#session = new FollowerSession(options.limits.maxPartitionBytes);
-    this.#held = new HeldFollowers(options.quota, this.#session, this.#copies);
+    this.#throttle = new FollowerThrottle(options.quota, this.#session, this.#fetchStates);
   }
 
   /**
    * Whether a fetch is in flight. The leader may delay its response, so a partition added now would have to
    * wait.
    */
-  get isWaiting(): boolean {
+  get isFetchInFlight(): boolean {
     return this.#state === 'fetching';
   }
 
   /** Number of partitions. */
   get size(): number {
-    return this.#copies.size;
+    return this.#fetchStates.size;
   }
 
   /** Maximum lag behind the leader's high watermark across all partitions, in offsets. */
   get lag(): number {
     let lag = 0;
-    for (const { follower, highWatermark } of this.#copies.values())
+    for (const { follower, highWatermark } of this.#fetchStates.values())
       lag = Math.max(lag, highWatermark - follower.position.fetchOffset);
     return lag;
   }
 
   /** Starts fetching a partition, replacing any follower of an earlier leader epoch. */
   add(follower: Follower): void {
-    const copy: Copy = { follower, highWatermark: -1, isWriting: false, failures: 0, timer: null };
-    this.#copies.set(keyOf(follower.topicId, follower.partition), copy);
-    this.#held.add(copy);
-    this.#want(copy);
+    const fetchState: PartitionFetchState = {
+      follower,
+      highWatermark: -1,
+      isWriting: false,
+      failures: 0,
+      timer: null,
+    };
+    this.#fetchStates.set(keyOf(follower.topicId, follower.partition), fetchState);
+    this.#throttle.add(fetchState);
+    this.#include(fetchState);
   }
 
   /** Includes the partition in later requests once its fetch position is known. */
-  #want(copy: Copy): void {
-    const { follower } = copy;
+  #include(fetchState: PartitionFetchState): void {
+    const { follower } = fetchState;
     if (follower.isReady) {
-      this.#session.want(follower);
-      return this.#wake();
+      this.#session.include(follower);
+      return this.#scheduleFetch();
     }
-    copy.isWriting = true;
+    fetchState.isWriting = true;
     return follower.prepare((errorCode, errorMessage) => {
-      copy.isWriting = false;
+      fetchState.isWriting = false;
       if (this.#state === 'closed' || follower.ended) return;
-      if (errorCode === ErrorCode.NONE) this.#want(copy);
-      else this.#refused(copy, errorCode, errorMessage);
+      if (errorCode === ErrorCode.NONE) this.#include(fetchState);
+      else this.#onPartitionError(fetchState, errorCode, errorMessage);
     });
   }
 
   remove(follower: Follower): void {
     const key = keyOf(follower.topicId, follower.partition);
-    const copy = this.#copies.get(key);
-    this.#session.leaveOut(follower);
-    if (copy?.follower !== follower) return;
-    if (copy.timer !== null) this.#options.clock.cancel(copy.timer);
-    this.#copies.delete(key);
-    this.#held.remove(copy);
+    const fetchState = this.#fetchStates.get(key);
+    this.#session.exclude(follower);
+    if (fetchState?.follower !== follower) return;
+    if (fetchState.timer !== null) this.#options.clock.cancel(fetchState.timer);
+    this.#fetchStates.delete(key);
+    this.#throttle.remove(fetchState);
   }
 
   /**
@@ -193,25 +199,28 @@ export class LeaderFetcher {
    * request has completed or been abandoned. May call `done` synchronously.
    */
   handOver(done: (followers: readonly Follower[]) => void): void {
-    this.#handOver = done;
-    if (this.#state === 'idle' || this.#state === 'scheduled' || this.#state === 'backoff') this.#giveUp();
-    else if (this.#state === 'fetching') this.#abandonLater();
+    this.#onHandover = done;
+    if (this.#state === 'idle' || this.#state === 'scheduled' || this.#state === 'backoff')
+      this.#completeHandover();
+    else if (this.#state === 'fetching') this.#scheduleHandoverTimeout();
   }
 
-  #abandonLater(): void {
+  #scheduleHandoverTimeout(): void {
     const { clock, links } = this.#options;
-    this.#handOverTimer ??= clock.schedule(clock.monotonicMs() + HAND_OVER_MS, () => {
-      this.#handOverTimer = null;
+    this.#handoverTimer ??= clock.schedule(clock.monotonicMs() + HANDOVER_TIMEOUT_MS, () => {
+      this.#handoverTimer = null;
       if (this.#state === 'fetching' && this.#fetchAddress !== null) links.disconnect(this.#fetchAddress);
     });
   }
 
-  #giveUp(): void {
-    const done = this.#handOver;
-    this.#handOver = null;
-    if (this.#handOverTimer !== null) this.#options.clock.cancel(this.#handOverTimer);
-    this.#handOverTimer = null;
-    const followers = [...this.#copies.values()].flatMap((copy) => (copy.isWriting ? [] : copy.follower));
+  #completeHandover(): void {
+    const done = this.#onHandover;
+    this.#onHandover = null;
+    if (this.#handoverTimer !== null) this.#options.clock.cancel(this.#handoverTimer);
+    this.#handoverTimer = null;
+    const followers = [...this.#fetchStates.values()].flatMap((fetchState) =>
+      fetchState.isWriting ? [] : fetchState.follower,
+    );
     for (const follower of followers) this.remove(follower);
     done?.(followers);
   }
@@ -221,15 +230,15 @@ export class LeaderFetcher {
     const { clock, links } = this.#options;
     this.#state = 'closed';
     if (this.#timer !== null) clock.cancel(this.#timer);
-    if (this.#heldTimer !== null) clock.cancel(this.#heldTimer);
-    if (this.#handOverTimer !== null) clock.cancel(this.#handOverTimer);
-    for (const { timer } of this.#copies.values()) if (timer !== null) clock.cancel(timer);
-    this.#copies.clear();
+    if (this.#throttleTimer !== null) clock.cancel(this.#throttleTimer);
+    if (this.#handoverTimer !== null) clock.cancel(this.#handoverTimer);
+    for (const { timer } of this.#fetchStates.values()) if (timer !== null) clock.cancel(timer);
+    this.#fetchStates.clear();
     links.close();
   }
 
   /** Defers the fetch so that all partitions added in one event loop iteration share a request. */
-  #wake(): void {
+  #scheduleFetch(): void {
     if (this.#state !== 'idle') return;
     this.#state = 'scheduled';
     this.#options.clock.defer(() => {
@@ -238,7 +247,7 @@ export class LeaderFetcher {
   }
 
   #fetch(): void {
-    if (this.#handOver !== null) this.#giveUp();
+    if (this.#onHandover !== null) this.#completeHandover();
     const { beforeFetch } = this.#options;
     this.#state = 'scheduled';
     if (beforeFetch === undefined) this.#send();
@@ -252,9 +261,9 @@ export class LeaderFetcher {
     const { brokerId, links, limits } = this.#options;
     const brokerEpoch = this.#options.brokerEpoch();
     const address = this.#options.address();
-    const heldMs = this.#held.update(this.#options.clock.monotonicMs());
-    if (this.#session.isEmpty) return this.#idle(heldMs);
-    if (address === null || brokerEpoch < 0) return this.#rest();
+    const throttleMs = this.#throttle.update(this.#options.clock.monotonicMs());
+    if (this.#session.isEmpty) return this.#becomeIdle(throttleMs);
+    if (address === null || brokerEpoch < 0) return this.#backOff();
     this.#state = 'fetching';
     this.#fetchAddress = address;
     return links.send(
@@ -262,87 +271,87 @@ export class LeaderFetcher {
       FETCH,
       {
         replicaState: { replicaId: brokerId, replicaEpoch: brokerEpoch },
-        maxWaitMs: this.#maxWaitMs(heldMs),
+        maxWaitMs: this.#maxWaitMs(throttleMs),
         minBytes: limits.minBytes,
         maxBytes: limits.maxBytes,
-        ...this.#session.next(),
+        ...this.#session.nextRequest(),
       },
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
         if (this.#state === 'closed') return undefined;
-        if (outcome instanceof ClientError) return this.#lost(outcome);
-        return this.#answered(outcome);
+        if (outcome instanceof ClientError) return this.#onRequestFailed(outcome);
+        return this.#onResponse(outcome);
       },
     );
   }
 
   /** Waits for work. If partitions are throttled, fetches again after `throttleMs`. */
-  #idle(heldMs: number): void {
+  #becomeIdle(throttleMs: number): void {
     const { clock } = this.#options;
     this.#state = 'idle';
-    if (heldMs === 0 || this.#heldTimer !== null) return;
-    this.#heldTimer = clock.schedule(clock.monotonicMs() + heldMs, () => {
-      this.#heldTimer = null;
-      this.#wake();
+    if (throttleMs === 0 || this.#throttleTimer !== null) return;
+    this.#throttleTimer = clock.schedule(clock.monotonicMs() + throttleMs, () => {
+      this.#throttleTimer = null;
+      this.#scheduleFetch();
     });
   }
 
   /** Shortens the wait while partitions are excluded, so that they are fetched again soon. */
-  #maxWaitMs(heldMs: number): number {
+  #maxWaitMs(throttleMs: number): number {
     const { maxWaitMs } = this.#options.limits;
-    if (this.#leftOut > 0) return Math.min(WRITE_MS, maxWaitMs);
-    return heldMs > 0 ? Math.min(Math.max(WRITE_MS, heldMs), maxWaitMs) : maxWaitMs;
+    if (this.#slowWrites > 0) return Math.min(WRITE_WAIT_MS, maxWaitMs);
+    return throttleMs > 0 ? Math.min(Math.max(WRITE_WAIT_MS, throttleMs), maxWaitMs) : maxWaitMs;
   }
 
-  #lost(error: ClientError): void {
+  #onRequestFailed(error: ClientError): void {
     const { counters, logger, leaderId } = this.#options;
     counters.failedReplicaFetches++;
-    this.#session.lost();
+    this.#session.reset();
     if (this.#failures === 0)
       logger.info('Fetch request to the leader failed; retrying', {
         event: 'replica.leader_unreachable',
         leaderId,
         why: error.message,
       });
-    this.#rest();
+    this.#backOff();
   }
 
-  #rest(): void {
+  #backOff(): void {
     const { clock, limits } = this.#options;
     this.#state = 'backoff';
     const delayMs = backoffMs(this.#failures++, limits.backoffMs);
     this.#timer = clock.schedule(clock.monotonicMs() + delayMs, () => this.#fetch());
-    if (this.#handOver !== null) this.#giveUp();
+    if (this.#onHandover !== null) this.#completeHandover();
   }
 
-  #answered(response: FetchResponse): void {
+  #onResponse(response: FetchResponse): void {
     const { clock } = this.#options;
-    if (!this.#session.answered(response.errorCode, response.sessionId)) return this.#rest();
+    if (!this.#session.onResponse(response.errorCode, response.sessionId)) return this.#backOff();
     this.#failures = 0;
     this.#state = 'writing';
     // The extra count keeps synchronous completions from ending the round early.
-    const round: Round = { writing: 1, records: null, hasFailed: false };
+    const round: WriteRound = { pendingWrites: 1, records: null, hasFailed: false };
     this.#round = round;
     for (const { topicId, partitions } of response.responses)
-      for (const data of partitions) this.#take(topicId, data, round);
-    this.#timer = clock.schedule(clock.monotonicMs() + WRITE_MS, () => {
-      for (const { follower, isWriting } of this.#copies.values())
-        if (isWriting) this.#session.leaveOut(follower);
-      this.#leftOut += round.writing;
-      this.#goOn();
+      for (const data of partitions) this.#processPartition(topicId, data, round);
+    this.#timer = clock.schedule(clock.monotonicMs() + WRITE_WAIT_MS, () => {
+      for (const { follower, isWriting } of this.#fetchStates.values())
+        if (isWriting) this.#session.exclude(follower);
+      this.#slowWrites += round.pendingWrites;
+      this.#finishRound();
     });
-    return this.#ended(round);
+    return this.#onWriteDone(round);
   }
 
-  #ended(round: Round): void {
-    round.writing--;
-    if (round.writing === 0 && round.records !== null && !round.hasFailed)
+  #onWriteDone(round: WriteRound): void {
+    round.pendingWrites--;
+    if (round.pendingWrites === 0 && round.records !== null && !round.hasFailed)
       this.#options.links.recycle(round.records);
-    if (this.#round !== round) this.#leftOut--;
-    else if (round.writing === 0) this.#goOn();
+    if (this.#round !== round) this.#slowWrites--;
+    else if (round.pendingWrites === 0) this.#finishRound();
   }
 
-  #goOn(): void {
+  #finishRound(): void {
     if (this.#state !== 'writing') return;
     this.#round = null;
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
@@ -350,20 +359,21 @@ export class LeaderFetcher {
     this.#fetch();
   }
 
-  #take(topicId: Uuid, data: PartitionData, round: Round): void {
-    const copy = this.#copies.get(keyOf(topicId, data.partitionIndex));
-    if (copy === undefined || copy.isWriting || copy.timer !== null) return;
-    if (!this.#session.hasAsked(copy.follower)) return this.#session.want(copy.follower);
+  #processPartition(topicId: Uuid, data: PartitionData, round: WriteRound): void {
+    const fetchState = this.#fetchStates.get(keyOf(topicId, data.partitionIndex));
+    if (fetchState === undefined || fetchState.isWriting || fetchState.timer !== null) return;
+    if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
-    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return this.#restart(copy, this.#begin(copy, round));
+    if (errorCode === ErrorCode.OFFSET_OUT_OF_RANGE)
+      return this.#handleOutOfRange(fetchState, this.#beginWrite(fetchState, round));
     if (errorCode !== ErrorCode.NONE)
-      return this.#refused(copy, errorCode, 'the leader returned an error for the partition');
-    copy.highWatermark = data.highWatermark;
+      return this.#onPartitionError(fetchState, errorCode, 'the leader returned an error for the partition');
+    fetchState.highWatermark = data.highWatermark;
     const bytes = data.records?.length ?? 0;
     if (bytes > 0) round.records ??= data.records;
     this.#options.counters.replicationBytesIn += bytes;
-    this.#held.record(copy, bytes, this.#options.clock.monotonicMs());
-    return copy.follower.take(
+    this.#throttle.record(fetchState, bytes, this.#options.clock.monotonicMs());
+    return fetchState.follower.processResponse(
       {
         highWatermark: data.highWatermark,
         logStartOffset: data.logStartOffset,
@@ -371,37 +381,37 @@ export class LeaderFetcher {
         records: data.records ?? NO_RECORDS,
       },
       this.#options.clock.wallMs(),
-      this.#begin(copy, round),
+      this.#beginWrite(fetchState, round),
     );
   }
 
   /** Marks a write as in flight and returns its completion callback. */
-  #begin(copy: Copy, round: Round): Written {
-    copy.isWriting = true;
-    round.writing++;
+  #beginWrite(fetchState: PartitionFetchState, round: WriteRound): WriteCallback {
+    fetchState.isWriting = true;
+    round.pendingWrites++;
     return (errorCode, errorMessage) => {
-      copy.isWriting = false;
+      fetchState.isWriting = false;
       if (errorCode !== ErrorCode.NONE) round.hasFailed = true;
       if (this.#state === 'closed') return;
-      if (!copy.follower.ended) {
-        if (errorCode === ErrorCode.NONE) this.#moved(copy);
-        else this.#refused(copy, errorCode, errorMessage);
+      if (!fetchState.follower.ended) {
+        if (errorCode === ErrorCode.NONE) this.#onWriteSucceeded(fetchState);
+        else this.#onPartitionError(fetchState, errorCode, errorMessage);
       }
-      this.#ended(round);
+      this.#onWriteDone(round);
     };
   }
 
-  #moved(copy: Copy): void {
-    copy.failures = 0;
-    this.#want(copy);
+  #onWriteSucceeded(fetchState: PartitionFetchState): void {
+    fetchState.failures = 0;
+    this.#include(fetchState);
   }
 
-  #refused(copy: Copy, errorCode: number, why: string | null): void {
+  #onPartitionError(fetchState: PartitionFetchState, errorCode: number, why: string | null): void {
     const { clock, counters, limits, logger, leaderId } = this.#options;
-    const { follower } = copy;
+    const { follower } = fetchState;
     counters.failedReplicaFetches++;
-    this.#session.leaveOut(follower);
-    if (copy.failures === 0 && !PASSING.has(errorCode)) {
+    this.#session.exclude(follower);
+    if (fetchState.failures === 0 && !TRANSIENT_ERRORS.has(errorCode)) {
       const { topic, partition } = follower;
       logger.warn('Failed to replicate partition from its leader; retrying', {
         event: 'replica.fetch_failed',
@@ -414,34 +424,37 @@ export class LeaderFetcher {
     }
     // An offline log cannot be written until the broker restarts.
     if (follower.isOffline) return;
-    copy.timer = clock.schedule(clock.monotonicMs() + backoffMs(copy.failures++, limits.backoffMs), () => {
-      copy.timer = null;
-      this.#want(copy);
-    });
+    fetchState.timer = clock.schedule(
+      clock.monotonicMs() + backoffMs(fetchState.failures++, limits.backoffMs),
+      () => {
+        fetchState.timer = null;
+        this.#include(fetchState);
+      },
+    );
   }
 
   /**
    * Handles OFFSET_OUT_OF_RANGE: the fetch offset is outside the leader's log, so look up the leader's start
    * and end offsets.
    */
-  #restart({ follower }: Copy, done: Written): void {
-    this.#askOffset(follower, EARLIEST, done, (startOffset) =>
-      this.#askOffset(follower, LATEST, done, (endOffset) => {
+  #handleOutOfRange({ follower }: PartitionFetchState, done: WriteCallback): void {
+    this.#listOffset(follower, EARLIEST_TIMESTAMP, done, (startOffset) =>
+      this.#listOffset(follower, LATEST_TIMESTAMP, done, (endOffset) => {
         if (follower.ended) done(ErrorCode.NOT_LEADER_OR_FOLLOWER, null);
-        else follower.restart({ startOffset, endOffset }, done);
+        else follower.handleOffsetOutOfRange({ startOffset, endOffset }, done);
       }),
     );
   }
 
-  #askOffset(
+  #listOffset(
     { topic, partition, leaderEpoch }: Follower,
     timestamp: number,
-    failed: Written,
-    found: (offset: number) => void,
+    onError: WriteCallback,
+    onOffset: (offset: number) => void,
   ): void {
     const { brokerId, links, limits } = this.#options;
     const address = this.#options.address();
-    if (address === null) return failed(ErrorCode.LEADER_NOT_AVAILABLE, null);
+    if (address === null) return onError(ErrorCode.LEADER_NOT_AVAILABLE, null);
     return links.send(
       address,
       LIST_OFFSETS,
@@ -456,19 +469,19 @@ export class LeaderFetcher {
       },
       { timeoutMs: limits.timeoutMs },
       (outcome) => {
-        if (outcome instanceof ClientError) return failed(ErrorCode.NETWORK_EXCEPTION, outcome.message);
-        const answer = outcome.topics[0]?.partitions[0];
-        const errorCode = answer?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+        if (outcome instanceof ClientError) return onError(ErrorCode.NETWORK_EXCEPTION, outcome.message);
+        const result = outcome.topics[0]?.partitions[0];
+        const errorCode = result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
         if (errorCode !== ErrorCode.NONE)
-          return failed(errorCode, 'the leader rejected the ListOffsets request');
-        return found(answer?.offset ?? 0);
+          return onError(errorCode, 'the leader rejected the ListOffsets request');
+        return onOffset(result?.offset ?? 0);
       },
     );
   }
 }
 
 function backoffMs(failures: number, maxMs: number): number {
-  return Math.min(maxMs, FIRST_BACKOFF_MS * 2 ** Math.min(failures, 16));
+  return Math.min(maxMs, INITIAL_BACKOFF_MS * 2 ** Math.min(failures, 16));
 }
 
 function keyOf(topicId: Uuid, partition: number): string {

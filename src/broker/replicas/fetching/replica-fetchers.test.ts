@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { clientWorld, MODEL_PORT } from '../../../../test/harness/client-world.ts';
+import { createClientFixture, MOCK_PORT } from '../../../../test/harness/client-world.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { nullLogger } from '../../../base/logger.ts';
 import { UNSECURED } from '../../../security/peer-security.ts';
@@ -29,7 +29,7 @@ function followerOf(harness: LogHarness, topic: string, topicId: string, partiti
 }
 
 test('a silent connection for new partitions does not stall the main fetcher', () => {
-  const { clock, network, broker } = clientWorld();
+  const { clock, network, broker } = createClientFixture();
   broker.createTopic('t', 2);
   const harness = new LogHarness().open();
   const follower = (partition: number): Follower =>
@@ -37,7 +37,7 @@ test('a silent connection for new partitions does not stall the main fetcher', (
   const fetchers = new ReplicaFetchers({
     brokerId: 2,
     brokerEpoch: () => 12,
-    addressOf: () => ({ host: 'model', port: MODEL_PORT }),
+    addressOf: () => ({ host: 'model', port: MOCK_PORT }),
     limits: LIMITS,
     quota: new ReplicationQuota(11, 1000),
     network,
@@ -47,18 +47,18 @@ test('a silent connection for new partitions does not stall the main fetcher', (
     logger: nullLogger,
   });
   let mainFetches = 0;
-  let isJoined = false;
-  broker.meddle = ({ apiKey, body }) => {
+  let isHandedOver = false;
+  broker.injectFault = ({ apiKey, body }) => {
     if (apiKey !== ApiKey.FETCH) return null;
     const { maxWaitMs, topics } = body as FetchRequest;
     if (maxWaitMs < LIMITS.maxWaitMs) return 'silence';
     if (++mainFetches === 1) fetchers.follow(follower(1));
-    isJoined ||= topics.some(({ partitions }) => partitions.some(({ partition }) => partition === 1));
+    isHandedOver ||= topics.some(({ partitions }) => partitions.some(({ partition }) => partition === 1));
     return null;
   };
   const startMs = clock.monotonicMs();
   fetchers.follow(follower(0));
-  assert.ok(clock.runUntilTrue(() => isJoined));
+  assert.ok(clock.runUntilTrue(() => isHandedOver));
   assert.ok(clock.monotonicMs() - startMs < 1000, `stalled for ${clock.monotonicMs() - startMs} ms`);
   fetchers.close();
 });
@@ -68,17 +68,17 @@ test('without a fetch session, partitions with records take turns being first in
   const idOf = (topic: string): string => Buffer.alloc(16, topic).toString('base64url');
   const followers = ['a', 'a', 'b', 'a', 'b'].map((topic, i) => followerOf(harness, topic, idOf(topic), i));
   const session = new FollowerSession(1 << 20);
-  for (const follower of followers) session.want(follower);
+  for (const follower of followers) session.include(follower);
   const served: number[] = [];
   for (let i = 0; i < 8; i++) {
-    const named = session.next().topics.flatMap(({ partitions }) => partitions);
-    assert.equal(named.length, followers.length);
+    const requested = session.nextRequest().topics.flatMap(({ partitions }) => partitions);
+    assert.equal(requested.length, followers.length);
     // Partition 0 is idle, and one partition fills a response.
-    const index = named.find(({ partition }) => partition !== 0)?.partition ?? -1;
+    const index = requested.find(({ partition }) => partition !== 0)?.partition ?? -1;
     const follower = followers[index] as Follower;
-    session.answered(ErrorCode.NONE, 0);
+    session.onResponse(ErrorCode.NONE, 0);
     harness.produce(harness.log(follower.topic, index), harness.batch(1));
-    session.want(follower);
+    session.include(follower);
     served.push(index);
   }
   assert.deepEqual(served, [1, 2, 3, 4, 1, 2, 3, 4]);

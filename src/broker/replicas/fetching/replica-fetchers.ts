@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { PeerLinks, type PeerAddress } from '../../../client/peer-links.ts';
+import { PeerConnections, type PeerAddress } from '../../../client/peer-links.ts';
 import type { PeerSecurity } from '../../../security/peer-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Network } from '../../../io/network.ts';
@@ -12,7 +12,7 @@ import { type FetchLimits, LeaderFetcher } from './leader-fetcher.ts';
 /** Effectively unlimited, because the leader always returns at least one complete batch. */
 const MAX_RESPONSE_BYTES = 0x7fffffff;
 /** `maxWaitMs` for the fetches of newly added partitions. */
-const NEWCOMER_WAIT_MS = 10;
+const INTERIM_MAX_WAIT_MS = 10;
 
 export interface ReplicaFetchersOptions {
   readonly brokerId: number;
@@ -102,19 +102,23 @@ export class ReplicaFetchers {
  */
 class FetcherPair {
   readonly #main: LeaderFetcher;
-  readonly #newcomers: LeaderFetcher;
+  readonly #interim: LeaderFetcher;
   #successor: ((followers: readonly Follower[]) => void) | null = null;
 
   constructor(options: ReplicaFetchersOptions, leaderId: number, index: number) {
-    const make = (purpose: string, maxWaitMs: number, beforeFetch?: (goOn: () => void) => void) => {
+    const createFetcher = (
+      clientIdSuffix: string,
+      maxWaitMs: number,
+      beforeFetch?: (proceed: () => void) => void,
+    ) => {
       const { brokerId, network, security, clock, limits, addressOf } = options;
-      const clientId = `replica-fetcher-${brokerId}-${index}${purpose}`;
+      const clientId = `replica-fetcher-${brokerId}-${index}${clientIdSuffix}`;
       const maxResponseBytes = MAX_RESPONSE_BYTES;
       return new LeaderFetcher({
         ...options,
         leaderId,
         address: () => addressOf(leaderId),
-        links: new PeerLinks({
+        links: new PeerConnections({
           network,
           security,
           clock,
@@ -126,32 +130,32 @@ class FetcherPair {
         ...(beforeFetch === undefined ? {} : { beforeFetch }),
       });
     };
-    this.#newcomers = make('-new', NEWCOMER_WAIT_MS);
-    this.#main = make('', Number.POSITIVE_INFINITY, (goOn) =>
-      this.#join(() => {
+    this.#interim = createFetcher('-new', INTERIM_MAX_WAIT_MS);
+    this.#main = createFetcher('', Number.POSITIVE_INFINITY, (proceed) =>
+      this.#mergeInterim(() => {
         if (this.#successor !== null) this.#main.handOver(this.#successor);
-        goOn();
+        proceed();
       }),
     );
   }
 
   /** Maximum lag of both fetchers. */
   get lag(): number {
-    return Math.max(this.#main.lag, this.#newcomers.lag);
+    return Math.max(this.#main.lag, this.#interim.lag);
   }
 
   get size(): number {
-    return this.#main.size + this.#newcomers.size;
+    return this.#main.size + this.#interim.size;
   }
 
   add(follower: Follower): void {
-    if (this.#main.isWaiting) this.#newcomers.add(follower);
+    if (this.#main.isFetchInFlight) this.#interim.add(follower);
     else this.#main.add(follower);
   }
 
   remove(follower: Follower): void {
     this.#main.remove(follower);
-    this.#newcomers.remove(follower);
+    this.#interim.remove(follower);
   }
 
   /** Before each subsequent fetch, hands the followers that have no write in flight over to `successor`. */
@@ -161,14 +165,14 @@ class FetcherPair {
 
   close(): void {
     this.#main.close();
-    this.#newcomers.close();
+    this.#interim.close();
   }
 
-  #join(goOn: () => void): void {
-    if (this.#newcomers.size === 0) return goOn();
-    return this.#newcomers.handOver((followers) => {
+  #mergeInterim(proceed: () => void): void {
+    if (this.#interim.size === 0) return proceed();
+    return this.#interim.handOver((followers) => {
       for (const follower of followers) this.#main.add(follower);
-      goOn();
+      proceed();
     });
   }
 }

@@ -9,10 +9,10 @@ import type { Committer, Group } from '../group.ts';
 import type { OffsetAndMetadata } from '../offsets/offset-and-metadata.ts';
 import {
   type ClassicMember,
-  type JoinAnswer,
+  type JoinGroupResponseData,
   type MemberProtocol,
   NO_ASSIGNMENT,
-  type SyncAnswer,
+  type SyncGroupResponseData,
 } from './classic-member.ts';
 import { SubscribedTopics } from './subscribed-topics.ts';
 
@@ -62,12 +62,12 @@ export class ClassicGroup implements Group {
    * True if the group was downgraded from a consumer group and the required rebalance may not have started
    * yet.
    */
-  awaitsRebalance = false;
+  needsRebalance = false;
   /** True if a member joined during the initial rebalance delay. */
   newMemberAdded = false;
   /** Subscribed topics as of this generation; null for protocol types other than `consumer`. */
   #subscribedTopics: SubscribedTopics | null = null;
-  #readTimer: CallbackTimer | null = null;
+  #parseTimer: CallbackTimer | null = null;
   readonly members = new Map<string, ClassicMember>();
   /** Maps the instance id of each static member to its member id. */
   readonly staticMembers = new Map<string, string>();
@@ -80,7 +80,7 @@ export class ClassicGroup implements Group {
   syncTimer: CallbackTimer | null = null;
   #awaitingJoin = 0;
   /** Number of members that support each protocol, by protocol name. */
-  readonly #speakers = new Map<string, number>();
+  readonly #protocolSupport = new Map<string, number>();
 
   constructor(context: ShardContext, groupId: string) {
     this.#context = context;
@@ -88,11 +88,11 @@ export class ClassicGroup implements Group {
     this.stateSinceMs = context.wallMs;
   }
 
-  get stateText(): string {
+  get stateName(): string {
     return this.state;
   }
 
-  get protocolTypeText(): string {
+  get protocolTypeName(): string {
     return this.protocolType ?? '';
   }
 
@@ -147,7 +147,7 @@ export class ClassicGroup implements Group {
     assert(this.protocolType === member.protocolType, "member protocol type must match the group's");
     this.leaderId ??= member.memberId;
     this.members.set(member.memberId, member);
-    this.#count(member.protocols, 1);
+    this.#updateProtocolSupport(member.protocols, 1);
     if (member.awaitingJoin !== null) this.#awaitingJoin++;
     this.removePending(member.memberId);
   }
@@ -160,10 +160,10 @@ export class ClassicGroup implements Group {
     const member = this.members.get(memberId);
     if (member !== undefined) {
       this.members.delete(memberId);
-      this.#count(member.protocols, -1);
+      this.#updateProtocolSupport(member.protocols, -1);
       if (member.awaitingJoin !== null) this.#awaitingJoin--;
       if (member.groupInstanceId !== null) this.staticMembers.delete(member.groupInstanceId);
-      if (member.session !== null) this.#context.cancel(member.session);
+      if (member.sessionTimer !== null) this.#context.cancel(member.sessionTimer);
     }
     if (this.leaderId === memberId) this.leaderId = this.members.keys().next().value ?? null;
     this.removePending(memberId);
@@ -180,55 +180,55 @@ export class ClassicGroup implements Group {
   /** Updates a member's protocols and timeouts, and sets its pending JoinGroup callback to `respond`. */
   update(
     member: ClassicMember,
-    joined: Pick<ClassicMember, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
-    answer: ClassicMember['awaitingJoin'],
+    settings: Pick<ClassicMember, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
+    respond: ClassicMember['awaitingJoin'],
   ): void {
-    this.#count(member.protocols, -1);
-    member.protocols = joined.protocols;
-    this.#count(member.protocols, 1);
-    member.rebalanceTimeoutMs = joined.rebalanceTimeoutMs;
-    member.sessionTimeoutMs = joined.sessionTimeoutMs;
-    if (answer !== null && member.awaitingJoin === null) this.#awaitingJoin++;
-    else if (answer === null && member.awaitingJoin !== null) this.#awaitingJoin--;
-    member.awaitingJoin = answer;
+    this.#updateProtocolSupport(member.protocols, -1);
+    member.protocols = settings.protocols;
+    this.#updateProtocolSupport(member.protocols, 1);
+    member.rebalanceTimeoutMs = settings.rebalanceTimeoutMs;
+    member.sessionTimeoutMs = settings.sessionTimeoutMs;
+    if (respond !== null && member.awaitingJoin === null) this.#awaitingJoin++;
+    else if (respond === null && member.awaitingJoin !== null) this.#awaitingJoin--;
+    member.awaitingJoin = respond;
   }
 
   /** Replaces a static member. The new member inherits the protocol counts and the leadership. */
-  replace(old: ClassicMember, successor: ClassicMember): void {
-    this.members.delete(old.memberId);
-    if (old.session !== null) this.#context.cancel(old.session);
-    this.members.set(successor.memberId, successor);
-    if (this.leaderId === old.memberId) this.leaderId = successor.memberId;
-    if (this.pendingSync.delete(old.memberId)) this.pendingSync.add(successor.memberId);
-    this.staticMembers.set(successor.groupInstanceId as string, successor.memberId);
+  replace(oldMember: ClassicMember, newMember: ClassicMember): void {
+    this.members.delete(oldMember.memberId);
+    if (oldMember.sessionTimer !== null) this.#context.cancel(oldMember.sessionTimer);
+    this.members.set(newMember.memberId, newMember);
+    if (this.leaderId === oldMember.memberId) this.leaderId = newMember.memberId;
+    if (this.pendingSync.delete(oldMember.memberId)) this.pendingSync.add(newMember.memberId);
+    this.staticMembers.set(newMember.groupInstanceId as string, newMember.memberId);
   }
 
   /** Returns `NONE` if the member id is valid. Static members are identified by their instance id. */
-  checkMember(memberId: string, groupInstanceId: string | null): ErrorCode {
+  validateMember(memberId: string, groupInstanceId: string | null): ErrorCode {
     if (groupInstanceId !== null) {
-      const known = this.staticMembers.get(groupInstanceId);
-      if (known === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
-      if (known !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
+      const currentMemberId = this.staticMembers.get(groupInstanceId);
+      if (currentMemberId === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
+      if (currentMemberId !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
     }
     return this.members.has(memberId) ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID;
   }
 
   /** Completes the member's pending JoinGroup. Returns false if there is none. */
-  answerJoin(member: ClassicMember, answer: JoinAnswer): boolean {
+  completeJoinRequest(member: ClassicMember, response: JoinGroupResponseData): boolean {
     const { awaitingJoin } = member;
     if (awaitingJoin === null) return false;
     member.awaitingJoin = null;
     this.#awaitingJoin--;
-    awaitingJoin(answer);
+    awaitingJoin(response);
     return true;
   }
 
   /** Completes the member's pending SyncGroup. Returns false if there is none. */
-  answerSync(member: ClassicMember, answer: SyncAnswer): boolean {
+  completeSyncRequest(member: ClassicMember, response: SyncGroupResponseData): boolean {
     const { awaitingSync } = member;
     if (awaitingSync === null) return false;
     member.awaitingSync = null;
-    awaitingSync(answer);
+    awaitingSync(response);
     return true;
   }
 
@@ -251,10 +251,10 @@ export class ClassicGroup implements Group {
   // Protocols.
 
   /** True if a member with these protocols is compatible with the group. */
-  supports(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
+  supportsProtocols(protocolType: string, protocols: readonly MemberProtocol[]): boolean {
     if (this.state === 'Empty') return protocolType !== '' && protocols.length > 0;
     if (this.protocolType !== protocolType) return false;
-    return protocols.some(({ name }) => (this.#speakers.get(name) ?? 0) === this.members.size);
+    return protocols.some(({ name }) => (this.#protocolSupport.get(name) ?? 0) === this.members.size);
   }
 
   /**
@@ -265,7 +265,7 @@ export class ClassicGroup implements Group {
     assert(this.members.size > 0, 'cannot select a protocol for an empty group');
     const votes = new Map<string, number>();
     for (const { protocols } of this.members.values()) {
-      const choice = protocols.find(({ name }) => this.#speakers.get(name) === this.members.size);
+      const choice = protocols.find(({ name }) => this.#protocolSupport.get(name) === this.members.size);
       assert(choice !== undefined, 'members must have a protocol in common');
       votes.set(choice.name, (votes.get(choice.name) ?? 0) + 1);
     }
@@ -281,19 +281,19 @@ export class ClassicGroup implements Group {
     this.generationId++;
     const hasMembers = this.members.size > 0;
     this.protocolName = hasMembers ? this.selectProtocol() : null;
-    this.#subscribedTopics = this.#subscriptions();
-    this.#readSubscriptions();
+    this.#subscribedTopics = this.#computeSubscribedTopics();
+    this.#parseSubscriptions();
     this.transitionTo(hasMembers ? 'CompletingRebalance' : 'Empty');
     this.pendingSync.clear();
   }
 
   /** A protocol that a client lists twice is counted once. */
-  #count(protocols: readonly MemberProtocol[], change: number): void {
+  #updateProtocolSupport(protocols: readonly MemberProtocol[], delta: number): void {
     for (const name of new Set(protocols.map((protocol) => protocol.name)))
-      this.#speakers.set(name, (this.#speakers.get(name) ?? 0) + change);
+      this.#protocolSupport.set(name, (this.#protocolSupport.get(name) ?? 0) + delta);
   }
 
-  #subscriptions(): SubscribedTopics | null {
+  #computeSubscribedTopics(): SubscribedTopics | null {
     const { protocolType, protocolName, members } = this;
     if (protocolType !== CONSUMER_PROTOCOL_TYPE || (members.size > 0 && protocolName === null)) return null;
     const metadata = [...members.values()].map(
@@ -303,18 +303,18 @@ export class ClassicGroup implements Group {
   }
 
   /** Parses the members' subscriptions incrementally, between requests. */
-  #readSubscriptions(): void {
+  #parseSubscriptions(): void {
     if (this.#subscribedTopics?.advance() !== false) return;
-    this.#readTimer ??= new CallbackTimer(() => this.#readSubscriptions());
-    this.#context.schedule(this.#readTimer, STEP_DELAY_MS);
+    this.#parseTimer ??= new CallbackTimer(() => this.#parseSubscriptions());
+    this.#context.schedule(this.#parseTimer, STEP_DELAY_MS);
   }
 
   // Records.
 
   /** Builds the group metadata record. `assignments` should have an entry for every member. */
-  record(assignments: ReadonlyMap<string, Buffer>): CoordinatorRecord {
+  toRecord(assignments: ReadonlyMap<string, Buffer>): CoordinatorRecord {
     return groupMetadataRecord(this.groupId, {
-      protocolType: this.protocolTypeText,
+      protocolType: this.protocolTypeName,
       generation: this.generationId,
       protocol: this.protocolName,
       leader: this.leaderId,
@@ -351,20 +351,20 @@ export class ClassicGroup implements Group {
     this.protocolType = value.protocolType === '' ? null : value.protocolType;
     this.protocolName = value.protocol;
     const { leader } = value;
-    this.awaitsRebalance = leader === null && this.members.size > 0;
+    this.needsRebalance = leader === null && this.members.size > 0;
     if (leader !== null && this.members.has(leader)) this.leaderId = leader;
     this.stateSinceMs = value.currentStateTimestamp;
-    this.#subscribedTopics = this.#subscriptions();
+    this.#subscribedTopics = this.#computeSubscribedTopics();
   }
 
   // Implementation of `Group`.
 
-  commitRefusal(committer: Committer): ErrorCode {
+  validateOffsetCommit(committer: Committer): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, transactional } = committer;
     if (this.state === 'Dead') return ErrorCode.COORDINATOR_NOT_AVAILABLE;
     if (generationId < 0 && this.state === 'Empty') return ErrorCode.NONE;
     if (generationId >= 0 || memberId !== '' || groupInstanceId !== null) {
-      const errorCode = this.checkMember(memberId, groupInstanceId);
+      const errorCode = this.validateMember(memberId, groupInstanceId);
       if (errorCode !== ErrorCode.NONE) return errorCode;
       if (generationId !== this.generationId) return ErrorCode.ILLEGAL_GENERATION;
     } else if (!transactional && this.state !== 'Empty') {
@@ -376,21 +376,21 @@ export class ClassicGroup implements Group {
     if (this.state === 'CompletingRebalance') return ErrorCode.REBALANCE_IN_PROGRESS;
     const member = this.members.get(memberId);
     if (member !== undefined && (this.state === 'Stable' || this.state === 'PreparingRebalance'))
-      this.keepSession(member);
+      this.resetSessionTimeout(member);
     return ErrorCode.NONE;
   }
 
-  fetchRefusal(): ErrorCode {
+  validateOffsetFetch(): ErrorCode {
     return this.state === 'Dead' ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NONE;
   }
 
-  offsetDeleteRefusal(): ErrorCode {
+  validateOffsetDelete(): ErrorCode {
     if (this.state === 'Dead') return ErrorCode.GROUP_ID_NOT_FOUND;
     if (this.state === 'Empty' || this.protocolType === CONSUMER_PROTOCOL_TYPE) return ErrorCode.NONE;
     return ErrorCode.NON_EMPTY_GROUP;
   }
 
-  deleteRefusal(): ErrorCode {
+  validateDeleteGroup(): ErrorCode {
     if (this.state === 'Dead') return ErrorCode.GROUP_ID_NOT_FOUND;
     return this.state === 'Empty' ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP;
   }
@@ -404,8 +404,8 @@ export class ClassicGroup implements Group {
     if (this.state === 'Empty')
       return this.stateSinceMs === -1 ? offset.commitTimestampMs : this.stateSinceMs;
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE || this.state !== 'Stable') return null;
-    const knowsItsTopics = (this.#subscribedTopics?.topics ?? null) !== null;
-    return knowsItsTopics ? offset.commitTimestampMs : null;
+    const hasKnownSubscriptions = (this.#subscribedTopics?.topics ?? null) !== null;
+    return hasKnownSubscriptions ? offset.commitTimestampMs : null;
   }
 
   delete(records: CoordinatorRecord[]): void {
@@ -417,15 +417,15 @@ export class ClassicGroup implements Group {
   // Timers.
 
   /** Restarts the member's session timeout. */
-  keepSession(member: ClassicMember, timeoutMs: number = member.sessionTimeoutMs): void {
-    if (member.session !== null) this.#context.schedule(member.session, timeoutMs);
+  resetSessionTimeout(member: ClassicMember, timeoutMs: number = member.sessionTimeoutMs): void {
+    if (member.sessionTimer !== null) this.#context.schedule(member.sessionTimer, timeoutMs);
   }
 
   /** Cancels the group-level timers, but not the members' session timers. */
   cancelTimers(): void {
     if (this.joinTimer !== null) this.#context.cancel(this.joinTimer);
     if (this.syncTimer !== null) this.#context.cancel(this.syncTimer);
-    if (this.#readTimer !== null) this.#context.cancel(this.#readTimer);
+    if (this.#parseTimer !== null) this.#context.cancel(this.#parseTimer);
   }
 
   checkInvariants(): void {

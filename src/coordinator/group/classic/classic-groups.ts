@@ -4,23 +4,23 @@ import type { GroupMetadataKey, GroupMetadataValue } from '../../../protocol/rec
 import type { JoinGroupRequest } from '../../../protocol/messages/join-group.ts';
 import type { LeaveGroupRequest } from '../../../protocol/messages/leave-group.ts';
 import type { SyncGroupRequest } from '../../../protocol/messages/sync-group.ts';
-import type { Answer, CoordinatorResult } from '../../runtime/coordinator-result.ts';
+import type { ResponseCallback, CoordinatorResult } from '../../runtime/coordinator-result.ts';
 import type { GroupState } from '../group-state.ts';
 import { ClassicGroup } from './classic-group.ts';
-import { type Caller, ClassicJoin } from './classic-join.ts';
-import { type LeaveAnswer, leaveGroup } from './classic-leave.ts';
+import { type ClientInfo, ClassicJoin } from './classic-join.ts';
+import { type LeaveGroupResponseData, leaveGroup } from './classic-leave.ts';
 import {
   ClassicMember,
-  type JoinAnswer,
+  type JoinGroupResponseData,
   type MemberProtocol,
   NO_ASSIGNMENT,
-  type SyncAnswer,
+  type SyncGroupResponseData,
 } from './classic-member.ts';
-import { ClassicRebalance, type ClassicResult, failedJoin } from './classic-rebalance.ts';
+import { ClassicRebalance, type ClassicResult, joinErrorResponse } from './classic-rebalance.ts';
 import { ClassicSync } from './classic-sync.ts';
 
 /** State of a downgraded consumer group that is not stored in its record. */
-interface Adopted {
+interface DowngradeState {
   readonly protocols: ReadonlyMap<string, readonly MemberProtocol[]>;
   readonly rebalance: boolean;
 }
@@ -42,15 +42,19 @@ export class ClassicGroups {
     this.#sync = new ClassicSync(state, this.#rebalance);
   }
 
-  join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
-    return this.#join.join(caller, request, answer);
+  join(
+    caller: ClientInfo,
+    request: JoinGroupRequest,
+    respond: ResponseCallback<JoinGroupResponseData>,
+  ): ClassicResult {
+    return this.#join.join(caller, request, respond);
   }
 
-  sync(request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
-    return this.#sync.sync(request, answer);
+  sync(request: SyncGroupRequest, respond: ResponseCallback<SyncGroupResponseData>): ClassicResult {
+    return this.#sync.sync(request, respond);
   }
 
-  leave(request: Pick<LeaveGroupRequest, 'groupId' | 'members'>): CoordinatorResult<LeaveAnswer> {
+  leave(request: Pick<LeaveGroupRequest, 'groupId' | 'members'>): CoordinatorResult<LeaveGroupResponseData> {
     return leaveGroup(this.#state, this.#rebalance, request);
   }
 
@@ -58,32 +62,32 @@ export class ClassicGroups {
    * Finishes downgrading a consumer group on the next tick, by which time its record has been replayed or
    * rolled back.
    */
-  adopt(groupId: string, generationId: number, init: Adopted): void {
+  scheduleDowngradeCompletion(groupId: string, generationId: number, init: DowngradeState): void {
     const { context } = this.#state;
-    const timer = new CallbackTimer(() => this.#adopt(groupId, generationId, init));
+    const timer = new CallbackTimer(() => this.#completeDowngrade(groupId, generationId, init));
     context.schedule(timer, 0);
   }
 
-  #adopt(groupId: string, generationId: number, { protocols, rebalance }: Adopted): void {
+  #completeDowngrade(groupId: string, generationId: number, { protocols, rebalance }: DowngradeState): void {
     const group = this.#state.groups.get(groupId);
     if (!(group instanceof ClassicGroup) || group.generationId !== generationId) return;
     for (const member of group.members.values()) {
-      const spoken = protocols.get(member.memberId);
+      const memberProtocols = protocols.get(member.memberId);
       // A member that has rejoined in the meantime has already sent its protocols again.
-      if (spoken !== undefined && group.state === 'Stable') {
+      if (memberProtocols !== undefined && group.state === 'Stable') {
         const { rebalanceTimeoutMs, sessionTimeoutMs } = member;
-        group.update(member, { protocols: spoken, rebalanceTimeoutMs, sessionTimeoutMs }, null);
+        group.update(member, { protocols: memberProtocols, rebalanceTimeoutMs, sessionTimeoutMs }, null);
       }
-      group.keepSession(member);
+      group.resetSessionTimeout(member);
     }
     if (rebalance && group.state === 'Stable') {
-      this.#state.context.perform(() => this.#rebalance.begin(group));
+      this.#state.context.perform(() => this.#rebalance.prepareRebalance(group));
     }
   }
 
   create(groupId: string): ClassicGroup {
     const group = new ClassicGroup(this.#state.context, groupId);
-    this.#rebalance.arm(group);
+    this.#rebalance.initTimers(group);
     this.#state.groups.set(groupId, group);
     return group;
   }
@@ -113,38 +117,41 @@ export class ClassicGroups {
       );
     }
     group.restore(value);
-    this.#rebalance.arm(group);
+    this.#rebalance.initTimers(group);
     this.#state.groups.set(groupId, group);
   }
 
   /** Starts the session timers. A group that exceeds the maximum size is rebalanced to shrink it. */
   onLoaded(): void {
     const { context, config } = this.#state;
-    for (const group of this.#all()) {
-      for (const member of group.members.values()) group.keepSession(member);
-      if (group.members.size > config.maxGroupSize || group.awaitsRebalance)
-        context.perform(() => this.#rebalance.begin(group));
+    for (const group of this.#classicGroups()) {
+      for (const member of group.members.values()) group.resetSessionTimeout(member);
+      if (group.members.size > config.maxGroupSize || group.needsRebalance)
+        context.perform(() => this.#rebalance.prepareRebalance(group));
     }
   }
 
   /** Fails pending requests with NOT_COORDINATOR so that clients find the new coordinator. */
   onUnloaded(): void {
-    for (const group of this.#all()) {
+    for (const group of this.#classicGroups()) {
       group.transitionTo('Dead');
       for (const member of group.members.values()) {
-        group.answerJoin(member, failedJoin(member.memberId, ErrorCode.NOT_COORDINATOR));
-        group.answerSync(member, { errorCode: ErrorCode.NOT_COORDINATOR, assignment: NO_ASSIGNMENT });
+        group.completeJoinRequest(member, joinErrorResponse(member.memberId, ErrorCode.NOT_COORDINATOR));
+        group.completeSyncRequest(member, {
+          errorCode: ErrorCode.NOT_COORDINATOR,
+          assignment: NO_ASSIGNMENT,
+        });
       }
     }
   }
 
-  *#all(): IterableIterator<ClassicGroup> {
+  *#classicGroups(): IterableIterator<ClassicGroup> {
     for (const group of this.#state.groups.view().values()) {
       if (group instanceof ClassicGroup) yield group;
     }
   }
 
   checkInvariants(): void {
-    for (const group of this.#all()) group.checkInvariants();
+    for (const group of this.#classicGroups()) group.checkInvariants();
   }
 }

@@ -3,26 +3,31 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { randomUuid } from '../../../base/uuid.ts';
 import type { JoinGroupRequest } from '../../../protocol/messages/join-group.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { appendErrorToAnswer } from '../../runtime/append-error.ts';
-import { type Answer, NOTHING, recorded } from '../../runtime/coordinator-result.ts';
+import { appendErrorToResponseError } from '../../runtime/append-error.ts';
+import { type ResponseCallback, EMPTY_RESULT, appliedWriteResult } from '../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS, NEW_MEMBER_JOIN_TIMEOUT_MS } from '../group-config.ts';
 import type { GroupState } from '../group-state.ts';
 import { ClassicGroup } from './classic-group.ts';
-import { ClassicMember, type JoinAnswer, NO_ASSIGNMENT } from './classic-member.ts';
-import { type ClassicRebalance, type ClassicResult, failedJoin, joinAnswer } from './classic-rebalance.ts';
+import { ClassicMember, type JoinGroupResponseData, NO_ASSIGNMENT } from './classic-member.ts';
+import {
+  type ClassicRebalance,
+  type ClassicResult,
+  joinErrorResponse,
+  joinResponse,
+} from './classic-rebalance.ts';
 
 /** The client that sent a request. */
-export interface Caller {
+export interface ClientInfo {
   readonly clientId: string;
   readonly clientHost: string;
   readonly apiVersion: number;
 }
 
 /** A JoinGroup in progress. */
-interface Join {
-  readonly caller: Caller;
+interface JoinContext {
+  readonly client: ClientInfo;
   readonly request: JoinGroupRequest;
-  readonly answer: Answer<JoinAnswer>;
+  readonly respond: ResponseCallback<JoinGroupResponseData>;
 }
 
 /**
@@ -46,168 +51,192 @@ export class ClassicJoin {
    * Calls `respond` exactly once, either immediately or when the rebalance completes. Copies any request
    * bytes that it retains.
    */
-  join(caller: Caller, request: JoinGroupRequest, answer: Answer<JoinAnswer>): ClassicResult {
+  join(
+    client: ClientInfo,
+    request: JoinGroupRequest,
+    respond: ResponseCallback<JoinGroupResponseData>,
+  ): ClassicResult {
     const { config, groups } = this.#state;
     const { groupId, memberId, sessionTimeoutMs } = request;
-    const refuse = (errorCode: ErrorCode): ClassicResult => {
-      answer(failedJoin(memberId, errorCode));
-      return NOTHING;
+    const reject = (errorCode: ErrorCode): ClassicResult => {
+      respond(joinErrorResponse(memberId, errorCode));
+      return EMPTY_RESULT;
     };
-    if (groupId === '') return refuse(ErrorCode.INVALID_GROUP_ID);
+    if (groupId === '') return reject(ErrorCode.INVALID_GROUP_ID);
     if (sessionTimeoutMs < config.minSessionTimeoutMs || sessionTimeoutMs > config.maxSessionTimeoutMs) {
-      return refuse(ErrorCode.INVALID_SESSION_TIMEOUT);
+      return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     }
     const found = groups.get(groupId);
     // An empty consumer group is replaced by a classic group.
     const replaced = found?.type === 'consumer' && found.isEmpty ? found : null;
-    const present = replaced === null ? found : undefined;
-    if (present !== undefined && !(present instanceof ClassicGroup)) {
-      return this.#refuseUnknown(answer, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+    const existing = replaced === null ? found : undefined;
+    if (existing !== undefined && !(existing instanceof ClassicGroup)) {
+      return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }
-    if (present === undefined && memberId !== '') return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
-    if (present === undefined && groups.size >= GROUP_LIMITS.groupsPerShard) {
-      return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    if (existing === undefined && memberId !== '') return reject(ErrorCode.UNKNOWN_MEMBER_ID);
+    if (existing === undefined && groups.size >= GROUP_LIMITS.groupsPerShard) {
+      return reject(ErrorCode.COORDINATOR_NOT_AVAILABLE);
     }
-    const group = present ?? this.#newGroup(groupId);
-    const result = this.#joinGroup(group, { caller, request, answer });
-    if (present !== undefined || result !== NOTHING) return result;
+    const group = existing ?? this.#createGroup(groupId);
+    const result = this.#joinGroup(group, { client, request, respond });
+    if (existing !== undefined || result !== EMPTY_RESULT) return result;
     // The group must be in the log before a client depends on it.
     const records: CoordinatorRecord[] = [];
     replaced?.delete(records);
-    return recorded([...records, group.emptyRecord()], (errorCode) => {
-      if (errorCode !== ErrorCode.NONE) answer(failedJoin('', appendErrorToAnswer(errorCode)));
+    return appliedWriteResult([...records, group.emptyRecord()], (errorCode) => {
+      if (errorCode !== ErrorCode.NONE) respond(joinErrorResponse('', appendErrorToResponseError(errorCode)));
     });
   }
 
-  #newGroup(groupId: string): ClassicGroup {
+  #createGroup(groupId: string): ClassicGroup {
     const group = new ClassicGroup(this.#state.context, groupId);
-    this.#rebalance.arm(group);
+    this.#rebalance.initTimers(group);
     this.#state.groups.set(groupId, group);
     return group;
   }
 
-  #refuseUnknown(answer: Answer<JoinAnswer>, errorCode: ErrorCode): ClassicResult {
-    answer(failedJoin('', errorCode));
-    return NOTHING;
+  #rejectWithoutMemberId(
+    respond: ResponseCallback<JoinGroupResponseData>,
+    errorCode: ErrorCode,
+  ): ClassicResult {
+    respond(joinErrorResponse('', errorCode));
+    return EMPTY_RESULT;
   }
 
-  #joinGroup(group: ClassicGroup, join: Join): ClassicResult {
-    const { request, answer } = join;
+  #joinGroup(group: ClassicGroup, join: JoinContext): ClassicResult {
+    const { request, respond } = join;
     if (
-      !this.#accepts(group, request.memberId) ||
-      metadataBytes(request) > GROUP_LIMITS.memberMetadataBytes
+      !this.#hasRoomFor(group, request.memberId) ||
+      maxMetadataBytes(request) > GROUP_LIMITS.memberMetadataBytes
     ) {
       const member = group.members.get(request.memberId);
       if (member === undefined) group.remove(request.memberId);
       else this.#rebalance.removeMember(group, member);
-      return this.#refuseUnknown(answer, ErrorCode.GROUP_MAX_SIZE_REACHED);
+      return this.#rejectWithoutMemberId(respond, ErrorCode.GROUP_MAX_SIZE_REACHED);
     }
-    return request.memberId === '' ? this.#joinNew(group, join) : this.#joinKnown(group, join);
+    return request.memberId === '' ? this.#joinNewMember(group, join) : this.#joinExistingMember(group, join);
   }
 
   /**
    * During a rebalance only members that have rejoined count toward the limit, so that an oversized group
    * shrinks.
    */
-  #accepts(group: ClassicGroup, memberId: string): boolean {
-    const most = Math.min(this.#state.config.maxGroupSize, GROUP_LIMITS.members);
+  #hasRoomFor(group: ClassicGroup, memberId: string): boolean {
+    const maxSize = Math.min(this.#state.config.maxGroupSize, GROUP_LIMITS.members);
     const member = group.members.get(memberId);
     switch (group.state) {
       case 'Empty':
       case 'Dead':
         return true;
       case 'PreparingRebalance':
-        return (member !== undefined && member.awaitingJoin !== null) || group.awaitingJoinCount < most;
+        return (member !== undefined && member.awaitingJoin !== null) || group.awaitingJoinCount < maxSize;
       default:
-        return member !== undefined || group.members.size < most;
+        return member !== undefined || group.members.size < maxSize;
     }
   }
 
   // Members without an id.
 
-  #joinNew(group: ClassicGroup, join: Join): ClassicResult {
-    const { caller, request, answer } = join;
-    if (group.state === 'Dead') return this.#refuseUnknown(answer, ErrorCode.COORDINATOR_NOT_AVAILABLE);
-    if (!group.supports(request.protocolType, request.protocols)) {
-      return this.#refuseUnknown(answer, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+  #joinNewMember(group: ClassicGroup, join: JoinContext): ClassicResult {
+    const { client, request, respond } = join;
+    if (group.state === 'Dead')
+      return this.#rejectWithoutMemberId(respond, ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    if (!group.supportsProtocols(request.protocolType, request.protocols)) {
+      return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }
     const { groupInstanceId } = request;
-    const memberId = `${groupInstanceId ?? caller.clientId}-${uuidText(randomUuid(this.#state.context.random))}`;
+    const memberId = `${groupInstanceId ?? client.clientId}-${formatUuid(randomUuid(this.#state.context.random))}`;
     if (groupInstanceId !== null) {
-      const known = group.members.get(group.staticMembers.get(groupInstanceId) ?? '');
-      return known === undefined
-        ? this.#add(group, memberId, join)
-        : this.#takeOver(group, known, memberId, join);
+      const existing = group.members.get(group.staticMembers.get(groupInstanceId) ?? '');
+      return existing === undefined
+        ? this.#addMember(group, memberId, join)
+        : this.#rejoinStaticMember(group, existing, memberId, join);
     }
-    if (caller.apiVersion < FIRST_VERSION_WITH_REQUIRED_MEMBER_ID) return this.#add(group, memberId, join);
+    if (client.apiVersion < FIRST_VERSION_WITH_REQUIRED_MEMBER_ID)
+      return this.#addMember(group, memberId, join);
     if (group.pendingMembers.size >= GROUP_LIMITS.pendingMembers) {
-      return this.#refuseUnknown(answer, ErrorCode.GROUP_MAX_SIZE_REACHED);
+      return this.#rejectWithoutMemberId(respond, ErrorCode.GROUP_MAX_SIZE_REACHED);
     }
     this.#rebalance.addPending(group, memberId, request.sessionTimeoutMs);
-    answer(failedJoin(memberId, ErrorCode.MEMBER_ID_REQUIRED));
-    return NOTHING;
+    respond(joinErrorResponse(memberId, ErrorCode.MEMBER_ID_REQUIRED));
+    return EMPTY_RESULT;
   }
 
-  #add(group: ClassicGroup, memberId: string, { caller, request, answer }: Join): ClassicResult {
+  #addMember(
+    group: ClassicGroup,
+    memberId: string,
+    { client, request, respond }: JoinContext,
+  ): ClassicResult {
     const member = new ClassicMember({
       memberId,
       groupInstanceId: request.groupInstanceId,
-      clientId: caller.clientId,
-      clientHost: `/${caller.clientHost}`,
-      ...joined(request, caller),
+      clientId: client.clientId,
+      clientHost: `/${client.clientHost}`,
+      ...settingsFromRequest(request, client),
       protocolType: request.protocolType,
       assignment: NO_ASSIGNMENT,
     });
     member.isNew = true;
-    member.awaitingJoin = answer;
+    member.awaitingJoin = respond;
     if (group.state === 'PreparingRebalance' && group.previousState === 'Empty') group.newMemberAdded = true;
     group.add(member);
-    this.#rebalance.watch(group, member);
-    group.keepSession(member, NEW_MEMBER_JOIN_TIMEOUT_MS);
-    return this.#rebalance.beginOrComplete(group);
+    this.#rebalance.initSessionTimer(group, member);
+    group.resetSessionTimeout(member, NEW_MEMBER_JOIN_TIMEOUT_MS);
+    return this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group);
   }
 
   /**
    * Handles a static member that rejoins under a new member id: the old id is fenced. If the
    * selected protocol stays the same, the group does not rebalance.
    */
-  #takeOver(group: ClassicGroup, old: ClassicMember, memberId: string, join: Join): ClassicResult {
-    const { caller, request, answer } = join;
-    const leaderBefore = group.leaderId;
-    const former = { ...joinedBefore(old), assignment: old.assignment };
-    const member = this.#replace(group, old, memberId);
-    group.keepSession(member);
-    group.update(member, joined(request, caller), answer);
-    if (group.state === 'CompletingRebalance') return this.#rebalance.begin(group);
+  #rejoinStaticMember(
+    group: ClassicGroup,
+    oldMember: ClassicMember,
+    memberId: string,
+    join: JoinContext,
+  ): ClassicResult {
+    const { client, request, respond } = join;
+    const previousLeaderId = group.leaderId;
+    const previousSettings = { ...settingsFromMember(oldMember), assignment: oldMember.assignment };
+    const member = this.#replaceStaticMember(group, oldMember, memberId);
+    group.resetSessionTimeout(member);
+    group.update(member, settingsFromRequest(request, client), respond);
+    if (group.state === 'CompletingRebalance') return this.#rebalance.prepareRebalance(group);
     if (group.state !== 'Stable') {
       assert(group.state === 'PreparingRebalance', 'a group with a static member cannot be empty');
       return this.#rebalance.maybeCompleteJoin(group);
     }
-    if (group.protocolName !== group.selectProtocol()) return this.#rebalance.beginOrComplete(group);
-    const assignments = new Map([...group.members.values()].map((each) => [each.memberId, each.assignment]));
-    return recorded([group.record(assignments)], (errorCode) => {
+    if (group.protocolName !== group.selectProtocol())
+      return this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group);
+    const assignments = new Map(
+      [...group.members.values()].map((groupMember) => [groupMember.memberId, groupMember.assignment]),
+    );
+    return appliedWriteResult([group.toRecord(assignments)], (errorCode) => {
       if (group.members.get(memberId) !== member) return;
       if (errorCode === ErrorCode.NONE) {
-        group.answerJoin(member, takenOver(group, member, caller, leaderBefore));
+        group.completeJoinRequest(member, staticRejoinResponse(group, member, client, previousLeaderId));
         return;
       }
-      group.update(member, former, null);
-      const restored = this.#replace(group, member, old.memberId);
-      group.keepSession(restored);
-      answer({
-        ...joinAnswer(group, '', false),
-        leader: leaderBefore ?? '',
-        errorCode: appendErrorToAnswer(errorCode),
+      group.update(member, previousSettings, null);
+      const restored = this.#replaceStaticMember(group, member, oldMember.memberId);
+      group.resetSessionTimeout(restored);
+      respond({
+        ...joinResponse(group, '', false),
+        leader: previousLeaderId ?? '',
+        errorCode: appendErrorToResponseError(errorCode),
       });
     });
   }
 
-  #replace(group: ClassicGroup, old: ClassicMember, memberId: string): ClassicMember {
-    group.answerJoin(old, failedJoin(old.memberId, ErrorCode.FENCED_INSTANCE_ID));
-    group.answerSync(old, { errorCode: ErrorCode.FENCED_INSTANCE_ID, assignment: NO_ASSIGNMENT });
-    const { groupInstanceId, clientId, clientHost, protocolType, assignment } = old;
+  #replaceStaticMember(group: ClassicGroup, oldMember: ClassicMember, memberId: string): ClassicMember {
+    group.completeJoinRequest(oldMember, joinErrorResponse(oldMember.memberId, ErrorCode.FENCED_INSTANCE_ID));
+    group.completeSyncRequest(oldMember, {
+      errorCode: ErrorCode.FENCED_INSTANCE_ID,
+      assignment: NO_ASSIGNMENT,
+    });
+    const { groupInstanceId, clientId, clientHost, protocolType, assignment } = oldMember;
     const member = new ClassicMember({
-      ...joinedBefore(old),
+      ...settingsFromMember(oldMember),
       memberId,
       groupInstanceId,
       clientId,
@@ -215,35 +244,36 @@ export class ClassicJoin {
       protocolType,
       assignment,
     });
-    this.#rebalance.watch(group, member);
-    group.replace(old, member);
+    this.#rebalance.initSessionTimer(group, member);
+    group.replace(oldMember, member);
     return member;
   }
 
   // Members that have an id.
 
-  #joinKnown(group: ClassicGroup, join: Join): ClassicResult {
-    const { caller, request, answer } = join;
+  #joinExistingMember(group: ClassicGroup, join: JoinContext): ClassicResult {
+    const { client, request, respond } = join;
     const { memberId, groupInstanceId } = request;
-    const refuse = (errorCode: ErrorCode): ClassicResult => {
-      answer(failedJoin(memberId, errorCode));
-      return NOTHING;
+    const reject = (errorCode: ErrorCode): ClassicResult => {
+      respond(joinErrorResponse(memberId, errorCode));
+      return EMPTY_RESULT;
     };
-    if (group.state === 'Dead') return refuse(ErrorCode.COORDINATOR_NOT_AVAILABLE);
-    if (!group.supports(request.protocolType, request.protocols)) {
-      return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+    if (group.state === 'Dead') return reject(ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    if (!group.supportsProtocols(request.protocolType, request.protocols)) {
+      return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }
     if (group.pendingMembers.has(memberId)) {
       // The id was issued to a dynamic member: a static member cannot use it.
-      if (groupInstanceId !== null) return this.#refuseUnknown(answer, ErrorCode.UNKNOWN_SERVER_ERROR);
-      return this.#add(group, memberId, join);
+      if (groupInstanceId !== null)
+        return this.#rejectWithoutMemberId(respond, ErrorCode.UNKNOWN_SERVER_ERROR);
+      return this.#addMember(group, memberId, join);
     }
-    const errorCode = group.checkMember(memberId, groupInstanceId);
-    if (errorCode !== ErrorCode.NONE) return refuse(errorCode);
+    const errorCode = group.validateMember(memberId, groupInstanceId);
+    if (errorCode !== ErrorCode.NONE) return reject(errorCode);
     const member = group.members.get(memberId) as ClassicMember;
     const rejoin = (): ClassicResult => {
-      group.update(member, joined(request, caller), answer);
-      return this.#rebalance.beginOrComplete(group);
+      group.update(member, settingsFromRequest(request, client), respond);
+      return this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group);
     };
     const isLeader = group.leaderId === memberId;
     switch (group.state) {
@@ -252,15 +282,15 @@ export class ClassicJoin {
       case 'CompletingRebalance':
         // The member may have missed the response to its first attempt.
         if (!member.matches(request.protocols)) return rejoin();
-        answer(joinAnswer(group, memberId, isLeader));
-        return NOTHING;
+        respond(joinResponse(group, memberId, isLeader));
+        return EMPTY_RESULT;
       case 'Stable':
         // The leader rejoins to compute a new assignment, for example after a topic has changed.
         if (isLeader || !member.matches(request.protocols)) return rejoin();
-        answer(joinAnswer(group, memberId, false));
-        return NOTHING;
+        respond(joinResponse(group, memberId, false));
+        return EMPTY_RESULT;
       default:
-        return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
+        return reject(ErrorCode.UNKNOWN_MEMBER_ID);
     }
   }
 }
@@ -269,7 +299,7 @@ export class ClassicJoin {
  * Extracts the member's protocols and timeouts. Version 0 has no separate rebalance timeout. The metadata is
  * copied because the request buffer is reused.
  */
-function joined(request: JoinGroupRequest, { apiVersion }: Caller) {
+function settingsFromRequest(request: JoinGroupRequest, { apiVersion }: ClientInfo) {
   return {
     protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) })),
     rebalanceTimeoutMs: apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
@@ -277,7 +307,7 @@ function joined(request: JoinGroupRequest, { apiVersion }: Caller) {
   };
 }
 
-function joinedBefore({ protocols, rebalanceTimeoutMs, sessionTimeoutMs }: ClassicMember) {
+function settingsFromMember({ protocols, rebalanceTimeoutMs, sessionTimeoutMs }: ClassicMember) {
   return { protocols, rebalanceTimeoutMs, sessionTimeoutMs };
 }
 
@@ -286,28 +316,28 @@ function joinedBefore({ protocols, rebalanceTimeoutMs, sessionTimeoutMs }: Class
  * instructed to skip the assignment. Older versions get the previous leader's id instead, because a member
  * that sees itself as the leader would compute a new assignment.
  */
-function takenOver(
+function staticRejoinResponse(
   group: ClassicGroup,
   member: ClassicMember,
-  { apiVersion }: Caller,
-  leaderBefore: string | null,
-): JoinAnswer {
+  { apiVersion }: ClientInfo,
+  previousLeaderId: string | null,
+): JoinGroupResponseData {
   if (apiVersion < FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT) {
-    return { ...joinAnswer(group, member.memberId, false), leader: leaderBefore ?? '' };
+    return { ...joinResponse(group, member.memberId, false), leader: previousLeaderId ?? '' };
   }
   const isLeader = group.leaderId === member.memberId;
-  return { ...joinAnswer(group, member.memberId, isLeader), skipAssignment: isLeader };
+  return { ...joinResponse(group, member.memberId, isLeader), skipAssignment: isLeader };
 }
 
 /** Returns the size of the largest protocol metadata, because the group record stores only one protocol's. */
-function metadataBytes({ protocols }: JoinGroupRequest): number {
+function maxMetadataBytes({ protocols }: JoinGroupRequest): number {
   let bytes = 0;
   for (const { metadata } of protocols) bytes = Math.max(bytes, metadata.length);
   return bytes;
 }
 
 /** Formats a UUID like Java's `UUID.toString()`. */
-function uuidText(uuid: string): string {
+function formatUuid(uuid: string): string {
   const hex = Buffer.from(uuid, 'base64url').toString('hex');
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join('-');
 }

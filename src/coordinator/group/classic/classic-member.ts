@@ -2,10 +2,10 @@ import type { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { JoinGroupResponse } from '../../../protocol/messages/join-group.ts';
 import type { SyncGroupResponse } from '../../../protocol/messages/sync-group.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import type { Answer } from '../../runtime/coordinator-result.ts';
+import type { ResponseCallback } from '../../runtime/coordinator-result.ts';
 
-export type JoinAnswer = InputOf<typeof JoinGroupResponse>;
-export type SyncAnswer = InputOf<typeof SyncGroupResponse>;
+export type JoinGroupResponseData = InputOf<typeof JoinGroupResponse>;
+export type SyncGroupResponseData = InputOf<typeof SyncGroupResponse>;
 
 /** A protocol that a member supports, with its metadata; the coordinator owns the bytes. */
 export interface MemberProtocol {
@@ -49,10 +49,10 @@ export class ClassicMember {
    * heartbeats.
    */
   isNew = false;
-  awaitingJoin: Answer<JoinAnswer> | null = null;
-  awaitingSync: Answer<SyncAnswer> | null = null;
+  awaitingJoin: ResponseCallback<JoinGroupResponseData> | null = null;
+  awaitingSync: ResponseCallback<SyncGroupResponseData> | null = null;
   /** Set by the group. */
-  session: CallbackTimer | null = null;
+  sessionTimer: CallbackTimer | null = null;
 
   constructor(init: MemberInit) {
     this.memberId = init.memberId;
@@ -82,8 +82,8 @@ export class ClassicMember {
   matches(protocols: readonly MemberProtocol[]): boolean {
     if (protocols.length !== this.protocols.length) return false;
     return protocols.every(({ name, metadata }, i) => {
-      const own = this.protocols[i] as MemberProtocol;
-      return own.name === name && own.metadata.equals(metadata);
+      const current = this.protocols[i] as MemberProtocol;
+      return current.name === name && current.metadata.equals(metadata);
     });
   }
 }

@@ -1,10 +1,14 @@
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
-import { type CoordinatorResult, NOTHING, recorded } from '../../runtime/coordinator-result.ts';
+import {
+  type CoordinatorResult,
+  EMPTY_RESULT,
+  appliedWriteResult,
+} from '../../runtime/coordinator-result.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ClassicGroup } from './classic-group.ts';
-import { type ClassicMember, type JoinAnswer, NO_ASSIGNMENT } from './classic-member.ts';
+import { type ClassicMember, type JoinGroupResponseData, NO_ASSIGNMENT } from './classic-member.ts';
 
 /** A result without a response: classic groups respond through the callbacks of their pending requests. */
 export type ClassicResult = CoordinatorResult<never>;
@@ -21,44 +25,44 @@ export class ClassicRebalance {
   }
 
   /** Creates the group's timers. Called once per group. */
-  arm(group: ClassicGroup): void {
-    group.joinTimer = this.#timer(group, () => this.completeJoin(group));
-    group.syncTimer = this.#timer(group, () => this.#syncExpired(group));
-    for (const member of group.members.values()) this.watch(group, member);
+  initTimers(group: ClassicGroup): void {
+    group.joinTimer = this.#createTimer(group, () => this.completeJoin(group));
+    group.syncTimer = this.#createTimer(group, () => this.#onSyncTimeout(group));
+    for (const member of group.members.values()) this.initSessionTimer(group, member);
   }
 
   /** Creates a member's session timer; `resetSessionTimeout` starts it. */
-  watch(group: ClassicGroup, member: ClassicMember): void {
-    member.session = this.#timer(group, () => this.#sessionExpired(group, member));
+  initSessionTimer(group: ClassicGroup, member: ClassicMember): void {
+    member.sessionTimer = this.#createTimer(group, () => this.#onSessionTimeout(group, member));
   }
 
   /** Registers an issued member id, which expires unless the member joins within the session timeout. */
   addPending(group: ClassicGroup, memberId: string, sessionTimeoutMs: number): void {
-    const timer = this.#timer(group, () => this.#pendingExpired(group, memberId));
+    const timer = this.#createTimer(group, () => this.#onPendingMemberTimeout(group, memberId));
     group.pendingMembers.set(memberId, timer);
     this.#state.context.schedule(timer, sessionTimeoutMs);
   }
 
   /** Starts a rebalance if the state allows it; otherwise tries to complete the current join phase. */
-  beginOrComplete(group: ClassicGroup): ClassicResult {
-    return group.canRebalance ? this.begin(group) : this.maybeCompleteJoin(group);
+  maybePrepareRebalanceOrCompleteJoin(group: ClassicGroup): ClassicResult {
+    return group.canRebalance ? this.prepareRebalance(group) : this.maybeCompleteJoin(group);
   }
 
   /** Starts a rebalance: all members must rejoin. */
-  begin(group: ClassicGroup): ClassicResult {
+  prepareRebalance(group: ClassicGroup): ClassicResult {
     const { config } = this.#state;
     if (group.state === 'CompletingRebalance') this.resetAssignment(group, ErrorCode.REBALANCE_IN_PROGRESS);
     this.#cancelSync(group);
     const isInitial = group.state === 'Empty';
     if (isInitial) {
       const delayMs = config.initialRebalanceDelayMs;
-      this.#delayInitial(group, delayMs, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
+      this.#scheduleInitialDelay(group, delayMs, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0));
     }
     group.transitionTo('PreparingRebalance');
-    if (isInitial) return NOTHING;
+    if (isInitial) return EMPTY_RESULT;
     if (group.hasAllMembersJoined) return this.completeJoin(group);
     this.#setJoinTimer(group, group.rebalanceTimeoutMs, () => this.completeJoin(group));
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
   /**
@@ -66,8 +70,8 @@ export class ClassicRebalance {
    * initial rebalance delay.
    */
   maybeCompleteJoin(group: ClassicGroup): ClassicResult {
-    if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return NOTHING;
-    return group.hasAllMembersJoined ? this.completeJoin(group) : NOTHING;
+    if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return EMPTY_RESULT;
+    return group.hasAllMembersJoined ? this.completeJoin(group) : EMPTY_RESULT;
   }
 
   /**
@@ -80,41 +84,44 @@ export class ClassicRebalance {
     for (const member of group.members.values()) {
       if (member.awaitingJoin === null && member.groupInstanceId === null) group.remove(member.memberId);
     }
-    if (group.state === 'Dead') return NOTHING;
+    if (group.state === 'Dead') return EMPTY_RESULT;
     if (!group.electJoinedLeader() && group.members.size > 0) {
       // No member has joined: wait until the sessions expire or a member joins.
       this.#setJoinTimer(group, group.rebalanceTimeoutMs, () => this.completeJoin(group));
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     group.nextGeneration();
     if (group.state === 'Empty') {
       // A failed write is harmless: a reload would restore the previous generation, which has no active
       // members.
-      return recorded([group.record(new Map())], () => {});
+      return appliedWriteResult([group.toRecord(new Map())], () => {});
     }
     for (const member of group.members.values()) {
-      group.answerJoin(member, joinAnswer(group, member.memberId, group.leaderId === member.memberId));
-      group.keepSession(member);
+      group.completeJoinRequest(
+        member,
+        joinResponse(group, member.memberId, group.leaderId === member.memberId),
+      );
+      group.resetSessionTimeout(member);
       member.isNew = false;
       group.pendingSync.add(member.memberId);
     }
     context.schedule(this.#syncTimer(group), group.rebalanceTimeoutMs);
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
   /** Records a member's SyncGroup, and cancels the sync timeout after the last one. */
-  synced(group: ClassicGroup, memberId: string): void {
+  markSynced(group: ClassicGroup, memberId: string): void {
     group.pendingSync.delete(memberId);
     if (group.pendingSync.size === 0) this.#state.context.cancel(this.#syncTimer(group));
   }
 
   /** Sets every member's assignment and completes the pending SyncGroup requests. */
-  propagate(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): void {
+  propagateAssignment(group: ClassicGroup, assignments: ReadonlyMap<string, Buffer>): void {
     for (const member of group.members.values()) {
       member.assignment = assignments.get(member.memberId) ?? NO_ASSIGNMENT;
     }
     for (const member of group.members.values()) {
-      const answer = {
+      const response = {
         protocolType: group.protocolType,
         protocolName: group.protocolName,
         assignment: member.assignment,
@@ -122,7 +129,7 @@ export class ClassicRebalance {
       };
       // A session timeout that expired while the SyncGroup was pending was ignored, so it must be restarted
       // here.
-      if (group.answerSync(member, answer)) group.keepSession(member);
+      if (group.completeSyncRequest(member, response)) group.resetSessionTimeout(member);
     }
   }
 
@@ -131,65 +138,67 @@ export class ClassicRebalance {
     assert(group.state === 'CompletingRebalance', 'assignments can only be reset in CompletingRebalance');
     for (const member of group.members.values()) {
       member.assignment = NO_ASSIGNMENT;
-      if (group.answerSync(member, { errorCode, assignment: NO_ASSIGNMENT })) group.keepSession(member);
+      if (group.completeSyncRequest(member, { errorCode, assignment: NO_ASSIGNMENT }))
+        group.resetSessionTimeout(member);
     }
   }
 
   /** Removes a member and fails its pending requests. */
   removeMember(group: ClassicGroup, member: ClassicMember): void {
-    group.answerJoin(member, failedJoin('', ErrorCode.UNKNOWN_MEMBER_ID));
+    group.completeJoinRequest(member, joinErrorResponse('', ErrorCode.UNKNOWN_MEMBER_ID));
     // Kafka leaves a pending SyncGroup unanswered here, so its client waits until the request times out.
-    group.answerSync(member, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, assignment: NO_ASSIGNMENT });
+    group.completeSyncRequest(member, { errorCode: ErrorCode.UNKNOWN_MEMBER_ID, assignment: NO_ASSIGNMENT });
     group.remove(member.memberId);
   }
 
   // Timeouts.
 
-  #sessionExpired(group: ClassicGroup, member: ClassicMember): ClassicResult {
-    if (group.members.get(member.memberId) !== member || member.hasSatisfiedHeartbeat) return NOTHING;
+  #onSessionTimeout(group: ClassicGroup, member: ClassicMember): ClassicResult {
+    if (group.members.get(member.memberId) !== member || member.hasSatisfiedHeartbeat) return EMPTY_RESULT;
     this.removeMember(group, member);
-    if (group.state === 'Stable' || group.state === 'CompletingRebalance') return this.beginOrComplete(group);
+    if (group.state === 'Stable' || group.state === 'CompletingRebalance')
+      return this.maybePrepareRebalanceOrCompleteJoin(group);
     if (group.state === 'PreparingRebalance' && group.hasAllMembersJoined) return this.completeJoin(group);
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
-  #pendingExpired(group: ClassicGroup, memberId: string): ClassicResult {
+  #onPendingMemberTimeout(group: ClassicGroup, memberId: string): ClassicResult {
     group.removePending(memberId);
     if (group.state === 'PreparingRebalance' && group.hasAllMembersJoined) return this.completeJoin(group);
-    return NOTHING;
+    return EMPTY_RESULT;
   }
 
-  #syncExpired(group: ClassicGroup): ClassicResult {
-    if (group.state !== 'CompletingRebalance' && group.state !== 'Stable') return NOTHING;
-    if (group.pendingSync.size === 0) return NOTHING;
+  #onSyncTimeout(group: ClassicGroup): ClassicResult {
+    if (group.state !== 'CompletingRebalance' && group.state !== 'Stable') return EMPTY_RESULT;
+    if (group.pendingSync.size === 0) return EMPTY_RESULT;
     for (const memberId of group.pendingSync) group.remove(memberId);
-    return this.begin(group);
+    return this.prepareRebalance(group);
   }
 
   /** Extends the initial rebalance delay while members keep joining, within the rebalance timeout. */
-  #delayInitial(group: ClassicGroup, forMs: number, delayMs: number, remainingMs: number): void {
-    this.#setJoinTimer(group, forMs, () => {
+  #scheduleInitialDelay(group: ClassicGroup, timeoutMs: number, delayMs: number, remainingMs: number): void {
+    this.#setJoinTimer(group, timeoutMs, () => {
       if (!group.newMemberAdded || remainingMs === 0) return this.completeJoin(group);
       group.newMemberAdded = false;
       const nextMs = Math.min(this.#state.config.initialRebalanceDelayMs, remainingMs);
-      this.#delayInitial(group, nextMs, nextMs, Math.max(remainingMs - delayMs, 0));
-      return NOTHING;
+      this.#scheduleInitialDelay(group, nextMs, nextMs, Math.max(remainingMs - delayMs, 0));
+      return EMPTY_RESULT;
     });
   }
 
-  #setJoinTimer(group: ClassicGroup, delayMs: number, work: () => ClassicResult): void {
+  #setJoinTimer(group: ClassicGroup, delayMs: number, operation: () => ClassicResult): void {
     this.#state.context.cancel(this.#joinTimer(group));
-    group.joinTimer = this.#timer(group, work);
+    group.joinTimer = this.#createTimer(group, operation);
     this.#state.context.schedule(group.joinTimer, delayMs);
   }
 
   #joinTimer(group: ClassicGroup): CallbackTimer {
-    group.joinTimer ??= this.#timer(group, () => this.completeJoin(group));
+    group.joinTimer ??= this.#createTimer(group, () => this.completeJoin(group));
     return group.joinTimer;
   }
 
   #syncTimer(group: ClassicGroup): CallbackTimer {
-    group.syncTimer ??= this.#timer(group, () => this.#syncExpired(group));
+    group.syncTimer ??= this.#createTimer(group, () => this.#onSyncTimeout(group));
     return group.syncTimer;
   }
 
@@ -202,13 +211,15 @@ export class ClassicRebalance {
    * Creates a timer that does nothing once the group has been replaced or deleted. If that change is rolled
    * back, which restores the group, the timer fires again.
    */
-  #timer(group: ClassicGroup, work: () => ClassicResult): CallbackTimer {
+  #createTimer(group: ClassicGroup, operation: () => ClassicResult): CallbackTimer {
     const { context, groups } = this.#state;
     const onSettled = (errorCode: ErrorCode): void => {
       if (errorCode !== ErrorCode.NONE && !timer.scheduled) context.schedule(timer, 0);
     };
     const timer: CallbackTimer = new CallbackTimer(() =>
-      context.perform(() => (groups.get(group.groupId) === group ? work() : { ...NOTHING, onSettled })),
+      context.perform(() =>
+        groups.get(group.groupId) === group ? operation() : { ...EMPTY_RESULT, onSettled },
+      ),
     );
     return timer;
   }
@@ -218,7 +229,11 @@ export class ClassicRebalance {
  * Builds a successful JoinGroup response for the current generation. Only the leader's response lists the
  * members.
  */
-export function joinAnswer(group: ClassicGroup, memberId: string, withMembers: boolean): JoinAnswer {
+export function joinResponse(
+  group: ClassicGroup,
+  memberId: string,
+  withMembers: boolean,
+): JoinGroupResponseData {
   const protocol = group.protocolName ?? '';
   return {
     errorCode: ErrorCode.NONE,
@@ -238,7 +253,7 @@ export function joinAnswer(group: ClassicGroup, memberId: string, withMembers: b
   };
 }
 
-export function failedJoin(memberId: string, errorCode: ErrorCode): JoinAnswer {
+export function joinErrorResponse(memberId: string, errorCode: ErrorCode): JoinGroupResponseData {
   return {
     errorCode,
     generationId: -1,

@@ -14,7 +14,7 @@ function subscription(topics: readonly string[], userData: Buffer | null = null,
   return bytes;
 }
 
-function stepsOf(subscribed: SubscribedTopics): number {
+function countSteps(subscribed: SubscribedTopics): number {
   let steps = 1;
   while (!subscribed.advance()) steps++;
   return steps;
@@ -25,7 +25,7 @@ test('a large group with identical subscriptions is parsed in two steps', () => 
     subscription(TOPICS, Buffer.from(`owned by ${i}`), i % 4),
   );
   const subscribed = new SubscribedTopics(metadata);
-  assert.equal(stepsOf(subscribed), 2);
+  assert.equal(countSteps(subscribed), 2);
   assert.deepEqual([...(subscribed.topics ?? [])], TOPICS);
 });
 
@@ -33,12 +33,12 @@ test('large distinct subscriptions are parsed incrementally, or immediately on d
   const lists = Array.from({ length: MEMBERS }, (_, i) => [...TOPICS.slice(i), `own-${i}`]);
   const metadata = lists.map((topics) => subscription(topics));
   const subscribed = new SubscribedTopics(metadata);
-  assert.ok(stepsOf(subscribed) > MEMBERS / 2);
+  assert.ok(countSteps(subscribed) > MEMBERS / 2);
   assert.deepEqual(subscribed.topics, new Set(lists.flat()));
-  const asked = new SubscribedTopics(metadata);
-  assert.equal(asked.advance(), false);
-  assert.deepEqual(asked.topics, new Set(lists.flat()));
-  assert.equal(asked.advance(), true);
+  const onDemand = new SubscribedTopics(metadata);
+  assert.equal(onDemand.advance(), false);
+  assert.deepEqual(onDemand.topics, new Set(lists.flat()));
+  assert.equal(onDemand.advance(), true);
 });
 
 test('a topic list is not confused with another that is its prefix', () => {
@@ -48,9 +48,17 @@ test('a topic list is not confused with another that is its prefix', () => {
 });
 
 test("the topics are unknown if any member's metadata is malformed", () => {
-  const whole = subscription(['a', 'b'], Buffer.from('user data'));
-  for (const cut of [0, 1, 2, 5, 9, whole.length - 10, whole.length - 1]) {
-    assert.equal(new SubscribedTopics([whole, whole.subarray(0, cut)]).topics, null, `truncated at ${cut}`);
-    assert.equal(new SubscribedTopics([whole.subarray(0, cut), whole]).topics, null, `truncated at ${cut}`);
+  const valid = subscription(['a', 'b'], Buffer.from('user data'));
+  for (const length of [0, 1, 2, 5, 9, valid.length - 10, valid.length - 1]) {
+    assert.equal(
+      new SubscribedTopics([valid, valid.subarray(0, length)]).topics,
+      null,
+      `truncated at ${length}`,
+    );
+    assert.equal(
+      new SubscribedTopics([valid.subarray(0, length), valid]).topics,
+      null,
+      `truncated at ${length}`,
+    );
   }
 });

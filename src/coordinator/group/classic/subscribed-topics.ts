@@ -4,12 +4,12 @@ import { ConsumerProtocolSubscription } from '../../../protocol/messages/consume
 import { ProtocolError } from '../../../protocol/protocol-error.ts';
 
 /** Number of topics decoded per step, about a millisecond of work. */
-const TOPICS_A_STEP = 2000;
+const TOPICS_PER_STEP = 2000;
 /**
  * Number of encoded topic lists cached to avoid decoding duplicates. Most groups have one distinct list, or
  * two during a rolling upgrade of their consumers.
  */
-const KNOWN_LISTS = 8;
+const MAX_CACHED_LISTS = 8;
 /** Size of the version prefix of an embedded subscription (docs/formats.md §19). */
 const VERSION_BYTES = 2;
 
@@ -18,49 +18,49 @@ const VERSION_BYTES = 2;
  * metadata can be megabytes, so it is parsed incrementally unless a caller needs the topics sooner.
  */
 export class SubscribedTopics {
-  #reading: Steps<ReadonlySet<string> | null> | null;
+  #parser: Steps<ReadonlySet<string> | null> | null;
   #topics: ReadonlySet<string> | null = null;
 
   /** @param metadata each member's metadata for the group's selected protocol */
   constructor(metadata: readonly Buffer[]) {
-    this.#reading = readTopics(metadata);
+    this.#parser = parseTopics(metadata);
   }
 
   /** Runs one parsing step. Returns true when parsing is complete. */
   advance(): boolean {
-    const step = this.#reading?.next();
-    if (step?.done !== true) return this.#reading === null;
-    this.#reading = null;
+    const step = this.#parser?.next();
+    if (step?.done !== true) return this.#parser === null;
+    this.#parser = null;
     this.#topics = step.value;
     return true;
   }
 
   /** The union of all members' topics; null if any member's metadata is malformed. */
   get topics(): ReadonlySet<string> | null {
-    if (this.#reading !== null) this.#topics = finishSteps(this.#reading);
-    this.#reading = null;
+    if (this.#parser !== null) this.#topics = finishSteps(this.#parser);
+    this.#parser = null;
     return this.#topics;
   }
 }
 
 /** Decodes every subscription as version 0, which is a prefix of all later versions. */
-function* readTopics(metadata: readonly Buffer[]): Steps<ReadonlySet<string> | null> {
+function* parseTopics(metadata: readonly Buffer[]): Steps<ReadonlySet<string> | null> {
   const topics = new Set<string>();
-  const known: Buffer[] = [];
-  let left = TOPICS_A_STEP;
+  const cachedLists: Buffer[] = [];
+  let remaining = TOPICS_PER_STEP;
   for (const bytes of metadata) {
-    if (known.some((list) => beginsWith(bytes, list))) {
-      left--;
+    if (cachedLists.some((list) => hasTopicList(bytes, list))) {
+      remaining--;
     } else {
-      const read = decodeTopics(bytes);
-      if (read === null) return null;
-      for (const topic of read) topics.add(topic);
-      left -= 1 + read.length;
-      if (known.length === KNOWN_LISTS) known.shift();
-      known.push(listOf(bytes));
+      const decoded = decodeTopics(bytes);
+      if (decoded === null) return null;
+      for (const topic of decoded) topics.add(topic);
+      remaining -= 1 + decoded.length;
+      if (cachedLists.length === MAX_CACHED_LISTS) cachedLists.shift();
+      cachedLists.push(encodedTopicList(bytes));
     }
-    if (left > 0) continue;
-    left = TOPICS_A_STEP;
+    if (remaining > 0) continue;
+    remaining = TOPICS_PER_STEP;
     yield;
   }
   return topics;
@@ -77,16 +77,18 @@ function decodeTopics(bytes: Buffer): readonly string[] | null {
 }
 
 /** Returns the encoded topic list of a valid subscription. */
-function listOf(bytes: Buffer): Buffer {
+function encodedTopicList(bytes: Buffer): Buffer {
   let end = VERSION_BYTES + 4;
-  for (let left = bytes.readInt32BE(VERSION_BYTES); left > 0; left--) end += 2 + bytes.readInt16BE(end);
+  for (let remaining = bytes.readInt32BE(VERSION_BYTES); remaining > 0; remaining--)
+    end += 2 + bytes.readInt16BE(end);
   return bytes.subarray(VERSION_BYTES, end);
 }
 
 /** True if the subscription is valid and contains exactly this encoded topic list. */
-function beginsWith(bytes: Buffer, list: Buffer): boolean {
-  const userData = VERSION_BYTES + list.length;
-  if (bytes.length < userData + 4 || !bytes.subarray(VERSION_BYTES, userData).equals(list)) return false;
-  const length = bytes.readInt32BE(userData);
-  return length >= -1 && userData + 4 + Math.max(length, 0) <= bytes.length;
+function hasTopicList(bytes: Buffer, list: Buffer): boolean {
+  const userDataPosition = VERSION_BYTES + list.length;
+  if (bytes.length < userDataPosition + 4 || !bytes.subarray(VERSION_BYTES, userDataPosition).equals(list))
+    return false;
+  const length = bytes.readInt32BE(userDataPosition);
+  return length >= -1 && userDataPosition + 4 + Math.max(length, 0) <= bytes.length;
 }

@@ -5,22 +5,26 @@ import type { JoinGroupRequest } from '../../../protocol/messages/join-group.ts'
 import type { LeaveGroupRequest } from '../../../protocol/messages/leave-group.ts';
 import type { SyncGroupRequest } from '../../../protocol/messages/sync-group.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { appendErrorToAnswer } from '../../runtime/append-error.ts';
+import { appendErrorToResponseError } from '../../runtime/append-error.ts';
 import {
-  type Answer,
-  answered,
+  type ResponseCallback,
+  responseResult,
   type CoordinatorResult,
-  NOTHING,
-  refused,
+  EMPTY_RESULT,
+  errorResult,
 } from '../../runtime/coordinator-result.ts';
-import type { HeartbeatAnswer } from '../classic/classic-heartbeat.ts';
-import type { Caller } from '../classic/classic-join.ts';
-import type { LeaveAnswer } from '../classic/classic-leave.ts';
-import { type JoinAnswer, NO_ASSIGNMENT, type SyncAnswer } from '../classic/classic-member.ts';
-import { type ClassicResult, failedJoin } from '../classic/classic-rebalance.ts';
+import type { HeartbeatResponseData } from '../classic/classic-heartbeat.ts';
+import type { ClientInfo } from '../classic/classic-join.ts';
+import type { LeaveGroupResponseData } from '../classic/classic-leave.ts';
+import {
+  type JoinGroupResponseData,
+  NO_ASSIGNMENT,
+  type SyncGroupResponseData,
+} from '../classic/classic-member.ts';
+import { type ClassicResult, joinErrorResponse } from '../classic/classic-rebalance.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
-import { checkInstance, fullness } from './consumer-heartbeat.ts';
+import { validateInstanceId, validateGroupSize } from './consumer-heartbeat.ts';
 import {
   type ClassicMemberMetadata,
   type ConsumerMember,
@@ -29,17 +33,17 @@ import {
   sortedNames,
 } from './consumer-member.ts';
 import type { ConsumerSessions } from './consumer-sessions.ts';
-import { type ClassicSide, downgrade, isReconciled, mayDowngradeReplacing } from './downgrade.ts';
+import { type DowngradeHandler, downgrade, isReconciled, mayDowngradeReplacing } from './downgrade.ts';
 import {
   type EmbeddedSubscription,
   readSubscription,
-  withIds,
+  withTopicIds,
   writeAssignment,
 } from './embedded-protocol.ts';
 import { GroupDraft } from './group-draft.ts';
 import type { Membership } from './membership.ts';
 import { NO_EPOCH } from './partition-epochs.ts';
-import { Refusal } from './refusal.ts';
+import { Rejection } from './refusal.ts';
 
 /** Removes members, which may downgrade the group to a classic group. */
 export type RemoveMembers = <R>(
@@ -53,8 +57,8 @@ export type RemoveMembers = <R>(
 const FIRST_VERSION_WITH_REQUIRED_MEMBER_ID = 4;
 
 /** A JoinGroup in progress. */
-interface Join {
-  readonly caller: Caller;
+interface JoinContext {
+  readonly client: ClientInfo;
   readonly request: JoinGroupRequest;
   readonly subscription: EmbeddedSubscription;
   readonly memberId: string;
@@ -70,133 +74,139 @@ export class ClassicMembers {
   readonly #state: GroupState;
   readonly #membership: Membership;
   readonly #sessions: ConsumerSessions;
-  readonly #classicSide: ClassicSide;
+  readonly #downgradeHandler: DowngradeHandler;
   readonly #remove: RemoveMembers;
 
   constructor(
     state: GroupState,
-    parts: {
+    deps: {
       readonly membership: Membership;
       readonly sessions: ConsumerSessions;
-      readonly classicSide: ClassicSide;
+      readonly downgradeHandler: DowngradeHandler;
       readonly remove: RemoveMembers;
     },
   ) {
     this.#state = state;
-    this.#membership = parts.membership;
-    this.#sessions = parts.sessions;
-    this.#classicSide = parts.classicSide;
-    this.#remove = parts.remove;
+    this.#membership = deps.membership;
+    this.#sessions = deps.sessions;
+    this.#downgradeHandler = deps.downgradeHandler;
+    this.#remove = deps.remove;
   }
 
   /** Calls `respond` exactly once. */
   join(
     group: ConsumerGroup,
-    caller: Caller,
+    client: ClientInfo,
     received: JoinGroupRequest,
-    answer: Answer<JoinAnswer>,
+    respond: ResponseCallback<JoinGroupResponseData>,
   ): ClassicResult {
     // Version 0 has no separate rebalance timeout.
     const request =
-      caller.apiVersion === 0 ? { ...received, rebalanceTimeoutMs: received.sessionTimeoutMs } : received;
-    const refuse = (errorCode: ErrorCode, memberId = ''): ClassicResult => {
-      answer(failedJoin(memberId, errorCode));
-      return NOTHING;
+      client.apiVersion === 0 ? { ...received, rebalanceTimeoutMs: received.sessionTimeoutMs } : received;
+    const reject = (errorCode: ErrorCode, memberId = ''): ClassicResult => {
+      respond(joinErrorResponse(memberId, errorCode));
+      return EMPTY_RESULT;
     };
     const { config, context } = this.#state;
     const { sessionTimeoutMs, groupInstanceId } = request;
     if (sessionTimeoutMs < config.minSessionTimeoutMs || sessionTimeoutMs > config.maxSessionTimeoutMs) {
-      return refuse(ErrorCode.INVALID_SESSION_TIMEOUT, request.memberId);
+      return reject(ErrorCode.INVALID_SESSION_TIMEOUT, request.memberId);
     }
     const isNew = request.memberId === '';
     const memberId = isNew ? randomUuid(context.random) : request.memberId;
-    const full = fullness(group, memberId, config.consumer.maxSize);
-    if (full !== null) return refuse(full.errorCode);
-    if (!supports(group, request)) return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
-    if (isNew && groupInstanceId === null && caller.apiVersion >= FIRST_VERSION_WITH_REQUIRED_MEMBER_ID) {
-      answer(failedJoin(memberId, ErrorCode.MEMBER_ID_REQUIRED));
-      return NOTHING;
+    const sizeRejection = validateGroupSize(group, memberId, config.consumer.maxSize);
+    if (sizeRejection !== null) return reject(sizeRejection.errorCode);
+    if (!supportsProtocols(group, request)) return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+    if (isNew && groupInstanceId === null && client.apiVersion >= FIRST_VERSION_WITH_REQUIRED_MEMBER_ID) {
+      respond(joinErrorResponse(memberId, ErrorCode.MEMBER_ID_REQUIRED));
+      return EMPTY_RESULT;
     }
     const subscription = readSubscription(request.protocols[0]?.metadata ?? NO_ASSIGNMENT);
-    if (subscription === null) return refuse(ErrorCode.UNKNOWN_SERVER_ERROR);
-    const joined = this.#join(group, { caller, request, subscription, memberId });
-    if (joined instanceof Refusal) return refuse(joined.errorCode);
-    return this.#answerJoin(joined, request, answer);
+    if (subscription === null) return reject(ErrorCode.UNKNOWN_SERVER_ERROR);
+    const joined = this.#join(group, { client, request, subscription, memberId });
+    if (joined instanceof Rejection) return reject(joined.errorCode);
+    return this.#joinResult(joined, request, respond);
   }
 
   #join(
     group: ConsumerGroup,
-    join: Join,
+    join: JoinContext,
   ):
     | {
         readonly draft: GroupDraft;
         readonly member: ConsumerMember;
-        readonly downgraded: readonly CoordinatorRecord[] | null;
+        readonly downgradeRecords: readonly CoordinatorRecord[] | null;
       }
-    | Refusal {
+    | Rejection {
     const { request, subscription, memberId } = join;
     const draft = new GroupDraft(group);
-    const member = this.#member(draft, join);
-    if (member instanceof Refusal) return member;
+    const member = this.#getOrCreateMember(draft, join);
+    if (member instanceof Rejection) return member;
     const replaced = group.staticMember(request.groupInstanceId);
-    const becomesClassic = replaced !== undefined && mayDowngradeReplacing(this.#state, group, replaced);
+    const shouldDowngrade = replaced !== undefined && mayDowngradeReplacing(this.#state, group, replaced);
     const updated = updatedMember(member, join);
-    const change = this.#membership.subscribe(draft, group, { member, updated, mayDescribe: null });
-    if (change instanceof Refusal) return change;
+    const change = this.#membership.updateSubscription(draft, group, { member, updated, mayDescribe: null });
+    if (change instanceof Rejection) return change;
     const hasChanged = change.namesChanged || change.regex !== 'none';
-    this.#membership.raiseEpoch(draft, hasChanged);
-    if (!becomesClassic) this.#membership.assign(draft);
-    if (!becomesClassic || !hasChanged) {
-      const refusal = this.#membership.reconcile(draft, memberId, {
+    this.#membership.maybeBumpGroupEpoch(draft, hasChanged);
+    if (!shouldDowngrade) this.#membership.maybeUpdateTargetAssignment(draft);
+    if (!shouldDowngrade || !hasChanged) {
+      const rejection = this.#membership.reconcile(draft, memberId, {
         hasSubscriptionChanged: hasChanged,
-        owned: withIds(subscription.owned, this.#state.metadata()),
+        owned: withTopicIds(subscription.owned, this.#state.metadata()),
       });
-      if (refusal !== null) return refusal;
+      if (rejection !== null) return rejection;
     }
-    const now = draft.group.members.get(memberId) as ConsumerMember;
-    const parts = { state: this.#state, classicSide: this.#classicSide };
+    const reconciled = draft.group.members.get(memberId) as ConsumerMember;
+    const deps = { state: this.#state, downgradeHandler: this.#downgradeHandler };
     // Only a rebalance can finish an incomplete reconciliation; Kafka does not start one here.
     const rebalance = hasChanged || !isReconciled(draft.group);
-    const none = { leaving: new Set<string>(), rebalance };
-    return { draft, member: now, downgraded: becomesClassic ? downgrade(parts, draft.group, none) : null };
+    const downgradeOptions = { leaving: new Set<string>(), rebalance };
+    return {
+      draft,
+      member: reconciled,
+      downgradeRecords: shouldDowngrade ? downgrade(deps, draft.group, downgradeOptions) : null,
+    };
   }
 
-  #member(draft: GroupDraft, { request, memberId }: Join): ConsumerMember | Refusal {
+  #getOrCreateMember(draft: GroupDraft, { request, memberId }: JoinContext): ConsumerMember | Rejection {
     const { group } = draft;
     const instanceId = request.groupInstanceId;
     if (instanceId === null) return group.members.get(memberId) ?? newConsumerMember(memberId);
-    const known = group.staticMember(instanceId);
+    const existing = group.staticMember(instanceId);
     if (request.memberId !== '')
-      return checkInstance(known, memberId, instanceId) ?? (known as ConsumerMember);
-    if (known === undefined) return newConsumerMember(memberId);
-    const successor = { ...known, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
-    this.#membership.replace(draft, known, successor);
-    return successor;
+      return validateInstanceId(existing, memberId, instanceId) ?? (existing as ConsumerMember);
+    if (existing === undefined) return newConsumerMember(memberId);
+    const replacement = { ...existing, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
+    this.#membership.replaceStaticMember(draft, existing, replacement);
+    return replacement;
   }
 
-  #answerJoin(
+  #joinResult(
     joined: {
       readonly draft: GroupDraft;
       readonly member: ConsumerMember;
-      readonly downgraded: readonly CoordinatorRecord[] | null;
+      readonly downgradeRecords: readonly CoordinatorRecord[] | null;
     },
     request: JoinGroupRequest,
-    answer: Answer<JoinAnswer>,
+    respond: ResponseCallback<JoinGroupResponseData>,
   ): ClassicResult {
-    const { draft, member, downgraded } = joined;
+    const { draft, member, downgradeRecords } = joined;
     const { groupId, sessionTimeoutMs, rebalanceTimeoutMs } = request;
     // Start the session timeout now, since the client may never learn whether the records were committed.
-    if (downgraded === null) this.#sessions.keep(groupId, member.memberId, sessionTimeoutMs);
+    if (downgradeRecords === null)
+      this.#sessions.resetSessionTimeout(groupId, member.memberId, sessionTimeoutMs);
     return {
-      ...NOTHING,
-      records: [...draft.records, ...(downgraded ?? [])],
+      ...EMPTY_RESULT,
+      records: [...draft.records, ...(downgradeRecords ?? [])],
       onSettled: (errorCode) => {
         if (errorCode !== ErrorCode.NONE) {
-          answer(failedJoin(request.memberId, appendErrorToAnswer(errorCode)));
+          respond(joinErrorResponse(request.memberId, appendErrorToResponseError(errorCode)));
           return;
         }
-        if (downgraded === null) this.#sessions.awaitSync(groupId, member.memberId, rebalanceTimeoutMs);
-        answer({
+        if (downgradeRecords === null)
+          this.#sessions.scheduleSyncTimeout(groupId, member.memberId, rebalanceTimeoutMs);
+        respond({
           errorCode: ErrorCode.NONE,
           memberId: member.memberId,
           generationId: member.memberEpoch,
@@ -211,63 +221,67 @@ export class ClassicMembers {
   }
 
   /** Calls `respond` once the member's assignment is committed. */
-  sync(group: ConsumerGroup, request: SyncGroupRequest, answer: Answer<SyncAnswer>): ClassicResult {
+  sync(
+    group: ConsumerGroup,
+    request: SyncGroupRequest,
+    respond: ResponseCallback<SyncGroupResponseData>,
+  ): ClassicResult {
     const { groupId } = group;
-    const refuse = (errorCode: ErrorCode): ClassicResult => {
-      answer({ errorCode, assignment: NO_ASSIGNMENT });
-      return NOTHING;
+    const reject = (errorCode: ErrorCode): ClassicResult => {
+      respond({ errorCode, assignment: NO_ASSIGNMENT });
+      return EMPTY_RESULT;
     };
-    const member = classicMember(group, request);
-    if (member instanceof Refusal) return refuse(member.errorCode);
+    const member = findClassicMember(group, request);
+    if (member instanceof Rejection) return reject(member.errorCode);
     const first = firstProtocol(member.classic);
     const { protocolType, protocolName } = request;
     if (protocolType !== null && protocolType !== 'consumer')
-      return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+      return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     if (protocolName !== null && protocolName !== first?.name)
-      return refuse(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+      return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     if (group.groupEpoch > member.memberEpoch && member.state !== MemberState.UNREVOKED_PARTITIONS) {
-      this.#sessions.awaitJoin(groupId, member);
-      return refuse(ErrorCode.REBALANCE_IN_PROGRESS);
+      this.#sessions.scheduleJoinTimeout(groupId, member);
+      return reject(ErrorCode.REBALANCE_IN_PROGRESS);
     }
     const subscription = readSubscription(first?.metadata ?? NO_ASSIGNMENT);
     const assignment = writeAssignment(member.assigned, this.#state.metadata(), subscription?.version ?? 0);
     return {
-      ...NOTHING,
+      ...EMPTY_RESULT,
       onSettled: (errorCode) => {
         if (errorCode !== ErrorCode.NONE) {
-          answer({ errorCode: appendErrorToAnswer(errorCode), assignment: NO_ASSIGNMENT });
+          respond({ errorCode: appendErrorToResponseError(errorCode), assignment: NO_ASSIGNMENT });
           return;
         }
-        this.#sessions.synced(groupId, member.memberId);
-        this.#sessions.keep(groupId, member.memberId, member.classic?.sessionTimeoutMs);
-        answer({ errorCode: ErrorCode.NONE, protocolType, protocolName, assignment });
+        this.#sessions.cancelSyncTimeout(groupId, member.memberId);
+        this.#sessions.resetSessionTimeout(groupId, member.memberId, member.classic?.sessionTimeoutMs);
+        respond({ errorCode: ErrorCode.NONE, protocolType, protocolName, assignment });
       },
     };
   }
 
-  heartbeat(group: ConsumerGroup, request: HeartbeatRequest): CoordinatorResult<HeartbeatAnswer> {
-    const member = classicMember(group, request);
-    if (member instanceof Refusal) return refused(member.errorCode);
-    this.#sessions.keep(group.groupId, member.memberId, member.classic?.sessionTimeoutMs);
-    const isBehind =
+  heartbeat(group: ConsumerGroup, request: HeartbeatRequest): CoordinatorResult<HeartbeatResponseData> {
+    const member = findClassicMember(group, request);
+    if (member instanceof Rejection) return errorResult(member.errorCode);
+    this.#sessions.resetSessionTimeout(group.groupId, member.memberId, member.classic?.sessionTimeoutMs);
+    const mustRejoin =
       member.memberEpoch < group.groupEpoch ||
       member.state === MemberState.UNREVOKED_PARTITIONS ||
-      (member.state === MemberState.UNRELEASED_PARTITIONS && !waitsForOthers(group, member));
-    if (!isBehind) return answered({ errorCode: ErrorCode.NONE });
-    this.#sessions.awaitJoin(group.groupId, member);
-    return answered({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
+      (member.state === MemberState.UNRELEASED_PARTITIONS && !hasUnreleasedPartitions(group, member));
+    if (!mustRejoin) return responseResult({ errorCode: ErrorCode.NONE });
+    this.#sessions.scheduleJoinTimeout(group.groupId, member);
+    return responseResult({ errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
   }
 
   /** Handles a LeaveGroup request normalized to version 3. */
   leave(
     group: ConsumerGroup,
     request: Pick<LeaveGroupRequest, 'groupId' | 'members'>,
-  ): CoordinatorResult<LeaveAnswer> {
+  ): CoordinatorResult<LeaveGroupResponseData> {
     const leaving = new Set<ConsumerMember>();
     const members = request.members.map(({ memberId, groupInstanceId }) => {
-      const member = leavingMember(group, memberId, groupInstanceId);
-      if (!(member instanceof Refusal)) leaving.add(member);
-      const errorCode = member instanceof Refusal ? member.errorCode : ErrorCode.NONE;
+      const member = findMember(group, memberId, groupInstanceId);
+      if (!(member instanceof Rejection)) leaving.add(member);
+      const errorCode = member instanceof Rejection ? member.errorCode : ErrorCode.NONE;
       return { memberId, groupInstanceId, errorCode };
     });
     return this.#remove(group, { members: [...leaving], response: { errorCode: ErrorCode.NONE, members } });
@@ -275,7 +289,7 @@ export class ClassicMembers {
 }
 
 /** Classic members must have a protocol in common, just as they must in a classic group. */
-function supports(group: ConsumerGroup, { protocolType, protocols }: JoinGroupRequest): boolean {
+function supportsProtocols(group: ConsumerGroup, { protocolType, protocols }: JoinGroupRequest): boolean {
   const { classicProtocols, classicMemberCount } = group.data;
   return (
     protocolType === 'consumer' &&
@@ -288,7 +302,10 @@ function firstProtocol(classic: ClassicMemberMetadata) {
 }
 
 /** Applies a JoinGroup request to the member. The metadata is copied because the request buffer is reused. */
-function updatedMember(member: ConsumerMember, { caller, request, subscription }: Join): ConsumerMember {
+function updatedMember(
+  member: ConsumerMember,
+  { client, request, subscription }: JoinContext,
+): ConsumerMember {
   return {
     ...member,
     instanceId: request.groupInstanceId ?? member.instanceId,
@@ -298,8 +315,8 @@ function updatedMember(member: ConsumerMember, { caller, request, subscription }
     subscribedTopicNames: sortedNames(subscription.topics),
     // Classic clients resolve regular expressions themselves.
     subscribedTopicRegex: '',
-    clientId: caller.clientId,
-    clientHost: `/${caller.clientHost}`,
+    clientId: client.clientId,
+    clientHost: `/${client.clientHost}`,
     classic: {
       sessionTimeoutMs: request.sessionTimeoutMs,
       supportedProtocols: request.protocols.map(({ name, metadata }) => ({
@@ -311,48 +328,52 @@ function updatedMember(member: ConsumerMember, { caller, request, subscription }
 }
 
 /** Finds the member that sent a request and checks its generation. */
-function classicMember(
+function findClassicMember(
   group: ConsumerGroup,
   request: {
     readonly memberId: string;
     readonly groupInstanceId: string | null;
     readonly generationId: number;
   },
-): ConsumerMember | Refusal {
+): ConsumerMember | Rejection {
   const { memberId, groupInstanceId, generationId } = request;
-  const member = leavingMember(group, memberId, groupInstanceId, false);
-  if (member instanceof Refusal) return member;
+  const member = findMember(group, memberId, groupInstanceId, false);
+  if (member instanceof Rejection) return member;
   if (member.classic === null) {
-    return new Refusal(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} does not use the classic protocol.`);
+    return new Rejection(
+      ErrorCode.UNKNOWN_MEMBER_ID,
+      `Member ${memberId} does not use the classic protocol.`,
+    );
   }
   if (member.memberEpoch === generationId) return member;
-  return new Refusal(ErrorCode.ILLEGAL_GENERATION, `Member ${memberId} is in epoch ${member.memberEpoch}.`);
+  return new Rejection(ErrorCode.ILLEGAL_GENERATION, `Member ${memberId} is in epoch ${member.memberEpoch}.`);
 }
 
 /**
  * Looks up a member by member id or instance id. With `mayOmitId`, the instance id alone is enough, as when
  * an admin client removes a static member.
  */
-function leavingMember(
+function findMember(
   group: ConsumerGroup,
   memberId: string,
   groupInstanceId: string | null,
   mayOmitId = true,
-): ConsumerMember | Refusal {
+): ConsumerMember | Rejection {
   if (groupInstanceId === null) {
-    return group.members.get(memberId) ?? Refusal.unknownMember(group.groupId, memberId);
+    return group.members.get(memberId) ?? Rejection.unknownMember(group.groupId, memberId);
   }
-  const known = group.staticMember(groupInstanceId);
-  const said = mayOmitId && memberId === '' && known !== undefined ? known.memberId : memberId;
-  return checkInstance(known, said, groupInstanceId) ?? (known as ConsumerMember);
+  const existing = group.staticMember(groupInstanceId);
+  const effectiveMemberId =
+    mayOmitId && memberId === '' && existing !== undefined ? existing.memberId : memberId;
+  return validateInstanceId(existing, effectiveMemberId, groupInstanceId) ?? (existing as ConsumerMember);
 }
 
 /** True if another member still owns a partition in this member's target assignment. */
-function waitsForOthers(group: ConsumerGroup, member: ConsumerMember): boolean {
-  for (const [topicId, numbers] of group.data.targetAssignment.get(member.memberId) ?? []) {
+function hasUnreleasedPartitions(group: ConsumerGroup, member: ConsumerMember): boolean {
+  for (const [topicId, partitions] of group.data.targetAssignment.get(member.memberId) ?? []) {
     const assigned = member.assigned.get(topicId) ?? [];
-    for (const number of numbers) {
-      if (!assigned.includes(number) && group.partitionEpoch(topicId, number) !== NO_EPOCH) return true;
+    for (const partition of partitions) {
+      if (!assigned.includes(partition) && group.partitionEpoch(topicId, partition) !== NO_EPOCH) return true;
     }
   }
   return false;

@@ -18,9 +18,9 @@ const CONSUMER_MEMBER = 1;
 export function describeConsumerGroup(state: GroupState, groupId: string): DescribedConsumerGroup {
   const group = state.context.committed(state.groups).get(groupId);
   if (!(group instanceof ConsumerGroup)) {
-    const why =
+    const message =
       group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a consumer group.`;
-    return failedDescription(groupId, ErrorCode.GROUP_ID_NOT_FOUND, why);
+    return describeGroupError(groupId, ErrorCode.GROUP_ID_NOT_FOUND, message);
   }
   const image = state.metadata();
   return {
@@ -39,14 +39,17 @@ export function describeConsumerGroup(state: GroupState, groupId: string): Descr
       clientHost: member.clientHost,
       subscribedTopicNames: [...member.subscribedTopicNames],
       subscribedTopicRegex: member.subscribedTopicRegex,
-      assignment: named(member.assigned, image),
-      targetAssignment: named(group.data.targetAssignment.get(member.memberId) ?? NO_PARTITIONS, image),
+      assignment: describeAssignment(member.assigned, image),
+      targetAssignment: describeAssignment(
+        group.data.targetAssignment.get(member.memberId) ?? NO_PARTITIONS,
+        image,
+      ),
       memberType: member.classic === null ? CONSUMER_MEMBER : CLASSIC_MEMBER,
     })),
   };
 }
 
-export function failedDescription(
+export function describeGroupError(
   groupId: string,
   errorCode: ErrorCode,
   errorMessage: string | null = null,
@@ -64,12 +67,12 @@ export function failedDescription(
 }
 
 /** Adds topic names and omits deleted topics. */
-function named(partitions: Partitions, image: MetadataImage): Assignment {
+function describeAssignment(partitions: Partitions, image: MetadataImage): Assignment {
   const topicPartitions: Assignment['topicPartitions'][number][] = [];
-  for (const [topicId, numbers] of partitions) {
+  for (const [topicId, partitionIds] of partitions) {
     const topic = image.topics.byId(topicId);
     if (topic !== undefined)
-      topicPartitions.push({ topicId, topicName: topic.name, partitions: [...numbers] });
+      topicPartitions.push({ topicId, topicName: topic.name, partitions: [...partitionIds] });
   }
   return { topicPartitions };
 }

@@ -34,7 +34,7 @@ export interface ConsumerGroupData {
    * Identity token that is replaced whenever a topic is added to or removed from `subscribedTopics`. It
    * serves as the cache key for values derived from the set of topics.
    */
-  readonly topicSet: object;
+  readonly topicSetToken: object;
   /** For each partition, the epoch of the member that owns it or has yet to revoke it. */
   readonly partitionEpochs: PartitionEpochs;
   readonly classicMemberCount: number;

@@ -26,7 +26,7 @@ const FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH = 9;
 /** An immutable consumer group (KIP-848). `applyConsumerRecord` derives the next state from a record. */
 export class ConsumerGroup implements Group {
   readonly type = 'consumer';
-  readonly protocolTypeText = 'consumer';
+  readonly protocolTypeName = 'consumer';
   readonly data: ConsumerGroupData;
   #state: ConsumerGroupState | null = null;
 
@@ -48,7 +48,7 @@ export class ConsumerGroup implements Group {
       serverAssignors: PersistentMap.empty(),
       subscribedRegexes: PersistentMap.empty(),
       subscribedTopics: PersistentMap.empty(),
-      topicSet: {},
+      topicSetToken: {},
       partitionEpochs: PersistentMap.empty(),
       classicMemberCount: 0,
       classicProtocols: PersistentMap.empty(),
@@ -90,7 +90,7 @@ export class ConsumerGroup implements Group {
     return 'Stable';
   }
 
-  get stateText(): string {
+  get stateName(): string {
     return this.state;
   }
 
@@ -132,7 +132,7 @@ export class ConsumerGroup implements Group {
 
   // Implementation of `Group`.
 
-  commitRefusal(committer: Committer): ErrorCode {
+  validateOffsetCommit(committer: Committer): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch, transactional } = committer;
     if (epoch < 0 && this.isEmpty) return ErrorCode.NONE;
     if (transactional && epoch === -1 && memberId === '' && groupInstanceId === null) return ErrorCode.NONE;
@@ -140,20 +140,20 @@ export class ConsumerGroup implements Group {
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
     const tooOld = committer.apiVersion < FIRST_COMMIT_VERSION_WITH_MEMBER_EPOCH;
     if (!transactional && member.classic === null && tooOld) return ErrorCode.UNSUPPORTED_VERSION;
-    return epochRefusal(member, epoch);
+    return validateMemberEpoch(member, epoch);
   }
 
-  fetchRefusal(memberId: string | null, memberEpoch: number): ErrorCode {
+  validateOffsetFetch(memberId: string | null, memberEpoch: number): ErrorCode {
     if (memberId === null && memberEpoch < 0) return ErrorCode.NONE;
     const member = this.data.members.get(memberId ?? '');
-    return member === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : epochRefusal(member, memberEpoch);
+    return member === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : validateMemberEpoch(member, memberEpoch);
   }
 
-  offsetDeleteRefusal(): ErrorCode {
+  validateOffsetDelete(): ErrorCode {
     return ErrorCode.NONE;
   }
 
-  deleteRefusal(): ErrorCode {
+  validateDeleteGroup(): ErrorCode {
     return this.isEmpty ? ErrorCode.NONE : ErrorCode.NON_EMPTY_GROUP;
   }
 
@@ -177,14 +177,14 @@ export class ConsumerGroup implements Group {
         member.memberEpoch <= Math.max(this.data.groupEpoch, 0),
         'member epoch must not exceed the group epoch',
       );
-      for (const held of [member.assigned, member.pendingRevocation]) {
-        for (const [topicId, numbers] of held) {
-          for (const number of numbers) {
-            const key = `${topicId}-${number}`;
+      for (const owned of [member.assigned, member.pendingRevocation]) {
+        for (const [topicId, partitions] of owned) {
+          for (const partition of partitions) {
+            const key = `${topicId}-${partition}`;
             assert(!owners.has(key), `${key} must have only one owner`);
             owners.add(key);
             assert(
-              this.partitionEpoch(topicId, number) === member.memberEpoch,
+              this.partitionEpoch(topicId, partition) === member.memberEpoch,
               `epoch of ${key} must match its owner's epoch`,
             );
           }
@@ -196,9 +196,9 @@ export class ConsumerGroup implements Group {
     }
     const targets = new Set<string>();
     for (const target of this.data.targetAssignment.values()) {
-      for (const [topicId, numbers] of target) {
-        for (const number of numbers) {
-          const key = `${topicId}-${number}`;
+      for (const [topicId, partitions] of target) {
+        for (const partition of partitions) {
+          const key = `${topicId}-${partition}`;
           assert(!targets.has(key), `${key} must be in only one target assignment`);
           targets.add(key);
         }
@@ -207,7 +207,7 @@ export class ConsumerGroup implements Group {
   }
 }
 
-function epochRefusal(member: ConsumerMember, epoch: number): ErrorCode {
+function validateMemberEpoch(member: ConsumerMember, epoch: number): ErrorCode {
   if (epoch === member.memberEpoch) return ErrorCode.NONE;
   return member.classic === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION;
 }

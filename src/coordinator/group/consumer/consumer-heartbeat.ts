@@ -5,11 +5,11 @@ import type {
   ConsumerGroupHeartbeatResponse,
 } from '../../../protocol/messages/consumer-group-heartbeat.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type CoordinatorResult, refused, written } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, errorResult, writeResult } from '../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS } from '../group-config.ts';
 import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import { leaveForAWhile } from './consumer-leave.ts';
+import { leaveTemporarily } from './consumer-leave.ts';
 import {
   type ConsumerMember,
   LEAVE_GROUP_EPOCH,
@@ -17,24 +17,24 @@ import {
   newConsumerMember,
   sortedNames,
 } from './consumer-member.ts';
-import type { ConsumerSessions, Fence } from './consumer-sessions.ts';
+import type { ConsumerSessions, FenceMember } from './consumer-sessions.ts';
 import type { GroupDraft } from './group-draft.ts';
 import type { Membership } from './membership.ts';
-import { holdsAll, samePartitions, topicPartitionsOf, type TopicPartitions } from './partitions.ts';
-import { Refusal } from './refusal.ts';
+import { containsAll, samePartitions, topicPartitionsOf, type TopicPartitions } from './partitions.ts';
+import { Rejection } from './refusal.ts';
 import type { TopicFilter } from './regex-resolver.ts';
 
-export type ConsumerHeartbeatAnswer = InputOf<typeof ConsumerGroupHeartbeatResponse>;
+export type ConsumerHeartbeatResponseData = InputOf<typeof ConsumerGroupHeartbeatResponse>;
 
 /** The client that sent a heartbeat. */
-export interface ConsumerCaller {
+export interface HeartbeatClientInfo {
   readonly clientId: string;
   readonly clientHost: string;
   readonly mayDescribe: TopicFilter;
 }
 
 /** Returns a draft of an existing group, a new group, or a classic group that is being upgraded. */
-export type OpenGroup = (groupId: string, isJoining: boolean) => GroupDraft | Refusal;
+export type OpenGroup = (groupId: string, isJoining: boolean) => GroupDraft | Rejection;
 
 /** Handles ConsumerGroupHeartbeat, which members send to join a group, stay in it and leave it. */
 export class ConsumerHeartbeat {
@@ -42,127 +42,136 @@ export class ConsumerHeartbeat {
   readonly #membership: Membership;
   readonly #sessions: ConsumerSessions;
   readonly #open: OpenGroup;
-  readonly #fence: Fence;
+  readonly #fence: FenceMember;
 
   constructor(
     state: GroupState,
-    parts: {
+    deps: {
       readonly membership: Membership;
       readonly sessions: ConsumerSessions;
       readonly open: OpenGroup;
-      readonly fence: Fence;
+      readonly fence: FenceMember;
     },
   ) {
     this.#state = state;
-    this.#membership = parts.membership;
-    this.#sessions = parts.sessions;
-    this.#open = parts.open;
-    this.#fence = parts.fence;
+    this.#membership = deps.membership;
+    this.#sessions = deps.sessions;
+    this.#open = deps.open;
+    this.#fence = deps.fence;
   }
 
   /** The request must already have passed `validateHeartbeat`. */
   heartbeat(
-    caller: ConsumerCaller,
+    client: HeartbeatClientInfo,
     request: ConsumerGroupHeartbeatRequest,
-  ): CoordinatorResult<ConsumerHeartbeatAnswer> {
+  ): CoordinatorResult<ConsumerHeartbeatResponseData> {
     const { memberEpoch } = request;
     const isLeaving = memberEpoch === LEAVE_GROUP_EPOCH || memberEpoch === LEAVE_GROUP_STATIC_EPOCH;
-    const result = isLeaving ? this.#leave(request) : this.#goOn(caller, request);
-    return result instanceof Refusal ? refuse(result) : result;
+    const result = isLeaving ? this.#leave(request) : this.#handleHeartbeat(client, request);
+    return result instanceof Rejection ? rejectionResult(result) : result;
   }
 
   // Joins and regular heartbeats.
 
-  #goOn(
-    caller: ConsumerCaller,
+  #handleHeartbeat(
+    client: HeartbeatClientInfo,
     request: ConsumerGroupHeartbeatRequest,
-  ): CoordinatorResult<ConsumerHeartbeatAnswer> | Refusal {
+  ): CoordinatorResult<ConsumerHeartbeatResponseData> | Rejection {
     const { groupId } = request;
     const draft = this.#open(groupId, request.memberEpoch === 0);
-    if (draft instanceof Refusal) return draft;
-    const before = draft.group;
-    const full = fullness(before, request.memberId, this.#state.config.consumer.maxSize);
-    if (full !== null) return full;
+    if (draft instanceof Rejection) return draft;
+    const previous = draft.group;
+    const sizeRejection = validateGroupSize(previous, request.memberId, this.#state.config.consumer.maxSize);
+    if (sizeRejection !== null) return sizeRejection;
     const memberId = request.memberId === '' ? randomUuid(this.#state.context.random) : request.memberId;
-    const member = this.#member(draft, memberId, request);
-    if (member instanceof Refusal) return member;
-    const updated = updatedMember(member, caller, request);
-    const { mayDescribe } = caller;
-    const change = this.#membership.subscribe(draft, before, { member, updated, mayDescribe });
-    if (change instanceof Refusal) return change;
+    const member = this.#getOrCreateMember(draft, memberId, request);
+    if (member instanceof Rejection) return member;
+    const updated = updatedMember(member, client, request);
+    const { mayDescribe } = client;
+    const change = this.#membership.updateSubscription(draft, previous, { member, updated, mayDescribe });
+    if (change instanceof Rejection) return change;
     const { namesChanged, regex } = change;
-    this.#membership.raiseEpoch(draft, before.groupEpoch === 0 || namesChanged || regex === 'resolved');
-    this.#membership.assign(draft);
-    const refusal = this.#membership.reconcile(draft, memberId, {
+    this.#membership.maybeBumpGroupEpoch(
+      draft,
+      previous.groupEpoch === 0 || namesChanged || regex === 'resolved',
+    );
+    this.#membership.maybeUpdateTargetAssignment(draft);
+    const rejection = this.#membership.reconcile(draft, memberId, {
       hasSubscriptionChanged: namesChanged || regex !== 'none',
       owned: request.topicPartitions,
     });
-    if (refusal !== null) return refusal;
-    this.#sessions.keep(groupId, memberId);
-    const now = draft.group.members.get(memberId) as ConsumerMember;
-    return written(draft.records, this.#answer(groupId, request, member, now));
+    if (rejection !== null) return rejection;
+    this.#sessions.resetSessionTimeout(groupId, memberId);
+    const reconciled = draft.group.members.get(memberId) as ConsumerMember;
+    return writeResult(draft.records, this.#buildResponse(groupId, request, member, reconciled));
   }
 
-  #member(
+  #getOrCreateMember(
     draft: GroupDraft,
     memberId: string,
     request: ConsumerGroupHeartbeatRequest,
-  ): ConsumerMember | Refusal {
+  ): ConsumerMember | Rejection {
     const { group } = draft;
     const { instanceId, memberEpoch, topicPartitions } = request;
     const isJoining = memberEpoch === 0;
     if (instanceId === null) {
-      const known = group.members.get(memberId);
-      if (known === undefined) {
-        return isJoining ? newConsumerMember(memberId) : Refusal.unknownMember(group.groupId, memberId);
+      const existing = group.members.get(memberId);
+      if (existing === undefined) {
+        return isJoining ? newConsumerMember(memberId) : Rejection.unknownMember(group.groupId, memberId);
       }
-      return checkEpoch(known, memberEpoch, topicPartitions) ?? known;
+      return validateMemberEpoch(existing, memberEpoch, topicPartitions) ?? existing;
     }
-    const known = group.staticMember(instanceId);
+    const existing = group.staticMember(instanceId);
     if (!isJoining) {
-      const refusal = checkInstance(known, memberId, instanceId);
-      if (refusal !== null) return refusal;
-      return checkEpoch(known as ConsumerMember, memberEpoch, topicPartitions) ?? (known as ConsumerMember);
-    }
-    if (known === undefined) return group.members.get(memberId) ?? newConsumerMember(memberId);
-    if (known.classic === null && known.memberEpoch !== LEAVE_GROUP_STATIC_EPOCH) {
-      return new Refusal(
-        ErrorCode.UNRELEASED_INSTANCE_ID,
-        `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${known.memberId} member.`,
+      const rejection = validateInstanceId(existing, memberId, instanceId);
+      if (rejection !== null) return rejection;
+      return (
+        validateMemberEpoch(existing as ConsumerMember, memberEpoch, topicPartitions) ??
+        (existing as ConsumerMember)
       );
     }
-    const successor = { ...known, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
-    this.#membership.replace(draft, known, successor);
-    return successor;
+    if (existing === undefined) return group.members.get(memberId) ?? newConsumerMember(memberId);
+    if (existing.classic === null && existing.memberEpoch !== LEAVE_GROUP_STATIC_EPOCH) {
+      return new Rejection(
+        ErrorCode.UNRELEASED_INSTANCE_ID,
+        `Static member ${memberId} with instance id ${instanceId} cannot join the group because the instance id is owned by ${existing.memberId} member.`,
+      );
+    }
+    const replacement = { ...existing, memberId, memberEpoch: 0, previousMemberEpoch: 0 };
+    this.#membership.replaceStaticMember(draft, existing, replacement);
+    return replacement;
   }
 
-  #answer(
+  #buildResponse(
     groupId: string,
     request: ConsumerGroupHeartbeatRequest,
-    before: ConsumerMember,
-    now: ConsumerMember,
-  ): ConsumerHeartbeatAnswer {
-    const isFull =
+    previous: ConsumerMember,
+    reconciled: ConsumerMember,
+  ): ConsumerHeartbeatResponseData {
+    const isFullRequest =
       request.rebalanceTimeoutMs !== -1 &&
       (request.subscribedTopicNames !== null || request.subscribedTopicRegex !== null) &&
       request.topicPartitions !== null;
-    const tells = request.memberEpoch === 0 || isFull || !samePartitions(before.assigned, now.assigned);
+    const includesAssignment =
+      request.memberEpoch === 0 || isFullRequest || !samePartitions(previous.assigned, reconciled.assigned);
     return {
       errorCode: ErrorCode.NONE,
-      memberId: now.memberId,
-      memberEpoch: now.memberEpoch,
+      memberId: reconciled.memberId,
+      memberEpoch: reconciled.memberEpoch,
       throttleTimeMs: 0,
       heartbeatIntervalMs: this.#sessions.heartbeatIntervalMs(groupId),
-      assignment: tells ? { topicPartitions: topicPartitionsOf(now.assigned) } : null,
+      assignment: includesAssignment ? { topicPartitions: topicPartitionsOf(reconciled.assigned) } : null,
     };
   }
 
   // Leaving.
 
-  #leave(request: ConsumerGroupHeartbeatRequest): CoordinatorResult<ConsumerHeartbeatAnswer> | Refusal {
+  #leave(
+    request: ConsumerGroupHeartbeatRequest,
+  ): CoordinatorResult<ConsumerHeartbeatResponseData> | Rejection {
     const { groupId, memberId, memberEpoch, instanceId } = request;
     const group = this.#state.groups.get(groupId);
-    if (!(group instanceof ConsumerGroup)) return Refusal.groupNotFound(groupId, group !== undefined);
+    if (!(group instanceof ConsumerGroup)) return Rejection.groupNotFound(groupId, group !== undefined);
     const response = {
       errorCode: ErrorCode.NONE,
       memberId,
@@ -172,40 +181,40 @@ export class ConsumerHeartbeat {
     };
     if (instanceId === null) {
       const member = group.members.get(memberId);
-      if (member === undefined) return Refusal.unknownMember(groupId, memberId);
+      if (member === undefined) return Rejection.unknownMember(groupId, memberId);
       return { ...this.#fence(group, member), response };
     }
     const member = group.staticMember(instanceId);
-    const refusal = checkInstance(member, memberId, instanceId);
-    if (refusal !== null) return refusal;
+    const rejection = validateInstanceId(member, memberId, instanceId);
+    if (rejection !== null) return rejection;
     if (memberEpoch === LEAVE_GROUP_STATIC_EPOCH)
-      return leaveForAWhile(group, member as ConsumerMember, response);
+      return leaveTemporarily(group, member as ConsumerMember, response);
     return { ...this.#fence(group, member as ConsumerMember), response };
   }
 }
 
 /** Returns a rejection if the group is full and `memberId` is not already a member. */
-export function fullness(group: ConsumerGroup, memberId: string, maxSize: number): Refusal | null {
-  const most = Math.min(maxSize, GROUP_LIMITS.members);
-  if (group.members.size < most || (memberId !== '' && group.members.has(memberId))) return null;
-  return new Refusal(
+export function validateGroupSize(group: ConsumerGroup, memberId: string, maxSize: number): Rejection | null {
+  const limit = Math.min(maxSize, GROUP_LIMITS.members);
+  if (group.members.size < limit || (memberId !== '' && group.members.has(memberId))) return null;
+  return new Rejection(
     ErrorCode.GROUP_MAX_SIZE_REACHED,
-    `The consumer group has reached its maximum capacity of ${most} members.`,
+    `The consumer group has reached its maximum capacity of ${limit} members.`,
   );
 }
 
 /** Returns a rejection if the instance id is unknown or belongs to another member. */
-export function checkInstance(
-  known: ConsumerMember | undefined,
+export function validateInstanceId(
+  existing: ConsumerMember | undefined,
   memberId: string,
   instanceId: string,
-): Refusal | null {
-  if (known === undefined)
-    return new Refusal(ErrorCode.UNKNOWN_MEMBER_ID, `Instance id ${instanceId} is unknown.`);
-  if (known.memberId === memberId) return null;
-  return new Refusal(
+): Rejection | null {
+  if (existing === undefined)
+    return new Rejection(ErrorCode.UNKNOWN_MEMBER_ID, `Instance id ${instanceId} is unknown.`);
+  if (existing.memberId === memberId) return null;
+  return new Rejection(
     ErrorCode.FENCED_INSTANCE_ID,
-    `Static member ${memberId} with instance id ${instanceId} was fenced by member ${known.memberId}.`,
+    `Static member ${memberId} with instance id ${instanceId} was fenced by member ${existing.memberId}.`,
   );
 }
 
@@ -213,17 +222,17 @@ export function checkInstance(
  * Accepts the previous epoch too, since the member may have missed a response, provided that it owns only
  * partitions that are still assigned to it.
  */
-function checkEpoch(
+function validateMemberEpoch(
   member: ConsumerMember,
   memberEpoch: number,
   owned: readonly TopicPartitions[] | null,
-): Refusal | null {
+): Rejection | null {
   if (memberEpoch === 0 || memberEpoch === member.memberEpoch) return null;
   const isGreater = memberEpoch > member.memberEpoch;
-  const missedOne =
-    memberEpoch === member.previousMemberEpoch && owned !== null && holdsAll(member.assigned, owned);
-  if (!isGreater && missedOne) return null;
-  return new Refusal(
+  const missedResponse =
+    memberEpoch === member.previousMemberEpoch && owned !== null && containsAll(member.assigned, owned);
+  if (!isGreater && missedResponse) return null;
+  return new Rejection(
     ErrorCode.FENCED_MEMBER_EPOCH,
     `The consumer group member has a ${isGreater ? 'greater' : 'smaller'} member epoch (${memberEpoch}) than the one known by the group coordinator (${member.memberEpoch}). The member must abandon all its partitions and rejoin.`,
   );
@@ -231,7 +240,7 @@ function checkEpoch(
 
 function updatedMember(
   member: ConsumerMember,
-  caller: ConsumerCaller,
+  client: HeartbeatClientInfo,
   request: ConsumerGroupHeartbeatRequest,
 ): ConsumerMember {
   return {
@@ -246,13 +255,16 @@ function updatedMember(
         ? member.subscribedTopicNames
         : sortedNames(request.subscribedTopicNames),
     subscribedTopicRegex: request.subscribedTopicRegex ?? member.subscribedTopicRegex,
-    clientId: caller.clientId,
-    clientHost: `/${caller.clientHost}`,
+    clientId: client.clientId,
+    clientHost: `/${client.clientHost}`,
     classic: null,
   };
 }
 
-function refuse({ errorCode, message }: Refusal): CoordinatorResult<ConsumerHeartbeatAnswer> {
+function rejectionResult({
+  errorCode,
+  message,
+}: Rejection): CoordinatorResult<ConsumerHeartbeatResponseData> {
   const response = {
     errorCode,
     errorMessage: message,
@@ -260,5 +272,5 @@ function refuse({ errorCode, message }: Refusal): CoordinatorResult<ConsumerHear
     heartbeatIntervalMs: 0,
     throttleTimeMs: 0,
   };
-  return { ...refused(errorCode), response };
+  return { ...errorResult(errorCode), response };
 }

@@ -1,8 +1,8 @@
-import { type CoordinatorResult, NOTHING } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, EMPTY_RESULT } from '../../runtime/coordinator-result.ts';
 import type { GroupState } from '../group-state.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, hasRegex, LEAVE_GROUP_STATIC_EPOCH } from './consumer-member.ts';
-import { currentRecord, groupEpochRecord, regexTombstone } from './consumer-records.ts';
+import { currentAssignmentRecord, groupEpochRecord, regexTombstone } from './consumer-records.ts';
 import { GroupDraft } from './group-draft.ts';
 import { memberTombstones } from './group-tombstones.ts';
 import { NO_PARTITIONS } from './partitions.ts';
@@ -18,7 +18,7 @@ export function removeMembers<R>(
   leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },
 ): CoordinatorResult<R> {
   const { members, response } = leaving;
-  if (members.length === 0) return { ...NOTHING, response };
+  if (members.length === 0) return { ...EMPTY_RESULT, response };
   const { groupId } = group;
   const draft = new GroupDraft(group);
   for (const { memberId } of members) draft.push(...memberTombstones(groupId, memberId));
@@ -29,18 +29,18 @@ export function removeMembers<R>(
   }
   const hash = groupHash(state.metadata(), draft.group.data);
   draft.push(groupEpochRecord(groupId, group.groupEpoch + 1, hash));
-  return { ...NOTHING, records: draft.records, response };
+  return { ...EMPTY_RESULT, records: draft.records, response };
 }
 
 /**
  * Handles a static member that leaves temporarily. Until its session expires, a member with the same instance
  * id can replace it and take over its assignment.
  */
-export function leaveForAWhile<R>(
+export function leaveTemporarily<R>(
   group: ConsumerGroup,
   member: ConsumerMember,
   response: R,
 ): CoordinatorResult<R> {
-  const gone = { ...member, memberEpoch: LEAVE_GROUP_STATIC_EPOCH, pendingRevocation: NO_PARTITIONS };
-  return { ...NOTHING, records: [currentRecord(group.groupId, gone)], response };
+  const departed = { ...member, memberEpoch: LEAVE_GROUP_STATIC_EPOCH, pendingRevocation: NO_PARTITIONS };
+  return { ...EMPTY_RESULT, records: [currentAssignmentRecord(group.groupId, departed)], response };
 }

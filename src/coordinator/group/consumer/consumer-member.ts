@@ -139,7 +139,7 @@ export function sameSubscription(a: ConsumerMember, b: ConsumerMember): boolean 
     a.subscribedTopicRegex === b.subscribedTopicRegex &&
     a.serverAssignor === b.serverAssignor &&
     sameNames(a.subscribedTopicNames, b.subscribedTopicNames) &&
-    sameClassic(a.classic, b.classic)
+    sameClassicMetadata(a.classic, b.classic)
   );
 }
 
@@ -181,7 +181,7 @@ export function hasName(names: readonly string[], name: string): boolean {
   return false;
 }
 
-function sameClassic(a: ClassicMemberMetadata, b: ClassicMemberMetadata): boolean {
+function sameClassicMetadata(a: ClassicMemberMetadata, b: ClassicMemberMetadata): boolean {
   if (a === null || b === null) return a === b;
   if (a.sessionTimeoutMs !== b.sessionTimeoutMs) return false;
   if (a.supportedProtocols.length !== b.supportedProtocols.length) return false;

@@ -57,13 +57,13 @@ export const CONSUMER_GROUP_TARGET_EPOCH = recordType(
   0,
 );
 /** Type 7: the target assignment of a member. */
-export const CONSUMER_GROUP_TARGET = recordType(
+export const CONSUMER_GROUP_TARGET_ASSIGNMENT = recordType(
   ConsumerGroupTargetAssignmentMemberKey,
   ConsumerGroupTargetAssignmentMemberValue,
   0,
 );
 /** Type 8: the current assignment of a member. */
-export const CONSUMER_GROUP_CURRENT = recordType(
+export const CONSUMER_GROUP_CURRENT_ASSIGNMENT = recordType(
   ConsumerGroupCurrentMemberAssignmentKey,
   ConsumerGroupCurrentMemberAssignmentValue,
   0,
@@ -80,8 +80,8 @@ export const CONSUMER_RECORD_TYPES: readonly RecordType[] = [
   CONSUMER_GROUP_PARTITION_METADATA,
   CONSUMER_GROUP_MEMBER,
   CONSUMER_GROUP_TARGET_EPOCH,
-  CONSUMER_GROUP_TARGET,
-  CONSUMER_GROUP_CURRENT,
+  CONSUMER_GROUP_TARGET_ASSIGNMENT,
+  CONSUMER_GROUP_CURRENT_ASSIGNMENT,
   CONSUMER_GROUP_REGEX,
 ];
 
@@ -130,22 +130,26 @@ export function targetEpochTombstone(groupId: string): CoordinatorRecord {
   return coordinatorRecord(CONSUMER_GROUP_TARGET_EPOCH, { groupId }, null);
 }
 
-export function targetRecord(groupId: string, memberId: string, partitions: Partitions): CoordinatorRecord {
+export function targetAssignmentRecord(
+  groupId: string,
+  memberId: string,
+  partitions: Partitions,
+): CoordinatorRecord {
   return coordinatorRecord(
-    CONSUMER_GROUP_TARGET,
+    CONSUMER_GROUP_TARGET_ASSIGNMENT,
     { groupId, memberId },
     { topicPartitions: topicPartitionsOf(partitions) },
   );
 }
 
-export function targetTombstone(groupId: string, memberId: string): CoordinatorRecord {
-  return coordinatorRecord(CONSUMER_GROUP_TARGET, { groupId, memberId }, null);
+export function targetAssignmentTombstone(groupId: string, memberId: string): CoordinatorRecord {
+  return coordinatorRecord(CONSUMER_GROUP_TARGET_ASSIGNMENT, { groupId, memberId }, null);
 }
 
 /** Sets a member's current assignment, state and epochs. */
-export function currentRecord(groupId: string, member: ConsumerMember): CoordinatorRecord {
+export function currentAssignmentRecord(groupId: string, member: ConsumerMember): CoordinatorRecord {
   return coordinatorRecord(
-    CONSUMER_GROUP_CURRENT,
+    CONSUMER_GROUP_CURRENT_ASSIGNMENT,
     { groupId, memberId: member.memberId },
     {
       memberEpoch: member.memberEpoch,
@@ -157,8 +161,8 @@ export function currentRecord(groupId: string, member: ConsumerMember): Coordina
   );
 }
 
-export function currentTombstone(groupId: string, memberId: string): CoordinatorRecord {
-  return coordinatorRecord(CONSUMER_GROUP_CURRENT, { groupId, memberId }, null);
+export function currentAssignmentTombstone(groupId: string, memberId: string): CoordinatorRecord {
+  return coordinatorRecord(CONSUMER_GROUP_CURRENT_ASSIGNMENT, { groupId, memberId }, null);
 }
 
 export function regexRecord(groupId: string, regex: string, resolved: ResolvedRegex): CoordinatorRecord {

@@ -5,7 +5,8 @@ import { ConsumerScript } from '../consumer-script.test.ts';
 /** Creates a group in which A has 10 s to revoke a partition. Returns a function that runs commands on it. */
 function revokingGroup(): (...commands: string[]) => string {
   const script = new ConsumerScript({});
-  const run = (...commands: string[]): string => commands.flatMap((each) => script.run(each)).join('\n');
+  const run = (...commands: string[]): string =>
+    commands.flatMap((command) => script.run(command)).join('\n');
   run('topics t=2', 'join A rebalance=10000', 'join B', 'heartbeat A');
   return run;
 }

@@ -1,21 +1,21 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import { ConfigResourceType } from '../../../metadata/configurations-image.ts';
-import { type CoordinatorResult, NOTHING } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, EMPTY_RESULT } from '../../runtime/coordinator-result.ts';
 import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { type ConsumerMember, MemberState } from './consumer-member.ts';
 
 /** Removes a member that has left or timed out. */
-export type Fence = (group: ConsumerGroup, member: ConsumerMember) => CoordinatorResult<unknown>;
+export type FenceMember = (group: ConsumerGroup, member: ConsumerMember) => CoordinatorResult<unknown>;
 
 /** Delay before retrying a revocation timeout whose write failed. */
 const FENCE_RETRY_MS = 500;
 
-type Kind = 'session' | 'rebalance' | 'join' | 'sync';
+type TimeoutKind = 'session' | 'rebalance' | 'join' | 'sync';
 
 /** A member's timers; null if never started. */
-type Deadlines = Record<Kind, CallbackTimer | null>;
+type MemberTimers = Record<TimeoutKind, CallbackTimer | null>;
 
 /**
  * Tracks the timeouts of consumer group members. Timers are neither durable nor rolled back, so a timer that
@@ -23,78 +23,88 @@ type Deadlines = Record<Kind, CallbackTimer | null>;
  */
 export class ConsumerSessions {
   readonly #state: GroupState;
-  readonly #fence: Fence;
-  readonly #members = new Map<string, Deadlines>();
+  readonly #fence: FenceMember;
+  readonly #timersByMember = new Map<string, MemberTimers>();
 
-  constructor(state: GroupState, fence: Fence) {
+  constructor(state: GroupState, fence: FenceMember) {
     this.#state = state;
     this.#fence = fence;
   }
 
   sessionTimeoutMs(groupId: string): number {
     const { consumer } = this.#state.config;
-    return this.#ofGroup(groupId, 'consumer.session.timeout.ms') ?? consumer.sessionTimeoutMs;
+    return this.#groupConfig(groupId, 'consumer.session.timeout.ms') ?? consumer.sessionTimeoutMs;
   }
 
   heartbeatIntervalMs(groupId: string): number {
     const { consumer } = this.#state.config;
-    return this.#ofGroup(groupId, 'consumer.heartbeat.interval.ms') ?? consumer.heartbeatIntervalMs;
+    return this.#groupConfig(groupId, 'consumer.heartbeat.interval.ms') ?? consumer.heartbeatIntervalMs;
   }
 
-  #ofGroup(groupId: string, name: string): number | null {
-    const text = this.#state.metadata().configs.of(ConfigResourceType.GROUP, groupId).get(name);
-    return text === undefined ? null : Number(text);
+  #groupConfig(groupId: string, name: string): number | null {
+    const value = this.#state.metadata().configs.of(ConfigResourceType.GROUP, groupId).get(name);
+    return value === undefined ? null : Number(value);
   }
 
-  keep(groupId: string, memberId: string, timeoutMs: number = this.sessionTimeoutMs(groupId)): void {
-    this.#set(groupId, memberId, 'session', timeoutMs, () => true);
+  resetSessionTimeout(
+    groupId: string,
+    memberId: string,
+    timeoutMs: number = this.sessionTimeoutMs(groupId),
+  ): void {
+    this.#schedule(groupId, memberId, 'session', timeoutMs, () => true);
   }
 
   /** Starts the timeout for revoking partitions. Classic members get a join timeout instead. */
-  watchRevocation(groupId: string, member: ConsumerMember): void {
+  scheduleRevocationTimeout(groupId: string, member: ConsumerMember): void {
     if (member.classic !== null || member.state !== MemberState.UNREVOKED_PARTITIONS) return;
     const { memberEpoch } = member;
-    this.#set(
+    this.#schedule(
       groupId,
       member.memberId,
       'rebalance',
       member.rebalanceTimeoutMs,
-      (now) => now.state === MemberState.UNREVOKED_PARTITIONS && now.memberEpoch === memberEpoch,
+      (current) => current.state === MemberState.UNREVOKED_PARTITIONS && current.memberEpoch === memberEpoch,
     );
   }
 
   /** Starts the timeout for a classic member to rejoin, unless it is already running. */
-  awaitJoin(groupId: string, member: ConsumerMember): void {
-    if (this.#members.get(keyOf(groupId, member.memberId))?.join?.scheduled === true) return;
-    this.#set(groupId, member.memberId, 'join', member.rebalanceTimeoutMs, ({ classic }) => classic !== null);
+  scheduleJoinTimeout(groupId: string, member: ConsumerMember): void {
+    if (this.#timersByMember.get(memberKey(groupId, member.memberId))?.join?.scheduled === true) return;
+    this.#schedule(
+      groupId,
+      member.memberId,
+      'join',
+      member.rebalanceTimeoutMs,
+      ({ classic }) => classic !== null,
+    );
   }
 
   /** Starts the timeout for a classic member to send SyncGroup after it has joined. */
-  awaitSync(groupId: string, memberId: string, timeoutMs: number): void {
-    this.#stop(groupId, memberId, 'join');
-    this.#set(groupId, memberId, 'sync', timeoutMs, ({ classic }) => classic !== null);
+  scheduleSyncTimeout(groupId: string, memberId: string, timeoutMs: number): void {
+    this.#cancel(groupId, memberId, 'join');
+    this.#schedule(groupId, memberId, 'sync', timeoutMs, ({ classic }) => classic !== null);
   }
 
-  synced(groupId: string, memberId: string): void {
-    this.#stop(groupId, memberId, 'sync');
+  cancelSyncTimeout(groupId: string, memberId: string): void {
+    this.#cancel(groupId, memberId, 'sync');
   }
 
   /** Cancels the timers of a member that has left. */
-  forget(groupId: string, memberId: string): void {
-    const key = keyOf(groupId, memberId);
-    for (const timer of Object.values(this.#members.get(key) ?? {})) {
+  cancelTimers(groupId: string, memberId: string): void {
+    const key = memberKey(groupId, memberId);
+    for (const timer of Object.values(this.#timersByMember.get(key) ?? {})) {
       if (timer !== null) this.#state.context.cancel(timer);
     }
-    this.#members.delete(key);
+    this.#timersByMember.delete(key);
   }
 
   /** Number of members with timers. */
   get size(): number {
-    return this.#members.size;
+    return this.#timersByMember.size;
   }
 
-  #stop(groupId: string, memberId: string, kind: Kind): void {
-    const timer = this.#members.get(keyOf(groupId, memberId))?.[kind] ?? null;
+  #cancel(groupId: string, memberId: string, kind: TimeoutKind): void {
+    const timer = this.#timersByMember.get(memberKey(groupId, memberId))?.[kind] ?? null;
     if (timer !== null) this.#state.context.cancel(timer);
   }
 
@@ -104,10 +114,10 @@ export class ConsumerSessions {
    */
   #awaitRemoval(groupId: string, memberId: string): CoordinatorResult<unknown> {
     return {
-      ...NOTHING,
+      ...EMPTY_RESULT,
       onSettled: (errorCode) => {
-        const isRunning = this.#members.get(keyOf(groupId, memberId))?.session?.scheduled === true;
-        if (errorCode !== ErrorCode.NONE && !isRunning) this.keep(groupId, memberId);
+        const isRunning = this.#timersByMember.get(memberKey(groupId, memberId))?.session?.scheduled === true;
+        if (errorCode !== ErrorCode.NONE && !isRunning) this.resetSessionTimeout(groupId, memberId);
       },
     };
   }
@@ -115,14 +125,14 @@ export class ConsumerSessions {
   #expire(
     groupId: string,
     memberId: string,
-    holds: (member: ConsumerMember) => boolean,
+    stillApplies: (member: ConsumerMember) => boolean,
   ): CoordinatorResult<unknown> {
     const group = this.#state.groups.get(groupId);
     const member = group instanceof ConsumerGroup ? group.members.get(memberId) : undefined;
     if (member === undefined) return this.#awaitRemoval(groupId, memberId);
-    if (!holds(member)) return NOTHING;
+    if (!stillApplies(member)) return EMPTY_RESULT;
     // If the write fails, the member gets another session timeout.
-    this.keep(groupId, memberId);
+    this.resetSessionTimeout(groupId, memberId);
     return this.#fence(group as ConsumerGroup, member);
   }
 
@@ -136,43 +146,43 @@ export class ConsumerSessions {
       ...result,
       onSettled: (errorCode) => {
         result.onSettled?.(errorCode);
-        if (errorCode !== ErrorCode.NONE && this.#members.get(key)?.rebalance === timer)
+        if (errorCode !== ErrorCode.NONE && this.#timersByMember.get(key)?.rebalance === timer)
           this.#state.context.schedule(timer, FENCE_RETRY_MS);
       },
     };
   }
 
-  #set(
+  #schedule(
     groupId: string,
     memberId: string,
-    kind: Kind,
+    kind: TimeoutKind,
     delayMs: number,
-    holds: (member: ConsumerMember) => boolean,
+    stillApplies: (member: ConsumerMember) => boolean,
   ): void {
-    const key = keyOf(groupId, memberId);
-    let deadlines = this.#members.get(key);
-    if (deadlines === undefined) {
-      this.#members.set(key, (deadlines = { session: null, rebalance: null, join: null, sync: null }));
+    const key = memberKey(groupId, memberId);
+    let timers = this.#timersByMember.get(key);
+    if (timers === undefined) {
+      this.#timersByMember.set(key, (timers = { session: null, rebalance: null, join: null, sync: null }));
     }
     const { context } = this.#state;
-    const reusable = kind === 'session' ? deadlines.session : null;
+    const reusable = kind === 'session' ? timers.session : null;
     if (reusable !== null) {
       context.schedule(reusable, delayMs);
       return;
     }
-    if (deadlines[kind] !== null) context.cancel(deadlines[kind]);
+    if (timers[kind] !== null) context.cancel(timers[kind]);
     const timer: CallbackTimer = new CallbackTimer(() => {
-      if (kind === 'session') this.forget(groupId, memberId);
+      if (kind === 'session') this.cancelTimers(groupId, memberId);
       context.perform(() => {
-        const result = this.#expire(groupId, memberId, holds);
+        const result = this.#expire(groupId, memberId, stillApplies);
         return kind === 'rebalance' ? this.#retryOnFailure(key, timer, result) : result;
       });
     });
-    deadlines[kind] = timer;
+    timers[kind] = timer;
     context.schedule(timer, delayMs);
   }
 }
 
-function keyOf(groupId: string, memberId: string): string {
+function memberKey(groupId: string, memberId: string): string {
   return `${groupId}\0${memberId}`;
 }

@@ -15,13 +15,13 @@ import {
 } from './partitions.ts';
 
 /** Takes over a consumer group that has been downgraded to a classic group. */
-export interface ClassicSide {
+export interface DowngradeHandler {
   /**
    * Once the records are replayed, starts the session timers and, if `rebalance` is set, a rebalance. Does
    * nothing if the records are rolled back.
    * @param init `protocols` has all protocols that each member supports, since the record stores only one
    */
-  adopt(
+  scheduleDowngradeCompletion(
     groupId: string,
     generationId: number,
     init: { readonly protocols: ReadonlyMap<string, readonly MemberProtocol[]>; readonly rebalance: boolean },
@@ -76,21 +76,21 @@ export function mayDowngradeReplacing(
  * @param change `leaving` has the ids of the members to omit
  */
 export function downgrade(
-  parts: {
+  deps: {
     readonly state: GroupState;
-    readonly classicSide: ClassicSide;
+    readonly downgradeHandler: DowngradeHandler;
   },
   group: ConsumerGroup,
   change: { readonly leaving: ReadonlySet<string>; readonly rebalance: boolean },
 ): readonly CoordinatorRecord[] | null {
-  const { state, classicSide } = parts;
+  const { state, downgradeHandler } = deps;
   const { groupId, groupEpoch } = group;
   const classic = new ClassicGroup(state.context, groupId);
   const protocols = new Map<string, readonly MemberProtocol[]>();
   for (const [memberId, member] of group.members) {
     if (change.leaving.has(memberId) || member.classic === null) continue;
     protocols.set(memberId, member.classic.supportedProtocols);
-    classic.add(classicMemberOf(member, member.classic));
+    classic.add(toClassicMember(member, member.classic));
   }
   classic.generationId = groupEpoch;
   classic.protocolName = classic.selectProtocol();
@@ -98,13 +98,16 @@ export function downgrade(
   for (const member of classic.members.values()) {
     const subscription = readSubscription(member.metadata(classic.protocolName) ?? Buffer.alloc(0));
     if (subscription === null) return null;
-    const owned = ownedBy(group.members.get(member.memberId) as ConsumerMember);
+    const owned = ownedPartitions(group.members.get(member.memberId) as ConsumerMember);
     assignments.set(member.memberId, writeAssignment(owned, state.metadata(), subscription.version));
   }
   // A record with members but no leader indicates on replay that a rebalance is pending.
   if (change.rebalance) classic.leaderId = null;
-  classicSide.adopt(groupId, groupEpoch, { protocols, rebalance: change.rebalance });
-  return [...groupTombstones(group.data), classic.record(assignments)];
+  downgradeHandler.scheduleDowngradeCompletion(groupId, groupEpoch, {
+    protocols,
+    rebalance: change.rebalance,
+  });
+  return [...groupTombstones(group.data), classic.toRecord(assignments)];
 }
 
 /** True if every member is stable at the group epoch and has its target assignment. */
@@ -118,12 +121,12 @@ export function isReconciled(group: ConsumerGroup): boolean {
 }
 
 /** Returns the partitions that a member owns, including those pending revocation. */
-function ownedBy({ assigned, pendingRevocation }: ConsumerMember): Partitions {
+function ownedPartitions({ assigned, pendingRevocation }: ConsumerMember): Partitions {
   if (pendingRevocation.size === 0) return assigned;
   return partitionsFrom([...topicPartitionsOf(assigned), ...topicPartitionsOf(pendingRevocation)]);
 }
 
-function classicMemberOf(
+function toClassicMember(
   member: ConsumerMember,
   classic: NonNullable<ConsumerMember['classic']>,
 ): ClassicMember {

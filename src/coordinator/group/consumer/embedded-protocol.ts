@@ -22,37 +22,41 @@ export interface EmbeddedSubscription {
 
 /** Returns null if the subscription is malformed. */
 export function readSubscription(metadata: Buffer): EmbeddedSubscription | null {
-  const version = versionOf(metadata);
+  const version = readVersion(metadata);
   if (version === null) return null;
-  const read = decoded(() => codecOf(ConsumerProtocolSubscription, version).decode(metadata, VERSION_BYTES));
-  if (read === null) return null;
-  return { version, topics: read.topics, rackId: read.rackId, owned: read.ownedPartitions };
+  const message = tryDecode(() =>
+    codecOf(ConsumerProtocolSubscription, version).decode(metadata, VERSION_BYTES),
+  );
+  if (message === null) return null;
+  return { version, topics: message.topics, rackId: message.rackId, owned: message.ownedPartitions };
 }
 
 /** Why an assignment cannot be converted: it is malformed, or contains user data from a custom assignor. */
-export type AssignmentProblem = 'malformed' | 'custom assignor';
+export type AssignmentError = 'malformed' | 'custom assignor';
 
 /** Decodes an assignment, omitting partitions that do not exist. */
-export function readAssignment(assignment: Buffer, image: MetadataImage): Partitions | AssignmentProblem {
+export function readAssignment(assignment: Buffer, image: MetadataImage): Partitions | AssignmentError {
   if (assignment.length === 0) return new Map();
-  const version = versionOf(assignment);
+  const version = readVersion(assignment);
   if (version === null) return 'malformed';
-  const read = decoded(() => codecOf(ConsumerProtocolAssignment, version).decode(assignment, VERSION_BYTES));
-  if (read === null) return 'malformed';
-  if (read.userData !== null && read.userData.length > 0) return 'custom assignor';
-  const there = withIds(read.assignedPartitions, image).map(({ topicId, partitions }) => {
+  const message = tryDecode(() =>
+    codecOf(ConsumerProtocolAssignment, version).decode(assignment, VERSION_BYTES),
+  );
+  if (message === null) return 'malformed';
+  if (message.userData !== null && message.userData.length > 0) return 'custom assignor';
+  const existing = withTopicIds(message.assignedPartitions, image).map(({ topicId, partitions }) => {
     const count = image.topics.byId(topicId)?.partitionCount ?? 0;
-    return { topicId, partitions: partitions.filter((each) => each >= 0 && each < count) };
+    return { topicId, partitions: partitions.filter((partition) => partition >= 0 && partition < count) };
   });
-  return partitionsFrom(there);
+  return partitionsFrom(existing);
 }
 
 /** Encodes an assignment, omitting deleted topics. */
 export function writeAssignment(partitions: Partitions, image: MetadataImage, version: number): Buffer {
   const assignedPartitions: { topic: string; partitions: number[] }[] = [];
-  for (const [topicId, numbers] of partitions) {
+  for (const [topicId, partitionIds] of partitions) {
     const topic = image.topics.byId(topicId);
-    if (topic !== undefined) assignedPartitions.push({ topic: topic.name, partitions: [...numbers] });
+    if (topic !== undefined) assignedPartitions.push({ topic: topic.name, partitions: [...partitionIds] });
   }
   const bytes = codecOf(ConsumerProtocolAssignment, version).encode(
     { assignedPartitions, userData: null },
@@ -63,22 +67,22 @@ export function writeAssignment(partitions: Partitions, image: MetadataImage, ve
 }
 
 /** Converts topic names to topic ids, omitting unknown topics. */
-export function withIds(list: EmbeddedSubscription['owned'], image: MetadataImage): TopicPartitions[] {
-  const found: { topicId: Uuid; partitions: readonly number[] }[] = [];
+export function withTopicIds(list: EmbeddedSubscription['owned'], image: MetadataImage): TopicPartitions[] {
+  const result: { topicId: Uuid; partitions: readonly number[] }[] = [];
   for (const { topic, partitions } of list) {
-    const known = image.topics.byName(topic);
-    if (known !== undefined) found.push({ topicId: known.id, partitions });
+    const topicImage = image.topics.byName(topic);
+    if (topicImage !== undefined) result.push({ topicId: topicImage.id, partitions });
   }
-  return found;
+  return result;
 }
 
-function versionOf(bytes: Buffer): number | null {
+function readVersion(bytes: Buffer): number | null {
   if (bytes.length < VERSION_BYTES) return null;
   const version = bytes.readInt16BE(0);
   return version < 0 ? null : Math.min(version, HIGHEST_VERSION);
 }
 
-function decoded<T>(decode: () => T): T | null {
+function tryDecode<T>(decode: () => T): T | null {
   try {
     return decode();
   } catch (error) {

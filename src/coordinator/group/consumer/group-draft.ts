@@ -12,9 +12,9 @@ export class GroupDraft {
   #group: ConsumerGroup;
 
   /** @param initialRecords records to write first, which are not applied to the consumer group */
-  constructor(group: ConsumerGroup, before: readonly CoordinatorRecord[] = []) {
+  constructor(group: ConsumerGroup, initialRecords: readonly CoordinatorRecord[] = []) {
     this.#group = group;
-    this.records = [...before];
+    this.records = [...initialRecords];
   }
 
   get group(): ConsumerGroup {

@@ -1,13 +1,13 @@
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import type { ConsumerGroupData } from './consumer-group-data.ts';
 import {
-  currentTombstone,
+  currentAssignmentTombstone,
   groupEpochTombstone,
   memberTombstone,
   partitionMetadataTombstone,
   regexTombstone,
   targetEpochTombstone,
-  targetTombstone,
+  targetAssignmentTombstone,
 } from './consumer-records.ts';
 
 /**
@@ -17,8 +17,8 @@ export function groupTombstones(data: ConsumerGroupData): CoordinatorRecord[] {
   const { groupId } = data;
   const memberIds = [...data.members.keys()];
   return [
-    ...memberIds.map((memberId) => currentTombstone(groupId, memberId)),
-    ...memberIds.map((memberId) => targetTombstone(groupId, memberId)),
+    ...memberIds.map((memberId) => currentAssignmentTombstone(groupId, memberId)),
+    ...memberIds.map((memberId) => targetAssignmentTombstone(groupId, memberId)),
     targetEpochTombstone(groupId),
     ...memberIds.map((memberId) => memberTombstone(groupId, memberId)),
     ...[...data.resolvedRegexes.keys()].map((regex) => regexTombstone(groupId, regex)),
@@ -29,8 +29,8 @@ export function groupTombstones(data: ConsumerGroupData): CoordinatorRecord[] {
 
 export function memberTombstones(groupId: string, memberId: string): CoordinatorRecord[] {
   return [
-    currentTombstone(groupId, memberId),
-    targetTombstone(groupId, memberId),
+    currentAssignmentTombstone(groupId, memberId),
+    targetAssignmentTombstone(groupId, memberId),
     memberTombstone(groupId, memberId),
   ];
 }

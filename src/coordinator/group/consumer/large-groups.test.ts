@@ -4,7 +4,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { Random } from '../../../base/random.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { metadataOf } from '../consumer-metadata.test.ts';
-import { GroupBench } from '../group-harness.test.ts';
+import { GroupHarness } from '../group-harness.test.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { TopicPartitions } from './partitions.ts';
 import { groupHash, subscriptionHash } from './topic-hash.ts';
@@ -18,7 +18,7 @@ interface Member {
 }
 
 /** Sends a heartbeat, as a full request if `subscription` is given. A rejected member resets to epoch 0. */
-function beat(bench: GroupBench, memberId: string, member: Member, subscription: object = {}): void {
+function heartbeat(harness: GroupHarness, memberId: string, member: Member, subscription: object = {}): void {
   const isFull = Object.keys(subscription).length > 0;
   const request = {
     groupId: 'g',
@@ -36,21 +36,21 @@ function beat(bench: GroupBench, memberId: string, member: Member, subscription:
     })),
     ...subscription,
   };
-  const caller = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
-  bench.write(
-    (shard) => shard.consumerHeartbeat(caller, request),
-    (errorCode, answer) => {
+  const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+  harness.write(
+    (shard) => shard.consumerHeartbeat(clientInfo, request),
+    (errorCode, response) => {
       if (errorCode !== ErrorCode.NONE) Object.assign(member, { epoch: 0, owned: [] });
       else {
-        member.epoch = answer?.memberEpoch ?? 0;
-        member.owned = answer?.assignment?.topicPartitions ?? member.owned;
+        member.epoch = response?.memberEpoch ?? 0;
+        member.owned = response?.assignment?.topicPartitions ?? member.owned;
       }
     },
   );
 }
 
-function groupOf(bench: GroupBench): ConsumerGroup {
-  const group = bench.shard.coordinator.state.groups.get('g');
+function groupOf(harness: GroupHarness): ConsumerGroup {
+  const group = harness.shard.coordinator.state.groups.get('g');
   assert.ok(group instanceof ConsumerGroup);
   return group;
 }
@@ -67,20 +67,20 @@ function countLookups({ topics }: MetadataImage): () => number {
 }
 
 test('heartbeats do not scan all topics when a regex matches many of them', () => {
-  const bench = new GroupBench();
+  const harness = new GroupHarness();
   const names = Array.from({ length: TOPICS }, (_, i) => `t${i}`);
-  bench.metadata = metadataOf(Object.fromEntries(names.map((name) => [name, 1])));
+  harness.metadata = metadataOf(Object.fromEntries(names.map((name) => [name, 1])));
   const members = Array.from({ length: MEMBERS }, (): Member => ({ epoch: 0, owned: [] }));
   members.forEach((member, i) =>
-    beat(bench, `m${i}`, member, { subscribedTopicNames: [], subscribedTopicRegex: 't.*' }),
+    heartbeat(harness, `m${i}`, member, { subscribedTopicNames: [], subscribedTopicRegex: 't.*' }),
   );
-  bench.advance(1000);
-  const lookups = countLookups(bench.metadata);
+  harness.advance(1000);
+  const lookups = countLookups(harness.metadata);
   for (let round = 0; round < 5; round++) {
-    members.forEach((member, i) => beat(bench, `m${i}`, member));
-    bench.advance(1000);
+    members.forEach((member, i) => heartbeat(harness, `m${i}`, member));
+    harness.advance(1000);
   }
-  assert.equal(groupOf(bench).state, 'Stable');
+  assert.equal(groupOf(harness).state, 'Stable');
   assert.equal(
     members.reduce((sum, { owned }) => sum + owned.length, 0),
     TOPICS,
@@ -91,20 +91,20 @@ test('heartbeats do not scan all topics when a regex matches many of them', () =
 
 test('the cached group hash stays correct as subscriptions change', () => {
   const random = new Random(3);
-  const bench = new GroupBench();
-  bench.metadata = metadataOf({ a: 1, b: 2, c: 3, d: 4 });
+  const harness = new GroupHarness();
+  harness.metadata = metadataOf({ a: 1, b: 2, c: 3, d: 4 });
   const members = Array.from({ length: 4 }, (): Member => ({ epoch: 0, owned: [] }));
   const seen = new Set<bigint>();
   for (let step = 0; step < 400; step++) {
-    const at = random.below(members.length);
+    const index = random.below(members.length);
     const subscribedTopicNames = ['a', 'b', 'c', 'd', 'nowhere'].filter(() => random.chance(0.4));
     const subscribedTopicRegex = random.chance(0.3) ? '[ab]' : '';
-    beat(bench, `m${at}`, members[at] as Member, { subscribedTopicNames, subscribedTopicRegex });
-    if (random.chance(0.1)) bench.metadata = metadataOf({ a: 1 + random.below(3), b: 2, c: 3 });
-    bench.advance(random.below(20_000));
-    const { data } = groupOf(bench);
-    const hash = subscriptionHash(bench.metadata, data.subscribedTopics.keys());
-    assert.equal(groupHash(bench.metadata, data), hash, `step ${step}`);
+    heartbeat(harness, `m${index}`, members[index] as Member, { subscribedTopicNames, subscribedTopicRegex });
+    if (random.chance(0.1)) harness.metadata = metadataOf({ a: 1 + random.below(3), b: 2, c: 3 });
+    harness.advance(random.below(20_000));
+    const { data } = groupOf(harness);
+    const hash = subscriptionHash(harness.metadata, data.subscribedTopics.keys());
+    assert.equal(groupHash(harness.metadata, data), hash, `step ${step}`);
     seen.add(hash);
   }
   assert.ok(seen.size > 10);

@@ -9,18 +9,18 @@ import {
   sameSubscription,
 } from './consumer-member.ts';
 import {
-  currentRecord,
+  currentAssignmentRecord,
   groupEpochRecord,
   memberRecord,
   partitionMetadataTombstone,
-  targetRecord,
+  targetAssignmentRecord,
 } from './consumer-records.ts';
 import type { ConsumerSessions } from './consumer-sessions.ts';
 import type { GroupDraft } from './group-draft.ts';
 import { memberTombstones } from './group-tombstones.ts';
 import { NO_PARTITIONS, type TopicPartitions } from './partitions.ts';
 import { reconcile } from './reconcile.ts';
-import { Refusal } from './refusal.ts';
+import { Rejection } from './refusal.ts';
 import type { RegexResolver, TopicFilter } from './regex-resolver.ts';
 import { TargetAssigner } from './target-assigner.ts';
 import { isSubscribedTo } from './target-assignment.ts';
@@ -46,7 +46,7 @@ export class Membership {
    * For each group whose metadata hash was computed after the last topic change, the group epoch at that
    * time.
    */
-  readonly #fresh = new Map<string, number>();
+  readonly #hashEpochs = new Map<string, number>();
 
   constructor(state: GroupState, regexes: RegexResolver, sessions: ConsumerSessions) {
     this.#state = state;
@@ -56,29 +56,29 @@ export class Membership {
   }
 
   /** Makes every group recompute its metadata hash on its next heartbeat. */
-  topicsChanged(): void {
-    this.#fresh.clear();
+  onTopicsChanged(): void {
+    this.#hashEpochs.clear();
   }
 
-  forget(groupId: string): void {
-    this.#fresh.delete(groupId);
-    this.#assigner.forget(groupId);
+  onGroupDeleted(groupId: string): void {
+    this.#hashEpochs.delete(groupId);
+    this.#assigner.onGroupDeleted(groupId);
   }
 
   /** Replaces a static member; the new member takes over the assignment of the old one. */
-  replace(draft: GroupDraft, old: ConsumerMember, member: ConsumerMember): void {
+  replaceStaticMember(draft: GroupDraft, oldMember: ConsumerMember, member: ConsumerMember): void {
     const { groupId, targetAssignment } = draft.group.data;
-    const target = targetAssignment.get(old.memberId) ?? NO_PARTITIONS;
-    draft.push(...memberTombstones(groupId, old.memberId));
+    const target = targetAssignment.get(oldMember.memberId) ?? NO_PARTITIONS;
+    draft.push(...memberTombstones(groupId, oldMember.memberId));
     draft.push(
       memberRecord(groupId, member),
-      targetRecord(groupId, member.memberId, target),
-      currentRecord(groupId, member),
+      targetAssignmentRecord(groupId, member.memberId, target),
+      currentAssignmentRecord(groupId, member),
     );
   }
 
   /** @param before the group's state before the request */
-  subscribe(
+  updateSubscription(
     draft: GroupDraft,
     before: ConsumerGroup,
     change: {
@@ -86,7 +86,7 @@ export class Membership {
       readonly updated: ConsumerMember;
       readonly mayDescribe: TopicFilter | null;
     },
-  ): SubscriptionChange | Refusal {
+  ): SubscriptionChange | Rejection {
     const { member, updated, mayDescribe } = change;
     const isKnown = draft.group.members.has(updated.memberId);
     if (!isKnown || !sameSubscription(member, updated)) draft.push(memberRecord(before.groupId, updated));
@@ -95,7 +95,7 @@ export class Membership {
       to: updated.subscribedTopicRegex ?? '',
       mayDescribe,
     });
-    if (regex instanceof Refusal) return regex;
+    if (regex instanceof Rejection) return regex;
     return { namesChanged: !sameNames(member.subscribedTopicNames, updated.subscribedTopicNames), regex };
   }
 
@@ -103,22 +103,22 @@ export class Membership {
    * Bumps the group epoch if `bump` is set or the metadata hash has changed. The hash is recomputed only if
    * it may be stale.
    */
-  raiseEpoch(draft: GroupDraft, bump: boolean): void {
+  maybeBumpGroupEpoch(draft: GroupDraft, bump: boolean): void {
     const { group } = draft;
     const { groupId, groupEpoch, metadataHash } = group.data;
-    const freshEpoch = this.#fresh.get(groupId);
-    const isFresh = freshEpoch !== undefined && groupEpoch >= freshEpoch;
-    if (!bump && isFresh) return;
+    const hashEpoch = this.#hashEpochs.get(groupId);
+    const isHashCurrent = hashEpoch !== undefined && groupEpoch >= hashEpoch;
+    if (!bump && isHashCurrent) return;
     const hash = groupHash(this.#state.metadata(), group.data);
     const epoch = bump || hash !== metadataHash ? groupEpoch + 1 : groupEpoch;
     if (epoch > groupEpoch) draft.push(groupEpochRecord(groupId, epoch, hash));
     // If the write fails, the group epoch rolls back below this value and the hash is recomputed.
-    this.#fresh.set(groupId, epoch);
+    this.#hashEpochs.set(groupId, epoch);
     if (group.data.hasPartitionMetadataRecord) draft.push(partitionMetadataTombstone(groupId));
   }
 
   /** Computes the target assignment if it is older than the group epoch. */
-  assign(draft: GroupDraft): void {
+  maybeUpdateTargetAssignment(draft: GroupDraft): void {
     this.#assigner.assign(draft);
   }
 
@@ -127,7 +127,7 @@ export class Membership {
     draft: GroupDraft,
     memberId: string,
     input: { readonly hasSubscriptionChanged: boolean; readonly owned: readonly TopicPartitions[] | null },
-  ): Refusal | null {
+  ): Rejection | null {
     const { group } = draft;
     const member = group.members.get(memberId) as ConsumerMember;
     const targetEpoch = group.assignmentEpoch;
@@ -141,14 +141,14 @@ export class Membership {
       partitionEpoch: (topicId, partition) => group.partitionEpoch(topicId, partition),
     });
     if (next === null) {
-      return new Refusal(
+      return new Rejection(
         ErrorCode.FENCED_MEMBER_EPOCH,
         'The consumer group member is in a unknown state. The member must abandon all its partitions and rejoin.',
       );
     }
     if (sameCurrentAssignment(next, member)) return null;
-    draft.push(currentRecord(group.groupId, next));
-    this.#sessions.watchRevocation(group.groupId, next);
+    draft.push(currentAssignmentRecord(group.groupId, next));
+    this.#sessions.scheduleRevocationTimeout(group.groupId, next);
     return null;
   }
 }

@@ -16,20 +16,24 @@ export type PartitionEpochs = PersistentMap<Uuid, Int32Array>;
 const MAX_PARTITIONS = 1 << 20;
 
 /** Returns the epoch of the partition's owner, or `NO_EPOCH` if it has none. */
-export function epochOf(all: PartitionEpochs, topicId: Uuid, partition: number): number {
-  return all.get(topicId)?.[partition] ?? NO_EPOCH;
+export function epochOf(partitionEpochs: PartitionEpochs, topicId: Uuid, partition: number): number {
+  return partitionEpochs.get(topicId)?.[partition] ?? NO_EPOCH;
 }
 
 /** Clears the epochs of `partitions`, except those that another member has taken over in the meantime. */
-export function withoutEpochs(all: PartitionEpochs, partitions: Partitions, epoch: number): PartitionEpochs {
-  let epochs = all;
-  for (const [topicId, numbers] of partitions) {
-    const before = epochs.get(topicId);
-    if (before === undefined) continue;
-    const changed = before.slice();
-    for (const number of numbers) if (changed[number] === epoch) changed[number] = NO_EPOCH;
-    const isEmpty = changed.every((each) => each === NO_EPOCH);
-    epochs = isEmpty ? epochs.delete(topicId) : epochs.set(topicId, changed);
+export function withoutEpochs(
+  partitionEpochs: PartitionEpochs,
+  partitions: Partitions,
+  epoch: number,
+): PartitionEpochs {
+  let epochs = partitionEpochs;
+  for (const [topicId, partitionIds] of partitions) {
+    const previous = epochs.get(topicId);
+    if (previous === undefined) continue;
+    const updated = previous.slice();
+    for (const partition of partitionIds) if (updated[partition] === epoch) updated[partition] = NO_EPOCH;
+    const isEmpty = updated.every((value) => value === NO_EPOCH);
+    epochs = isEmpty ? epochs.delete(topicId) : epochs.set(topicId, updated);
   }
   return epochs;
 }
@@ -38,22 +42,27 @@ export function withoutEpochs(all: PartitionEpochs, partitions: Partitions, epoc
  * Sets the epochs of `partitions`. In logs written by older versions a partition can briefly have two owners,
  * in which case the higher epoch wins.
  */
-export function withEpochs(all: PartitionEpochs, partitions: Partitions, epoch: number): PartitionEpochs {
-  let epochs = all;
-  for (const [topicId, numbers] of partitions) {
-    const before = epochs.get(topicId);
-    const length = Math.min((numbers.at(-1) ?? 0) + 1, MAX_PARTITIONS);
-    let changed: Int32Array;
-    if (before !== undefined && before.length >= length) changed = before.slice();
+export function withEpochs(
+  partitionEpochs: PartitionEpochs,
+  partitions: Partitions,
+  epoch: number,
+): PartitionEpochs {
+  let epochs = partitionEpochs;
+  for (const [topicId, partitionIds] of partitions) {
+    const previous = epochs.get(topicId);
+    const length = Math.min((partitionIds.at(-1) ?? 0) + 1, MAX_PARTITIONS);
+    let updated: Int32Array;
+    if (previous !== undefined && previous.length >= length) updated = previous.slice();
     else {
-      changed = new Int32Array(length).fill(NO_EPOCH);
-      if (before !== undefined) changed.set(before);
+      updated = new Int32Array(length).fill(NO_EPOCH);
+      if (previous !== undefined) updated.set(previous);
     }
-    for (const number of numbers) {
-      const held = changed[number];
-      if (held !== undefined && (held === NO_EPOCH || held < epoch)) changed[number] = epoch;
+    for (const partition of partitionIds) {
+      const currentEpoch = updated[partition];
+      if (currentEpoch !== undefined && (currentEpoch === NO_EPOCH || currentEpoch < epoch))
+        updated[partition] = epoch;
     }
-    epochs = epochs.set(topicId, changed);
+    epochs = epochs.set(topicId, updated);
   }
   return epochs;
 }

@@ -15,52 +15,52 @@ export const NO_PARTITIONS: Partitions = new Map();
 export function partitionsFrom(list: readonly TopicPartitions[]): Partitions {
   if (list.length === 0) return NO_PARTITIONS;
   const partitions = new Map<Uuid, readonly number[]>();
-  for (const { topicId, partitions: numbers } of list) {
-    if (numbers.length === 0) continue;
-    const before = partitions.get(topicId) ?? [];
-    partitions.set(topicId, sortedUnique([...before, ...numbers]));
+  for (const { topicId, partitions: partitionIds } of list) {
+    if (partitionIds.length === 0) continue;
+    const existing = partitions.get(topicId) ?? [];
+    partitions.set(topicId, sortedUnique([...existing, ...partitionIds]));
   }
   return partitions;
 }
 
 /** Converts to the wire format used in records and responses. */
 export function topicPartitionsOf(partitions: Partitions): { topicId: Uuid; partitions: number[] }[] {
-  return [...partitions].map(([topicId, numbers]) => ({ topicId, partitions: [...numbers] }));
+  return [...partitions].map(([topicId, partitionIds]) => ({ topicId, partitions: [...partitionIds] }));
 }
 
 export function samePartitions(a: Partitions, b: Partitions): boolean {
   if (a === b) return true;
   if (a.size !== b.size) return false;
-  for (const [topicId, numbers] of a) {
+  for (const [topicId, partitionIds] of a) {
     const others = b.get(topicId);
-    if (others === undefined || others.length !== numbers.length) return false;
-    for (let i = 0; i < numbers.length; i++) if (numbers[i] !== others[i]) return false;
+    if (others === undefined || others.length !== partitionIds.length) return false;
+    for (let i = 0; i < partitionIds.length; i++) if (partitionIds[i] !== others[i]) return false;
   }
   return true;
 }
 
 /** True if `partitions` contains every partition in `list`. */
-export function holdsAll(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
-  return list.every(({ topicId, partitions: numbers }) => {
-    const held = partitions.get(topicId) ?? [];
-    return numbers.every((number) => held.includes(number));
+export function containsAll(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
+  return list.every(({ topicId, partitions: partitionIds }) => {
+    const contained = partitions.get(topicId) ?? [];
+    return partitionIds.every((partition) => contained.includes(partition));
   });
 }
 
 /** True if `partitions` contains any partition in `list`. */
-export function holdsAny(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
-  return list.some(({ topicId, partitions: numbers }) => {
-    const held = partitions.get(topicId);
-    return held !== undefined && numbers.some((number) => held.includes(number));
+export function containsAny(partitions: Partitions, list: readonly TopicPartitions[]): boolean {
+  return list.some(({ topicId, partitions: partitionIds }) => {
+    const contained = partitions.get(topicId);
+    return contained !== undefined && partitionIds.some((partition) => contained.includes(partition));
   });
 }
 
 export function partitionCountOf(partitions: Partitions): number {
   let count = 0;
-  for (const numbers of partitions.values()) count += numbers.length;
+  for (const partitionIds of partitions.values()) count += partitionIds.length;
   return count;
 }
 
-function sortedUnique(numbers: readonly number[]): number[] {
-  return [...new Set(numbers)].sort((a, b) => a - b);
+function sortedUnique(partitionIds: readonly number[]): number[] {
+  return [...new Set(partitionIds)].sort((a, b) => a - b);
 }

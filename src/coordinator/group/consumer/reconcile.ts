@@ -1,10 +1,10 @@
 import type { Uuid } from '../../../base/uuid.ts';
 import { type ConsumerMember, MemberState } from './consumer-member.ts';
 import { NO_EPOCH } from './partition-epochs.ts';
-import { holdsAny, type Partitions, type TopicPartitions } from './partitions.ts';
+import { containsAny, type Partitions, type TopicPartitions } from './partitions.ts';
 
 /** Input for computing a member's next assignment. */
-export interface Reconciliation {
+export interface ReconciliationInput {
   readonly targetEpoch: number;
   readonly target: Partitions;
   readonly hasSubscriptionChanged: boolean;
@@ -31,96 +31,106 @@ export interface Reconciliation {
  *             a target partition is not free  UNRELEASED_PARTITIONS at the target epoch, with the free partitions
  *             else                            STABLE at the target epoch
  */
-export function reconcile(member: ConsumerMember, input: Reconciliation): ConsumerMember | null {
+export function reconcile(member: ConsumerMember, input: ReconciliationInput): ConsumerMember | null {
   switch (member.state) {
     case MemberState.STABLE:
-      if (member.memberEpoch !== input.targetEpoch) return next(member, member.memberEpoch, input);
-      return input.hasSubscriptionChanged ? giveUpUnsubscribed(member, input) : member;
+      if (member.memberEpoch !== input.targetEpoch)
+        return computeNextAssignment(member, member.memberEpoch, input);
+      return input.hasSubscriptionChanged ? revokeUnsubscribed(member, input) : member;
     case MemberState.UNREVOKED_PARTITIONS:
-      if (!stillOwns(member.pendingRevocation, input)) return next(member, member.memberEpoch, input);
-      return input.hasSubscriptionChanged ? giveUpUnsubscribed(member, input) : member;
+      if (!stillOwns(member.pendingRevocation, input))
+        return computeNextAssignment(member, member.memberEpoch, input);
+      return input.hasSubscriptionChanged ? revokeUnsubscribed(member, input) : member;
     case MemberState.UNRELEASED_PARTITIONS:
-      return next(member, member.memberEpoch, input);
+      return computeNextAssignment(member, member.memberEpoch, input);
     case MemberState.UNKNOWN:
       if (input.owned === null || input.owned.length > 0) return null;
-      return next(member, input.targetEpoch, input);
+      return computeNextAssignment(member, input.targetEpoch, input);
   }
 }
 
 /** A member that does not report its partitions is assumed to still own them. */
-function stillOwns(revoked: Partitions, { owned }: Reconciliation): boolean {
-  return owned === null || holdsAny(revoked, owned);
+function stillOwns(revoked: Partitions, { owned }: ReconciliationInput): boolean {
+  return owned === null || containsAny(revoked, owned);
 }
 
 /**
  * Revokes partitions of unsubscribed topics without waiting for a new target. Their next owner waits until
  * the revocation is confirmed.
  */
-function giveUpUnsubscribed(member: ConsumerMember, input: Reconciliation): ConsumerMember {
+function revokeUnsubscribed(member: ConsumerMember, input: ReconciliationInput): ConsumerMember {
   const assigned = new Map<Uuid, readonly number[]>();
   const revoked = new Map(member.pendingRevocation);
-  for (const [topicId, numbers] of member.assigned) {
-    if (input.isSubscribedTo(topicId)) assigned.set(topicId, numbers);
-    else revoked.set(topicId, union(revoked.get(topicId), numbers));
+  for (const [topicId, partitionIds] of member.assigned) {
+    if (input.isSubscribedTo(topicId)) assigned.set(topicId, partitionIds);
+    else revoked.set(topicId, union(revoked.get(topicId), partitionIds));
   }
   if (assigned.size === member.assigned.size) return member;
   if (!stillOwns(revoked, input)) return { ...member, assigned };
   return { ...member, state: MemberState.UNREVOKED_PARTITIONS, assigned, pendingRevocation: revoked };
 }
 
-function next(member: ConsumerMember, memberEpoch: number, input: Reconciliation): ConsumerMember {
+function computeNextAssignment(
+  member: ConsumerMember,
+  memberEpoch: number,
+  input: ReconciliationInput,
+): ConsumerMember {
   const kept = new Map<Uuid, readonly number[]>();
   const revoked = new Map<Uuid, readonly number[]>();
   const added = new Map<Uuid, readonly number[]>();
-  let unreleased = false;
+  let hasUnreleased = false;
   for (const topicId of new Set([...input.target.keys(), ...member.assigned.keys()])) {
     const subscribed = input.isSubscribedTo(topicId);
-    const wanted = new Set(subscribed ? input.target.get(topicId) : undefined);
+    const targetPartitions = new Set(subscribed ? input.target.get(topicId) : undefined);
     const assigned = member.assigned.get(topicId) ?? [];
     const pending = member.pendingRevocation.get(topicId) ?? [];
-    put(
+    setIfNotEmpty(
       kept,
       topicId,
-      assigned.filter((partition) => wanted.has(partition)),
+      assigned.filter((partition) => targetPartitions.has(partition)),
     );
-    put(
+    setIfNotEmpty(
       revoked,
       topicId,
-      assigned.filter((partition) => !wanted.has(partition)),
+      assigned.filter((partition) => !targetPartitions.has(partition)),
     );
-    for (const partition of assigned) wanted.delete(partition);
-    const free = [...wanted].filter(
+    for (const partition of assigned) targetPartitions.delete(partition);
+    const free = [...targetPartitions].filter(
       (partition) => input.partitionEpoch(topicId, partition) === NO_EPOCH || pending.includes(partition),
     );
-    if (free.length < wanted.size) unreleased = true;
-    put(added, topicId, free);
+    if (free.length < targetPartitions.size) hasUnreleased = true;
+    setIfNotEmpty(added, topicId, free);
   }
   if (revoked.size > 0 && stillOwns(revoked, input)) {
-    return moved(member, {
+    return transition(member, {
       state: MemberState.UNREVOKED_PARTITIONS,
       memberEpoch,
       assigned: kept,
       pendingRevocation: revoked,
     });
   }
-  for (const [topicId, numbers] of added) kept.set(topicId, union(kept.get(topicId), numbers));
-  return moved(member, {
-    state: unreleased ? MemberState.UNRELEASED_PARTITIONS : MemberState.STABLE,
+  for (const [topicId, partitionIds] of added) kept.set(topicId, union(kept.get(topicId), partitionIds));
+  return transition(member, {
+    state: hasUnreleased ? MemberState.UNRELEASED_PARTITIONS : MemberState.STABLE,
     memberEpoch: input.targetEpoch,
     assigned: kept,
     pendingRevocation: new Map(),
   });
 }
 
-function moved(
+function transition(
   member: ConsumerMember,
-  to: Pick<ConsumerMember, 'state' | 'memberEpoch' | 'assigned' | 'pendingRevocation'>,
+  changes: Pick<ConsumerMember, 'state' | 'memberEpoch' | 'assigned' | 'pendingRevocation'>,
 ): ConsumerMember {
-  return { ...member, ...to, previousMemberEpoch: member.memberEpoch };
+  return { ...member, ...changes, previousMemberEpoch: member.memberEpoch };
 }
 
-function put(into: Map<Uuid, readonly number[]>, topicId: Uuid, numbers: readonly number[]): void {
-  if (numbers.length > 0) into.set(topicId, numbers);
+function setIfNotEmpty(
+  partitions: Map<Uuid, readonly number[]>,
+  topicId: Uuid,
+  partitionIds: readonly number[],
+): void {
+  if (partitionIds.length > 0) partitions.set(topicId, partitionIds);
 }
 
 function union(a: readonly number[] | undefined, b: readonly number[]): readonly number[] {

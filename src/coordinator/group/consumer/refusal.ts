@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 
 /** The error for a rejected consumer group operation. The group is left unchanged. */
-export class Refusal {
+export class Rejection {
   readonly errorCode: ErrorCode;
   /** Appears in the client's log. */
   readonly message: string;
@@ -12,15 +12,15 @@ export class Refusal {
   }
 
   /** The group does not exist or has another type. */
-  static groupNotFound(groupId: string, exists: boolean): Refusal {
-    return new Refusal(
+  static groupNotFound(groupId: string, exists: boolean): Rejection {
+    return new Rejection(
       ErrorCode.GROUP_ID_NOT_FOUND,
       exists ? `Group ${groupId} is not a consumer group.` : `Consumer group ${groupId} not found.`,
     );
   }
 
-  static unknownMember(groupId: string, memberId: string): Refusal {
-    return new Refusal(
+  static unknownMember(groupId: string, memberId: string): Rejection {
+    return new Rejection(
       ErrorCode.UNKNOWN_MEMBER_ID,
       `Member ${memberId} is not a member of group ${groupId}.`,
     );

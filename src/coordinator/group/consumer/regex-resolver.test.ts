@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../base/errors.ts';
 import { metadataOf } from '../consumer-metadata.test.ts';
 import { GROUP_LIMITS } from '../group-config.ts';
-import { GroupBench } from '../group-harness.test.ts';
+import { GroupHarness } from '../group-harness.test.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 
 /** Joins with a regex subscription and returns the error code. */
-function join(bench: GroupBench, regex: string): ErrorCode {
+function join(harness: GroupHarness, regex: string): ErrorCode {
   let outcome: ErrorCode = ErrorCode.UNKNOWN_SERVER_ERROR;
   const request = {
     groupId: 'g',
@@ -21,9 +21,9 @@ function join(bench: GroupBench, regex: string): ErrorCode {
     serverAssignor: null,
     topicPartitions: [],
   };
-  const caller = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
-  bench.write(
-    (shard) => shard.consumerHeartbeat(caller, request),
+  const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+  harness.write(
+    (shard) => shard.consumerHeartbeat(clientInfo, request),
     (errorCode) => {
       outcome = errorCode;
     },
@@ -31,15 +31,15 @@ function join(bench: GroupBench, regex: string): ErrorCode {
   return outcome;
 }
 
-function resolved(bench: GroupBench, regex: string): readonly string[] | undefined {
-  const group = bench.shard.coordinator.state.groups.get('g');
+function resolvedTopics(harness: GroupHarness, regex: string): readonly string[] | undefined {
+  const group = harness.shard.coordinator.state.groups.get('g');
   assert.ok(group instanceof ConsumerGroup);
   return group.data.resolvedRegexes.get(regex)?.topics;
 }
 
 test('an invalid or overly expensive regex is rejected without creating the group', () => {
-  const bench = new GroupBench();
-  const hostile = [
+  const harness = new GroupHarness();
+  const invalidRegexes = [
     'a'.repeat(GROUP_LIMITS.regexLength + 1),
     '((a{1000}){1000}){1000}',
     '(?:a{1000}){5}',
@@ -48,35 +48,35 @@ test('an invalid or overly expensive regex is rejected without creating the grou
     '(a)\\1',
     '[z-a]',
   ];
-  for (const regex of hostile) {
-    assert.equal(join(bench, regex), ErrorCode.INVALID_REGULAR_EXPRESSION, regex.slice(0, 30));
+  for (const regex of invalidRegexes) {
+    assert.equal(join(harness, regex), ErrorCode.INVALID_REGULAR_EXPRESSION, regex.slice(0, 30));
   }
-  assert.equal(bench.shard.coordinator.state.groups.size, 0);
+  assert.equal(harness.shard.coordinator.state.groups.size, 0);
 });
 
 test('a regex that causes catastrophic backtracking in other engines is matched in linear time', () => {
-  const bench = new GroupBench();
-  bench.metadata = metadataOf({ ['a'.repeat(249)]: 1, b: 1 });
-  assert.equal(join(bench, '(a+)+b|b'), ErrorCode.NONE);
-  bench.advance(1_000);
-  assert.deepEqual(resolved(bench, '(a+)+b|b'), ['b']);
+  const harness = new GroupHarness();
+  harness.metadata = metadataOf({ ['a'.repeat(249)]: 1, b: 1 });
+  assert.equal(join(harness, '(a+)+b|b'), ErrorCode.NONE);
+  harness.advance(1_000);
+  assert.deepEqual(resolvedTopics(harness, '(a+)+b|b'), ['b']);
 });
 
 test('a regex is resolved against many topics in several steps', () => {
-  const bench = new GroupBench();
+  const harness = new GroupHarness();
   const topics = Object.fromEntries(Array.from({ length: 5_000 }, (_, i) => [`orders-${i}`, 1]));
-  bench.metadata = metadataOf(topics);
-  assert.equal(join(bench, 'orders-.*7'), ErrorCode.NONE);
-  bench.advance(1);
-  assert.equal(resolved(bench, 'orders-.*7'), undefined, 'resolution must take more than one step');
-  bench.advance(1_000);
-  assert.equal(resolved(bench, 'orders-.*7')?.length, 500);
+  harness.metadata = metadataOf(topics);
+  assert.equal(join(harness, 'orders-.*7'), ErrorCode.NONE);
+  harness.advance(1);
+  assert.equal(resolvedTopics(harness, 'orders-.*7'), undefined, 'resolution must take more than one step');
+  harness.advance(1_000);
+  assert.equal(resolvedTopics(harness, 'orders-.*7')?.length, 500);
 });
 
 test('a regex must match the whole topic name', () => {
-  const bench = new GroupBench();
-  bench.metadata = metadataOf({ ab: 1, abc: 1, xab: 1 });
-  assert.equal(join(bench, 'ab'), ErrorCode.NONE);
-  bench.advance(10);
-  assert.deepEqual(resolved(bench, 'ab'), ['ab']);
+  const harness = new GroupHarness();
+  harness.metadata = metadataOf({ ab: 1, abc: 1, xab: 1 });
+  assert.equal(join(harness, 'ab'), ErrorCode.NONE);
+  harness.advance(10);
+  assert.deepEqual(resolvedTopics(harness, 'ab'), ['ab']);
 });

@@ -3,15 +3,15 @@ import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../metadata/topics-image.ts';
-import { boundedPattern } from '../../runtime/bounded-pattern.ts';
-import { type CoordinatorResult, NOTHING, written } from '../../runtime/coordinator-result.ts';
+import { compileBoundedPattern } from '../../runtime/bounded-pattern.ts';
+import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS } from '../group-config.ts';
 import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { sameNames } from './consumer-member.ts';
 import { groupEpochRecord, regexRecord, regexTombstone } from './consumer-records.ts';
 import { GroupDraft } from './group-draft.ts';
-import { Refusal } from './refusal.ts';
+import { Rejection } from './refusal.ts';
 import { groupHash } from './topic-hash.ts';
 
 /** How a member's regex subscription has changed. */
@@ -26,15 +26,19 @@ const MIN_REFRESH_INTERVAL_MS = 10_000;
  * Matching budget per step, in regex instructions times topic name characters. A step takes at most 1 to 3
  * ms.
  */
-const COST_A_STEP = 200_000;
+const COST_PER_STEP = 200_000;
 /** Maximum number of regex characters quoted in an error message. */
-const MAX_SHOWN_LENGTH = 200;
+const MAX_QUOTED_LENGTH = 200;
 
 /** An in-progress resolution of all of a group's regexes. */
 interface Job {
   readonly image: MetadataImage;
   readonly topics: Iterator<TopicImage>;
-  readonly patterns: readonly { readonly regex: string; readonly pattern: RE2JS; readonly found: string[] }[];
+  readonly patterns: readonly {
+    readonly regex: string;
+    readonly pattern: RE2JS;
+    readonly matches: string[];
+  }[];
   readonly startedMs: number;
   readonly mayDescribe: TopicFilter;
   readonly timer: CallbackTimer;
@@ -56,7 +60,7 @@ export class RegexResolver {
     this.#state = state;
   }
 
-  topicsCreated(version: number): void {
+  onTopicsCreated(version: number): void {
     this.#newTopicsVersion = version;
   }
 
@@ -68,7 +72,7 @@ export class RegexResolver {
     draft: GroupDraft,
     before: ConsumerGroup,
     change: { readonly from: string; readonly to: string; readonly mayDescribe: TopicFilter | null },
-  ): RegexChange | Refusal {
+  ): RegexChange | Rejection {
     const { from, to } = change;
     let outcome: RegexChange = 'none';
     let isNew = false;
@@ -79,18 +83,18 @@ export class RegexResolver {
       }
       if (to !== '' && !before.data.subscribedRegexes.has(to)) {
         const compiled = compile(to);
-        if (compiled instanceof Refusal) return compiled;
+        if (compiled instanceof Rejection) return compiled;
         isNew = true;
       } else if (to === '' || before.data.resolvedRegexes.has(to)) outcome = 'resolved';
     }
     // Classic members do not trigger a resolution; the next ConsumerGroupHeartbeat will.
     if (change.mayDescribe === null) return outcome;
     if (isNew || before.data.subscribedRegexes.size > 0)
-      this.#refresh(draft.group, before, isNew, change.mayDescribe);
+      this.#maybeRefresh(draft.group, before, isNew, change.mayDescribe);
     return outcome;
   }
 
-  #refresh(group: ConsumerGroup, before: ConsumerGroup, isNew: boolean, mayDescribe: TopicFilter): void {
+  #maybeRefresh(group: ConsumerGroup, before: ConsumerGroup, isNew: boolean, mayDescribe: TopicFilter): void {
     const { context, config } = this.#state;
     if (this.#jobs.has(group.groupId)) return;
     const last = before.data.resolvedRegexes.values().next().value;
@@ -102,19 +106,19 @@ export class RegexResolver {
       regexes.length !== before.data.resolvedRegexes.size ||
       (last?.version ?? 0) < this.#newTopicsVersion ||
       context.wallMs > lastMs + config.consumer.regexRefreshIntervalMs;
-    if (isDue && regexes.length > 0) this.#begin(group.groupId, regexes, mayDescribe);
+    if (isDue && regexes.length > 0) this.#startJob(group.groupId, regexes, mayDescribe);
   }
 
-  #begin(groupId: string, regexes: readonly string[], mayDescribe: TopicFilter): void {
+  #startJob(groupId: string, regexes: readonly string[], mayDescribe: TopicFilter): void {
     const { context } = this.#state;
     const image = this.#state.metadata();
     if (this.#newTopicsVersion === -1) this.#newTopicsVersion = image.provenance.offset;
-    const patterns: { regex: string; pattern: RE2JS; found: string[] }[] = [];
+    const patterns: { regex: string; pattern: RE2JS; matches: string[] }[] = [];
     for (const regex of regexes) {
       const pattern = compile(regex);
       // A stored regex that this version cannot compile, such as one accepted by a newer version, matches
       // nothing.
-      if (!(pattern instanceof Refusal)) patterns.push({ regex, pattern, found: [] });
+      if (!(pattern instanceof Rejection)) patterns.push({ regex, pattern, matches: [] });
     }
     const timer = new CallbackTimer(() => this.#step(groupId));
     const topics = image.topics.all();
@@ -125,52 +129,53 @@ export class RegexResolver {
   #step(groupId: string): void {
     const job = this.#jobs.get(groupId);
     if (job === undefined) return;
-    for (let left = COST_A_STEP; left > 0; ) {
+    for (let remaining = COST_PER_STEP; remaining > 0; ) {
       const { value: topic, done } = job.topics.next();
       if (done === true) {
         this.#jobs.delete(groupId);
         this.#state.context.perform(() => this.#finish(groupId, job));
         return;
       }
-      for (const { pattern, found } of job.patterns) {
-        left -= pattern.programSize() * topic.name.length;
-        if (pattern.matches(topic.name) && found.length < GROUP_LIMITS.regexTopics) found.push(topic.name);
+      for (const { pattern, matches } of job.patterns) {
+        remaining -= pattern.programSize() * topic.name.length;
+        if (pattern.matches(topic.name) && matches.length < GROUP_LIMITS.regexTopics)
+          matches.push(topic.name);
       }
-      left--;
+      remaining--;
     }
     this.#state.context.schedule(job.timer, 1);
   }
 
   #finish(groupId: string, job: Job): CoordinatorResult<null> {
     const group = this.#state.groups.get(groupId);
-    if (!(group instanceof ConsumerGroup)) return NOTHING;
+    if (!(group instanceof ConsumerGroup)) return EMPTY_RESULT;
     const draft = new GroupDraft(group);
-    let isOther = false;
-    for (const { regex, found } of job.patterns) {
+    let hasChanged = false;
+    for (const { regex, matches } of job.patterns) {
       if (!group.data.subscribedRegexes.has(regex)) continue;
-      const topics = [...job.mayDescribe(found)].sort();
+      const topics = [...job.mayDescribe(matches)].sort();
       const before = group.data.resolvedRegexes.get(regex)?.topics ?? [];
-      if (!sameNames(before, topics)) isOther = true;
+      if (!sameNames(before, topics)) hasChanged = true;
       const resolved = { topics, version: job.image.provenance.offset, timestampMs: job.startedMs };
       draft.push(regexRecord(groupId, regex, resolved));
     }
     const hash = groupHash(this.#state.metadata(), draft.group.data);
-    if (isOther || hash !== group.data.metadataHash) {
+    if (hasChanged || hash !== group.data.metadataHash) {
       draft.push(groupEpochRecord(groupId, group.groupEpoch + 1, hash));
     }
-    return written(draft.records, null);
+    return writeResult(draft.records, null);
   }
 }
 
-function compile(regex: string): RE2JS | Refusal {
-  const pattern = boundedPattern(regex, {
+function compile(regex: string): RE2JS | Rejection {
+  const pattern = compileBoundedPattern(regex, {
     maxLength: GROUP_LIMITS.regexLength,
     maxProgramSize: GROUP_LIMITS.regexProgramSize,
   });
   if (typeof pattern !== 'string') return pattern;
-  const shown = regex.slice(0, MAX_SHOWN_LENGTH);
-  return new Refusal(
+  const quoted = regex.slice(0, MAX_QUOTED_LENGTH);
+  return new Rejection(
     ErrorCode.INVALID_REGULAR_EXPRESSION,
-    `SubscribedTopicRegex \`${shown}\` is not a valid regular expression: ${pattern}.`,
+    `SubscribedTopicRegex \`${quoted}\` is not a valid regular expression: ${pattern}.`,
   );
 }

@@ -17,12 +17,12 @@ import {
   withSubscription,
 } from './consumer-member.ts';
 import {
-  CONSUMER_GROUP_CURRENT,
+  CONSUMER_GROUP_CURRENT_ASSIGNMENT,
   CONSUMER_GROUP_MEMBER,
   CONSUMER_GROUP_METADATA,
   CONSUMER_GROUP_PARTITION_METADATA,
   CONSUMER_GROUP_REGEX,
-  CONSUMER_GROUP_TARGET,
+  CONSUMER_GROUP_TARGET_ASSIGNMENT,
   CONSUMER_GROUP_TARGET_EPOCH,
 } from './consumer-records.ts';
 import { withEpochs, withoutEpochs } from './partition-epochs.ts';
@@ -30,7 +30,7 @@ import { partitionsFrom } from './partitions.ts';
 import { withSubscriptions } from './subscribed-topics.ts';
 
 /** Key fields of the consumer group records. */
-type Key = {
+type RecordKeyFields = {
   readonly memberId: string;
   readonly regularExpression: string;
 };
@@ -38,7 +38,7 @@ type Key = {
 /** Returns the group with the record applied, or null if the record deletes the group. */
 export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRecord): ConsumerGroup | null {
   const { type, value } = record;
-  const { memberId, regularExpression } = record.key as Key;
+  const { memberId, regularExpression } = record.key as RecordKeyFields;
   if (type === CONSUMER_GROUP_METADATA) {
     const metadata = value as ConsumerGroupMetadataValue | null;
     if (metadata === null) return null;
@@ -52,14 +52,14 @@ export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRec
   if (type === CONSUMER_GROUP_MEMBER) {
     const metadata = value as ConsumerGroupMemberMetadataValue | null;
     if (metadata === null) return withoutMember(group, memberId);
-    return withMember(group, withSubscription(memberOf(group, memberId), metadata));
+    return withMember(group, withSubscription(getOrCreateMember(group, memberId), metadata));
   }
-  if (type === CONSUMER_GROUP_CURRENT) {
+  if (type === CONSUMER_GROUP_CURRENT_ASSIGNMENT) {
     const assignment = value as ConsumerGroupCurrentMemberAssignmentValue | null;
     if (assignment === null && !group.members.has(memberId)) return group;
-    return withMember(group, withCurrentAssignment(memberOf(group, memberId), assignment));
+    return withMember(group, withCurrentAssignment(getOrCreateMember(group, memberId), assignment));
   }
-  if (type === CONSUMER_GROUP_TARGET) {
+  if (type === CONSUMER_GROUP_TARGET_ASSIGNMENT) {
     const { targetAssignment } = group.data;
     const target = value as ConsumerGroupTargetAssignmentMemberValue | null;
     if (target === null) return group.with({ targetAssignment: targetAssignment.delete(memberId) });
@@ -77,14 +77,14 @@ export function applyConsumerRecord(group: ConsumerGroup, record: CoordinatorRec
   return group;
 }
 
-function memberOf(group: ConsumerGroup, memberId: string): ConsumerMember {
+function getOrCreateMember(group: ConsumerGroup, memberId: string): ConsumerMember {
   return group.members.get(memberId) ?? newConsumerMember(memberId);
 }
 
 /** Adds or replaces a member. */
 function withMember(group: ConsumerGroup, member: ConsumerMember): ConsumerGroup {
   const before = group.members.get(member.memberId);
-  return counted(group, before, member).with({
+  return updateDerivedState(group, before, member).with({
     members: group.members.set(member.memberId, member),
     staticMembers:
       member.instanceId === null
@@ -97,15 +97,15 @@ function withoutMember(group: ConsumerGroup, memberId: string): ConsumerGroup {
   const before = group.members.get(memberId);
   if (before === undefined) return group;
   const { staticMembers } = group.data;
-  const isItsOwn = before.instanceId !== null && staticMembers.get(before.instanceId) === memberId;
-  return counted(group, before, undefined).with({
+  const ownsInstanceId = before.instanceId !== null && staticMembers.get(before.instanceId) === memberId;
+  return updateDerivedState(group, before, undefined).with({
     members: group.members.delete(memberId),
-    staticMembers: isItsOwn ? staticMembers.delete(before.instanceId as string) : staticMembers,
+    staticMembers: ownsInstanceId ? staticMembers.delete(before.instanceId as string) : staticMembers,
   });
 }
 
 /** Updates the state that is derived from the members after one member has changed. */
-function counted(
+function updateDerivedState(
   group: ConsumerGroup,
   before: ConsumerMember | undefined,
   after: ConsumerMember | undefined,
@@ -131,15 +131,18 @@ function counted(
   const subscribed = sameNames(removed, added)
     ? null
     : withSubscriptions(data, { by: 'name', removed, added });
-  const move = (counts: Counts, from: string | null | undefined, to: string | null | undefined): Counts =>
-    from === to ? counts : plus(plus(counts, from, -1), to, 1);
-  serverAssignors = move(serverAssignors, before?.serverAssignor, after?.serverAssignor);
-  subscribedRegexes = move(subscribedRegexes, regexOf(before), regexOf(after));
+  const moveCount = (
+    counts: Counts,
+    from: string | null | undefined,
+    to: string | null | undefined,
+  ): Counts => (from === to ? counts : adjustCount(adjustCount(counts, from, -1), to, 1));
+  serverAssignors = moveCount(serverAssignors, before?.serverAssignor, after?.serverAssignor);
+  subscribedRegexes = moveCount(subscribedRegexes, regexOf(before), regexOf(after));
   if (before?.classic !== after?.classic) {
-    for (const name of protocolNames(before)) classicProtocols = plus(classicProtocols, name, -1);
-    for (const name of protocolNames(after)) classicProtocols = plus(classicProtocols, name, 1);
+    for (const name of protocolNames(before)) classicProtocols = adjustCount(classicProtocols, name, -1);
+    for (const name of protocolNames(after)) classicProtocols = adjustCount(classicProtocols, name, 1);
   }
-  const isClassic = (member: ConsumerMember | undefined): number =>
+  const classicCount = (member: ConsumerMember | undefined): number =>
     member === undefined || member.classic === null ? 0 : 1;
   return group.with({
     ...subscribed,
@@ -147,7 +150,7 @@ function counted(
     serverAssignors,
     subscribedRegexes,
     classicProtocols,
-    classicMemberCount: data.classicMemberCount - isClassic(before) + isClassic(after),
+    classicMemberCount: data.classicMemberCount - classicCount(before) + classicCount(after),
   });
 }
 
@@ -160,9 +163,9 @@ function regexOf(member: ConsumerMember | undefined): string | null {
   return member !== undefined && hasRegex(member) ? member.subscribedTopicRegex : null;
 }
 
-function plus(counts: Counts, name: string | null | undefined, change: number): Counts {
+function adjustCount(counts: Counts, name: string | null | undefined, delta: number): Counts {
   if (name === null || name === undefined) return counts;
-  const count = (counts.get(name) ?? 0) + change;
+  const count = (counts.get(name) ?? 0) + delta;
   return count > 0 ? counts.set(name, count) : counts.delete(name);
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { metadataOf } from '../consumer-metadata.test.ts';
-import { GroupBench, TEST_CONFIG } from '../group-harness.test.ts';
+import { GroupHarness, TEST_CONFIG } from '../group-harness.test.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { TopicPartitions } from './partitions.ts';
 
@@ -11,31 +11,31 @@ const STEPS = 60;
 
 /** Members whose heartbeats the test drives explicitly. A rejected member resets to epoch 0. */
 class Members {
-  readonly bench: GroupBench;
+  readonly harness: GroupHarness;
   readonly #members = new Map<
     string,
     { epoch: number; owned: TopicPartitions[]; instanceId: string | null }
   >();
 
   constructor() {
-    this.bench = new GroupBench({ consumer: { ...TEST_CONFIG.consumer, assignmentWork: 1 } });
-    this.bench.metadata = metadataOf({ t: PARTITIONS });
+    this.harness = new GroupHarness({ consumer: { ...TEST_CONFIG.consumer, assignmentWork: 1 } });
+    this.harness.metadata = metadataOf({ t: PARTITIONS });
   }
 
-  beat(memberId: string, said: { instanceId?: string; memberEpoch?: number } = {}): void {
+  heartbeat(memberId: string, options: { instanceId?: string; memberEpoch?: number } = {}): void {
     let member = this.#members.get(memberId);
     if (member === undefined) {
-      member = { epoch: 0, owned: [], instanceId: said.instanceId ?? null };
+      member = { epoch: 0, owned: [], instanceId: options.instanceId ?? null };
       this.#members.set(memberId, member);
     }
-    const known = member;
-    const memberEpoch = said.memberEpoch ?? known.epoch;
+    const state = member;
+    const memberEpoch = options.memberEpoch ?? state.epoch;
     const isJoining = memberEpoch === 0;
     const request = {
       groupId: 'g',
       memberId,
       memberEpoch,
-      instanceId: known.instanceId,
+      instanceId: state.instanceId,
       rackId: null,
       rebalanceTimeoutMs: isJoining ? 60_000 : -1,
       subscribedTopicNames: isJoining ? ['t'] : null,
@@ -43,17 +43,17 @@ class Members {
       serverAssignor: null,
       topicPartitions: isJoining
         ? []
-        : known.owned.map((each) => ({ ...each, partitions: [...each.partitions] })),
+        : state.owned.map((topic) => ({ ...topic, partitions: [...topic.partitions] })),
     };
-    const caller = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
-    this.bench.write(
-      (shard) => shard.consumerHeartbeat(caller, request),
-      (errorCode, answer) => {
+    const clientInfo = { clientId: 'c', clientHost: 'h', mayDescribe: (topics: readonly string[]) => topics };
+    this.harness.write(
+      (shard) => shard.consumerHeartbeat(clientInfo, request),
+      (errorCode, response) => {
         if (memberEpoch < 0) this.#members.delete(memberId);
-        else if (errorCode !== 0 || answer === null) Object.assign(known, { epoch: 0, owned: [] });
+        else if (errorCode !== 0 || response === null) Object.assign(state, { epoch: 0, owned: [] });
         else {
-          known.epoch = answer.memberEpoch;
-          if (answer.assignment) known.owned = [...answer.assignment.topicPartitions];
+          state.epoch = response.memberEpoch;
+          if (response.assignment) state.owned = [...response.assignment.topicPartitions];
         }
       },
     );
@@ -65,13 +65,13 @@ class Members {
    */
   settle(): void {
     for (let round = 0; round < 40; round++) {
-      for (const memberId of this.#members.keys()) this.beat(memberId);
-      this.turns(STEPS);
-      const group = this.bench.shard.coordinator.state.groups.get('g');
+      for (const memberId of this.#members.keys()) this.heartbeat(memberId);
+      this.runTicks(STEPS);
+      const group = this.harness.shard.coordinator.state.groups.get('g');
       if (!(group instanceof ConsumerGroup) || group.state !== 'Stable') continue;
       if (group.members.size !== this.#members.size) continue;
       const loads = [...group.members.values()].map(({ assigned }) =>
-        [...assigned.values()].reduce((sum, numbers) => sum + numbers.length, 0),
+        [...assigned.values()].reduce((sum, partitions) => sum + partitions.length, 0),
       );
       assert.deepEqual(new Set(loads), new Set([PARTITIONS / loads.length]), `loads ${loads.join()}`);
       return;
@@ -79,61 +79,61 @@ class Members {
     assert.fail('the group did not stabilize');
   }
 
-  turns(count: number): void {
-    for (let i = 0; i < count; i++) this.bench.advance(1);
+  runTicks(count: number): void {
+    for (let i = 0; i < count; i++) this.harness.advance(1);
   }
 }
 
 /**
  * Creates two members with six partitions each, and a third that has just joined and triggered an assignment.
  */
-function withNewcomer(): Members {
+function groupWithJoiningMember(): Members {
   const members = new Members();
-  members.beat('a', { instanceId: 'i' });
+  members.heartbeat('a', { instanceId: 'i' });
   members.settle();
-  members.beat('b');
+  members.heartbeat('b');
   members.settle();
-  members.beat('c');
+  members.heartbeat('c');
   return members;
 }
 
 test('a static member can be replaced at any step of an assignment', () => {
   for (let step = 0; step < STEPS; step++) {
-    const members = withNewcomer();
-    members.turns(step);
-    members.beat('a', { memberEpoch: -2 });
-    members.beat('a2', { instanceId: 'i' });
-    members.turns(STEPS);
+    const members = groupWithJoiningMember();
+    members.runTicks(step);
+    members.heartbeat('a', { memberEpoch: -2 });
+    members.heartbeat('a2', { instanceId: 'i' });
+    members.runTicks(STEPS);
     members.settle();
   }
 });
 
 test('the group recovers from a write failure at any step of an assignment', () => {
   for (let step = 0; step < STEPS; step++) {
-    const members = withNewcomer();
-    members.turns(step);
-    members.bench.appendMode = 'fail';
-    members.turns(1);
-    members.bench.appendMode = 'commit';
-    members.turns(STEPS);
+    const members = groupWithJoiningMember();
+    members.runTicks(step);
+    members.harness.appendMode = 'fail';
+    members.runTicks(1);
+    members.harness.appendMode = 'commit';
+    members.runTicks(STEPS);
     members.settle();
   }
 });
 
 test('no assignment is written for a group state that was rolled back', () => {
   for (let step = 0; step < STEPS; step++) {
-    const members = withNewcomer();
+    const members = groupWithJoiningMember();
     members.settle();
     // The join of d is rolled back, and then e joins with the same group epoch.
-    members.bench.appendMode = 'hold';
-    members.beat('d');
-    members.turns(step);
-    members.bench.appendMode = 'fail';
-    members.bench.settle();
-    members.bench.appendMode = 'commit';
-    members.beat('e');
-    members.turns(STEPS);
-    members.beat('d', { memberEpoch: -1 });
+    members.harness.appendMode = 'hold';
+    members.heartbeat('d');
+    members.runTicks(step);
+    members.harness.appendMode = 'fail';
+    members.harness.settle();
+    members.harness.appendMode = 'commit';
+    members.heartbeat('e');
+    members.runTicks(STEPS);
+    members.heartbeat('d', { memberEpoch: -1 });
     members.settle();
   }
 });
@@ -141,20 +141,20 @@ test('no assignment is written for a group state that was rolled back', () => {
 test("a recreated group does not inherit the deleted group's in-progress assignment", () => {
   for (let step = 0; step < STEPS; step++) {
     const members = new Members();
-    members.beat('a');
+    members.heartbeat('a');
     members.settle();
-    members.beat('b');
-    members.turns(step);
-    for (const memberId of ['a', 'b']) members.beat(memberId, { memberEpoch: -1 });
-    members.bench.write(
+    members.heartbeat('b');
+    members.runTicks(step);
+    for (const memberId of ['a', 'b']) members.heartbeat(memberId, { memberEpoch: -1 });
+    members.harness.write(
       (shard) => shard.delete(['g']),
       (errorCode, progress) => assert.deepEqual([errorCode, progress?.results[0]?.errorCode], [0, 0]),
     );
-    members.beat('c');
-    const group = members.bench.shard.coordinator.state.groups.get('g');
+    members.heartbeat('c');
+    const group = members.harness.shard.coordinator.state.groups.get('g');
     assert.ok(group instanceof ConsumerGroup);
     assert.equal(group.assignmentEpoch, 1, 'the first member must be assigned immediately');
-    members.beat('d');
+    members.heartbeat('d');
     members.settle();
   }
 });

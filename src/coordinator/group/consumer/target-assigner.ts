@@ -3,15 +3,15 @@ import { finishSteps, type Steps } from '../../../base/steps.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { type CoordinatorResult, NOTHING, written } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, EMPTY_RESULT, writeResult } from '../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS } from '../group-config.ts';
 import type { GroupState } from '../group-state.ts';
-import { Pace } from './assignors/pace.ts';
+import { WorkBudget } from './assignors/pace.ts';
 import { ConsumerGroup } from './consumer-group.ts';
-import { targetEpochRecord, targetRecord } from './consumer-records.ts';
+import { targetEpochRecord, targetAssignmentRecord } from './consumer-records.ts';
 import type { GroupDraft } from './group-draft.ts';
 import { type Partitions, samePartitions } from './partitions.ts';
-import { changedTargets, recordWork, type TargetChange } from './target-assignment.ts';
+import { changedTargets, recordCost, type TargetChange } from './target-assignment.ts';
 
 /** A target assignment record that has yet to be written. */
 interface TargetWrite {
@@ -46,12 +46,12 @@ const STEP_DELAY_MS = 1;
  */
 export class TargetAssigner {
   readonly #state: GroupState;
-  readonly #work: number;
+  readonly #workPerSlice: number;
   readonly #jobs = new Map<string, Job>();
 
   constructor(state: GroupState) {
     this.#state = state;
-    this.#work = state.config.consumer.assignmentWork ?? GROUP_LIMITS.assignmentWork;
+    this.#workPerSlice = state.config.consumer.assignmentWork ?? GROUP_LIMITS.assignmentWork;
   }
 
   /** Computes the target assignment if it is older than the group epoch. */
@@ -59,29 +59,33 @@ export class TargetAssigner {
     const { group } = draft;
     const { groupId } = group;
     if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
-    const slices = this.#changes(group);
+    const slices = this.#computeChanges(group);
     // The first member of a group needs an assignment epoch immediately.
     const slice =
       group.assignmentEpoch > 0 ? slices.next() : ({ done: true, value: finishSteps(slices) } as const);
     if (slice.done !== true) {
-      this.#begin(groupId);
+      this.#startJob(groupId);
       return;
     }
-    for (const { memberId, after } of slice.value) draft.push(targetRecord(groupId, memberId, after));
+    for (const { memberId, after } of slice.value)
+      draft.push(targetAssignmentRecord(groupId, memberId, after));
     draft.push(targetEpochRecord(groupId, group.groupEpoch));
   }
 
   /** Cancels a deleted group's assignment, so that it is not written to a new group with the same id. */
-  forget(groupId: string): void {
+  onGroupDeleted(groupId: string): void {
     this.#jobs.delete(groupId);
   }
 
-  #changes(group: ConsumerGroup): Steps<readonly TargetChange[]> {
+  #computeChanges(group: ConsumerGroup): Steps<readonly TargetChange[]> {
     const defaultAssignor = this.#state.config.consumer.assignors[0] ?? 'uniform';
-    return changedTargets(group, this.#state.metadata(), { defaultAssignor, pace: new Pace(this.#work) });
+    return changedTargets(group, this.#state.metadata(), {
+      defaultAssignor,
+      budget: new WorkBudget(this.#workPerSlice),
+    });
   }
 
-  #begin(groupId: string): void {
+  #startJob(groupId: string): void {
     const job: Job = {
       timer: new CallbackTimer(() => this.#step(groupId, job)),
       group: null,
@@ -98,7 +102,7 @@ export class TargetAssigner {
     // The job was canceled, for example because one of its writes failed.
     if (this.#jobs.get(groupId) !== job) return;
     if (job.group === null) {
-      context.perform(() => this.#whenCommitted(groupId, job));
+      context.perform(() => this.#startWhenCommitted(groupId, job));
       return;
     }
     if (job.changes === null) {
@@ -107,57 +111,57 @@ export class TargetAssigner {
       const slice = job.changes.next();
       if (slice.done === true) {
         job.changes = null;
-        job.writes = writesOf(slice.value);
+        job.writes = orderWrites(slice.value);
       }
     }
     if (this.#jobs.get(groupId) === job) context.schedule(job.timer, STEP_DELAY_MS);
   }
 
   /** Starts the computation once all of the group's records are committed. */
-  #whenCommitted(groupId: string, job: Job): CoordinatorResult<null> {
+  #startWhenCommitted(groupId: string, job: Job): CoordinatorResult<null> {
     const { context, groups } = this.#state;
     return {
-      ...NOTHING,
+      ...EMPTY_RESULT,
       onSettled: (errorCode) => {
         const group = context.committed(groups).get(groupId);
-        const isBehind = group instanceof ConsumerGroup && group.groupEpoch > group.assignmentEpoch;
-        if (errorCode !== ErrorCode.NONE || !isBehind) {
+        const isStale = group instanceof ConsumerGroup && group.groupEpoch > group.assignmentEpoch;
+        if (errorCode !== ErrorCode.NONE || !isStale) {
           this.#jobs.delete(groupId);
           return;
         }
         job.group = group;
-        job.changes = this.#changes(group);
+        job.changes = this.#computeChanges(group);
         context.schedule(job.timer, STEP_DELAY_MS);
       },
     };
   }
 
-  #write(groupId: string, job: Job, found: ConsumerGroup): CoordinatorResult<null> {
+  #write(groupId: string, job: Job, snapshot: ConsumerGroup): CoordinatorResult<null> {
     const group = this.#state.groups.get(groupId);
     // The group was deleted or has changed.
     if (
       !(group instanceof ConsumerGroup) ||
-      group.groupEpoch < found.groupEpoch ||
-      group.assignmentEpoch !== found.assignmentEpoch
+      group.groupEpoch < snapshot.groupEpoch ||
+      group.assignmentEpoch !== snapshot.assignmentEpoch
     ) {
       this.#jobs.delete(groupId);
-      return NOTHING;
+      return EMPTY_RESULT;
     }
     const records: CoordinatorRecord[] = [];
-    const pace = new Pace(this.#work);
-    for (let isOver = false; !isOver && job.writtenCount < job.writes.length; job.writtenCount++) {
+    const budget = new WorkBudget(this.#workPerSlice);
+    for (let isSliceFull = false; !isSliceFull && job.writtenCount < job.writes.length; job.writtenCount++) {
       const { memberId, instanceId, partitions } = job.writes[job.writtenCount] as TargetWrite;
       // A static member may have been replaced in the meantime. Members that have left get no target.
       const owner = group.members.has(memberId) ? memberId : group.staticMember(instanceId)?.memberId;
-      if (owner !== undefined) records.push(targetRecord(groupId, owner, partitions));
-      isOver = pace.isOver(recordWork(partitions));
+      if (owner !== undefined) records.push(targetAssignmentRecord(groupId, owner, partitions));
+      isSliceFull = budget.shouldYield(recordCost(partitions));
     }
     if (job.writtenCount === job.writes.length) {
-      records.push(targetEpochRecord(groupId, found.groupEpoch));
+      records.push(targetEpochRecord(groupId, snapshot.groupEpoch));
       this.#jobs.delete(groupId);
     }
     return {
-      ...written(records, null),
+      ...writeResult(records, null),
       // After a failure the earlier records remain valid, but no more may be written. The next heartbeat
       // recomputes the assignment.
       onSettled: (errorCode) => {
@@ -168,7 +172,7 @@ export class TargetAssigner {
 }
 
 /** Orders the writes so that no member receives a partition that another target still contains. */
-function writesOf(changes: readonly TargetChange[]): readonly TargetWrite[] {
+function orderWrites(changes: readonly TargetChange[]): readonly TargetWrite[] {
   const losses: TargetWrite[] = [];
   const gains: TargetWrite[] = [];
   for (const { memberId, instanceId, before, after } of changes) {
@@ -183,11 +187,11 @@ function writesOf(changes: readonly TargetChange[]): readonly TargetWrite[] {
 }
 
 function intersection(a: Partitions, b: Partitions): Partitions {
-  const both = new Map<Uuid, readonly number[]>();
-  for (const [topicId, numbers] of a) {
+  const result = new Map<Uuid, readonly number[]>();
+  for (const [topicId, partitionIds] of a) {
     const others = new Set(b.get(topicId));
-    const common = numbers.filter((number) => others.has(number));
-    if (common.length > 0) both.set(topicId, common);
+    const common = partitionIds.filter((partition) => others.has(partition));
+    if (common.length > 0) result.set(topicId, common);
   }
-  return both;
+  return result;
 }

@@ -4,7 +4,7 @@ import type { Uuid } from '../../../base/uuid.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import type { TopicImage } from '../../../metadata/topics-image.ts';
 import type { Assignor, GroupSpec, MemberSpec } from './assignors/assignor.ts';
-import type { Pace } from './assignors/pace.ts';
+import type { WorkBudget } from './assignors/pace.ts';
 import { assignRange } from './assignors/range.ts';
 import { assignUniform } from './assignors/uniform.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
@@ -19,7 +19,7 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
 export const ASSIGNOR_NAMES: readonly string[] = [...ASSIGNORS.keys()];
 
 /** Cost of writing a member's target assignment, in `WorkBudget` units. */
-export function recordWork(target: Partitions): number {
+export function recordCost(target: Partitions): number {
   return 10 + partitionCountOf(target);
 }
 
@@ -36,19 +36,19 @@ export interface TargetChange {
 export function* changedTargets(
   group: ConsumerGroup,
   image: MetadataImage,
-  { defaultAssignor, pace }: { readonly defaultAssignor: string; readonly pace: Pace },
+  { defaultAssignor, budget }: { readonly defaultAssignor: string; readonly budget: WorkBudget },
 ): Steps<readonly TargetChange[]> {
   const assign = ASSIGNORS.get(group.preferredAssignor(defaultAssignor)) ?? ASSIGNORS.get(defaultAssignor);
   assert(assign !== undefined, 'default assignor must exist');
-  const spec = yield* specOf(group, image, pace);
-  const targets = yield* assign(spec, pace);
+  const spec = yield* buildGroupSpec(group, image, budget);
+  const targets = yield* assign(spec, budget);
   const changes: TargetChange[] = [];
   for (const { memberId, instanceId } of spec.members) {
     const before = group.data.targetAssignment.get(memberId) ?? null;
     const after = targets.get(memberId) ?? NO_PARTITIONS;
-    const isSame = before !== null && samePartitions(before, after);
-    if (!isSame) changes.push({ memberId, instanceId, before, after });
-    if (pace.isOver(isSame ? 1 : recordWork(after))) yield;
+    const isUnchanged = before !== null && samePartitions(before, after);
+    if (!isUnchanged) changes.push({ memberId, instanceId, before, after });
+    if (budget.shouldYield(isUnchanged ? 1 : recordCost(after))) yield;
   }
   return changes;
 }
@@ -80,7 +80,7 @@ function subscribedTopicIds(
   return ids;
 }
 
-function* specOf(group: ConsumerGroup, image: MetadataImage, pace: Pace): Steps<GroupSpec> {
+function* buildGroupSpec(group: ConsumerGroup, image: MetadataImage, budget: WorkBudget): Steps<GroupSpec> {
   const { isHomogeneous } = group;
   const members: MemberSpec[] = [];
   let shared: ReadonlySet<Uuid> | null = null;
@@ -89,7 +89,7 @@ function* specOf(group: ConsumerGroup, image: MetadataImage, pace: Pace): Steps<
     if (isHomogeneous) shared = topicIds;
     const assignment = group.data.targetAssignment.get(memberId) ?? NO_PARTITIONS;
     members.push({ memberId, instanceId: member.instanceId, topicIds, assignment });
-    if (pace.isOver(isHomogeneous ? 1 : 1 + topicIds.size)) yield;
+    if (budget.shouldYield(isHomogeneous ? 1 : 1 + topicIds.size)) yield;
   }
   return {
     members,

@@ -1,25 +1,25 @@
 import type { Steps } from '../../../base/steps.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { type CoordinatorResult, writtenInParts } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, nonAtomicWriteResult } from '../../runtime/coordinator-result.ts';
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
 /** Number of groups and offsets scanned per step. */
-const LOOKED_AT_A_STEP = 1000;
+const ENTRIES_PER_STEP = 1000;
 
 /**
  * Deletes the committed offsets of deleted topics in bounded steps. A topic may be recreated under the same
  * name in the meantime, so each round deletes only offsets that existed when it started.
  */
-export class DeletedTopics {
+export class DeletedTopicCleaner {
   readonly #state: GroupState;
   readonly #timer: CallbackTimer;
   /** Topics queued for the next round. */
-  #waiting: string[] = [];
+  #queuedTopics: string[] = [];
   #round: Steps<void> | null = null;
   #records: CoordinatorRecord[] = [];
-  #looked = 0;
+  #scanned = 0;
 
   constructor(state: GroupState) {
     this.#state = state;
@@ -28,40 +28,40 @@ export class DeletedTopics {
 
   /** Queues deleted topics. The first step runs immediately and the rest run from a timer. */
   add(topics: readonly string[]): CoordinatorResult<null> {
-    this.#waiting = this.#waiting.concat(topics);
+    this.#queuedTopics = this.#queuedTopics.concat(topics);
     return this.#step();
   }
 
   #step(): CoordinatorResult<null> {
     this.#records = [];
-    this.#looked = 0;
+    this.#scanned = 0;
     if (this.#round === null) {
-      this.#round = this.#lookAtAll(new Set(this.#waiting));
-      this.#waiting = [];
+      this.#round = this.#scan(new Set(this.#queuedTopics));
+      this.#queuedTopics = [];
     }
     if (this.#round.next().done === true) this.#round = null;
-    if (this.#round !== null || this.#waiting.length > 0) this.#state.context.schedule(this.#timer, 0);
-    return writtenInParts(this.#records, null);
+    if (this.#round !== null || this.#queuedTopics.length > 0) this.#state.context.schedule(this.#timer, 0);
+    return nonAtomicWriteResult(this.#records, null);
   }
 
-  *#lookAtAll(topics: ReadonlySet<string>): Steps<void> {
+  *#scan(topics: ReadonlySet<string>): Steps<void> {
     const { offsets } = this.#state;
-    const pending = [...offsets.pending()].filter(({ topic }) => topics.has(topic));
+    const pending = [...offsets.pendingKeys()].filter(({ topic }) => topics.has(topic));
     for (const [groupId, byTopic] of offsets.byGroup.view()) {
       for (const topic of topics) {
-        for (const [partition, seen] of byTopic.get(topic) ?? []) {
+        for (const [partition, offset] of byTopic.get(topic) ?? []) {
           const key = { groupId, topic, partition };
-          if (offsets.get(key) === seen) this.#records.push(offsetTombstone(key));
-          if (++this.#looked >= LOOKED_AT_A_STEP) yield;
+          if (offsets.get(key) === offset) this.#records.push(offsetTombstone(key));
+          if (++this.#scanned >= ENTRIES_PER_STEP) yield;
         }
       }
-      if (++this.#looked >= LOOKED_AT_A_STEP) yield;
+      if (++this.#scanned >= ENTRIES_PER_STEP) yield;
     }
     // Also delete the offsets of transactions that were open when the round started, if they are still
     // pending.
     for (const key of pending) {
       if (offsets.hasPending(key)) this.#records.push(offsetTombstone(key));
-      if (++this.#looked >= LOOKED_AT_A_STEP) yield;
+      if (++this.#scanned >= ENTRIES_PER_STEP) yield;
     }
   }
 }

@@ -4,20 +4,20 @@ import type { InputOf } from '../../../protocol/schema.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import {
   type CoordinatorResult,
-  refused,
+  errorResult,
   type TransactionalProducer,
-  written,
+  writeResult,
 } from '../../runtime/coordinator-result.ts';
 import { GROUP_LIMITS } from '../group-config.ts';
 import { offsetCommitRecord } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
-export type OffsetCommitAnswer = InputOf<typeof OffsetCommitResponse>;
-type TopicAnswer = OffsetCommitAnswer['topics'][number];
+export type OffsetCommitResponseData = InputOf<typeof OffsetCommitResponse>;
+type TopicResponse = OffsetCommitResponseData['topics'][number];
 
 /** From this version on, an unknown group is reported as GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 9;
-const NO_RETENTION_OF_ITS_OWN = -1;
+const DEFAULT_RETENTION_TIME = -1;
 
 /**
  * Handles OffsetCommit or, if `producer` is set, TxnOffsetCommit, whose offsets take effect when the
@@ -29,14 +29,14 @@ export function commitOffsets(
   request: OffsetCommitRequest,
   apiVersion: number,
   producer: TransactionalProducer | null = null,
-): CoordinatorResult<OffsetCommitAnswer> {
-  const refusal = commitRefusal(state, request, apiVersion, producer !== null);
-  if (refusal !== ErrorCode.NONE) return refused(refusal);
+): CoordinatorResult<OffsetCommitResponseData> {
+  const errorCode = validateCommitRequest(state, request, apiVersion, producer !== null);
+  if (errorCode !== ErrorCode.NONE) return errorResult(errorCode);
   const { wallMs } = state.context;
   const expireTimestampMs =
-    request.retentionTimeMs === NO_RETENTION_OF_ITS_OWN ? -1 : wallMs + request.retentionTimeMs;
+    request.retentionTimeMs === DEFAULT_RETENTION_TIME ? -1 : wallMs + request.retentionTimeMs;
   const records: CoordinatorRecord[] = [];
-  const topics: TopicAnswer[] = request.topics.map(({ name, topicId, partitions }) => ({
+  const topics: TopicResponse[] = request.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
     partitions: partitions.map((partition) => {
@@ -62,10 +62,10 @@ export function commitOffsets(
       return { partitionIndex, errorCode: ErrorCode.NONE };
     }),
   }));
-  return { ...written(records, { topics }), producer };
+  return { ...writeResult(records, { topics }), producer };
 }
 
-function commitRefusal(
+function validateCommitRequest(
   state: GroupState,
   request: OffsetCommitRequest,
   apiVersion: number,
@@ -83,7 +83,7 @@ function commitRefusal(
       ? ErrorCode.NONE
       : ErrorCode.COORDINATOR_NOT_AVAILABLE;
   }
-  const errorCode = group.commitRefusal({
+  const errorCode = group.validateOffsetCommit({
     memberId: request.memberId,
     groupInstanceId: request.groupInstanceId,
     generationIdOrMemberEpoch: request.generationIdOrMemberEpoch,

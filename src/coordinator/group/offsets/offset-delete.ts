@@ -2,11 +2,11 @@ import { ErrorCode } from '../../../base/errors.ts';
 import type { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/messages/offset-delete.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { type CoordinatorResult, refused, written } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, errorResult, writeResult } from '../../runtime/coordinator-result.ts';
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 
-export type OffsetDeleteAnswer = InputOf<typeof OffsetDeleteResponse>;
+export type OffsetDeleteResponseData = InputOf<typeof OffsetDeleteResponse>;
 
 /**
  * Handles OffsetDelete. Offsets of topics that the group subscribes to are not deleted. The caller must have
@@ -15,12 +15,12 @@ export type OffsetDeleteAnswer = InputOf<typeof OffsetDeleteResponse>;
 export function deleteOffsets(
   state: GroupState,
   request: OffsetDeleteRequest,
-): CoordinatorResult<OffsetDeleteAnswer> {
+): CoordinatorResult<OffsetDeleteResponseData> {
   const { groupId } = request;
   const group = state.groups.get(groupId);
-  if (group === undefined) return refused(ErrorCode.GROUP_ID_NOT_FOUND);
-  const refusal = group.offsetDeleteRefusal();
-  if (refusal !== ErrorCode.NONE) return refused(refusal);
+  if (group === undefined) return errorResult(ErrorCode.GROUP_ID_NOT_FOUND);
+  const groupError = group.validateOffsetDelete();
+  if (groupError !== ErrorCode.NONE) return errorResult(groupError);
   const records: CoordinatorRecord[] = [];
   const topics = request.topics.map(({ name, partitions }) => {
     const subscribed = group.isSubscribedTo(name);
@@ -35,7 +35,7 @@ export function deleteOffsets(
       }),
     };
   });
-  return written(records, { errorCode: ErrorCode.NONE, topics });
+  return writeResult(records, { errorCode: ErrorCode.NONE, topics });
 }
 
 /**
@@ -45,17 +45,17 @@ export function deleteOffsets(
 export function addOffsetTombstones(
   state: GroupState,
   groupId: string,
-  { records, most }: { readonly records: CoordinatorRecord[]; readonly most: number },
+  { records, maxRecords }: { readonly records: CoordinatorRecord[]; readonly maxRecords: number },
 ): boolean {
-  for (const [topic, partitions] of state.offsets.ofGroup(groupId) ?? []) {
+  for (const [topic, partitions] of state.offsets.groupOffsets(groupId) ?? []) {
     for (const partition of partitions.keys()) {
-      if (records.length >= most) return false;
+      if (records.length >= maxRecords) return false;
       records.push(offsetTombstone({ groupId, topic, partition }));
     }
   }
-  for (const key of state.offsets.pendingOfGroup(groupId)) {
+  for (const key of state.offsets.pendingKeysFor(groupId)) {
     if (state.offsets.get(key) !== undefined) continue;
-    if (records.length >= most) return false;
+    if (records.length >= maxRecords) return false;
     records.push(offsetTombstone(key));
   }
   return true;

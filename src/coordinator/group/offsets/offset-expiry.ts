@@ -1,14 +1,14 @@
 import type { Steps } from '../../../base/steps.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
-import { type CoordinatorResult, writtenInParts } from '../../runtime/coordinator-result.ts';
+import { type CoordinatorResult, nonAtomicWriteResult } from '../../runtime/coordinator-result.ts';
 import { offsetTombstone } from '../group-records.ts';
 import type { GroupState } from '../group-state.ts';
 import type { Group } from '../group.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 
 /** Number of offsets scanned per step, which also bounds the tombstones written. */
-const OFFSETS_A_STEP = 1000;
+const OFFSETS_PER_STEP = 1000;
 
 /**
  * Deletes offsets that have been unused for `offsets.retention.minutes`, and groups that have no offsets or
@@ -21,7 +21,7 @@ export class OffsetExpiry {
   /** The current round, or null between rounds. */
   #round: Steps<void> | null = null;
   #records: CoordinatorRecord[] = [];
-  #looked = 0;
+  #scanned = 0;
 
   constructor(state: GroupState) {
     this.#state = state;
@@ -36,17 +36,17 @@ export class OffsetExpiry {
   #step(): CoordinatorResult<null> {
     const { context, config } = this.#state;
     this.#records = [];
-    this.#looked = 0;
-    this.#round ??= this.#lookAtAll();
+    this.#scanned = 0;
+    this.#round ??= this.#scanGroups();
     if (this.#round.next().done === true) this.#round = null;
     context.schedule(this.#timer, this.#round === null ? config.offsetsRetentionCheckIntervalMs : 0);
-    return writtenInParts(this.#records, null);
+    return nonAtomicWriteResult(this.#records, null);
   }
 
-  *#lookAtAll(): Steps<void> {
+  *#scanGroups(): Steps<void> {
     for (const groupId of this.#state.groups.view().keys()) {
-      yield* this.#lookAt(groupId);
-      if (++this.#looked >= OFFSETS_A_STEP) yield;
+      yield* this.#scanGroup(groupId);
+      if (++this.#scanned >= OFFSETS_PER_STEP) yield;
     }
   }
 
@@ -54,26 +54,26 @@ export class OffsetExpiry {
    * The state may change between steps, so each offset is re-read, and a group whose scan spans several steps
    * is not deleted until a later round.
    */
-  *#lookAt(groupId: string): Steps<void> {
+  *#scanGroup(groupId: string): Steps<void> {
     const { groups, offsets } = this.#state;
     let group = groups.get(groupId);
-    let isLeftWithNothing = true;
-    for (const [topic, partitions] of offsets.ofGroup(groupId) ?? []) {
+    let allOffsetsExpired = true;
+    for (const [topic, partitions] of offsets.groupOffsets(groupId) ?? []) {
       for (const partition of partitions.keys()) {
         if (group === undefined) return;
         const key = { groupId, topic, partition };
         const offset = offsets.get(key);
         if (offset !== undefined && this.#isExpired(group, topic, offset) && !offsets.hasPending(key))
           this.#records.push(offsetTombstone(key));
-        else isLeftWithNothing = false;
-        if (++this.#looked < OFFSETS_A_STEP) continue;
-        isLeftWithNothing = false;
+        else allOffsetsExpired = false;
+        if (++this.#scanned < OFFSETS_PER_STEP) continue;
+        allOffsetsExpired = false;
         yield;
         group = groups.get(groupId);
       }
     }
-    if (group === undefined || !isLeftWithNothing) return;
-    if (group.isEmpty && !offsets.hasPendingOfGroup(groupId)) group.delete(this.#records);
+    if (group === undefined || !allOffsetsExpired) return;
+    if (group.isEmpty && !offsets.hasPendingOffsets(groupId)) group.delete(this.#records);
   }
 
   #isExpired(group: Group, topic: string, offset: OffsetAndMetadata): boolean {

@@ -3,50 +3,53 @@ import type { Steps } from '../../../base/steps.ts';
 import { type Uuid, ZERO_UUID } from '../../../base/uuid.ts';
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messages/offset-fetch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { answered, type CoordinatorResult, refused } from '../../runtime/coordinator-result.ts';
+import { responseResult, type CoordinatorResult, errorResult } from '../../runtime/coordinator-result.ts';
 import type { Group } from '../group.ts';
 import type { GroupState } from '../group-state.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 import type { GroupOffsets, OpenTransactions } from './offset-store.ts';
 
 /** One group in an OffsetFetch request. */
-export type FetchedGroup = OffsetFetchRequest['groups'][number];
+export type OffsetFetchGroupRequest = OffsetFetchRequest['groups'][number];
 /** One group in an OffsetFetch response. */
-export type FetchedGroupAnswer = NonNullable<InputOf<typeof OffsetFetchResponse>['groups']>[number];
-export type FetchedTopicAnswer = NonNullable<FetchedGroupAnswer['topics']>[number];
-type TopicAnswer = FetchedTopicAnswer;
-type PartitionAnswer = NonNullable<TopicAnswer['partitions']>[number];
+export type OffsetFetchGroupResponse = NonNullable<InputOf<typeof OffsetFetchResponse>['groups']>[number];
+export type OffsetFetchTopicResponse = NonNullable<OffsetFetchGroupResponse['topics']>[number];
+type TopicResponse = OffsetFetchTopicResponse;
+type PartitionResponse = NonNullable<TopicResponse['partitions']>[number];
 
 /** Number of offsets read between yields. */
-const OFFSETS_A_SLICE = 1_000;
+const OFFSETS_PER_SLICE = 1_000;
 
 /** An error, or the steps that build the response from a snapshot taken at the time of the call. */
 export interface OffsetFetchOutcome {
   readonly errorCode: ErrorCode;
-  readonly answer: Steps<FetchedGroupAnswer> | null;
+  readonly response: Steps<OffsetFetchGroupResponse> | null;
 }
 
 /**
  * The immutable snapshot that a fetch reads: the committed state, or the latest state if the client requires
  * stable offsets.
  */
-interface Sight {
+interface OffsetSnapshot {
   readonly group: Group | undefined;
   readonly offsets: GroupOffsets | undefined;
   /** Partitions with pending transactional commits, which are reported as unstable. */
-  readonly open: OpenTransactions | undefined;
+  readonly openTransactions: OpenTransactions | undefined;
 }
 
 /**
  * Fetches a group's committed offsets, or all of them if `topics` is null. The caller must have resolved
  * topic ids to names.
  */
-export function fetchCommittedOffsets(state: GroupState, request: FetchedGroup): OffsetFetchOutcome {
+export function fetchCommittedOffsets(
+  state: GroupState,
+  request: OffsetFetchGroupRequest,
+): OffsetFetchOutcome {
   const { context, groups, offsets } = state;
-  return look(request, {
+  return fetchFromSnapshot(request, {
     group: context.committed(groups).get(request.groupId),
     offsets: context.committed(offsets.byGroup).get(request.groupId),
-    open: undefined,
+    openTransactions: undefined,
   });
 }
 
@@ -57,86 +60,92 @@ export function fetchCommittedOffsets(state: GroupState, request: FetchedGroup):
  */
 export function fetchStableOffsets(
   state: GroupState,
-  request: FetchedGroup,
-): CoordinatorResult<Steps<FetchedGroupAnswer>> {
-  const { errorCode, answer } = look(request, {
+  request: OffsetFetchGroupRequest,
+): CoordinatorResult<Steps<OffsetFetchGroupResponse>> {
+  const { errorCode, response } = fetchFromSnapshot(request, {
     group: state.groups.get(request.groupId),
-    offsets: state.offsets.ofGroup(request.groupId),
-    open: state.offsets.openOfGroup(request.groupId),
+    offsets: state.offsets.groupOffsets(request.groupId),
+    openTransactions: state.offsets.openTransactionsFor(request.groupId),
   });
-  return answer === null ? refused(errorCode) : answered(answer);
+  return response === null ? errorResult(errorCode) : responseResult(response);
 }
 
-function look(request: FetchedGroup, sight: Sight): OffsetFetchOutcome {
+function fetchFromSnapshot(request: OffsetFetchGroupRequest, snapshot: OffsetSnapshot): OffsetFetchOutcome {
   const { memberId, memberEpoch } = request;
-  const errorCode = sight.group?.fetchRefusal(memberId, memberEpoch) ?? ErrorCode.GROUP_ID_NOT_FOUND;
+  const errorCode =
+    snapshot.group?.validateOffsetFetch(memberId, memberEpoch) ?? ErrorCode.GROUP_ID_NOT_FOUND;
   // An unknown group is not an error: its offsets are returned as -1.
   if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.GROUP_ID_NOT_FOUND)
-    return { errorCode, answer: null };
-  const offsets = errorCode === ErrorCode.NONE ? sight.offsets : undefined;
+    return { errorCode, response: null };
+  const offsets = errorCode === ErrorCode.NONE ? snapshot.offsets : undefined;
   const isUnstable = (topic: string, partition: number): boolean =>
-    sight.open?.get(topic)?.has(partition) === true;
-  return { errorCode: ErrorCode.NONE, answer: tell(request, offsets, isUnstable) };
+    snapshot.openTransactions?.get(topic)?.has(partition) === true;
+  return { errorCode: ErrorCode.NONE, response: buildGroupResponse(request, offsets, isUnstable) };
 }
 
-function* tell(
-  { groupId, topics }: FetchedGroup,
+function* buildGroupResponse(
+  { groupId, topics }: OffsetFetchGroupRequest,
   offsets: GroupOffsets | undefined,
   isUnstable: IsUnstable,
-): Steps<FetchedGroupAnswer> {
+): Steps<OffsetFetchGroupResponse> {
   return {
     groupId,
-    topics: topics === null ? yield* all(offsets, isUnstable) : yield* named(topics, offsets, isUnstable),
+    topics:
+      topics === null
+        ? yield* fetchAllTopics(offsets, isUnstable)
+        : yield* fetchRequestedTopics(topics, offsets, isUnstable),
   };
 }
 
 type IsUnstable = (topic: string, partition: number) => boolean;
 
-function* all(offsets: GroupOffsets | undefined, isUnstable: IsUnstable): Steps<TopicAnswer[]> {
-  const answers: TopicAnswer[] = [];
-  let told = 0;
+function* fetchAllTopics(offsets: GroupOffsets | undefined, isUnstable: IsUnstable): Steps<TopicResponse[]> {
+  const responses: TopicResponse[] = [];
+  let count = 0;
   for (const [name, partitions] of offsets ?? []) {
-    const found: PartitionAnswer[] = [];
+    const partitionResponses: PartitionResponse[] = [];
     for (const [index, offset] of partitions) {
-      found.push(
-        isUnstable(name, index) ? none(index, ErrorCode.UNSTABLE_OFFSET_COMMIT) : some(index, offset),
+      partitionResponses.push(
+        isUnstable(name, index)
+          ? noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT)
+          : offsetResponse(index, offset),
       );
-      if (++told % OFFSETS_A_SLICE === 0) yield;
+      if (++count % OFFSETS_PER_SLICE === 0) yield;
     }
-    answers.push({ name, topicId: ZERO_UUID, partitions: found });
+    responses.push({ name, topicId: ZERO_UUID, partitions: partitionResponses });
   }
-  return answers;
+  return responses;
 }
 
-function* named(
-  topics: NonNullable<FetchedGroup['topics']>,
+function* fetchRequestedTopics(
+  topics: NonNullable<OffsetFetchGroupRequest['topics']>,
   offsets: GroupOffsets | undefined,
   isUnstable: IsUnstable,
-): Steps<TopicAnswer[]> {
-  const answers: TopicAnswer[] = [];
-  let told = 0;
+): Steps<TopicResponse[]> {
+  const responses: TopicResponse[] = [];
+  let count = 0;
   for (const { name, topicId, partitionIndexes } of topics) {
     const committed = offsets?.get(name);
-    const partitions: PartitionAnswer[] = [];
+    const partitions: PartitionResponse[] = [];
     for (const index of partitionIndexes) {
       const offset = committed?.get(index);
-      if (isUnstable(name, index)) partitions.push(none(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
-      else if (offset === undefined || isOfAnother(offset.topicId, topicId))
-        partitions.push(none(index, ErrorCode.NONE));
-      else partitions.push(some(index, offset));
-      if (++told % OFFSETS_A_SLICE === 0) yield;
+      if (isUnstable(name, index)) partitions.push(noOffsetResponse(index, ErrorCode.UNSTABLE_OFFSET_COMMIT));
+      else if (offset === undefined || isTopicIdMismatch(offset.topicId, topicId))
+        partitions.push(noOffsetResponse(index, ErrorCode.NONE));
+      else partitions.push(offsetResponse(index, offset));
+      if (++count % OFFSETS_PER_SLICE === 0) yield;
     }
-    answers.push({ name, topicId, partitions });
+    responses.push({ name, topicId, partitions });
   }
-  return answers;
+  return responses;
 }
 
 /** True if an offset was committed for an earlier topic of the same name. */
-function isOfAnother(committed: Uuid, wanted: Uuid): boolean {
-  return committed !== ZERO_UUID && wanted !== ZERO_UUID && committed !== wanted;
+function isTopicIdMismatch(committed: Uuid, requested: Uuid): boolean {
+  return committed !== ZERO_UUID && requested !== ZERO_UUID && committed !== requested;
 }
 
-function some(partitionIndex: number, offset: OffsetAndMetadata): PartitionAnswer {
+function offsetResponse(partitionIndex: number, offset: OffsetAndMetadata): PartitionResponse {
   return {
     partitionIndex,
     committedOffset: offset.committedOffset,
@@ -146,6 +155,6 @@ function some(partitionIndex: number, offset: OffsetAndMetadata): PartitionAnswe
   };
 }
 
-function none(partitionIndex: number, errorCode: ErrorCode): PartitionAnswer {
+function noOffsetResponse(partitionIndex: number, errorCode: ErrorCode): PartitionResponse {
   return { partitionIndex, committedOffset: -1, committedLeaderEpoch: -1, metadata: '', errorCode };
 }

@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { finishSteps } from '../../../base/steps.ts';
 import { Timeline } from '../../../base/timeline.ts';
 import { offsetCommitRecord, offsetTombstone } from '../group-records.ts';
-import { GroupBench } from '../group-harness.test.ts';
+import { GroupHarness } from '../group-harness.test.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 import { OffsetStore } from './offset-store.ts';
 
 const KEY = { groupId: 'g', topic: 't', partition: 0 };
-const OTHER = { groupId: 'g', topic: 't', partition: 1 };
+const OTHER_KEY = { groupId: 'g', topic: 't', partition: 1 };
 
 function offset(committedOffset: number, recordOffset = 0): OffsetAndMetadata {
   return {
@@ -22,27 +22,27 @@ function offset(committedOffset: number, recordOffset = 0): OffsetAndMetadata {
   };
 }
 
-function store(): OffsetStore {
+function newStore(): OffsetStore {
   return new OffsetStore(new Timeline());
 }
 
 test('a transactional offset takes effect on commit and is discarded on abort', () => {
-  const offsets = store();
+  const offsets = newStore();
   offsets.putPending(7, KEY, offset(5, 1));
-  offsets.putPending(8, OTHER, offset(6, 2));
+  offsets.putPending(8, OTHER_KEY, offset(6, 2));
   assert.equal(offsets.get(KEY), undefined);
   assert.ok(offsets.hasPending(KEY));
   offsets.endTransaction(7, true);
   offsets.endTransaction(8, false);
   assert.equal(offsets.get(KEY)?.committedOffset, 5);
-  assert.equal(offsets.get(OTHER), undefined);
-  assert.ok(!offsets.hasPending(KEY) && !offsets.hasPendingOfGroup('g'));
+  assert.equal(offsets.get(OTHER_KEY), undefined);
+  assert.ok(!offsets.hasPending(KEY) && !offsets.hasPendingOffsets('g'));
   assert.equal(offsets.size, 1);
   offsets.checkInvariants();
 });
 
 test('a later offset commit is not overwritten when an earlier transaction commits', () => {
-  const offsets = store();
+  const offsets = newStore();
   offsets.putPending(7, KEY, offset(5, 10));
   offsets.put(KEY, offset(9, 11));
   offsets.endTransaction(7, true);
@@ -50,7 +50,7 @@ test('a later offset commit is not overwritten when an earlier transaction commi
 });
 
 test('an offset with two pending transactions is unstable until both have ended', () => {
-  const offsets = store();
+  const offsets = newStore();
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.putPending(8, KEY, offset(6, 2));
   offsets.endTransaction(8, true);
@@ -61,7 +61,7 @@ test('an offset with two pending transactions is unstable until both have ended'
 });
 
 test('a tombstone also removes pending offsets', () => {
-  const offsets = store();
+  const offsets = newStore();
   offsets.put(KEY, offset(1));
   offsets.putPending(7, KEY, offset(5, 1));
   offsets.remove(KEY);
@@ -75,58 +75,58 @@ test('a rollback restores committed and pending offsets', () => {
   const timeline = new Timeline();
   const offsets = new OffsetStore(timeline);
   offsets.put(KEY, offset(1));
-  offsets.putPending(7, OTHER, offset(2, 5));
+  offsets.putPending(7, OTHER_KEY, offset(2, 5));
   timeline.snapshot(1);
   offsets.put(KEY, offset(3));
   offsets.endTransaction(7, true);
   offsets.remove(KEY);
   timeline.rollbackTo(1);
   assert.equal(offsets.get(KEY)?.committedOffset, 1);
-  assert.ok(offsets.hasPending(OTHER));
+  assert.ok(offsets.hasPending(OTHER_KEY));
   assert.equal(offsets.size, 1);
   offsets.checkInvariants();
 });
 
 test("loading a log with transactional commits in Apache Kafka's format applies their markers", () => {
-  const bench = new GroupBench();
-  const { shard } = bench;
-  const loading = bench.newLoadingShard();
+  const harness = new GroupHarness();
+  const { shard } = harness;
+  const loading = harness.newLoadingShard();
   loading.replay(offsetCommitRecord(KEY, offset(5)), 0, 7);
-  loading.replay(offsetCommitRecord(OTHER, offset(6)), 1, 8);
+  loading.replay(offsetCommitRecord(OTHER_KEY, offset(6)), 1, 8);
   loading.replayTransactionEnd(7, true);
   loading.replayTransactionEnd(8, false);
   loading.replay(offsetCommitRecord({ ...KEY, partition: 2 }, offset(9)), 4, 9);
   loading.replay(offsetTombstone({ ...KEY, partition: 3 }), 5, -1);
-  loading.loaded(6, 6, bench.now);
+  loading.loaded(6, 6, harness.now);
   const request = {
     groupId: 'g',
     memberId: null,
     memberEpoch: -1,
     topics: [{ name: 't', topicId: offset(0).topicId, partitionIndexes: [0, 1, 2] }],
   };
-  const told: string[] = [];
+  const results: string[] = [];
   loading.write(
     (groups) => groups.fetchStableOffsets(request),
-    bench.now,
-    (_, answer) => {
-      assert.ok(answer !== null);
-      for (const { committedOffset, errorCode } of finishSteps(answer).topics?.[0]?.partitions ?? [])
-        told.push(`${committedOffset}/${errorCode}`);
+    harness.now,
+    (_, response) => {
+      assert.ok(response !== null);
+      for (const { committedOffset, errorCode } of finishSteps(response).topics?.[0]?.partitions ?? [])
+        results.push(`${committedOffset}/${errorCode}`);
     },
   );
-  assert.deepEqual(told, ['5/0', '-1/0', '-1/88'], 'an offset in an open transaction is unstable');
+  assert.deepEqual(results, ['5/0', '-1/0', '-1/88'], 'an offset in an open transaction is unstable');
   shard.close(16);
 });
 
 test('stable offsets are returned in slices from a snapshot taken at request time', () => {
   const count = 5_000;
-  const bench = new GroupBench();
-  const { coordinator } = bench.shard;
+  const harness = new GroupHarness();
+  const { coordinator } = harness.shard;
   for (let partition = 0; partition < count; partition++)
     coordinator.replay(offsetCommitRecord({ ...KEY, partition }, offset(5)), partition, -1);
   const partitionIndexes = Array.from({ length: count }, (_, partition) => partition);
-  const named = [{ name: 't', topicId: offset(0).topicId, partitionIndexes }];
-  for (const topics of [null, named]) {
+  const requestedTopics = [{ name: 't', topicId: offset(0).topicId, partitionIndexes }];
+  for (const topics of [null, requestedTopics]) {
     const request = { groupId: 'g', memberId: null, memberEpoch: -1, topics };
     const slices = coordinator.fetchStableOffsets(request).response ?? assert.fail('expected a response');
     assert.equal(slices.next().done, false, 'expected more than one slice');
@@ -135,9 +135,9 @@ test('stable offsets are returned in slices from a snapshot taken at request tim
       coordinator.replay(offsetCommitRecord(key, offset(6)), count, 7);
       if (partition % 2 === 0) coordinator.replay(offsetTombstone(key), count, -1);
     }
-    const told = finishSteps(slices).topics?.[0]?.partitions ?? [];
-    assert.equal(told.length, count);
-    assert.ok(told.every(({ committedOffset, errorCode }) => committedOffset === 5 && errorCode === 0));
+    const results = finishSteps(slices).topics?.[0]?.partitions ?? [];
+    assert.equal(results.length, count);
+    assert.ok(results.every(({ committedOffset, errorCode }) => committedOffset === 5 && errorCode === 0));
     coordinator.replayTransactionEnd(7, false);
     for (let partition = 0; partition < count; partition++)
       coordinator.replay(offsetCommitRecord({ ...KEY, partition }, offset(5)), count, -1);

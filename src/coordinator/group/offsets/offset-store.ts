@@ -20,13 +20,13 @@ export type OpenTransactions = PersistentMap<string, PersistentMap<number, Persi
 export class OffsetStore {
   readonly #offsets: TimelineMap<string, GroupOffsets>;
   readonly #pending: TimelineMap<number, PersistentMap<string, GroupOffsets>>;
-  readonly #open: TimelineMap<string, OpenTransactions>;
+  readonly #openTransactions: TimelineMap<string, OpenTransactions>;
   readonly #count: TimelineValue<number>;
 
   constructor(timeline: Timeline) {
     this.#offsets = timeline.createMap();
     this.#pending = timeline.createMap();
-    this.#open = timeline.createMap();
+    this.#openTransactions = timeline.createMap();
     this.#count = timeline.createValue(0);
   }
 
@@ -41,7 +41,7 @@ export class OffsetStore {
   }
 
   /** Returns a group's offsets, including those whose records are not yet committed in the log. */
-  ofGroup(groupId: string): GroupOffsets | undefined {
+  groupOffsets(groupId: string): GroupOffsets | undefined {
     return this.#offsets.get(groupId);
   }
 
@@ -51,29 +51,29 @@ export class OffsetStore {
 
   /** True if an open transaction has a pending offset for the partition. */
   hasPending({ groupId, topic, partition }: OffsetKey): boolean {
-    return this.#open.get(groupId)?.get(topic)?.has(partition) ?? false;
+    return this.#openTransactions.get(groupId)?.get(topic)?.has(partition) ?? false;
   }
 
   /** Returns the group's pending transactional commits, or undefined if there are none. */
-  openOfGroup(groupId: string): OpenTransactions | undefined {
-    return this.#open.get(groupId);
+  openTransactionsFor(groupId: string): OpenTransactions | undefined {
+    return this.#openTransactions.get(groupId);
   }
 
   /** True if an open transaction has a pending offset for the group. */
-  hasPendingOfGroup(groupId: string): boolean {
-    return this.#open.has(groupId);
+  hasPendingOffsets(groupId: string): boolean {
+    return this.#openTransactions.has(groupId);
   }
 
   /** Yields the keys of the group's pending offsets. */
-  *pendingOfGroup(groupId: string): IterableIterator<OffsetKey> {
-    for (const [topic, partitions] of this.#open.get(groupId) ?? []) {
+  *pendingKeysFor(groupId: string): IterableIterator<OffsetKey> {
+    for (const [topic, partitions] of this.#openTransactions.get(groupId) ?? []) {
       for (const partition of partitions.keys()) yield { groupId, topic, partition };
     }
   }
 
   /** Yields the keys of all pending offsets. */
-  *pending(): IterableIterator<OffsetKey> {
-    for (const groupId of this.#open.view().keys()) yield* this.pendingOfGroup(groupId);
+  *pendingKeys(): IterableIterator<OffsetKey> {
+    for (const groupId of this.#openTransactions.view().keys()) yield* this.pendingKeysFor(groupId);
   }
 
   put(key: OffsetKey, offset: OffsetAndMetadata): void {
@@ -95,10 +95,10 @@ export class OffsetStore {
       offset,
     );
     this.#pending.set(producerId, groups.set(groupId, group.set(topic, partitions)));
-    const open: OpenTransactions = this.#open.get(groupId) ?? PersistentMap.empty();
-    const ofTopic = open.get(topic) ?? PersistentMap.empty<number, PersistentSet<number>>();
-    const producers = (ofTopic.get(partition) ?? PersistentSet.empty<number>()).add(producerId);
-    this.#open.set(groupId, open.set(topic, ofTopic.set(partition, producers)));
+    const open: OpenTransactions = this.#openTransactions.get(groupId) ?? PersistentMap.empty();
+    const byPartition = open.get(topic) ?? PersistentMap.empty<number, PersistentSet<number>>();
+    const producers = (byPartition.get(partition) ?? PersistentSet.empty<number>()).add(producerId);
+    this.#openTransactions.set(groupId, open.set(topic, byPartition.set(partition, producers)));
   }
 
   /** Deletes the partition's committed offset and any pending transactional offsets. */
@@ -106,14 +106,14 @@ export class OffsetStore {
     const { groupId, topic, partition } = key;
     const group = this.#offsets.get(groupId);
     if (group !== undefined) {
-      const without = removeFrom(group, topic, partition);
-      if (without !== group) this.#count.value--;
-      setOrDelete(this.#offsets, groupId, without);
+      const updated = removeFrom(group, topic, partition);
+      if (updated !== group) this.#count.value--;
+      setOrDelete(this.#offsets, groupId, updated);
     }
-    const producers = this.#open.get(groupId)?.get(topic)?.get(partition);
+    const producers = this.#openTransactions.get(groupId)?.get(topic)?.get(partition);
     if (producers === undefined) return;
     for (const producerId of producers) this.#removePending(producerId, key);
-    this.#close(key, null);
+    this.#removeOpenTransaction(key, null);
   }
 
   /** Commits or discards a producer's pending offsets. */
@@ -125,9 +125,9 @@ export class OffsetStore {
       for (const [topic, partitions] of topics) {
         for (const [partition, offset] of partitions) {
           const key = { groupId, topic, partition };
-          this.#close(key, producerId);
-          const present = this.get(key);
-          if (committed && (present === undefined || offset.recordOffset > present.recordOffset))
+          this.#removeOpenTransaction(key, producerId);
+          const existing = this.get(key);
+          if (committed && (existing === undefined || offset.recordOffset > existing.recordOffset))
             this.put(key, offset);
         }
       }
@@ -138,21 +138,22 @@ export class OffsetStore {
     const groups = this.#pending.get(producerId);
     const group = groups?.get(groupId);
     if (groups === undefined || group === undefined) return;
-    const without = removeFrom(group, topic, partition);
-    const left = without.size === 0 ? groups.delete(groupId) : groups.set(groupId, without);
-    setOrDelete(this.#pending, producerId, left);
+    const updated = removeFrom(group, topic, partition);
+    const remaining = updated.size === 0 ? groups.delete(groupId) : groups.set(groupId, updated);
+    setOrDelete(this.#pending, producerId, remaining);
   }
 
   /** Removes a producer from a partition's open transactions, or all producers if `producerId` is null. */
-  #close({ groupId, topic, partition }: OffsetKey, producerId: number | null): void {
-    const open = this.#open.get(groupId);
-    const ofTopic = open?.get(topic);
-    const producers = ofTopic?.get(partition);
-    if (open === undefined || ofTopic === undefined || producers === undefined) return;
-    const left = producerId === null ? PersistentSet.empty<number>() : producers.delete(producerId);
-    const partitions = left.size === 0 ? ofTopic.delete(partition) : ofTopic.set(partition, left);
+  #removeOpenTransaction({ groupId, topic, partition }: OffsetKey, producerId: number | null): void {
+    const open = this.#openTransactions.get(groupId);
+    const byPartition = open?.get(topic);
+    const producers = byPartition?.get(partition);
+    if (open === undefined || byPartition === undefined || producers === undefined) return;
+    const remaining = producerId === null ? PersistentSet.empty<number>() : producers.delete(producerId);
+    const partitions =
+      remaining.size === 0 ? byPartition.delete(partition) : byPartition.set(partition, remaining);
     const topics = partitions.size === 0 ? open.delete(topic) : open.set(topic, partitions);
-    setOrDelete(this.#open, groupId, topics);
+    setOrDelete(this.#openTransactions, groupId, topics);
   }
 
   /** Runs in O(groups). */
@@ -171,9 +172,9 @@ export class OffsetStore {
 function removeFrom(group: GroupOffsets, topic: string, partition: number): GroupOffsets {
   const partitions = group.get(topic);
   if (partitions === undefined) return group;
-  const without = partitions.delete(partition);
-  if (without === partitions) return group;
-  return without.size === 0 ? group.delete(topic) : group.set(topic, without);
+  const updated = partitions.delete(partition);
+  if (updated === partitions) return group;
+  return updated.size === 0 ? group.delete(topic) : group.set(topic, updated);
 }
 
 function setOrDelete<K extends string | number, V extends { readonly size: number }>(

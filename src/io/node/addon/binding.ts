@@ -10,7 +10,7 @@ export interface NetworkBinding {
    * `background` is 1, its sockets do not keep the process alive.
    */
   networkOpen(
-    turn: (frames: number, events: number, receivedBytes: number) => void,
+    onWakeup: (frames: number, events: number, receivedBytes: number) => void,
     shared: readonly unknown[],
     background: number,
   ): NativeHandle;

@@ -5,7 +5,7 @@ import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 interface Entry {
   readonly index: number;
   readonly cell: Float64Array;
-  users: number;
+  references: number;
   /** The native side's usage as of the last update. */
   usedBytes: number;
 }
@@ -14,7 +14,7 @@ interface Entry {
  * Tracks the receive budgets in use. Each has a shared cell in which the native side records its usage. A
  * budget may also be shared with another network.
  */
-export class Budgets {
+export class BudgetTable {
   readonly #cells: Float64Array[];
   readonly #register: (cell: Float64Array) => number;
   readonly #entries = new Map<ReceiveBudget, Entry>();
@@ -35,15 +35,15 @@ export class Budgets {
     if (entry === undefined) {
       const index = this.#free.pop() ?? this.#addCell();
       const cell = this.#cells[index] as Float64Array;
-      entry = { index, cell, users: 0, usedBytes: 0 };
+      entry = { index, cell, references: 0, usedBytes: 0 };
       this.#entries.set(budget, entry);
       cell[1] = 0;
-      cell[2] = budget.first === true ? 1 : 0;
+      cell[2] = budget.highPriority === true ? 1 : 0;
       cell[3] = budget.stallMs ?? DEFAULT_STALL_MS;
       cell[4] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
       this.#update(budget, entry);
     }
-    entry.users++;
+    entry.references++;
     return entry.index;
   }
 
@@ -58,7 +58,7 @@ export class Budgets {
     const entry = this.#entries.get(budget);
     assert(entry !== undefined, 'budget released more often than acquired');
     this.#update(budget, entry);
-    if (--entry.users > 0) return;
+    if (--entry.references > 0) return;
     budget.usedBytes -= entry.usedBytes;
     this.#entries.delete(budget);
     this.#free.push(entry.index);

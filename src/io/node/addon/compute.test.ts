@@ -32,7 +32,7 @@ test('hardware and table checksums match the standard test vectors', { skip }, (
 test('checksums match the portable implementation for all lengths and alignments', { skip }, () => {
   assert.ok(binding);
   const bytes = new Random(3).bytes(70_000);
-  const ends = [
+  const lengths = [
     ...Array.from({ length: 900 }, (_, i) => i),
     767,
     768,
@@ -43,7 +43,7 @@ test('checksums match the portable implementation for all lengths and alignments
     24_577,
     69_990,
   ];
-  for (const length of ends) {
+  for (const length of lengths) {
     for (const start of [0, 1, 7]) {
       const expected = portableCrc(bytes, start, start + length, 0xabcd1234);
       assert.equal(binding.crc32c(bytes, start, start + length, 0xabcd1234), expected, `${start}+${length}`);
@@ -60,10 +60,10 @@ test('a checksum can be continued from a seed', { skip }, () => {
   assert.ok(binding);
   const compute = new AddonCompute(binding);
   const bytes = new Random(4).bytes(50_000);
-  const whole = compute.crc32c(bytes, 0, bytes.length);
+  const expected = compute.crc32c(bytes, 0, bytes.length);
   for (const split of [0, 1, 40, 13_000, 49_999, 50_000]) {
     const first = compute.crc32c(bytes, 0, split);
-    assert.equal(compute.crc32c(bytes, split, bytes.length, first), whole, `split at ${split}`);
+    assert.equal(compute.crc32c(bytes, split, bytes.length, first), expected, `split at ${split}`);
   }
 });
 
@@ -87,12 +87,12 @@ test('rejects ranges outside the buffer', { skip }, () => {
 
 function varint(value: bigint): number[] {
   const bytes: number[] = [];
-  let left = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
-  while (left > 127n) {
-    bytes.push(Number(left & 127n) | 128);
-    left >>= 7n;
+  let remaining = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n));
+  while (remaining > 127n) {
+    bytes.push(Number(remaining & 127n) | 128);
+    remaining >>= 7n;
   }
-  bytes.push(Number(left));
+  bytes.push(Number(remaining));
   return bytes;
 }
 
@@ -172,19 +172,19 @@ test('well-formed records give the same result as the portable walk', { skip }, 
 test('corrupt records give the same result as the portable walk and cause no out-of-bounds reads', {
   skip,
 }, () => {
-  const damage = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 });
+  const corruptions = fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 });
   let corrupt = 0;
   fc.assert(
     fc.property(
       fc.array(record, { minLength: 1, maxLength: 5 }),
-      damage,
+      corruptions,
       fc.nat(),
       fc.integer({ min: -1, max: 2 }),
-      (records, changes, cut, more) => {
+      (records, changes, truncateBytes, countDelta) => {
         const bytes = encode(records);
-        for (const [at, value] of changes) bytes[at % bytes.length] = value;
-        const end = bytes.length - (changes.length === 0 ? cut % bytes.length : 0);
-        if (walkBoth(bytes, 0, end, records.length + more) === 'corrupt') corrupt++;
+        for (const [position, value] of changes) bytes[position % bytes.length] = value;
+        const end = bytes.length - (changes.length === 0 ? truncateBytes % bytes.length : 0);
+        if (walkBoth(bytes, 0, end, records.length + countDelta) === 'corrupt') corrupt++;
       },
     ),
     { numRuns: 2000 },
@@ -196,7 +196,8 @@ test('random bytes give the same result as the portable walk', { skip }, () => {
   const random = new Random(11);
   for (let i = 0; i < 3000; i++) {
     const bytes = random.bytes(random.between(0, 60));
-    for (let at = 0; at < bytes.length; at++) if (random.chance(0.6)) bytes[at] = random.below(30);
+    for (let position = 0; position < bytes.length; position++)
+      if (random.chance(0.6)) bytes[position] = random.below(30);
     walkBoth(bytes, random.below(bytes.length + 1), bytes.length, random.below(4));
   }
 });

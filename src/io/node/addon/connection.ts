@@ -3,7 +3,7 @@ import type { ConnectionId, ConnectionLimits, NetworkHandler, SendPart } from '.
 import { releaseParts, type SendQueue } from '../../send-queue.ts';
 
 /** Maximum capacity of the range array that a connection keeps once it is empty. */
-const KEPT_PLACES = 64;
+const MAX_IDLE_RANGE_CAPACITY = 64;
 
 /** A range that can be sent directly from a file descriptor. The leases of `NodeDisk` implement this. */
 export interface SendableRange extends FileRange {
@@ -37,8 +37,8 @@ export class Connection {
   /**
    * Bytes batched but not yet passed to the native side. Only valid for the flush numbered `batchedFlushId`.
    */
-  gatheredBytes = 0;
-  gatheredIn = -1;
+  batchedBytes = 0;
+  batchedFlushId = -1;
   /** Whether `send` has reported unsent bytes, so that the handler expects `onDrain`. */
   awaitsDrain = false;
   /**
@@ -51,19 +51,19 @@ export class Connection {
   /** A range that must be read in chunks, followed by the parts queued after it. Usually null. */
   queue: SendQueue | null = null;
   /** Whether the next read from `queue` is scheduled. */
-  feeding = false;
+  isFeedScheduled = false;
   closesAfterQueue = false;
   /**
    * Tries the next address of an outgoing connection after the current attempt fails with the given error
    * code.
    */
-  nextAttempt: ((problem: string) => void) | null = null;
+  nextAttempt: ((errorCode: string) => void) | null = null;
   /** Stops the timer of the current connection attempt and records its outcome. */
   endAttempt: ((isConnected: boolean) => void) | null = null;
   /** Revocation callback shared by the connection's ranges; created lazily. */
-  revoked: (() => void) | null = null;
+  onRangeRevoked: (() => void) | null = null;
   /** Sends and credits issued before the connection was established. */
-  early: { readonly parts: SendPart[]; credits: number } | null = null;
+  preConnect: { readonly parts: SendPart[]; credits: number } | null = null;
 
   constructor(id: ConnectionId, handler: NetworkHandler, limits: ConnectionLimits) {
     this.id = id;
@@ -78,7 +78,7 @@ export class Connection {
   }
 
   /** Releases the first `count` ranges, which have been sent. */
-  rangesDone(count: number): void {
+  releaseSentRanges(count: number): void {
     const ranges = this.#ranges;
     if (count === 0 || ranges === null) return;
     for (const end = this.#firstRange + count; this.#firstRange < end; this.#firstRange++) {
@@ -87,7 +87,7 @@ export class Connection {
     }
     if (this.#firstRange === this.#endRange) {
       // Do not hold on to a large array: the connection may go idle after a response with many partitions.
-      if (ranges.length > KEPT_PLACES) this.#ranges = null;
+      if (ranges.length > MAX_IDLE_RANGE_CAPACITY) this.#ranges = null;
       this.#firstRange = 0;
       this.#endRange = 0;
     } else if (this.#firstRange > 1024) {
@@ -98,12 +98,12 @@ export class Connection {
   }
 
   /** Releases all ranges and queued parts. Nothing can be sent afterward. */
-  drop(): void {
-    this.rangesDone(this.#endRange - this.#firstRange);
+  releaseAll(): void {
+    this.releaseSentRanges(this.#endRange - this.#firstRange);
     this.queue?.close();
     this.queue = null;
-    if (this.early !== null) releaseParts(this.early.parts);
-    this.early = null;
+    if (this.preConnect !== null) releaseParts(this.preConnect.parts);
+    this.preConnect = null;
     this.unsentBytes = 0;
     this.awaitsDrain = false;
   }

@@ -1,23 +1,23 @@
 /** Parses the directory listings produced by `native/listing.c`. */
-import type { DirectoryEntry, ListedDirectories } from '../../disk.ts';
+import type { DirectoryEntry, SubdirectoryListing } from '../../disk.ts';
 
 /** Entry kinds, in the order used by native/listing.c. */
 const KINDS = ['file', 'directory', 'other'] as const;
-const ENTRY_PARTS = 4;
+const FIELDS_PER_ENTRY = 4;
 
 /**
  * Parses the listing of one directory: its name (ignored here), then the name, kind, size and modification
  * time of each entry. Fields are separated by `/`, which cannot occur in a file name.
  */
-export function entriesIn(text: string): DirectoryEntry[] {
-  const parts = text.split('/');
+export function parseDirectoryListing(text: string): DirectoryEntry[] {
+  const fields = text.split('/');
   const entries: DirectoryEntry[] = [];
-  for (let at = 1; at < parts.length; at += ENTRY_PARTS) {
+  for (let offset = 1; offset < fields.length; offset += FIELDS_PER_ENTRY) {
     entries.push({
-      name: parts[at] as string,
-      kind: KINDS[Number(parts[at + 1])] as DirectoryEntry['kind'],
-      sizeBytes: Number(parts[at + 2]),
-      modifiedMs: Number(parts[at + 3]),
+      name: fields[offset] as string,
+      kind: KINDS[Number(fields[offset + 1])] as DirectoryEntry['kind'],
+      sizeBytes: Number(fields[offset + 2]),
+      modifiedMs: Number(fields[offset + 3]),
     });
   }
   return entries;
@@ -26,15 +26,19 @@ export function entriesIn(text: string): DirectoryEntry[] {
 /**
  * Parses a sequence of NUL-terminated directory listings. Each listing is only parsed when it is looked up.
  */
-export function directoriesIn(text: string): ListedDirectories {
-  const texts = new Map<string, string>();
-  for (let at = 0, end = text.indexOf('\0'); end >= 0; at = end + 1, end = text.indexOf('\0', at)) {
-    const one = text.slice(at, end);
-    const nameEnd = one.indexOf('/');
-    texts.set(nameEnd < 0 ? one : one.slice(0, nameEnd), one);
+export function parseSubdirectoryListing(text: string): SubdirectoryListing {
+  const listings = new Map<string, string>();
+  for (
+    let offset = 0, end = text.indexOf('\0');
+    end >= 0;
+    offset = end + 1, end = text.indexOf('\0', offset)
+  ) {
+    const listing = text.slice(offset, end);
+    const nameEnd = listing.indexOf('/');
+    listings.set(nameEnd < 0 ? listing : listing.slice(0, nameEnd), listing);
   }
   return (name) => {
-    const one = texts.get(name);
-    return one === undefined ? null : entriesIn(one);
+    const listing = listings.get(name);
+    return listing === undefined ? null : parseDirectoryListing(listing);
   };
 }

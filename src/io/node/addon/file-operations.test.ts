@@ -5,14 +5,14 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import type { ListedDirectories } from '../../disk.ts';
+import type { SubdirectoryListing } from '../../disk.ts';
 import { AddonFileOperations } from './file-operations.ts';
-import { addonOrSkip, pattern, until } from './network-fixture.ts';
+import { addonOrSkip, pattern, waitUntil } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
 /** Creates file operations and a temporary directory, both cleaned up after the test. */
-function prepared(t: TestContext): { operations: AddonFileOperations; root: string } {
+function setUp(t: TestContext): { operations: AddonFileOperations; root: string } {
   assert.ok(binding);
   const operations = new AddonFileOperations(binding);
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-files-'));
@@ -43,7 +43,7 @@ function write(
 test('small writes run inline and large writes on a thread, and both reach the file', {
   skip,
 }, async (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const descriptor = operations.open(`${root}/file`, 'create');
   const small = [pattern(10, 1), pattern(4000, 2)];
   const large = [pattern(1_500_000, 3), pattern(700_000, 4)];
@@ -59,7 +59,7 @@ test('small writes run inline and large writes on a thread, and both reach the f
 });
 
 test('inline and threaded operations report errors by errno name', { skip }, async (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const code = (call: () => unknown): string => {
     try {
       call();
@@ -86,26 +86,26 @@ test('inline and threaded operations report errors by errno name', { skip }, asy
     'EEXIST',
   );
   operations.close(file);
-  const reading = operations.open(`${root}/file`, 'read');
+  const readOnly = operations.open(`${root}/file`, 'read');
   assert.equal(
-    code(() => operations.writeNow(reading, Buffer.from('x'), 0)),
+    code(() => operations.writeSync(readOnly, Buffer.from('x'), 0)),
     'EBADF',
   );
   assert.equal(
-    code(() => operations.truncate(reading, 5)),
+    code(() => operations.truncate(readOnly, 5)),
     'EINVAL',
   );
-  assert.equal((await write(operations, reading, [Buffer.from('x')], 0)).code, 'EBADF');
-  assert.equal((await write(operations, reading, [pattern(2_000_000)], 0)).code, 'EBADF');
+  assert.equal((await write(operations, readOnly, [Buffer.from('x')], 0)).code, 'EBADF');
+  assert.equal((await write(operations, readOnly, [pattern(2_000_000)], 0)).code, 'EBADF');
   assert.equal(await new Promise((done) => operations.sync(9999, 0, done)), 'EBADF');
-  operations.close(reading);
+  operations.close(readOnly);
 });
 
 test('a lane with slow writes switches to its thread without affecting other lanes', { skip }, async () => {
   assert.ok(binding);
   const real = binding;
   let slow = true;
-  const late: string[] = [];
+  const threadedWrites: string[] = [];
   const operations = new AddonFileOperations({
     ...real,
     fileWrite: (_, data) => {
@@ -115,52 +115,52 @@ test('a lane with slow writes switches to its thread without affecting other lan
     fileThreadsOpen: () => ({}) as ReturnType<typeof real.fileThreadsOpen>,
     fileThreadsClose: () => {},
     fileWriteLater: (_, lane) => {
-      late.push(`lane ${lane}`);
+      threadedWrites.push(`lane ${lane}`);
       return 0;
     },
   });
-  const ask = (lane: number): void => operations.write(0, [Buffer.from('x')], 0, lane, () => {});
-  ask(0);
+  const writeToLane = (lane: number): void => operations.write(0, [Buffer.from('x')], 0, lane, () => {});
+  writeToLane(0);
   slow = false;
-  ask(0);
-  assert.deepEqual(late, [], 'a single slow write is ignored');
+  writeToLane(0);
+  assert.deepEqual(threadedWrites, [], 'a single slow write is ignored');
   slow = true;
-  ask(0);
+  writeToLane(0);
   slow = false;
-  ask(1);
-  assert.deepEqual(late, []);
-  ask(0);
-  ask(0);
-  assert.deepEqual(late, ['lane 0', 'lane 0']);
+  writeToLane(1);
+  assert.deepEqual(threadedWrites, []);
+  writeToLane(0);
+  writeToLane(0);
+  assert.deepEqual(threadedWrites, ['lane 0', 'lane 0']);
 });
 
 test('concurrent syncs of many files each complete once', {
   skip,
 }, async (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const descriptors = Array.from({ length: 20 }, (_, i) => operations.open(`${root}/${i}`, 'create'));
-  const ended: number[] = [];
-  const asked: number[] = [];
+  const completed: number[] = [];
+  const submitted: number[] = [];
   for (let round = 0; round < 30; round++) {
     for (const [i, descriptor] of descriptors.entries()) {
       const id = round * 100 + i;
-      asked.push(id);
+      submitted.push(id);
       operations.sync(descriptor, 0, (code) => {
         assert.equal(code, null);
-        ended.push(id);
+        completed.push(id);
       });
     }
   }
-  await until(() => ended.length === asked.length, 'all syncs to complete');
+  await waitUntil(() => completed.length === submitted.length, 'all syncs to complete');
   assert.deepEqual(
-    ended.toSorted((a, b) => a - b),
-    asked,
+    completed.toSorted((a, b) => a - b),
+    submitted,
   );
   for (const descriptor of descriptors) operations.close(descriptor);
 });
 
 test('supports arbitrary characters in paths', { skip }, (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const name = 'Öde Spule 🧵 "x"';
   operations.close(operations.open(`${root}/${name}`, 'create'));
   assert.deepEqual(fs.readdirSync(root), [name]);
@@ -194,33 +194,35 @@ test('listing does not follow symlinks to directories, and survives a callback t
 test('a subdirectory listing omits directories beyond its size limit', {
   skip,
 }, async (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const names = Array.from({ length: 20 }, (_, i) => `topic-${i}`);
   for (const name of names) {
     fs.mkdirSync(`${root}/${name}`);
     fs.writeFileSync(`${root}/${name}/${'0'.repeat(20)}.log`, name);
   }
-  const listed = async (maxBytes?: number): Promise<number> => {
-    const found = await new Promise<ListedDirectories>((done) => operations.listInside(root, done, maxBytes));
+  const countListed = async (maxBytes?: number): Promise<number> => {
+    const listing = await new Promise<SubdirectoryListing>((done) =>
+      operations.listSubdirectories(root, done, maxBytes),
+    );
     assert.deepEqual(
-      found('')
+      listing('')
         ?.map(({ name }) => name)
         .sort(),
       names.toSorted(),
       'the parent directory is listed in full',
     );
-    const known = names.filter((name) => found(name) !== null);
-    for (const name of known) assert.deepEqual(found(name), operations.list(`${root}/${name}`));
+    const known = names.filter((name) => listing(name) !== null);
+    for (const name of known) assert.deepEqual(listing(name), operations.list(`${root}/${name}`));
     return known.length;
   };
-  assert.equal(await listed(), names.length);
-  const some = await listed(200);
-  assert.ok(some > 1 && some < names.length, `${some} directories were listed`);
-  assert.equal(await listed(0), 1);
+  assert.equal(await countListed(), names.length);
+  const partialCount = await countListed(200);
+  assert.ok(partialCount > 1 && partialCount < names.length, `${partialCount} directories were listed`);
+  assert.equal(await countListed(0), 1);
 });
 
 test('a lock is released when its process is killed', { skip }, async (t) => {
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const path = `${root}/.lock`;
   const script = `
     import { loadAddon } from ${JSON.stringify(join(import.meta.dirname, 'loader.ts'))};
@@ -245,9 +247,9 @@ test('a lock is released when its process is killed', { skip }, async (t) => {
 
 test('detects page cache residency both with and without cachestat', { skip }, (t) => {
   assert.ok(binding);
-  const { operations, root } = prepared(t);
+  const { operations, root } = setUp(t);
   const descriptor = operations.open(`${root}/file`, 'create');
-  operations.writeNow(descriptor, pattern(3_000_000), 0);
+  operations.writeSync(descriptor, pattern(3_000_000), 0);
   for (const probe of [false, true]) {
     assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, probe), 1, 'freshly written data is cached');
     assert.equal(binding.fileWarmth(descriptor, 5, 0, probe), 1, 'an empty range always counts as cached');
@@ -257,8 +259,8 @@ test('detects page cache residency both with and without cachestat', { skip }, (
   // Independent measurement of page cache residency; NaN if fincore is unavailable.
   const residentBytes = () => {
     const args = ['--bytes', '--noheadings', '--output', 'RES', `${root}/file`];
-    const witness = spawnSync('fincore', args, { encoding: 'utf8' });
-    return witness.status === 0 ? Number(witness.stdout) : Number.NaN;
+    const fincore = spawnSync('fincore', args, { encoding: 'utf8' });
+    return fincore.status === 0 ? Number(fincore.stdout) : Number.NaN;
   };
   if (residentBytes() === 0) {
     assert.equal(binding.fileWarmth(descriptor, 0, 3_000_000, false), 0);

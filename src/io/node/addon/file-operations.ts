@@ -1,9 +1,9 @@
-import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
+import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 import type { FileLock, FileOperations } from '../file-operations.ts';
 import { monotonicMs } from '../monotonic.ts';
 import { JobQueue } from '../job-queue.ts';
 import type { FilesBinding, NativeHandle } from './binding.ts';
-import { directoriesIn, entriesIn } from './directory-text.ts';
+import { parseSubdirectoryListing, parseDirectoryListing } from './directory-text.ts';
 import { errorName, systemError } from './system-error.ts';
 
 /** Values of `enum file_mode`. */
@@ -20,7 +20,7 @@ const RESULT_FIELDS = 3;
  * Larger writes always go to the lane's thread, because copying them would block the event loop for over a
  * millisecond.
  */
-const INLINE_BYTES = 1 << 20;
+const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
  * Two writes this slow within `SLOW_LANE_MS` indicate that the kernel is throttling writers. A single one may
  * be noise.
@@ -39,10 +39,10 @@ const SYNC_THREADS = 8;
  * Approximate size limit of one `listSubdirectories` result, enough for hundreds of thousands of files.
  * Directories beyond it are listed on demand.
  */
-const MAX_LISTED_BYTES = 32 << 20;
+const MAX_LISTING_BYTES = 32 << 20;
 
 /** A job running on a worker thread. Keeps the buffers of a write alive while the thread reads them. */
-interface Pending {
+interface PendingJob {
   readonly parts: readonly Buffer[] | null;
   readonly done: (code: string | null, writtenBytes: number) => void;
   readonly lane: number;
@@ -60,7 +60,7 @@ export class AddonFileOperations implements FileOperations {
    * Indexed by job ID; IDs are reused. A Map that is filled and emptied for every write would keep its old
    * hash tables, and the buffers they reference, alive until the next major GC.
    */
-  readonly #pending: (Pending | null)[] = [];
+  readonly #pending: (PendingJob | null)[] = [];
   readonly #freeIds: number[] = [];
   /** Per lane: the time until which writes go to the worker thread, and the time of the last slow write. */
   readonly #slowUntilMs: number[] = [];
@@ -74,7 +74,7 @@ export class AddonFileOperations implements FileOperations {
   }
 
   open(path: string, mode: OpenMode): number {
-    return checked(this.#binding.fileOpen(path, MODES[mode]), 'open');
+    return checkResult(this.#binding.fileOpen(path, MODES[mode]), 'open');
   }
 
   close(descriptor: number): void {
@@ -89,25 +89,25 @@ export class AddonFileOperations implements FileOperations {
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
     const startedMs = monotonicMs();
-    if (startedMs < (this.#slowUntilMs[lane] ?? 0) || totalBytes(parts) > INLINE_BYTES) {
-      const id = this.#begin({ parts, done, lane });
-      const error = this.#binding.fileWriteLater(this.#open(), lane, descriptor, parts, position, id);
+    if (startedMs < (this.#slowUntilMs[lane] ?? 0) || totalBytes(parts) > MAX_INLINE_WRITE_BYTES) {
+      const id = this.#addPending({ parts, done, lane });
+      const error = this.#binding.fileWriteLater(this.#threadPool(), lane, descriptor, parts, position, id);
       if (error < 0) this.#complete(id, error, 0);
       return;
     }
-    const only = parts.length === 1 ? parts[0] : undefined;
+    const singlePart = parts.length === 1 ? parts[0] : undefined;
     const written =
-      only === undefined
+      singlePart === undefined
         ? this.#binding.fileWriteParts(descriptor, parts, position)
-        : this.#binding.fileWrite(descriptor, only, 0, position);
-    this.#noteWrite(lane, monotonicMs() - startedMs);
+        : this.#binding.fileWrite(descriptor, singlePart, 0, position);
+    this.#recordWriteDuration(lane, monotonicMs() - startedMs);
     if (written < 0) done(errorName(written), 0);
     else done(null, written);
   }
 
-  writeNow(descriptor: number, data: Buffer, position: number): void {
-    for (let at = 0; at < data.length; ) {
-      at += checked(this.#binding.fileWrite(descriptor, data, at, position + at), 'write');
+  writeSync(descriptor: number, data: Buffer, position: number): void {
+    for (let offset = 0; offset < data.length; ) {
+      offset += checkResult(this.#binding.fileWrite(descriptor, data, offset, position + offset), 'write');
     }
   }
 
@@ -118,7 +118,10 @@ export class AddonFileOperations implements FileOperations {
     lengthBytes: number,
     position: number,
   ): number {
-    return checked(this.#binding.fileRead(descriptor, target, targetStart, lengthBytes, position), 'read');
+    return checkResult(
+      this.#binding.fileRead(descriptor, target, targetStart, lengthBytes, position),
+      'read',
+    );
   }
 
   readCached(
@@ -129,23 +132,36 @@ export class AddonFileOperations implements FileOperations {
     position: number,
   ): number {
     const read = this.#binding.fileReadCached(descriptor, target, targetStart, lengthBytes, position);
-    return read < 0 && errorName(read) === 'EAGAIN' ? -1 : checked(read, 'read');
+    return read < 0 && errorName(read) === 'EAGAIN' ? -1 : checkResult(read, 'read');
   }
 
   warm(descriptor: number, position: number, lengthBytes: number, lane: number, done: () => void): void {
-    const id = this.#begin({ parts: null, done, lane });
-    const error = this.#binding.fileWarmLater(this.#open(), lane, descriptor, position, lengthBytes, id);
+    const id = this.#addPending({ parts: null, done, lane });
+    const error = this.#binding.fileWarmLater(
+      this.#threadPool(),
+      lane,
+      descriptor,
+      position,
+      lengthBytes,
+      id,
+    );
     if (error < 0) this.#complete(id, error, 0);
   }
 
   list(path: string): DirectoryEntry[] {
     const text = this.#binding.fileList(path);
     if (typeof text === 'number') throw systemError(text, 'opendir');
-    return entriesIn(text);
+    return parseDirectoryListing(text);
   }
 
-  listInside(path: string, done: (found: ListedDirectories) => void, maxBytes = MAX_LISTED_BYTES): void {
-    const error = this.#binding.fileListInside(path, maxBytes, (text) => done(directoriesIn(text)));
+  listSubdirectories(
+    path: string,
+    done: (listing: SubdirectoryListing) => void,
+    maxBytes = MAX_LISTING_BYTES,
+  ): void {
+    const error = this.#binding.fileListInside(path, maxBytes, (text) =>
+      done(parseSubdirectoryListing(text)),
+    );
     if (error < 0) done(() => null);
   }
 
@@ -153,20 +169,25 @@ export class AddonFileOperations implements FileOperations {
     this.#binding.fileReserve(count);
   }
 
-  noReadAhead(descriptor: number): void {
+  disableReadAhead(descriptor: number): void {
     this.#binding.fileNoReadAhead(descriptor);
   }
 
   truncate(descriptor: number, sizeBytes: number): void {
-    checked(this.#binding.fileTruncate(descriptor, sizeBytes), 'truncate');
+    checkResult(this.#binding.fileTruncate(descriptor, sizeBytes), 'truncate');
   }
 
   sync(descriptor: number, lane: number, done: (code: string | null) => void): void {
     const queue = (this.#syncs[lane] ??= new JobQueue(SYNC_THREADS));
-    queue.run((slot, ended) => {
-      const id = this.#begin({ parts: null, done: ended, lane });
+    queue.run((slot, onSynced) => {
+      const id = this.#addPending({ parts: null, done: onSynced, lane });
       // Native lanes have one sync thread each.
-      const error = this.#binding.fileSyncLater(this.#open(), lane * SYNC_THREADS + slot, descriptor, id);
+      const error = this.#binding.fileSyncLater(
+        this.#threadPool(),
+        lane * SYNC_THREADS + slot,
+        descriptor,
+        id,
+      );
       if (error < 0) this.#complete(id, error, 0);
     }, done);
   }
@@ -174,7 +195,7 @@ export class AddonFileOperations implements FileOperations {
   lock(path: string): FileLock | null {
     const descriptor = this.#binding.fileLock(path);
     if (descriptor < 0 && errorName(descriptor) === 'EAGAIN') return null;
-    checked(descriptor, 'lock');
+    checkResult(descriptor, 'lock');
     return { release: () => this.#binding.fileClose(descriptor) };
   }
 
@@ -183,39 +204,39 @@ export class AddonFileOperations implements FileOperations {
     this.#threads = null;
   }
 
-  #open(): NativeHandle {
-    this.#threads ??= this.#binding.fileThreadsOpen(this.#completed, this.#results);
+  #threadPool(): NativeHandle {
+    this.#threads ??= this.#binding.fileThreadsOpen(this.#onJobsCompleted, this.#results);
     return this.#threads;
   }
 
-  #begin(pending: Pending): number {
+  #addPending(pending: PendingJob): number {
     const id = this.#freeIds.pop() ?? this.#pending.length;
     this.#pending[id] = pending;
     return id;
   }
 
   /** Called by the native side with finished jobs, in completion order. */
-  readonly #completed = (rows: number): void => {
+  readonly #onJobsCompleted = (rows: number): void => {
     // The native side reuses the result table only after this function returns, so callbacks may safely
     // submit more work.
     for (let row = 0; row < rows; row++) {
-      const at = row * RESULT_FIELDS;
-      const [id = 0, result = 0, tookMs = 0] = this.#results.subarray(at, at + RESULT_FIELDS);
-      this.#complete(id, result, tookMs);
+      const offset = row * RESULT_FIELDS;
+      const [id = 0, result = 0, durationMs = 0] = this.#results.subarray(offset, offset + RESULT_FIELDS);
+      this.#complete(id, result, durationMs);
     }
   };
 
-  #complete(id: number, result: number, tookMs: number): void {
-    const { done, lane } = this.#pending[id] as Pending;
+  #complete(id: number, result: number, durationMs: number): void {
+    const { done, lane } = this.#pending[id] as PendingJob;
     this.#pending[id] = null;
     this.#freeIds.push(id);
-    this.#noteWrite(lane, tookMs);
+    this.#recordWriteDuration(lane, durationMs);
     if (result < 0) done(errorName(result), 0);
     else done(null, result);
   }
 
-  #noteWrite(lane: number, tookMs: number): void {
-    if (tookMs < SLOW_WRITE_MS) return;
+  #recordWriteDuration(lane: number, durationMs: number): void {
+    if (durationMs < SLOW_WRITE_MS) return;
     const nowMs = monotonicMs();
     if (nowMs - (this.#lastSlowMs[lane] ?? -Infinity) < SLOW_LANE_MS)
       this.#slowUntilMs[lane] = nowMs + SLOW_LANE_MS;
@@ -224,8 +245,8 @@ export class AddonFileOperations implements FileOperations {
 }
 
 /** Returns `result`, or throws an error with the errno name as its `code` if `result` is negative. */
-function checked(result: number, call: string): number {
-  if (result < 0) throw systemError(result, call);
+function checkResult(result: number, syscall: string): number {
+  if (result < 0) throw systemError(result, syscall);
   return result;
 }
 

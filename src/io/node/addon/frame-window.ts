@@ -1,6 +1,6 @@
 import type { ConnectionId, FrameTable } from '../../network.ts';
 import type { Connection } from './connection.ts';
-import type { FrameCopies } from './frame-copies.ts';
+import type { FrameCopyPool } from './frame-copies.ts';
 import { FRAME_FIELDS, type SharedMemory } from './layout.ts';
 
 /**
@@ -10,14 +10,14 @@ import { FRAME_FIELDS, type SharedMemory } from './layout.ts';
 export class FrameWindow implements FrameTable {
   readonly #memory: SharedMemory;
   readonly #slots: readonly (Connection | undefined)[];
-  readonly #copies: FrameCopies;
+  readonly #copies: FrameCopyPool;
   #first = 0;
   #count = 0;
   /** Retained buffers, by row. */
   readonly #retained: (Buffer | undefined)[] = [];
   #anyRetained = false;
 
-  constructor(memory: SharedMemory, slots: readonly (Connection | undefined)[], copies: FrameCopies) {
+  constructor(memory: SharedMemory, slots: readonly (Connection | undefined)[], copies: FrameCopyPool) {
     this.#memory = memory;
     this.#slots = slots;
     this.#copies = copies;
@@ -42,8 +42,8 @@ export class FrameWindow implements FrameTable {
   buffer(i: number): Buffer {
     const retained = this.#retainedAt(i);
     if (retained !== undefined) return retained;
-    const place = this.#field(i, 1);
-    return place === 0 ? this.#memory.receive : (this.#memory.pool[place - 1] as Buffer);
+    const bufferId = this.#field(i, 1);
+    return bufferId === 0 ? this.#memory.receive : (this.#memory.pool[bufferId - 1] as Buffer);
   }
 
   start(i: number): number {
@@ -55,15 +55,15 @@ export class FrameWindow implements FrameTable {
   }
 
   retain(i: number): Buffer {
-    const before = this.#retainedAt(i);
-    if (before !== undefined) return before;
+    const existing = this.#retainedAt(i);
+    if (existing !== undefined) return existing;
     const start = this.#field(i, 2);
     const end = this.#field(i, 3);
-    const place = this.#field(i, 1);
+    const bufferId = this.#field(i, 1);
     const buffer =
-      place === 0
+      bufferId === 0
         ? this.#copies.copy(this.#memory.receive, start, end)
-        : this.#take(i, place).subarray(start, end);
+        : this.#detachBuffer(i, bufferId).subarray(start, end);
     this.#retained[i] = buffer;
     this.#anyRetained = true;
     return buffer;
@@ -72,10 +72,10 @@ export class FrameWindow implements FrameTable {
   /**
    * Removes a large frame's buffer from the pool and negates the row's buffer ID to inform the native side.
    */
-  #take(i: number, place: number): Buffer {
-    const buffer = this.#memory.pool[place - 1] as Buffer;
-    this.#memory.pool[place - 1] = undefined;
-    this.#memory.frames[(this.#first + i) * FRAME_FIELDS + 1] = -place;
+  #detachBuffer(i: number, bufferId: number): Buffer {
+    const buffer = this.#memory.pool[bufferId - 1] as Buffer;
+    this.#memory.pool[bufferId - 1] = undefined;
+    this.#memory.frames[(this.#first + i) * FRAME_FIELDS + 1] = -bufferId;
     return buffer;
   }
 

@@ -1,14 +1,14 @@
 /** Runs callbacks in FIFO order in a later event loop iteration. */
-export class Later {
-  #calls: (() => void)[] = [];
+export class DeferredQueue {
+  #callbacks: (() => void)[] = [];
 
-  call(callback: () => void): void {
-    if (this.#calls.push(callback) === 1) setImmediate(this.#run);
+  defer(callback: () => void): void {
+    if (this.#callbacks.push(callback) === 1) setImmediate(this.#run);
   }
 
   readonly #run = (): void => {
-    const calls = this.#calls;
-    this.#calls = [];
-    for (const call of calls) call();
+    const callbacks = this.#callbacks;
+    this.#callbacks = [];
+    for (const defer of callbacks) defer();
   };
 }

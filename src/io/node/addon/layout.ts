@@ -35,13 +35,13 @@ export const OPERATION_FIELDS = 4;
 /** Send part fields: kind and three values. */
 export const PART_FIELDS = 4;
 
-export const Event = { ACCEPTED: 0, CONNECTED: 1, PROGRESS: 2, CLOSED: 3, SHORTAGE: 4 } as const;
-export const Operation = { CREDITS: 0, CLOSE: 1, SEND: 2, FAVOUR: 3 } as const;
+export const Event = { ACCEPTED: 0, CONNECTED: 1, PROGRESS: 2, CLOSED: 3, ACCEPT_FAILED: 4 } as const;
+export const Operation = { CREDITS: 0, CLOSE: 1, SEND: 2, PRIORITIZE: 3 } as const;
 /**
  * `DRAIN` closes after sending queued data and `NOW` immediately. `RANGE` closes immediately because a file
  * range cannot be sent.
  */
-export const CloseHow = { DRAIN: 0, NOW: 1, RANGE: 2 } as const;
+export const CloseMode = { DRAIN: 0, NOW: 1, RANGE: 2 } as const;
 /** A send part is stored in the arena, in a buffer in `SharedMemory.parts`, or in a file range. */
 export const Part = { ARENA: 0, BUFFER: 1, RANGE: 2 } as const;
 

@@ -8,14 +8,14 @@ import { addonOrSkip } from './network-fixture.ts';
 
 const { skip } = addonOrSkip();
 
-type Built = { readonly path?: string; readonly reason?: string };
-type BuildAddon = (options: { root: string; log: (line: string) => void }) => Promise<Built>;
+type BuildResult = { readonly path?: string; readonly reason?: string };
+type BuildAddon = (options: { root: string; log: (line: string) => void }) => Promise<BuildResult>;
 /** Plain JavaScript, because it must run on Node versions without type stripping. */
 const BUILD_SCRIPT = join(import.meta.dirname, '../../../../tools/build-addon.mjs');
 const { buildAddon } = (await import(BUILD_SCRIPT)) as { buildAddon: BuildAddon };
 
 /** Loads the addon in a child process with the given `ODRADEK_ADDON` value. */
-function loadedWith(setting: string): { path: string | null; reason: string | null } {
+function loadInChild(setting: string): { path: string | null; reason: string | null } {
   const script = `
     import { loadAddon } from ${JSON.stringify(join(import.meta.dirname, 'loader.ts'))};
     const { path, reason } = loadAddon();
@@ -28,19 +28,19 @@ function loadedWith(setting: string): { path: string | null; reason: string | nu
 }
 
 test('the addon can be disabled, and load failures are reported', () => {
-  assert.deepEqual(loadedWith('off'), { path: null, reason: 'disabled by ODRADEK_ADDON=off' });
-  assert.match(loadedWith('/nowhere/addon.node').reason ?? '', /^cannot load \/nowhere\/addon\.node: /);
-  assert.match(loadedWith(import.meta.filename).reason ?? '', /^cannot load .*: /);
+  assert.deepEqual(loadInChild('off'), { path: null, reason: 'disabled by ODRADEK_ADDON=off' });
+  assert.match(loadInChild('/nowhere/addon.node').reason ?? '', /^cannot load \/nowhere\/addon\.node: /);
+  assert.match(loadInChild(import.meta.filename).reason ?? '', /^cannot load .*: /);
 });
 
 test('finds the addon in a checkout', { skip }, () => {
-  const { path, reason } = loadedWith('on');
+  const { path, reason } = loadInChild('on');
   assert.equal(reason, null);
   assert.match(path ?? '', /odradek-\w+-\w+\.node$/);
 });
 
 /** Creates a checkout with a minimal addon. */
-function checkout(source: string): string {
+function createCheckout(source: string): string {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-build-'));
   fs.mkdirSync(join(root, 'native'));
   fs.symlinkSync(join(import.meta.dirname, '../../../../node_modules'), join(root, 'node_modules'));
@@ -49,37 +49,40 @@ function checkout(source: string): string {
 }
 
 /** Builds with `CC` set to the given compiler. */
-async function buildWith(root: string, compiler: string | undefined): Promise<Built & { log: string[] }> {
-  const before = process.env['CC'];
+async function buildWith(
+  root: string,
+  compiler: string | undefined,
+): Promise<BuildResult & { log: string[] }> {
+  const originalCompiler = process.env['CC'];
   const log: string[] = [];
   if (compiler === undefined) delete process.env['CC'];
   else process.env['CC'] = compiler;
   const built = await buildAddon({ root, log: (line) => void log.push(line) });
-  if (before === undefined) delete process.env['CC'];
-  else process.env['CC'] = before;
+  if (originalCompiler === undefined) delete process.env['CC'];
+  else process.env['CC'] = originalCompiler;
   return { ...built, log };
 }
 
 test('rebuilds only when the sources change, and reports why a build failed', { skip }, async (t) => {
-  const root = checkout('int answer(void) { return 42; }\n');
+  const root = createCheckout('int answer(void) { return 42; }\n');
   t.after(() => fs.rmSync(root, { recursive: true }));
   const first = await buildWith(root, undefined);
   assert.ok(first.path !== undefined, first.reason ?? '');
   const built = fs.statSync(first.path).mtimeMs;
-  const again = await buildWith(root, '/nowhere/cc');
-  assert.equal(again.path, first.path, 'nothing is recompiled');
+  const second = await buildWith(root, '/nowhere/cc');
+  assert.equal(second.path, first.path, 'nothing is recompiled');
   assert.equal(fs.statSync(first.path).mtimeMs, built);
   fs.appendFileSync(join(root, 'native/module.c'), 'int broken(\n');
   const broken = await buildWith(root, undefined);
   assert.match(broken.reason ?? '', /failed:[^]*module\.c/);
   assert.equal(broken.log.length, 1, 'the failure is logged once');
   assert.ok(!fs.existsSync(first.path), 'the stale binary is removed');
-  const none = await buildWith(root, '/nowhere/cc');
-  assert.match(none.reason ?? '', /^\/nowhere\/cc: not found$/);
+  const withoutCompiler = await buildWith(root, '/nowhere/cc');
+  assert.match(withoutCompiler.reason ?? '', /^\/nowhere\/cc: not found$/);
 });
 
 test('reports a reason when the Node headers are missing', async (t) => {
-  const root = checkout('');
+  const root = createCheckout('');
   t.after(() => fs.rmSync(root, { recursive: true }));
   fs.rmSync(join(root, 'node_modules'));
   const { reason } = await buildWith(root, undefined);

@@ -14,7 +14,7 @@ const BINARY = `odradek-${process.platform}-${process.arch}.node`;
  * Number of directories to search for the binary, walking up from this file. In a checkout, `.build/` is four
  * levels up.
  */
-const LEVELS = 5;
+const SEARCH_DEPTH = 5;
 
 let loaded: LoadedAddon | undefined;
 
@@ -28,26 +28,26 @@ export function loadAddon(): LoadedAddon {
 }
 
 function load(setting: string): LoadedAddon {
-  if (setting === 'off') return missing('disabled by ODRADEK_ADDON=off');
-  const path = setting === 'on' || setting === '' ? find() : setting;
-  if (path === null) return missing(`${BINARY} was not found next to the program`);
+  if (setting === 'off') return unavailable('disabled by ODRADEK_ADDON=off');
+  const path = setting === 'on' || setting === '' ? findBinary() : setting;
+  if (path === null) return unavailable(`${BINARY} was not found next to the program`);
   const module = { exports: {} };
   try {
     process.dlopen(module, path, constants.dlopen.RTLD_NOW);
   } catch (error) {
-    return missing(`cannot load ${path}: ${(error as Error).message}`);
+    return unavailable(`cannot load ${path}: ${(error as Error).message}`);
   }
   return { binding: module.exports as AddonBinding, path, reason: null };
 }
 
-function missing(reason: string): LoadedAddon {
+function unavailable(reason: string): LoadedAddon {
   return { binding: null, path: null, reason };
 }
 
-function find(): string | null {
-  let folder = import.meta.dirname;
-  for (let level = 0; level < LEVELS; level++, folder = dirname(folder)) {
-    for (const path of [join(folder, BINARY), join(folder, '.build', BINARY)])
+function findBinary(): string | null {
+  let directory = import.meta.dirname;
+  for (let level = 0; level < SEARCH_DEPTH; level++, directory = dirname(directory)) {
+    for (const path of [join(directory, BINARY), join(directory, '.build', BINARY)])
       if (existsSync(path)) return path;
   }
   return null;

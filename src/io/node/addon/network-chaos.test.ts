@@ -11,7 +11,7 @@ import { NodeDisk } from '../node-disk.ts';
 import type { NodeFile } from '../node-file.ts';
 import { AddonFileOperations } from './file-operations.ts';
 import type { AddonNetwork } from './network.ts';
-import { addonOrSkip, framed, listening, pattern, type Recorder, until } from './network-fixture.ts';
+import { addonOrSkip, framed, startServer, pattern, type Recorder, waitUntil } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -21,7 +21,7 @@ const CLIENTS = 30;
 const CONTENT = pattern(2_000_000, 8);
 
 /** The server's record of one connection. */
-interface Sent {
+interface ConnectionLog {
   readonly bytes: Buffer[];
   readonly frames: Buffer[];
   closed: string | null;
@@ -32,7 +32,7 @@ interface Sent {
  * occasionally closes.
  */
 class Server {
-  readonly sent = new Map<ConnectionId, Sent>();
+  readonly sent = new Map<ConnectionId, ConnectionLog>();
   readonly #random: Random;
   readonly #network: AddonNetwork;
   readonly #file: NodeFile;
@@ -43,8 +43,8 @@ class Server {
     this.#random = random;
     this.#network = network;
     this.#file = file;
-    recorder.onOpen = (connection) => this.#opened(connection);
-    recorder.onFrames = (frames) => this.#frames(frames);
+    recorder.onOpen = (connection) => this.#onOpen(connection);
+    recorder.onFrames = (frames) => this.#onFrames(frames);
     recorder.onClose = (connection, reason) => {
       const sent = this.sent.get(connection);
       assert.ok(sent !== undefined && sent.closed === null, 'onClose is called once, after onOpen');
@@ -52,36 +52,36 @@ class Server {
     };
   }
 
-  #opened(connection: ConnectionId): void {
+  #onOpen(connection: ConnectionId): void {
     this.sent.set(connection, { bytes: [], frames: [], closed: null });
-    this.#later(() => this.#network.setCredits(connection, this.#random.between(1, 5)));
+    this.#runAfterRandomDelay(() => this.#network.setCredits(connection, this.#random.between(1, 5)));
   }
 
-  #frames(frames: FrameTable): void {
+  #onFrames(frames: FrameTable): void {
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
-      const sent = this.sent.get(connection) as Sent;
+      const sent = this.sent.get(connection) as ConnectionLog;
       assert.equal(sent.closed, null, 'no frames are delivered after onClose');
       const frame = this.#random.chance(0.3)
         ? frames.retain(i)
         : frames.buffer(i).subarray(frames.start(i), frames.end(i));
       sent.frames.push(Buffer.from(frame));
-      this.#later(() => this.#answer(connection, sent));
+      this.#runAfterRandomDelay(() => this.#respond(connection, sent));
     }
   }
 
-  #answer(connection: ConnectionId, sent: Sent): void {
+  #respond(connection: ConnectionId, sent: ConnectionLog): void {
     if (sent.closed !== null) return;
     const parts: SendPart[] = [];
-    for (let count = this.#random.below(4); count > 0; count--) parts.push(this.#part(sent));
+    for (let count = this.#random.below(4); count > 0; count--) parts.push(this.#randomPart(sent));
     this.#network.send(connection, parts);
     this.#network.setCredits(connection, this.#random.between(0, 3));
-    this.#later(() => this.#network.setCredits(connection, 3));
+    this.#runAfterRandomDelay(() => this.#network.setCredits(connection, 3));
     if (this.#random.chance(0.01))
       this.#network.close(connection, this.#random.chance(0.5) ? 'drain' : 'now');
   }
 
-  #part(sent: Sent): SendPart {
+  #randomPart(sent: ConnectionLog): SendPart {
     const length = this.#random.pick([1, 100, 4096, 5000, 9000, 70_000, 400_000]);
     const start = this.#random.below(CONTENT.length - length);
     const bytes = CONTENT.subarray(start, start + length);
@@ -97,11 +97,11 @@ class Server {
     return lease;
   }
 
-  #later(call: () => void): void {
+  #runAfterRandomDelay(callback: () => void): void {
     const kind = this.#random.below(3);
-    if (kind === 0) call();
-    else if (kind === 1) setImmediate(call);
-    else setTimeout(call, this.#random.below(8));
+    if (kind === 0) callback();
+    else if (kind === 1) setImmediate(callback);
+    else setTimeout(callback, this.#random.below(8));
   }
 }
 
@@ -109,7 +109,7 @@ class Server {
  * A client that writes frames in random chunks, pauses reading at random and disconnects in a random way.
  * Resolves with its traffic once it has closed.
  */
-function client(random: Random, port: number): Promise<{ received: Buffer; written: Buffer[] }> {
+function runClient(random: Random, port: number): Promise<{ received: Buffer; written: Buffer[] }> {
   const socket = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
   const chunks: Buffer[] = [];
   const written: Buffer[] = [];
@@ -121,19 +121,19 @@ function client(random: Random, port: number): Promise<{ received: Buffer; writt
   });
   socket.on('end', () => socket.end());
   socket.on('error', () => {});
-  const step = (stream: Buffer, left: number): void => {
+  const step = (stream: Buffer, remaining: number): void => {
     if (socket.destroyed || socket.writableEnded) return;
     if (stream.length > 0) {
       const length = random.chance(0.4) ? random.between(1, 2000) : stream.length;
       socket.write(stream.subarray(0, length), () =>
-        setTimeout(step, random.below(2), stream.subarray(length), left),
+        setTimeout(step, random.below(2), stream.subarray(length), remaining),
       );
-    } else if (left > 0) {
+    } else if (remaining > 0) {
       const frames = Array.from({ length: random.between(1, 6) }, () =>
         pattern(random.pick([0, 3, 50, 1000, 66_000, 250_000]), random.below(99)),
       );
       written.push(...frames);
-      step(Buffer.concat(frames.map(framed)), left - 1);
+      step(Buffer.concat(frames.map(framed)), remaining - 1);
     } else if (random.chance(0.3)) {
       socket.resetAndDestroy();
     } else if (random.chance(0.4)) socket.destroy();
@@ -161,12 +161,12 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     });
     const file = disk.open(`${root}/file`, 'create');
     await new Promise<void>((done) => file.append([CONTENT], () => done()));
-    const { network, recorder, port, limits } = listening(t, binding, {
+    const { network, recorder, port, limits } = startServer(t, binding, {
       budget: { maxBytes: 600_000, usedBytes: 0 },
     });
     const server = new Server(random, network, recorder, file);
-    const clients = await Promise.all(Array.from({ length: CLIENTS }, () => client(random.fork(), port)));
-    await until(
+    const clients = await Promise.all(Array.from({ length: CLIENTS }, () => runClient(random.fork(), port)));
+    await waitUntil(
       () => [...server.sent.values()].every((sent) => sent.closed !== null),
       'all connections to close',
     );
@@ -174,13 +174,13 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     assert.ok(receivedBytes > 5_000_000, `only ${receivedBytes} bytes were received in total`);
     for (const { received, written } of clients) {
       // Match each client to a connection by its frames. A client that sent no frames received no response.
-      const sent = [...server.sent.values()].find((one) => startsWith(one, written, received));
+      const sent = [...server.sent.values()].find((candidate) => matchesClient(candidate, written, received));
       assert.ok(
         sent !== undefined,
         `a client read ${received.length} bytes that were not sent on any connection`,
       );
     }
-    await until(() => server.releases === server.leases, 'all leases to be released');
+    await waitUntil(() => server.releases === server.leases, 'all leases to be released');
     assert.equal(limits.budget.usedBytes, 0);
   });
 }
@@ -189,7 +189,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
  * Whether the connection received a prefix of what the client wrote, and the client a prefix of what was
  * sent.
  */
-function startsWith(sent: Sent, written: readonly Buffer[], received: Buffer): boolean {
+function matchesClient(sent: ConnectionLog, written: readonly Buffer[], received: Buffer): boolean {
   if (!sent.frames.every((frame, i) => written[i]?.equals(frame))) return false;
   return Buffer.concat(sent.bytes).subarray(0, received.length).equals(received);
 }

@@ -32,7 +32,7 @@ export class Recorder implements NetworkHandler {
   readonly closed: { connection: ConnectionId; reason: string; detail: string }[] = [];
   readonly drained: ConnectionId[] = [];
   /** Number of frames in each `onFrames` call. */
-  readonly wakeUps: number[] = [];
+  readonly wakeups: number[] = [];
   whenOpen: (connection: ConnectionId) => void = () => {};
   whenFrame: (connection: ConnectionId, frames: FrameTable, i: number) => void = () => {};
 
@@ -43,7 +43,7 @@ export class Recorder implements NetworkHandler {
   }
 
   onFrames(frames: FrameTable): void {
-    this.wakeUps.push(frames.count);
+    this.wakeups.push(frames.count);
     for (let i = 0; i < frames.count; i++) {
       const connection = frames.connection(i);
       const bytes = Buffer.from(frames.buffer(i).subarray(frames.start(i), frames.end(i)));
@@ -62,31 +62,31 @@ export class Recorder implements NetworkHandler {
 }
 
 /** Returns connection limits with a new budget, unless one is provided. */
-export function limits(some: Partial<ConnectionLimits> = {}): ConnectionLimits {
+export function limits(overrides: Partial<ConnectionLimits> = {}): ConnectionLimits {
   return {
     maxFrameBytes: 100 << 20,
     budget: { maxBytes: 64 << 20, usedBytes: 0 },
-    ...some,
+    ...overrides,
   };
 }
 
 /** Starts a listening network with a recorder. The network is shut down after the test. */
-export function listening(
+export function startServer(
   t: TestContext,
   binding: AddonBinding,
-  some: Partial<ConnectionLimits> = {},
+  overrides: Partial<ConnectionLimits> = {},
 ): { network: AddonNetwork; recorder: Recorder; port: number; limits: ConnectionLimits; listener: Listener } {
-  const network = new AddonNetwork({ binding, scribble: true });
+  const network = new AddonNetwork({ binding, poison: true });
   const recorder = new Recorder();
-  const bounds = limits(some);
+  const connectionLimits = limits(overrides);
   const listener = network.listen({
     host: '127.0.0.1',
     port: 0,
-    limits: bounds,
+    limits: connectionLimits,
     handler: recorder,
   });
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
-  return { network, recorder, port: listener.port, limits: bounds, listener };
+  return { network, recorder, port: listener.port, limits: connectionLimits, listener };
 }
 
 /** A raw TCP client that collects the bytes it receives. */
@@ -122,15 +122,15 @@ export async function connectClient(
   const socket = net.connect({ ...options, port, host: '127.0.0.1' });
   t.after(() => socket.destroy());
   const client = new Client(socket);
-  await new Promise<void>((done, failed) => {
+  await new Promise<void>((done, reject) => {
     socket.once('connect', done);
-    socket.once('error', failed);
+    socket.once('error', reject);
   });
   return client;
 }
 
 /** Creates a file with the given content in a temporary directory, which is removed after the test. */
-export async function fileOf(
+export async function createFile(
   t: TestContext,
   bytes: Buffer,
   options: { maxLeaseAgeMs?: number } = {},
@@ -148,8 +148,8 @@ export async function fileOf(
     fs.rmSync(root, { recursive: true });
   });
   const file = disk.open(`${root}/file`, 'create');
-  await new Promise<void>((done, failed) =>
-    file.append([bytes], (error) => (error === null ? done() : failed(error))),
+  await new Promise<void>((done, reject) =>
+    file.append([bytes], (error) => (error === null ? done() : reject(error))),
   );
   return file;
 }
@@ -170,10 +170,10 @@ export function pattern(lengthBytes: number, seed = 0): Buffer {
 }
 
 /** Polls until the condition holds, and fails after eight seconds. */
-export async function until(condition: () => boolean, what: string): Promise<void> {
+export async function waitUntil(condition: () => boolean, description: string): Promise<void> {
   const end = Date.now() + 8000;
   while (!condition()) {
-    assert.ok(Date.now() < end, `timed out waiting for ${what}`);
+    assert.ok(Date.now() < end, `timed out waiting for ${description}`);
     await sleep(1);
   }
 }
@@ -189,7 +189,7 @@ export function hasStrace(t: TestContext): boolean {
  * Runs a script from this directory under strace, asserts that it succeeds and returns the trace.
  * @param options additional strace arguments
  */
-export function straced(script: string, ...options: readonly string[]): string {
+export function runUnderStrace(script: string, ...options: readonly string[]): string {
   const args = ['-f', '-qq', ...options, process.execPath, join(import.meta.dirname, script)];
   const { stderr, status, stdout } = spawnSync('strace', args, { encoding: 'utf8', timeout: 30_000 });
   assert.equal(status, 0, stderr + stdout);

@@ -14,10 +14,10 @@ import {
   connectClient,
   framed,
   limits,
-  listening,
+  startServer,
   pattern,
   Recorder,
-  until,
+  waitUntil,
 } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
@@ -26,7 +26,7 @@ test('an outgoing connection exchanges frames with a listener, and both sides re
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
   recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
@@ -34,30 +34,30 @@ test('an outgoing connection exchanges frames with a listener, and both sides re
   const connection = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   assert.equal(client.opened.length, 0, 'onOpen is asynchronous');
   network.send(connection, [framed('request sent before the connection was established')]);
-  await until(() => client.frames.length === 1, 'the response');
+  await waitUntil(() => client.frames.length === 1, 'the response');
   assert.deepEqual(client.opened, [connection]);
   assert.deepEqual(client.peers, [`127.0.0.1:${port}`]);
   assert.match(recorder.peers[0] ?? '', /^127\.0\.0\.1:\d+$/);
   network.close(connection, 'now');
-  await until(() => recorder.closed.length === 1 && client.closed.length === 1, 'both sides to close');
+  await waitUntil(() => recorder.closed.length === 1 && client.closed.length === 1, 'both sides to close');
   assert.equal(client.closed[0]?.reason, 'local');
   assert.equal(recorder.closed[0]?.reason, 'peer');
 });
 
 test('a failed connection attempt closes with reason connect and never opens', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, port } = listening(t, binding);
+  const { network, port } = startServer(t, binding);
   const spare = net.createServer().listen(0, '127.0.0.1');
   await once(spare, 'listening');
-  const refusing = (spare.address() as net.AddressInfo).port;
+  const closedPort = (spare.address() as net.AddressInfo).port;
   spare.close();
   const client = new Recorder();
-  const first = network.connect({ host: '127.0.0.1', port: refusing, limits: limits(), handler: client });
+  const first = network.connect({ host: '127.0.0.1', port: closedPort, limits: limits(), handler: client });
   const second = network.connect({ host: 'no-such-host.invalid', port, limits: limits(), handler: client });
-  const third = network.connect({ host: '127.0.0.1', port: refusing, limits: limits(), handler: client });
+  const third = network.connect({ host: '127.0.0.1', port: closedPort, limits: limits(), handler: client });
   network.close(third, 'now');
-  await until(() => client.closed.length === 3, 'all attempts to end');
-  const reasons = new Map(client.closed.map((one) => [one.connection, one]));
+  await waitUntil(() => client.closed.length === 3, 'all attempts to end');
+  const reasons = new Map(client.closed.map((event) => [event.connection, event]));
   assert.equal(reasons.get(first)?.reason, 'connect');
   assert.equal(reasons.get(first)?.detail, 'ECONNREFUSED');
   assert.equal(reasons.get(second)?.reason, 'connect');
@@ -68,18 +68,18 @@ test('a failed connection attempt closes with reason connect and never opens', {
 
 test('tries each address of a host name', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
   // If localhost also has an IPv6 address, nothing is listening on it.
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
-  await until(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => client.opened.length === 1 && recorder.opened.length === 1, 'the connection to open');
 });
 
 test('listen errors name their cause, and a wildcard listener accepts connections', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const listen = (host: string, at: number) =>
-    network.listen({ host, port: at, limits: limits(), handler: recorder });
+  const { network, recorder, port } = startServer(t, binding);
+  const listen = (host: string, listenPort: number) =>
+    network.listen({ host, port: listenPort, limits: limits(), handler: recorder });
   assert.throws(
     () => listen('127.0.0.1', port),
     (error: BrokerError) =>
@@ -89,7 +89,7 @@ test('listen errors name their cause, and a wildcard listener accepts connection
   assert.throws(() => listen('no-such-host.invalid', 0), /cannot be resolved/);
   const wildcard = listen('', 0);
   await connectClient(t, wildcard.port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   assert.match(recorder.peers[0] ?? '', /^127\.0\.0\.1:/, 'an IPv4 peer is reported without the IPv6 prefix');
   wildcard.close();
   await assert.rejects(connectClient(t, wildcard.port), /ECONNREFUSED/);
@@ -99,7 +99,7 @@ test('listen errors name their cause, and a wildcard listener accepts connection
 
 test('close, send and setCredits are safe in every callback', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => {
     if (recorder.opened.length % 4 === 0) network.close(connection, 'now');
     network.send(connection, [framed('welcome')]);
@@ -128,9 +128,9 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
   }
   await sleep(50);
   for (const client of clients) client.socket.destroy();
-  await until(() => recorder.closed.length === 40, 'all connections to close');
+  await waitUntil(() => recorder.closed.length === 40, 'all connections to close');
   assert.equal(
-    new Set(recorder.closed.map((one) => one.connection)).size,
+    new Set(recorder.closed.map((event) => event.connection)).size,
     40,
     'onClose is called once per connection',
   );
@@ -138,7 +138,7 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
 
 test('frames that were already received are not delivered after close', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
   recorder.whenFrame = (connection) => {
     network.setCredits(connection, 100);
@@ -146,7 +146,7 @@ test('frames that were already received are not delivered after close', { skip }
   };
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 20 }, () => framed('frame'))));
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   await sleep(5);
   assert.equal(recorder.frames.length, 1);
   assert.equal(recorder.closed[0]?.reason, 'local');
@@ -154,10 +154,10 @@ test('frames that were already received are not delivered after close', { skip }
 
 test('a draining close sends queued data even if the peer has sent unread data', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const content = pattern(12_000_000);
   network.send(connection, [content]);
@@ -167,77 +167,77 @@ test('a draining close sends queued data even if the peer has sent unread data',
   await sleep(10);
   assert.equal(recorder.closed.length, 0);
   client.socket.resume();
-  await until(() => client.ended, 'the end of the stream');
+  await waitUntil(() => client.ended, 'the end of the stream');
   assert.ok(client.received.equals(content));
   assert.equal(client.error, '', 'the connection closed cleanly');
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'local');
 });
 
 test('a client that half-closes still receives its responses', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 100);
-  const answer = pattern(3_000_000);
-  recorder.whenFrame = (connection) => network.send(connection, [answer]);
+  const response = pattern(3_000_000);
+  recorder.whenFrame = (connection) => network.send(connection, [response]);
   const client = await connectClient(t, port, { allowHalfOpen: true });
   client.socket.end(Buffer.concat([framed('one'), framed('two')]));
-  await until(() => client.receivedBytes === 6_000_000, 'both responses');
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => client.receivedBytes === 6_000_000, 'both responses');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'peer');
 });
 
 test('distinguishes end of stream in the middle of a frame from a reset', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 100);
   const ending = await connectClient(t, port);
   ending.socket.end(framed('frame').subarray(0, 6));
-  await until(() => recorder.closed.length === 1, 'the end of the stream');
+  await waitUntil(() => recorder.closed.length === 1, 'the end of the stream');
   assert.equal(recorder.closed[0]?.reason, 'peer');
   const resetting = await connectClient(t, port);
-  await until(() => recorder.opened.length === 2, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 2, 'the connection to open');
   network.setCredits(recorder.opened[1] as number, 0);
   resetting.socket.resetAndDestroy();
-  await until(() => recorder.closed.length === 2, 'the reset of the muted connection');
+  await waitUntil(() => recorder.closed.length === 2, 'the reset of the muted connection');
   assert.equal(recorder.closed[1]?.reason, 'reset');
 });
 
 test('serves a thousand connections and batches their frames', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
   recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
   const clients: Client[] = [];
   for (let i = 0; i < 1000; i += 50) {
     clients.push(...(await Promise.all(Array.from({ length: 50 }, () => connectClient(t, port)))));
   }
-  await until(() => recorder.opened.length === 1000, 'all connections');
+  await waitUntil(() => recorder.opened.length === 1000, 'all connections');
   for (const client of clients) client.socket.write(framed('question'));
-  await until(() => clients.every((client) => client.receivedBytes === 10), 'all responses');
-  assert.ok(recorder.wakeUps.length < 900, `${recorder.wakeUps.length} calls for 1000 frames`);
+  await waitUntil(() => clients.every((client) => client.receivedBytes === 10), 'all responses');
+  assert.ok(recorder.wakeups.length < 900, `${recorder.wakeups.length} calls for 1000 frames`);
   for (const client of clients) client.socket.destroy();
-  await until(() => recorder.closed.length === 1000, 'all connections to close');
+  await waitUntil(() => recorder.closed.length === 1000, 'all connections to close');
 });
 
 test('a paused listener leaves connections in the backlog and accepts them when resumed', {
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port, listener } = listening(t, binding);
+  const { network, recorder, port, listener } = startServer(t, binding);
   recorder.whenOpen = (connection) => {
     network.setCredits(connection, 1);
     listener.setAccepting(false);
   };
   await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the first connection');
+  await waitUntil(() => recorder.opened.length === 1, 'the first connection');
   const others = await Promise.all(Array.from({ length: 5 }, () => connectClient(t, port)));
   for (const { socket } of others) socket.write(framed('early'));
   await sleep(20);
   assert.equal(recorder.opened.length, 1);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
   listener.setAccepting(true);
-  await until(() => recorder.frames.length === 5, 'the frames of the waiting clients');
+  await waitUntil(() => recorder.frames.length === 5, 'the frames of the waiting clients');
 });
 
 test('accepting pauses without spinning when descriptors run out, and resumes when some are freed', {
@@ -250,25 +250,25 @@ test('accepting pauses without spinning when descriptors run out, and resumes wh
   t.after(() => server.kill('SIGKILL'));
   const lines: string[] = [];
   server.stdout.on('data', (chunk: Buffer) => lines.push(...chunk.toString().split('\n').filter(Boolean)));
-  await until(() => lines.length === 1, 'the port');
+  await waitUntil(() => lines.length === 1, 'the port');
   const clients = await Promise.all(Array.from({ length: 100 }, () => connectClient(t, Number(lines[0]))));
   await sleep(50);
   server.stdin.write('cpu\n');
-  await until(() => lines.length === 2, 'the initial CPU time');
+  await waitUntil(() => lines.length === 2, 'the initial CPU time');
   await sleep(400);
   server.stdin.write('cpu\n');
-  await until(() => lines.length === 3, 'the final CPU time');
+  await waitUntil(() => lines.length === 3, 'the final CPU time');
   const usedMs = (Number(lines[2]) - Number(lines[1])) / 1000;
   assert.ok(usedMs < 100, `used ${usedMs} ms of CPU time while idle for 400 ms`);
   const last = clients.at(-1) as Client;
   last.socket.write(framed('question'));
   for (const client of clients.slice(0, 95)) client.socket.destroy();
-  await until(() => last.receivedBytes > 0, 'a response on the last connection');
+  await waitUntil(() => last.receivedBytes > 0, 'a response on the last connection');
 });
 
 test('a network can be shut down from a callback with I/O in flight', { skip }, async () => {
   assert.ok(binding);
-  const network = new AddonNetwork({ binding, scribble: true });
+  const network = new AddonNetwork({ binding, poison: true });
   const recorder = new Recorder();
   let done = false;
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
@@ -280,27 +280,27 @@ test('a network can be shut down from a callback with I/O in flight', { skip }, 
   };
   const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: recorder });
   const client = new Recorder();
-  const asking = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
+  const requester = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
-  network.send(asking, [framed('question'), framed(pattern(200_000)), framed('another')]);
-  await until(() => done, 'shutdown');
+  network.send(requester, [framed('question'), framed(pattern(200_000)), framed('another')]);
+  await waitUntil(() => done, 'shutdown');
   const open = recorder.opened.length + client.opened.length;
   assert.ok(recorder.closed.length + client.closed.length >= open, 'onClose is called for every connection');
-  assert.ok([...recorder.closed, ...client.closed].every((one) => one.reason === 'local'));
-  await new Promise<void>((again) => network.shutdown(again));
+  assert.ok([...recorder.closed, ...client.closed].every((event) => event.reason === 'local'));
+  await new Promise<void>((resolve) => network.shutdown(resolve));
 });
 
 test('a worker thread can exit with an open network without crashing the process', { skip }, async () => {
   const script = join(import.meta.dirname, 'network-lifecycle.worker.ts');
-  for (const how of ['terminate', 'exit']) {
-    const worker = new Worker(script, { workerData: how });
+  for (const exitMode of ['terminate', 'exit']) {
+    const worker = new Worker(script, { workerData: exitMode });
     const [port] = (await once(worker, 'message')) as [number];
     const socket = net.connect(port, '127.0.0.1');
     socket.on('error', () => {});
     await once(socket, 'connect');
     socket.write(framed('question'));
     await once(socket, 'data');
-    if (how === 'terminate') await worker.terminate();
+    if (exitMode === 'terminate') await worker.terminate();
     else await once(worker, 'exit');
     socket.destroy();
   }

@@ -7,21 +7,21 @@ import { framed, limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 
 const RANGE_BYTES = 16 << 20;
-const { file, network, port, server, client, end } = await serveFile(RANGE_BYTES);
+const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
 server.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
 server.whenFrame = (connection) => {
-  const isMuch = String(server.frames.at(-1)?.bytes) === 'much';
+  const isLarge = String(server.frames.at(-1)?.bytes) === 'much';
   const prefix = Buffer.alloc(4);
-  prefix.writeInt32BE(isMuch ? RANGE_BYTES : 4);
-  network.send(connection, [prefix, isMuch ? file.lease(0, RANGE_BYTES) : Buffer.from('done')]);
+  prefix.writeInt32BE(isLarge ? RANGE_BYTES : 4);
+  network.send(connection, [prefix, isLarge ? file.lease(0, RANGE_BYTES) : Buffer.from('done')]);
 };
 const connect = (): ConnectionId =>
   network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
-const modest = connect();
+const smallClient = connect();
 client.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
 client.whenFrame = (connection) => {
-  if (connection === modest) network.send(modest, [framed('some')]);
-  else end();
+  if (connection === smallClient) network.send(smallClient, [framed('some')]);
+  else shutdown();
 };
-network.send(modest, [framed('some')]);
+network.send(smallClient, [framed('some')]);
 network.send(connect(), [framed('much')]);

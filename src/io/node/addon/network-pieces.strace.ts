@@ -7,7 +7,7 @@ import { loadAddon } from './loader.ts';
 import { AddonNetwork } from './network.ts';
 import { framed, limits, pattern, Recorder } from './network-fixture.ts';
 
-const PIECES = 64;
+const CHUNKS = 64;
 const { binding } = loadAddon();
 if (binding === null) throw new Error('addon unavailable');
 const network = new AddonNetwork({ binding });
@@ -18,7 +18,7 @@ const bytes = Buffer.concat([framed(large), framed('some')]);
 server.whenOpen = (connection) => network.setCredits(connection, 100);
 const client = net.connect(port, '127.0.0.1', () => {
   client.setNoDelay(true);
-  sendPiece(0);
+  sendChunk(0);
 });
 server.whenFrame = () => {
   if (server.frames.length < 2) return;
@@ -29,10 +29,10 @@ server.whenFrame = () => {
   network.shutdown(() => undefined);
 };
 
-function sendPiece(i: number): void {
-  if (i === PIECES) return;
-  const pieceBytes = Math.ceil(bytes.length / PIECES);
-  client.write(bytes.subarray(i * pieceBytes, (i + 1) * pieceBytes), () =>
-    setImmediate(() => setImmediate(() => sendPiece(i + 1))),
+function sendChunk(i: number): void {
+  if (i === CHUNKS) return;
+  const chunkBytes = Math.ceil(bytes.length / CHUNKS);
+  client.write(bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes), () =>
+    setImmediate(() => setImmediate(() => sendChunk(i + 1))),
   );
 }

@@ -7,8 +7,8 @@ import { serveFile } from './strace-fixture.ts';
 
 const RANGE_BYTES = 32_000;
 const RANGES = 3;
-const { file, network, port, server, client, end } = await serveFile(RANGE_BYTES);
-const answer = (): void => {
+const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
+const respond = (): void => {
   const isRange = client.frames.length < RANGES;
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(isRange ? RANGE_BYTES + 3 : 4);
@@ -16,9 +16,9 @@ const answer = (): void => {
   network.send(server.opened[0] as number, [prefix, ...body]);
 };
 client.whenOpen = (connection) => network.setCredits(connection, 100);
-server.whenOpen = answer;
+server.whenOpen = respond;
 client.whenFrame = () => {
-  if (client.frames.length <= RANGES) answer();
-  else end();
+  if (client.frames.length <= RANGES) respond();
+  else shutdown();
 };
 network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });

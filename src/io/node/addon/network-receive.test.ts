@@ -8,28 +8,28 @@ import {
   connectClient,
   framed,
   hasStrace,
-  straced,
+  runUnderStrace,
   limits as testLimits,
-  listening,
+  startServer,
   pattern,
   Recorder,
-  until,
+  waitUntil,
 } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
 test('frames arrive intact and in order wherever the stream is split', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
   const client = await connectClient(t, port);
   const stream = Buffer.concat([framed('first'), framed(''), framed('the third')]);
   for (let split = 1; split < stream.length; split++) {
     client.socket.write(stream.subarray(0, split));
-    await until(() => client.socket.writableLength === 0, 'the write');
+    await waitUntil(() => client.socket.writableLength === 0, 'the write');
     await sleep(1);
     client.socket.write(stream.subarray(split));
-    await until(() => recorder.frames.length >= 3 * split, 'the frames');
+    await waitUntil(() => recorder.frames.length >= 3 * split, 'the frames');
     const last = recorder.frames.slice(-3).map((frame) => frame.bytes.toString());
     assert.deepEqual(last, ['first', '', 'the third'], `split at ${split}`);
   }
@@ -37,7 +37,7 @@ test('frames arrive intact and in order wherever the stream is split', { skip },
 
 test('frames of all sizes arrive intact under random chunking', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port, limits } = listening(t, binding);
+  const { network, recorder, port, limits } = startServer(t, binding);
   const random = new Random(7);
   const sizes = [0, 1, 65_535, 65_536, 65_537, 131_072, 1 << 20, 3_000_001, 100, 5, 70_000];
   const credits = [1, 3, 1000];
@@ -48,13 +48,13 @@ test('frames of all sizes arrive intact under random chunking', { skip }, async 
   for (let i = 0; i < 60; i++)
     sent.push(pattern(i < sizes.length ? (sizes[i] as number) : random.below(20_000), i));
   const stream = Buffer.concat(sent.map(framed));
-  for (let at = 0; at < stream.length; ) {
+  for (let position = 0; position < stream.length; ) {
     const length = random.chance(0.3) ? random.between(1, 3000) : random.between(1, 400_000);
-    client.socket.write(stream.subarray(at, at + length));
-    at += length;
+    client.socket.write(stream.subarray(position, position + length));
+    position += length;
     if (random.chance(0.3)) await sleep(1);
   }
-  await until(() => recorder.frames.length === sent.length, 'all frames');
+  await waitUntil(() => recorder.frames.length === sent.length, 'all frames');
   sent.forEach((bytes, i) => assert.ok(bytes.equals(recorder.frames[i]?.bytes as Buffer), `frame ${i}`));
   assert.equal(limits.budget.usedBytes, 0, 'all memory is released');
 });
@@ -63,32 +63,32 @@ test('large-frame memory is released when idle, and its buffer is reused', {
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
-  const places: Buffer[] = [];
-  recorder.whenFrame = (_, frames, i) => places.push(frames.buffer(i));
+  const buffers: Buffer[] = [];
+  recorder.whenFrame = (_, frames, i) => buffers.push(frames.buffer(i));
   const client = await connectClient(t, port);
   const sent = pattern(1_000_000, 3);
   for (let round = 1; round <= 2; round++) {
     client.socket.write(framed(sent));
-    await until(() => recorder.frames.length === round, 'the frame');
+    await waitUntil(() => recorder.frames.length === round, 'the frame');
     assert.ok(recorder.frames.at(-1)?.bytes.equals(sent));
-    const place = places.at(-1) as Buffer;
-    const middle = place.subarray(400_000, 600_000);
+    const buffer = buffers.at(-1) as Buffer;
+    const middle = buffer.subarray(400_000, 600_000);
     assert.ok(!middle.includes(0), 'the memory is retained at first');
-    await until(() => middle.every((byte) => byte === 0), 'the memory to be released');
+    await waitUntil(() => middle.every((byte) => byte === 0), 'the memory to be released');
   }
-  assert.equal(places[0]?.buffer, places[1]?.buffer);
+  assert.equal(buffers[0]?.buffer, buffers[1]?.buffer);
 });
 
 test('delivers the frames of one wakeup in a single call', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 200 }, (_, i) => framed(`frame ${i}`))));
-  await until(() => recorder.frames.length === 200, 'the frames');
-  assert.ok(recorder.wakeUps.length <= 2, `took ${recorder.wakeUps.length} calls`);
+  await waitUntil(() => recorder.frames.length === 200, 'the frames');
+  assert.ok(recorder.wakeups.length <= 2, `took ${recorder.wakeups.length} calls`);
 });
 
 test('delivers at most maxFrames per call and the rest in later calls', {
@@ -97,31 +97,31 @@ test('delivers at most maxFrames per call and the rest in later calls', {
   assert.ok(binding);
   for (const maxFrames of [1, 7, 199, 200]) {
     const budget = { maxBytes: 1 << 20, usedBytes: 0, maxFrames };
-    const { network, recorder, port } = listening(t, binding, { budget });
+    const { network, recorder, port } = startServer(t, binding, { budget });
     recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
     const clients = [await connectClient(t, port), await connectClient(t, port)];
     const sent = Buffer.concat(Array.from({ length: 100 }, (_, i) => framed(`frame ${i}`)));
     for (const { socket } of clients) socket.write(sent);
-    await until(() => recorder.frames.length === 200, 'the frames');
-    assert.ok(Math.max(...recorder.wakeUps) <= maxFrames, recorder.wakeUps.join(' '));
+    await waitUntil(() => recorder.frames.length === 200, 'the frames');
+    assert.ok(Math.max(...recorder.wakeups) <= maxFrames, recorder.wakeups.join(' '));
     assert.equal(budget.usedBytes, 0);
   }
 });
 
 test('delivers no more frames than there are credits', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const client = await connectClient(t, port);
   client.socket.write(Buffer.concat(Array.from({ length: 20 }, (_, i) => framed(`frame ${i}`))));
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   await sleep(20);
   assert.equal(recorder.frames.length, 0, 'a connection starts with no credits');
   const [connection] = recorder.opened as [number];
-  for (let handed = 0; handed < 20; handed += 4) {
+  for (let delivered = 0; delivered < 20; delivered += 4) {
     network.setCredits(connection, 4);
-    await until(() => recorder.frames.length >= handed + 4, 'four frames');
+    await waitUntil(() => recorder.frames.length >= delivered + 4, 'four frames');
     await sleep(5);
-    assert.equal(recorder.frames.length, handed + 4);
+    assert.equal(recorder.frames.length, delivered + 4);
   }
   assert.deepEqual(
     recorder.frames.map((frame) => frame.bytes.toString()),
@@ -133,8 +133,8 @@ test('high-priority connections are served before connections that became ready 
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const budget = { maxBytes: 1 << 20, usedBytes: 0, first: true };
+  const { network, recorder, port } = startServer(t, binding);
+  const budget = { maxBytes: 1 << 20, usedBytes: 0, highPriority: true };
   const first = new Recorder();
   const listener = network.listen({
     host: '127.0.0.1',
@@ -147,13 +147,13 @@ test('high-priority connections are served before connections that became ready 
   recorder.whenFrame = () => order.push('other');
   first.whenFrame = () => order.push('first');
   const others = [await connectClient(t, port), await connectClient(t, port)];
-  const favoured = await connectClient(t, listener.port);
-  await until(() => recorder.opened.length === 2 && first.opened.length === 1, 'the connections');
+  const priorityClient = await connectClient(t, listener.port);
+  await waitUntil(() => recorder.opened.length === 2 && first.opened.length === 1, 'the connections');
   for (let round = 0; round < 5; round++) {
     order.length = 0;
     // Write within one event loop iteration, so that all frames arrive in the same wakeup.
-    for (const client of [...others, favoured]) client.socket.write(framed('x'));
-    await until(() => order.length === 3, 'the frames');
+    for (const client of [...others, priorityClient]) client.socket.write(framed('x'));
+    await waitUntil(() => order.length === 3, 'the frames');
     assert.deepEqual(order, ['first', 'other', 'other']);
   }
 });
@@ -162,7 +162,7 @@ test('retained frames of all sizes stay valid after the callback', {
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const retained: Buffer[] = [];
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
   recorder.whenFrame = (_, frames, i) => {
@@ -178,30 +178,33 @@ test('retained frames of all sizes stay valid after the callback', {
     client.socket.write(framed(bytes));
     await sleep(1);
   }
-  await until(() => retained.length === sent.length, 'the frames');
+  await waitUntil(() => retained.length === sent.length, 'the frames');
   sent.forEach((bytes, i) => assert.ok(bytes.equals(retained[i] as Buffer), `frame ${i}`));
 });
 
 test('memory grows with the bytes received, not with the size prefix', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port, limits } = listening(t, binding);
+  const { network, recorder, port, limits } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
   const client = await connectClient(t, port);
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(90 << 20);
   client.socket.write(Buffer.concat([prefix, Buffer.alloc(100)]));
-  await until(() => limits.budget.usedBytes > 0, 'the first bytes');
+  await waitUntil(() => limits.budget.usedBytes > 0, 'the first bytes');
   assert.ok(limits.budget.usedBytes <= 1024, `${limits.budget.usedBytes} bytes allocated for 100 received`);
-  for (let arrived = 100; arrived < 4 << 20; ) {
+  for (let receivedBytes = 100; receivedBytes < 4 << 20; ) {
     client.socket.write(Buffer.alloc(300_000));
-    arrived += 300_000;
-    await until(() => limits.budget.usedBytes >= arrived, 'the next bytes');
+    receivedBytes += 300_000;
+    await waitUntil(() => limits.budget.usedBytes >= receivedBytes, 'the next bytes');
     await sleep(1);
     const { usedBytes } = limits.budget;
-    assert.ok(usedBytes <= 2 * arrived + (1 << 20), `${usedBytes} bytes allocated for ${arrived} received`);
+    assert.ok(
+      usedBytes <= 2 * receivedBytes + (1 << 20),
+      `${usedBytes} bytes allocated for ${receivedBytes} received`,
+    );
   }
   client.socket.destroy();
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(limits.budget.usedBytes, 0);
 });
 
@@ -210,20 +213,20 @@ for (const size of [-1, -2147483648, 1_000_001, 2147483647]) {
     skip,
   }, async (t) => {
     assert.ok(binding);
-    const { network, recorder, port } = listening(t, binding, { maxFrameBytes: 1_000_000 });
+    const { network, recorder, port } = startServer(t, binding, { maxFrameBytes: 1_000_000 });
     recorder.whenOpen = (connection) => network.setCredits(connection, 10);
     const client = await connectClient(t, port);
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(size);
     client.socket.write(Buffer.concat([framed('good'), prefix, Buffer.from('more')]));
-    await until(() => recorder.closed.length === 1, 'the connection to close');
+    await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
     assert.equal(recorder.frames.length, 1);
     assert.equal(recorder.closed[0]?.reason, 'frame-size');
     assert.match(
       recorder.closed[0]?.detail ?? '',
       new RegExp(`size ${size} is outside the allowed range of 0 to 1000000 bytes`),
     );
-    await until(() => client.ended, 'the end of the stream');
+    await waitUntil(() => client.ended, 'the end of the stream');
   });
 }
 
@@ -232,21 +235,21 @@ test('when the budget is exhausted, one connection proceeds at a time until all 
 }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 3 << 20, usedBytes: 0 };
-  const { network, recorder, port } = listening(t, binding, { budget });
-  let most = 0;
+  const { network, recorder, port } = startServer(t, binding, { budget });
+  let peakBytes = 0;
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
-  const watch = setInterval(() => (most = Math.max(most, budget.usedBytes)), 1);
-  t.after(() => clearInterval(watch));
+  const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, budget.usedBytes)), 1);
+  t.after(() => clearInterval(sampler));
   const frame = framed(pattern(2_000_000));
   const clients = await Promise.all(Array.from({ length: 12 }, () => connectClient(t, port)));
   // Send in chunks, so that waiting connections repeatedly become readable.
-  for (let at = 0; at < frame.length; at += 200_000) {
-    for (const { socket } of clients) socket.write(frame.subarray(at, at + 200_000));
+  for (let position = 0; position < frame.length; position += 200_000) {
+    for (const { socket } of clients) socket.write(frame.subarray(position, position + 200_000));
     await sleep(2);
   }
-  await until(() => recorder.frames.length === clients.length, 'all frames');
+  await waitUntil(() => recorder.frames.length === clients.length, 'all frames');
   for (const { bytes } of recorder.frames) assert.ok(bytes.equals(frame.subarray(4)));
-  assert.ok(most <= budget.maxBytes + 2 * (2 << 20), `${most} bytes were held`);
+  assert.ok(peakBytes <= budget.maxBytes + 2 * (2 << 20), `${peakBytes} bytes were held`);
   assert.equal(budget.usedBytes, 0);
 });
 
@@ -255,13 +258,13 @@ test('a connection waiting for the budget proceeds when the one ahead of it runs
 }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 40_000, usedBytes: 0 };
-  const { network, recorder, port } = listening(t, binding, { budget });
+  const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
   const frame = framed(pattern(120_000));
   const clients = await Promise.all(Array.from({ length: 20 }, () => connectClient(t, port)));
-  await until(() => recorder.opened.length === 20, 'the connections');
+  await waitUntil(() => recorder.opened.length === 20, 'the connections');
   for (const { socket } of clients) socket.write(frame.subarray(0, 80_000));
-  await until(() => budget.usedBytes > 40_000, 'the budget to be exhausted');
+  await waitUntil(() => budget.usedBytes > 40_000, 'the budget to be exhausted');
   for (let round = 0; round < 5; round++) {
     for (const connection of recorder.opened) network.setCredits(connection, (connection + round) % 2);
     for (const { socket } of clients)
@@ -270,7 +273,7 @@ test('a connection waiting for the budget proceeds when the one ahead of it runs
   }
   for (const { socket } of clients) socket.write(frame.subarray(100_000));
   for (const connection of recorder.opened) network.setCredits(connection, 1);
-  await until(() => recorder.frames.length === 20, 'all frames');
+  await waitUntil(() => recorder.frames.length === 20, 'all frames');
   assert.equal(budget.usedBytes, 0);
 });
 
@@ -279,14 +282,14 @@ test('a connection that is woken by its socket while waiting for the budget leav
 }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 1000, usedBytes: 0 };
-  const { network, recorder, port } = listening(t, binding, { budget });
+  const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.whenOpen = (connection) => network.setCredits(connection, recorder.opened.length === 1 ? 1 : 10);
   const clients = [];
   for (let i = 0; i < 4; i++) clients.push((await connectClient(t, port)).socket);
   const [muted, first, second, third] = clients as [net.Socket, net.Socket, net.Socket, net.Socket];
   const small = framed(pattern(3000));
   muted.write(Buffer.concat([small, small]));
-  await until(() => budget.usedBytes > 1000, 'the muted connection to exhaust the budget');
+  await waitUntil(() => budget.usedBytes > 1000, 'the muted connection to exhaust the budget');
   const frame = framed(pattern(100_000));
   for (const socket of [first, second, third]) {
     socket.write(frame.subarray(0, 100));
@@ -296,9 +299,9 @@ test('a connection that is woken by its socket while waiting for the budget leav
   }
   first.write(frame.subarray(200));
   third.end(Buffer.concat([frame.subarray(200), frame.subarray(0, 50)]));
-  await until(() => recorder.closed.length === 1, 'the third connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the third connection to close');
   second.write(frame.subarray(200));
-  await until(() => recorder.frames.length === 4, "the second connection's frame");
+  await waitUntil(() => recorder.frames.length === 4, "the second connection's frame");
 });
 
 test('frames up to 64 KiB are not delayed when partial frames exhaust the budget', {
@@ -306,26 +309,26 @@ test('frames up to 64 KiB are not delayed when partial frames exhaust the budget
 }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 2 << 20, usedBytes: 0 };
-  const { network, recorder, port } = listening(t, binding, { budget });
+  const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
   const large = framed(pattern(1 << 20));
   const slow = await Promise.all(Array.from({ length: 40 }, () => connectClient(t, port)));
   for (const { socket } of slow) socket.write(large.subarray(0, 20_000));
   await sleep(10);
   for (const { socket } of slow) socket.write(large.subarray(20_000, 200_000));
-  await until(() => budget.usedBytes >= budget.maxBytes, 'the budget to be exhausted');
-  const quick = await connectClient(t, port);
+  await waitUntil(() => budget.usedBytes >= budget.maxBytes, 'the budget to be exhausted');
+  const fastClient = await connectClient(t, port);
   for (const [i, size] of [0, 1, 512, 65_535, 65_536].entries()) {
-    const began = performance.now();
+    const startMs = performance.now();
     const frame = framed(pattern(size));
-    quick.socket.write(frame.subarray(0, 3 + size / 2));
+    fastClient.socket.write(frame.subarray(0, 3 + size / 2));
     await sleep(2);
-    quick.socket.write(frame.subarray(3 + size / 2));
-    await until(() => recorder.frames.length === i + 1, `a frame of ${size} bytes`);
-    assert.ok(performance.now() - began < 1000, `a frame of ${size} bytes was delayed`);
+    fastClient.socket.write(frame.subarray(3 + size / 2));
+    await waitUntil(() => recorder.frames.length === i + 1, `a frame of ${size} bytes`);
+    assert.ok(performance.now() - startMs < 1000, `a frame of ${size} bytes was delayed`);
   }
   for (const { socket } of slow) socket.write(large.subarray(200_000));
-  await until(() => recorder.frames.length === 45, 'the large frames');
+  await waitUntil(() => recorder.frames.length === 45, 'the large frames');
   assert.equal(budget.usedBytes, 0);
 });
 
@@ -334,7 +337,7 @@ test('closes a connection with a partial frame only if it stalls while others ar
 }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 1 << 20, usedBytes: 0, stallMs: 400 };
-  const { network, recorder, port } = listening(t, binding, { budget });
+  const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
   const frame = framed(pattern(1 << 20));
   const [idle, steady, waiting] = [
@@ -346,12 +349,12 @@ test('closes a connection with a partial frame only if it stalls while others ar
   await sleep(1500);
   assert.equal(recorder.closed.length, 0, 'no connection is waiting for memory');
   waiting.socket.write(frame.subarray(0, 100));
-  for (let at = 0; at < frame.length; at += 40_000) {
-    steady.socket.write(frame.subarray(at, at + 40_000));
-    if (at === 400_000) waiting.socket.write(frame.subarray(100));
+  for (let position = 0; position < frame.length; position += 40_000) {
+    steady.socket.write(frame.subarray(position, position + 40_000));
+    if (position === 400_000) waiting.socket.write(frame.subarray(100));
     await sleep(100);
   }
-  await until(() => recorder.frames.length === 2, 'both frames');
+  await waitUntil(() => recorder.frames.length === 2, 'both frames');
   assert.deepEqual(
     recorder.closed.map(({ connection, reason }) => [connection, reason]),
     [[recorder.opened[0], 'frame-timeout']],
@@ -362,16 +365,16 @@ test('closes a connection with a partial frame only if it stalls while others ar
 test('a muted connection that holds budget memory does not block other connections', { skip }, async (t) => {
   assert.ok(binding);
   const budget = { maxBytes: 50_000, usedBytes: 0 };
-  const { network, recorder, port } = listening(t, binding, { budget });
+  const { network, recorder, port } = startServer(t, binding, { budget });
   recorder.whenOpen = (connection) => network.setCredits(connection, 1);
   const muted = await connectClient(t, port);
   muted.socket.write(Buffer.concat(Array.from({ length: 10 }, (_, i) => framed(pattern(6000, i)))));
-  await until(() => recorder.frames.length === 1 && budget.usedBytes >= 50_000, 'a backlog');
+  await waitUntil(() => recorder.frames.length === 1 && budget.usedBytes >= 50_000, 'a backlog');
   const other = await connectClient(t, port);
   other.socket.write(framed(pattern(200_000)));
-  await until(() => recorder.frames.length === 2, "the other connection's frame");
+  await waitUntil(() => recorder.frames.length === 2, "the other connection's frame");
   network.setCredits(recorder.opened[0] as number, 100);
-  await until(() => recorder.frames.length === 11, 'the backlog');
+  await waitUntil(() => recorder.frames.length === 11, 'the backlog');
   assert.equal(budget.usedBytes, 0);
 });
 
@@ -379,14 +382,14 @@ test('a large frame sent in many chunks takes few reads and does not delay the s
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const told = straced('network-pieces.strace.ts', '-e', 'trace=recvfrom,readv');
-  const calls = told.split('\n').filter((line) => /(recvfrom|readv)\(.*= [1-9]/.test(line)).length;
+  const trace = runUnderStrace('network-pieces.strace.ts', '-e', 'trace=recvfrom,readv');
+  const calls = trace.split('\n').filter((line) => /(recvfrom|readv)\(.*= [1-9]/.test(line)).length;
   assert.ok(calls > 0 && calls <= 24, `${calls} reads returned data`);
 });
 
 test('the number of receive budgets is not limited', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const connections = 300;
   const frame = framed(pattern(70_000, 1));
   recorder.whenOpen = (connection) => network.send(connection, [frame]);
@@ -394,6 +397,6 @@ test('the number of receive budgets is not limited', { skip }, async (t) => {
   outgoing.whenOpen = (connection) => network.setCredits(connection, 1);
   for (let i = 0; i < connections; i++)
     network.connect({ host: '127.0.0.1', port, limits: testLimits(), handler: outgoing });
-  await until(() => outgoing.frames.length === connections, 'a frame on each connection');
+  await waitUntil(() => outgoing.frames.length === connections, 'a frame on each connection');
   assert.deepEqual(outgoing.closed, []);
 });

@@ -2,7 +2,7 @@
 import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 
-const { file, network, port, server, client, end } = await serveFile(1 << 20);
+const { file, network, port, server, client, shutdown } = await serveFile(1 << 20);
 client.whenOpen = (connection) => network.setCredits(connection, 100);
 server.whenOpen = (connection) => {
   for (const lengthBytes of [...Array.from({ length: 10 }, () => 4096), 1 << 20, 1 << 20, 1 << 20, 1 << 20]) {
@@ -13,6 +13,6 @@ server.whenOpen = (connection) => {
 };
 client.whenFrame = () => {
   if (client.frames.length < 14) return;
-  end();
+  shutdown();
 };
 network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });

@@ -9,19 +9,19 @@ import type { SendPart } from '../../network.ts';
 import {
   addonOrSkip,
   connectClient,
-  fileOf,
+  createFile,
   framed,
   hasStrace,
-  straced,
-  listening,
+  runUnderStrace,
+  startServer,
   pattern,
-  until,
+  waitUntil,
 } from './network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
 /** Wraps a range to count its `release` calls. */
-function watched(range: FileRange, released: { count: number }): FileRange {
+function countReleases(range: FileRange, released: { count: number }): FileRange {
   const release = range.release.bind(range);
   range.release = () => {
     released.count++;
@@ -31,12 +31,12 @@ function watched(range: FileRange, released: { count: number }): FileRange {
 }
 
 /** Creates a range without a descriptor, like those of other disk implementations. */
-function readOnlyRange(bytes: Buffer, released: { count: number }, failAt = Infinity): FileRange {
+function rangeWithoutDescriptor(bytes: Buffer, released: { count: number }, failAt = Infinity): FileRange {
   return {
     path: '/elsewhere',
     position: 0,
     lengthBytes: bytes.length,
-    zerosBehind: 0,
+    trailingZeroBytes: 0,
     revoked: false,
     retain: () => {},
     release: () => void released.count++,
@@ -50,12 +50,12 @@ function readOnlyRange(bytes: Buffer, released: { count: number }, failAt = Infi
 
 test('sends buffers and file ranges of all sizes in order', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const content = pattern(3_000_000, 5);
-  const file = await fileOf(t, content);
+  const file = await createFile(t, content);
   const random = new Random(21);
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const expected: Buffer[] = [];
@@ -69,7 +69,7 @@ test('sends buffers and file ranges of all sizes in order', { skip }, async (t) 
       if (random.chance(0.5)) {
         parts.push(Buffer.from(content.subarray(start, start + length)));
       } else {
-        parts.push(watched(file.lease(start, length), released));
+        parts.push(countReleases(file.lease(start, length), released));
         ranges++;
       }
     }
@@ -77,10 +77,10 @@ test('sends buffers and file ranges of all sizes in order', { skip }, async (t) 
     network.send(connection, parts);
     if (random.chance(0.3)) await sleep(1);
   }
-  const whole = Buffer.concat(expected);
-  await until(() => client.receivedBytes === whole.length, 'all bytes');
-  assert.ok(client.received.equals(whole));
-  await until(() => released.count === ranges, 'all ranges to be released');
+  const expectedBytes = Buffer.concat(expected);
+  await waitUntil(() => client.receivedBytes === expectedBytes.length, 'all bytes');
+  assert.ok(client.received.equals(expectedBytes));
+  await waitUntil(() => released.count === ranges, 'all ranges to be released');
   assert.equal(network.unsentBytes(connection), 0);
 });
 
@@ -88,19 +88,23 @@ test('a slow reader receives everything, with unsent bytes reported and onDrain 
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const content = pattern(8 << 20, 1);
-  const file = await fileOf(t, content);
+  const file = await createFile(t, content);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const header = Buffer.from('header');
   const large = pattern(200_000, 9);
   let unsent = 0;
   for (let i = 0; i < 4; i++)
-    unsent = network.send(connection, [header, watched(file.lease(0, content.length), released), large]);
+    unsent = network.send(connection, [
+      header,
+      countReleases(file.lease(0, content.length), released),
+      large,
+    ]);
   assert.ok(unsent > 8 << 20, `only ${unsent} bytes were reported as unsent`);
   await sleep(30);
   assert.ok(network.unsentBytes(connection) > 8 << 20);
@@ -108,45 +112,45 @@ test('a slow reader receives everything, with unsent bytes reported and onDrain 
   large.fill(0, 0, 0);
   client.socket.resume();
   const expected = Buffer.concat(Array.from({ length: 4 }, () => [header, content, large]).flat());
-  await until(() => client.receivedBytes === expected.length, 'all bytes');
+  await waitUntil(() => client.receivedBytes === expected.length, 'all bytes');
   assert.ok(client.received.equals(expected));
-  await until(() => recorder.drained.length === 1, 'onDrain');
+  await waitUntil(() => recorder.drained.length === 1, 'onDrain');
   assert.equal(released.count, 4);
   assert.equal(network.unsentBytes(connection), 0);
   network.send(connection, [Buffer.from('small')]);
-  await until(() => client.receivedBytes === expected.length + 5, 'the last bytes');
+  await waitUntil(() => client.receivedBytes === expected.length + 5, 'the last bytes');
   await sleep(5);
   assert.equal(recorder.drained.length, 1, 'a send that completes immediately does not trigger onDrain');
 });
 
 test('sending a long range does not delay responses on other connections', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(16 << 20));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(16 << 20));
   recorder.whenOpen = (connection) => network.setCredits(connection, 1000);
-  const greedy = await connectClient(t, port);
-  const modest = await connectClient(t, port);
-  await until(() => recorder.opened.length === 2, 'both connections');
+  const bulkClient = await connectClient(t, port);
+  const smallClient = await connectClient(t, port);
+  await waitUntil(() => recorder.opened.length === 2, 'both connections');
   recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
   for (let i = 0; i < 8; i++) network.send(recorder.opened[0] as number, [file.lease(0, 16 << 20)]);
-  let answers = 0;
-  while (greedy.receivedBytes < 8 * (16 << 20)) {
-    modest.socket.write(framed('question'));
-    answers++;
-    await until(() => modest.receivedBytes === answers * 10, 'a response');
+  let responses = 0;
+  while (bulkClient.receivedBytes < 8 * (16 << 20)) {
+    smallClient.socket.write(framed('question'));
+    responses++;
+    await waitUntil(() => smallClient.receivedBytes === responses * 10, 'a response');
     await sleep(0);
   }
-  assert.ok(answers >= 10, `only ${answers} responses were sent during the transfer`);
+  assert.ok(responses >= 10, `only ${responses} responses were sent during the transfer`);
 });
 
 test('limits the bytes sent per event loop iteration, but always sends small responses', {
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(1_000_000));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(1_000_000));
   const clients = await Promise.all(Array.from({ length: 31 }, () => connectClient(t, port)));
-  await until(() => recorder.opened.length === 31, 'the connections');
+  await waitUntil(() => recorder.opened.length === 31, 'the connections');
   const readers = recorder.opened.slice(0, 30);
   for (const connection of readers) network.send(connection, [file.lease(0, 1_000_000)]);
   const unsent = readers.reduce((bytes, connection) => bytes + network.unsentBytes(connection), 0);
@@ -154,7 +158,7 @@ test('limits the bytes sent per event loop iteration, but always sends small res
   const small = recorder.opened[30] as number;
   network.send(small, [pattern(60_000), pattern(10_000)]);
   assert.ok(network.unsentBytes(small) <= 10_000, 'the small response is not deferred');
-  await until(
+  await waitUntil(
     () => clients.reduce((bytes, client) => bytes + client.receivedBytes, 0) === 30_070_000,
     'all bytes',
   );
@@ -164,15 +168,15 @@ test('a range that extends past the end of its file closes the connection with r
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(1 << 20));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(1 << 20));
   await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
-  const range = watched(file.lease(0, 1 << 20), released);
+  const range = countReleases(file.lease(0, 1 << 20), released);
   fs.truncateSync(file.path, 500_000); // bypasses NodeDisk
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
 });
@@ -181,36 +185,39 @@ test('truncating a range that is being sent resets the connection before the fil
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(16 << 20));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(16 << 20));
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
-  network.send(connection, [watched(file.lease(0, 16 << 20), released), Buffer.from('trailer')]);
+  network.send(connection, [countReleases(file.lease(0, 16 << 20), released), Buffer.from('trailer')]);
   await sleep(10);
   file.truncate(100);
   assert.equal(network.send(connection, [Buffer.from('more')]), 0, 'further sends are dropped');
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
   client.socket.resume();
-  await until(() => client.ended, 'the reset');
+  await waitUntil(() => client.ended, 'the reset');
   assert.equal(client.error, 'ECONNRESET');
 });
 
 test('does not send a range that is already revoked', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(1000));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(1000));
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
-  const [revoked, good] = [watched(file.lease(500, 500), released), watched(file.lease(0, 100), released)];
+  const [revoked, good] = [
+    countReleases(file.lease(500, 500), released),
+    countReleases(file.lease(0, 100), released),
+  ];
   file.truncate(600);
   network.send(recorder.opened[0] as number, [Buffer.from('header'), revoked, good]);
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 2);
   assert.equal(client.receivedBytes, 0);
@@ -220,22 +227,22 @@ test('ranges without a descriptor are read in chunks, and later parts stay in or
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const content = pattern(5_000_000, 3);
-  const file = await fileOf(t, content);
+  const file = await createFile(t, content);
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
   const parts = [
     Buffer.from('one'),
-    readOnlyRange(content, released),
-    watched(file.lease(0, 2_000_000), released),
+    rangeWithoutDescriptor(content, released),
+    countReleases(file.lease(0, 2_000_000), released),
     Buffer.from('two'),
   ];
   assert.ok(network.send(connection, parts) >= 7_000_000 - 300_000);
-  network.send(connection, [readOnlyRange(content, released), Buffer.from('end')]);
+  network.send(connection, [rangeWithoutDescriptor(content, released), Buffer.from('end')]);
   network.close(connection, 'drain');
   await sleep(10);
   client.socket.resume();
@@ -247,7 +254,7 @@ test('ranges without a descriptor are read in chunks, and later parts stay in or
     content,
     Buffer.from('end'),
   ]);
-  await until(() => client.ended, 'the end of the stream');
+  await waitUntil(() => client.ended, 'the end of the stream');
   assert.ok(client.received.equals(expected));
   assert.equal(released.count, 3);
   assert.equal(recorder.closed[0]?.reason, 'local');
@@ -255,49 +262,49 @@ test('ranges without a descriptor are read in chunks, and later parts stay in or
 
 test('an unreadable range without a descriptor closes the connection', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const released = { count: 0 };
-  network.send(recorder.opened[0] as number, [readOnlyRange(pattern(1_000_000), released, 400_000)]);
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  network.send(recorder.opened[0] as number, [rangeWithoutDescriptor(pattern(1_000_000), released, 400_000)]);
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'range');
   assert.equal(released.count, 1);
 });
 
 test('releases ranges when their connection closes or is already closed', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(16 << 20));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(16 << 20));
   const client = await connectClient(t, port);
   client.socket.pause();
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   const [connection] = recorder.opened as [number];
   const released = { count: 0 };
-  for (let i = 0; i < 3; i++) network.send(connection, [watched(file.lease(0, 16 << 20), released)]);
+  for (let i = 0; i < 3; i++) network.send(connection, [countReleases(file.lease(0, 16 << 20), released)]);
   await sleep(5);
   client.socket.resetAndDestroy();
-  await until(() => recorder.closed.length === 1, 'the connection to close');
+  await waitUntil(() => recorder.closed.length === 1, 'the connection to close');
   assert.equal(recorder.closed[0]?.reason, 'reset');
   assert.equal(released.count, 3);
-  assert.equal(network.send(connection, [watched(file.lease(0, 10), released)]), 0);
+  assert.equal(network.send(connection, [countReleases(file.lease(0, 10), released)]), 0);
   assert.equal(released.count, 4);
 });
 
 test('a file that is not in the page cache is loaded by a thread and sent in full', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
+  const { network, recorder, port } = startServer(t, binding);
   const content = pattern(6_000_000, 2);
-  const file = await fileOf(t, content);
+  const file = await createFile(t, content);
   await new Promise<void>((done) => file.flush(() => done()));
   const dropped = spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
   const range = file.lease(0, content.length);
-  const cold = binding.fileWarmth(range.acquireDescriptor(), 0, content.length, false);
-  if (dropped.status !== 0 || cold !== 0) t.diagnostic('could not drop the file from the page cache');
+  const residency = binding.fileWarmth(range.acquireDescriptor(), 0, content.length, false);
+  if (dropped.status !== 0 || residency !== 0) t.diagnostic('could not drop the file from the page cache');
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   network.send(recorder.opened[0] as number, [Buffer.from('header'), range]);
-  await until(() => client.receivedBytes === content.length + 6, 'all bytes');
+  await waitUntil(() => client.receivedBytes === content.length + 6, 'all bytes');
   assert.ok(client.received.subarray(6).equals(content));
   assert.equal(binding.fileWarmth(file.lease(0, 1).acquireDescriptor(), 0, content.length, false), 1);
 });
@@ -306,31 +313,31 @@ test('descriptors opened for read-ahead are closed promptly, so that they do not
   skip,
 }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(6_000_000, 2));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(6_000_000, 2));
   await new Promise<void>((done) => file.flush(() => done()));
   spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
   const client = await connectClient(t, port);
-  await until(() => recorder.opened.length === 1, 'the connection to open');
+  await waitUntil(() => recorder.opened.length === 1, 'the connection to open');
   network.send(recorder.opened[0] as number, [file.lease(0, 6_000_000)]);
-  await until(() => client.receivedBytes === 6_000_000, 'all bytes');
+  await waitUntil(() => client.receivedBytes === 6_000_000, 'all bytes');
   // The file's own descriptor stays open.
-  await until(() => descriptorsOf(file.path).length <= 1, 'the read-ahead descriptors to close');
+  await waitUntil(() => descriptorsOf(file.path).length <= 1, 'the read-ahead descriptors to close');
 });
 
 test('a connection can close while a thread is reading ahead for it', { skip }, async (t) => {
   assert.ok(binding);
-  const { network, recorder, port } = listening(t, binding);
-  const file = await fileOf(t, pattern(6_000_000, 2));
+  const { network, recorder, port } = startServer(t, binding);
+  const file = await createFile(t, pattern(6_000_000, 2));
   await new Promise<void>((done) => file.flush(() => done()));
   for (let i = 0; i < 5; i++) {
     spawnSync('dd', [`if=${file.path}`, 'iflag=nocache', 'count=0', 'status=none']);
     const client = await connectClient(t, port);
-    await until(() => recorder.opened.length === i + 1, 'the connection to open');
+    await waitUntil(() => recorder.opened.length === i + 1, 'the connection to open');
     network.send(recorder.opened[i] as number, [file.lease(0, 6_000_000)]);
     if (i % 2 === 0) network.close(recorder.opened[i] as number, 'now');
     else client.socket.destroy();
-    await until(() => recorder.closed.length === i + 1, 'the connection to close');
+    await waitUntil(() => recorder.closed.length === i + 1, 'the connection to close');
   }
   await sleep(20);
 });
@@ -339,51 +346,57 @@ test('a small response overtakes a large one queued earlier, and kernel read-ahe
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const told = straced('network-order.strace.ts', '-e', 'trace=sendfile,sendto,fadvise64');
-  const calls = told.split('\n');
+  const trace = runUnderStrace('network-order.strace.ts', '-e', 'trace=sendfile,sendto,fadvise64');
+  const calls = trace.split('\n');
   const small = calls.findIndex((line) => line.includes('sendto') && line.includes('done'));
   const large = calls.findIndex((line) => line.includes('sendfile'));
   assert.ok(
     small >= 0 && small < large,
     `the small response is call ${small}, the large one is call ${large}`,
   );
-  const advised = calls.findIndex((line) => line.includes('POSIX_FADV_RANDOM'));
-  assert.ok(advised >= 0 && advised < large, `fadvise is call ${advised}`);
+  const fadviseIndex = calls.findIndex((line) => line.includes('POSIX_FADV_RANDOM'));
+  assert.ok(fadviseIndex >= 0 && fadviseIndex < large, `fadvise is call ${fadviseIndex}`);
 });
 
 test('while other clients are active, a large range is sent in small chunks interleaved with their responses', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const told = straced('network-others.strace.ts', '-e', 'trace=sendfile,sendto');
-  const calls = told.split('\n');
+  const trace = runUnderStrace('network-others.strace.ts', '-e', 'trace=sendfile,sendto');
+  const calls = trace.split('\n');
   // Extracts `bytes` from `sendfile(to, from, [position] => [position], bytes) = sent`.
-  const pieces = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);
-  assert.ok(Math.max(...pieces) <= 96 * 1024, `a single call sent ${Math.max(...pieces)} bytes`);
+  const chunks = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);
+  assert.ok(Math.max(...chunks) <= 96 * 1024, `a single call sent ${Math.max(...chunks)} bytes`);
   const isLarge = (line: string): boolean => line.includes('sendfile(');
   const between = calls.slice(calls.findIndex(isLarge), calls.findLastIndex(isLarge));
-  const answers = between.filter((line) => line.includes('sendto') && line.includes('done')).length;
-  assert.ok(answers >= 4, `only ${answers} responses were sent between ${pieces.length} chunks`);
+  const responses = between.filter((line) => line.includes('sendto') && line.includes('done')).length;
+  assert.ok(responses >= 4, `only ${responses} responses were sent between ${chunks.length} chunks`);
 });
 
 test('the bytes after a range are pushed together with it, and a later small response is not left corked', {
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const told = straced('network-push.strace.ts', '-e', 'trace=sendfile,sendto,setsockopt');
-  const words = [/sendfile/, /"end"/, /done"/, /TCP_CORK, \[1\]/, /TCP_CORK, \[0\]/, /TCP_NODELAY/];
-  const calls = told.split('\n').flatMap((line) => words.find((word) => word.test(line))?.source ?? []);
-  const answer = ['sendfile', '"end"', 'TCP_NODELAY'];
+  const trace = runUnderStrace('network-push.strace.ts', '-e', 'trace=sendfile,sendto,setsockopt');
+  const patterns = [/sendfile/, /"end"/, /done"/, /TCP_CORK, \[1\]/, /TCP_CORK, \[0\]/, /TCP_NODELAY/];
+  const calls = trace.split('\n').flatMap((line) => patterns.find((regex) => regex.test(line))?.source ?? []);
+  const responseCalls = ['sendfile', '"end"', 'TCP_NODELAY'];
   const first = calls.indexOf('TCP_CORK, \\[1\\]');
-  assert.deepEqual(calls.slice(first + 1), [...answer, ...answer, ...answer, 'done"', 'TCP_CORK, \\[0\\]']);
+  assert.deepEqual(calls.slice(first + 1), [
+    ...responseCalls,
+    ...responseCalls,
+    ...responseCalls,
+    'done"',
+    'TCP_CORK, \\[0\\]',
+  ]);
 });
 
 test('sends large ranges with sendfile and copies small ones', { skip }, async (t) => {
   assert.ok(binding);
   if (!hasStrace(t)) return;
-  const told = straced('network-send.strace.ts', '-c', '-e', 'trace=sendfile,sendmsg,sendto,preadv2');
+  const trace = runUnderStrace('network-send.strace.ts', '-c', '-e', 'trace=sendfile,sendmsg,sendto,preadv2');
   // Columns: % time, seconds, µs per call, calls, errors (if any), name.
-  const rows = told.split('\n').map((line) => line.trim().split(/ +/));
+  const rows = trace.split('\n').map((line) => line.trim().split(/ +/));
   const calls = (name: string): number => Number(rows.find((row) => row.at(-1) === name)?.[3] ?? 0);
   assert.ok(calls('sendfile') >= 4, `sendfile was called ${calls('sendfile')} times`);
   assert.ok(calls('preadv2') >= 10, `preadv2 was called ${calls('preadv2')} times`);

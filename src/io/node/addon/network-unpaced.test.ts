@@ -4,7 +4,15 @@ import { syncBuiltinESMExports } from 'node:module';
 import { type TestContext, test } from 'node:test';
 import type { ConnectionId } from '../../network.ts';
 import { createPorts } from '../ports.ts';
-import { addonOrSkip, connectClient, fileOf, framed, limits, pattern, Recorder } from './network-fixture.ts';
+import {
+  addonOrSkip,
+  connectClient,
+  createFile,
+  framed,
+  limits,
+  pattern,
+  Recorder,
+} from './network-fixture.ts';
 
 const { skip } = addonOrSkip();
 const RESPONSE_BYTES = 1 << 20;
@@ -33,7 +41,7 @@ test('after CPU stalls a large response never waits while its socket is empty', 
   reportCpuStarvation(t);
   const { network } = createPorts();
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
-  const file = await fileOf(t, pattern(RESPONSE_BYTES));
+  const file = await createFile(t, pattern(RESPONSE_BYTES));
   const server = new Recorder();
   server.whenOpen = (connection) => network.setCredits(connection, 1_000_000_000);
   server.whenFrame = (connection) => network.send(connection, [framed('pong')]);

@@ -15,7 +15,7 @@ import {
  * Batches operations so that a single call passes them all to the native side. Calls `flush` when the tables
  * are full; the owner flushes at the end of each wakeup.
  */
-export class Operations {
+export class OperationBatch {
   readonly #memory: SharedMemory;
   readonly #flush: () => void;
   /** Entries used in the operations array. */
@@ -23,8 +23,8 @@ export class Operations {
   /** Bytes used in the arena. */
   arenaBytes = 0;
   /** Index of the current send's part count, and the connection it belongs to. */
-  #partsAt = -1;
-  #sendTo: Connection | null = null;
+  #partCountIndex = -1;
+  #sendConnection: Connection | null = null;
 
   constructor(memory: SharedMemory, flush: () => void) {
     this.#memory = memory;
@@ -35,15 +35,15 @@ export class Operations {
   clear(): void {
     this.count = 0;
     this.arenaBytes = 0;
-    this.#sendTo = null;
+    this.#sendConnection = null;
     if (this.#memory.parts.length > 0) this.#memory.parts.length = 0;
   }
 
   /** Adds an operation that takes a single value, such as a credit count or close mode. */
-  ask(operation: number, connection: Connection, value: number): void {
+  add(operation: number, connection: Connection, value: number): void {
     if (this.count + OPERATION_FIELDS > OPERATION_CAPACITY) this.#flush();
-    this.#head(operation, connection, value);
-    this.#sendTo = null;
+    this.#writeHeader(operation, connection, value);
+    this.#sendConnection = null;
   }
 
   /**
@@ -55,34 +55,34 @@ export class Operations {
     if (length === 0) return;
     const small = length <= ARENA_PART_BYTES;
     if (small && this.arenaBytes + length > ARENA_BYTES) this.#flush();
-    this.#room(connection);
+    this.#prepareSend(connection);
     if (!small) {
-      this.#part(Part.BUFFER, this.#memory.parts.push(bytes) - 1, length, 0);
+      this.#writePart(Part.BUFFER, this.#memory.parts.push(bytes) - 1, length, 0);
       return;
     }
     this.#memory.arena.set(bytes, this.arenaBytes);
-    if (!this.#joinArena(length)) this.#part(Part.ARENA, this.arenaBytes, length, 0);
+    if (!this.#extendArenaPart(length)) this.#writePart(Part.ARENA, this.arenaBytes, length, 0);
     this.arenaBytes += length;
   }
 
   /** Adds `lengthBytes` of a file to send, starting at the range's position. */
   sendRange(connection: Connection, range: FileRange, descriptor: number, lengthBytes: number): void {
-    this.#room(connection);
-    this.#part(Part.RANGE, descriptor, lengthBytes, range.position);
+    this.#prepareSend(connection);
+    this.#writePart(Part.RANGE, descriptor, lengthBytes, range.position);
   }
 
   /**
    * Ensures that the last operation is a send to this connection and that there is space for one more part.
    */
-  #room(connection: Connection): void {
+  #prepareSend(connection: Connection): void {
     if (this.count + OPERATION_FIELDS + PART_FIELDS > OPERATION_CAPACITY) this.#flush();
-    if (this.#sendTo === connection) return;
-    this.#partsAt = this.count + OPERATION_FIELDS - 1;
-    this.#head(Operation.SEND, connection, 0);
-    this.#sendTo = connection;
+    if (this.#sendConnection === connection) return;
+    this.#partCountIndex = this.count + OPERATION_FIELDS - 1;
+    this.#writeHeader(Operation.SEND, connection, 0);
+    this.#sendConnection = connection;
   }
 
-  #head(operation: number, connection: Connection, value: number): void {
+  #writeHeader(operation: number, connection: Connection, value: number): void {
     const { operations } = this.#memory;
     operations[this.count] = operation;
     operations[this.count + 1] = connection.slot;
@@ -91,21 +91,21 @@ export class Operations {
     this.count += OPERATION_FIELDS;
   }
 
-  #part(kind: number, a: number, length: number, c: number): void {
+  #writePart(kind: number, source: number, length: number, position: number): void {
     const { operations } = this.#memory;
     operations[this.count] = kind;
-    operations[this.count + 1] = a;
+    operations[this.count + 1] = source;
     operations[this.count + 2] = length;
-    operations[this.count + 3] = c;
+    operations[this.count + 3] = position;
     this.count += PART_FIELDS;
-    operations[this.#partsAt] = (operations[this.#partsAt] as number) + 1;
+    operations[this.#partCountIndex] = (operations[this.#partCountIndex] as number) + 1;
   }
 
   /** Extends the current send's last part if it is contiguous with the next bytes in the arena. */
-  #joinArena(length: number): boolean {
+  #extendArenaPart(length: number): boolean {
     const { operations } = this.#memory;
     const last = this.count - PART_FIELDS;
-    if (last <= this.#partsAt || operations[last] !== Part.ARENA) return false;
+    if (last <= this.#partCountIndex || operations[last] !== Part.ARENA) return false;
     if ((operations[last + 1] as number) + (operations[last + 2] as number) !== this.arenaBytes) return false;
     operations[last + 2] = (operations[last + 2] as number) + length;
     return true;

@@ -18,7 +18,7 @@ export interface FileServer {
   readonly server: Recorder;
   readonly client: Recorder;
   /** Shuts everything down so that the process can exit, and deletes the file. */
-  readonly end: () => void;
+  readonly shutdown: () => void;
 }
 
 /** Starts a server with a file of `sizeBytes`. Throws if the addon is unavailable. */
@@ -33,6 +33,6 @@ export async function serveFile(sizeBytes: number): Promise<FileServer> {
   const network = new AddonNetwork({ binding });
   const server = new Recorder();
   const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
-  const end = (): void => network.shutdown(() => disk.close(() => fs.rmSync(root, { recursive: true })));
-  return { file, network, port, server, client: new Recorder(), end };
+  const shutdown = (): void => network.shutdown(() => disk.close(() => fs.rmSync(root, { recursive: true })));
+  return { file, network, port, server, client: new Recorder(), shutdown };
 }

@@ -18,20 +18,20 @@ const FLAG_COMMENT = 0x10;
  * there is no member. Java treats such bytes as the end of the stream, so a batch with trailing garbage is
  * valid.
  */
-export function deflatedStart(input: Buffer): number | null {
+export function findDeflateData(input: Buffer): number | null {
   if (input.length < MIN_MEMBER_BYTES || input.readUInt16BE(0) !== 0x1f8b || input[2] !== 8) return null;
   const flags = input[3] as number;
-  let at = HEADER_BYTES;
+  let position = HEADER_BYTES;
   if ((flags & FLAG_EXTRA) !== 0) {
-    if (at + 2 > input.length) return null;
-    at += 2 + input.readUInt16LE(at);
+    if (position + 2 > input.length) return null;
+    position += 2 + input.readUInt16LE(position);
   }
   for (const flag of [FLAG_NAME, FLAG_COMMENT]) {
     if ((flags & flag) === 0) continue;
-    const end = input.indexOf(0, at);
+    const end = input.indexOf(0, position);
     if (end < 0) return null;
-    at = end + 1;
+    position = end + 1;
   }
-  if ((flags & FLAG_CRC) !== 0) at += 2;
-  return at < input.length ? at : null;
+  if ((flags & FLAG_CRC) !== 0) position += 2;
+  return position < input.length ? position : null;
 }

@@ -5,38 +5,38 @@
 export const MAX_LARGE_JOBS = 2;
 
 /** Starts a job, which must call `done` once, synchronously or asynchronously. */
-type Job = (ended: () => void) => void;
+type Job = (done: () => void) => void;
 
 /**
  * Limits the number of running jobs and queues the rest in FIFO order. The queue is bounded by its callers:
  * each partition submits one job at a time.
  */
-export class LargeJobs {
-  readonly #max: number;
+export class ConcurrencyLimiter {
+  readonly #maxRunning: number;
   readonly #waiting: Job[] = [];
   #running = 0;
   #starting = false;
 
-  constructor(max: number) {
-    this.#max = max;
+  constructor(maxRunning: number) {
+    this.#maxRunning = maxRunning;
   }
 
   run(job: Job): void {
     this.#waiting.push(job);
-    this.#next();
+    this.#startNext();
   }
 
-  #next(): void {
+  #startNext(): void {
     // Avoids recursion when a job completes synchronously; the outer loop starts the next one.
     if (this.#starting) return;
     this.#starting = true;
-    while (this.#running < this.#max) {
+    while (this.#running < this.#maxRunning) {
       const job = this.#waiting.shift();
       if (job === undefined) break;
       this.#running++;
       job(() => {
         this.#running--;
-        this.#next();
+        this.#startNext();
       });
     }
     this.#starting = false;

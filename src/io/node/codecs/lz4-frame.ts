@@ -2,8 +2,8 @@ import type * as lz4 from 'lz4-napi';
 import { ComputeError } from '../../compute.ts';
 import { loadPackage } from './load-package.ts';
 import { compressBlockHigh } from './lz4-high.ts';
-import { Pieces } from './pieces.ts';
-import { joined, STEP_BYTES, type CodecSteps } from './steps.ts';
+import { ChunkedOutput } from './pieces.ts';
+import { concatChunks, STEP_BYTES, type CodecSteps } from './steps.ts';
 import { xxhash32 } from './xxhash32.ts';
 
 // The LZ4 frame format, version 1.6.
@@ -24,7 +24,7 @@ const FLG_DICTIONARY = 0x01;
 const STORED = 0x8000_0000;
 /** The header that we write: version 1, independent 64 KiB blocks, and only the header checksum. */
 const HEADER = Buffer.from([0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82]);
-const WRITTEN_BLOCK_BYTES = 64 * 1024;
+const BLOCK_BYTES = 64 * 1024;
 const END_MARK = Buffer.alloc(4);
 const DEFAULT_LEVEL = 9;
 /** Maximum output bytes per byte of LZ4 input. */
@@ -37,20 +37,20 @@ const MAX_EXPANSION = 255;
  */
 export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecSteps {
   const header = readHeader(input);
-  const output = new Pieces(maxOutputBytes);
-  let at = header.endPosition;
+  const output = new ChunkedOutput(maxOutputBytes);
+  let position = header.endPosition;
   for (;;) {
-    const word = uint32At(input, at);
-    if (word === 0) return output.joined();
+    const word = uint32At(input, position);
+    if (word === 0) return output.toBuffer();
     const sizeBytes = word & ~STORED;
-    const start = at + 4;
-    at = start + sizeBytes;
-    if (sizeBytes > header.maxBlockBytes || at > input.length)
+    const start = position + 4;
+    position = start + sizeBytes;
+    if (sizeBytes > header.maxBlockBytes || position > input.length)
       throw corrupt('block is truncated or too large');
-    const block = input.subarray(start, at);
+    const block = input.subarray(start, position);
     if (header.blockChecksum) {
-      if (uint32At(input, at) !== xxhash32(block)) throw corrupt('block checksum mismatch');
-      at += 4;
+      if (uint32At(input, position) !== xxhash32(block)) throw corrupt('block checksum mismatch');
+      position += 4;
     }
     const bytes = (word & STORED) === 0 ? decompressBlock(block, header.maxBlockBytes) : block;
     if (output.add(bytes)) yield;
@@ -63,20 +63,20 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
  */
 export function* compressLz4(input: Buffer, level: number | null): CodecSteps {
   const output: Buffer[] = [HEADER];
-  for (let at = 0; at < input.length; at += WRITTEN_BLOCK_BYTES) {
-    const plain = input.subarray(at, at + WRITTEN_BLOCK_BYTES);
-    const packed =
+  for (let position = 0; position < input.length; position += BLOCK_BYTES) {
+    const uncompressed = input.subarray(position, position + BLOCK_BYTES);
+    const compressed =
       level === null || level === DEFAULT_LEVEL
-        ? compressBlock(plain)
-        : yield* compressBlockHigh(plain, level);
+        ? compressBlock(uncompressed)
+        : yield* compressBlockHigh(uncompressed, level);
     const size = Buffer.alloc(4);
-    const stored = packed.length >= plain.length;
-    size.writeUInt32LE(stored ? plain.length + STORED : packed.length);
-    output.push(size, stored ? plain : packed);
-    if (at > 0 && at % STEP_BYTES === 0) yield;
+    const stored = compressed.length >= uncompressed.length;
+    size.writeUInt32LE(stored ? uncompressed.length + STORED : compressed.length);
+    output.push(size, stored ? uncompressed : compressed);
+    if (position > 0 && position % STEP_BYTES === 0) yield;
   }
   output.push(END_MARK);
-  return joined(output);
+  return concatChunks(output);
 }
 
 interface FrameHeader {
@@ -108,9 +108,9 @@ function readHeader(input: Buffer): FrameHeader {
   };
 }
 
-function compressBlock(plain: Buffer): Buffer {
+function compressBlock(uncompressed: Buffer): Buffer {
   // The library prepends the uncompressed length.
-  return library().compressSync(plain).subarray(4);
+  return library().compressSync(uncompressed).subarray(4);
 }
 
 function decompressBlock(block: Buffer, maxBlockBytes: number): Buffer {
@@ -118,11 +118,11 @@ function decompressBlock(block: Buffer, maxBlockBytes: number): Buffer {
   const prefixed = Buffer.allocUnsafe(4 + block.length);
   prefixed.writeUInt32LE(Math.min(maxBlockBytes, block.length * MAX_EXPANSION + 16));
   block.copy(prefixed, 4);
-  return trimmed(library().uncompressSync(prefixed), prefixed.readUInt32LE(0));
+  return shrinkToFit(library().uncompressSync(prefixed), prefixed.readUInt32LE(0));
 }
 
 /** Copies a block that is much smaller than its allocation, so that the excess memory can be freed. */
-function trimmed(bytes: Buffer, allocatedBytes: number): Buffer {
+function shrinkToFit(bytes: Buffer, allocatedBytes: number): Buffer {
   return bytes.length * 2 < allocatedBytes ? Buffer.from(bytes) : bytes;
 }
 

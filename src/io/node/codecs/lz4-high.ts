@@ -22,27 +22,27 @@ const MAX_ATTEMPTS = 4096;
  * Compresses one block of at most 64 KiB, yielding periodically. Each `level` in 1..17 doubles the candidates
  * tried per position. The output may be larger than the input.
  */
-export function* compressBlockHigh(plain: Buffer, level: number): CodecSteps {
-  const search = new MatchSearch(plain, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
-  const out = new SequenceWriter(plain);
-  const matchEnd = plain.length - MATCH_LIMIT_BYTES;
-  for (let at = 0; at < matchEnd; ) {
-    if (search.tried >= CANDIDATES_PER_STEP) {
-      search.tried = 0;
+export function* compressBlockHigh(uncompressed: Buffer, level: number): CodecSteps {
+  const search = new MatchSearch(uncompressed, Math.min(2 ** (level - 1), MAX_ATTEMPTS));
+  const out = new SequenceWriter(uncompressed);
+  const matchEnd = uncompressed.length - MATCH_LIMIT_BYTES;
+  for (let position = 0; position < matchEnd; ) {
+    if (search.candidatesTried >= CANDIDATES_PER_STEP) {
+      search.candidatesTried = 0;
       yield;
     }
-    if (!search.find(at)) {
-      at++;
+    if (!search.find(position)) {
+      position++;
       continue;
     }
     let { start, length } = search;
     // Lazy matching: a longer match that starts one byte later is worth an extra literal.
-    if (at + 1 < matchEnd && search.find(at + 1) && search.length > length + 1) {
-      at++;
+    if (position + 1 < matchEnd && search.find(position + 1) && search.length > length + 1) {
+      position++;
       ({ start, length } = search);
     }
-    out.match(at, at - start, length);
-    at += length;
+    out.writeMatch(position, position - start, length);
+    position += length;
   }
   return out.finish();
 }
@@ -53,35 +53,39 @@ class MatchSearch {
   start = NONE;
   length = 0;
   /** Candidates examined since the caller last reset this counter. */
-  tried = 0;
-  readonly #plain: Buffer;
+  candidatesTried = 0;
+  readonly #uncompressed: Buffer;
   readonly #attempts: number;
   readonly #heads = new Int32Array(1 << HASH_BITS).fill(NONE);
   readonly #previous: Int32Array;
   #inserted = 0;
 
-  constructor(plain: Buffer, attempts: number) {
-    this.#plain = plain;
+  constructor(uncompressed: Buffer, attempts: number) {
+    this.#uncompressed = uncompressed;
     this.#attempts = attempts;
-    this.#previous = new Int32Array(plain.length);
+    this.#previous = new Int32Array(uncompressed.length);
   }
 
   /** Searches for the longest match at `position`, after adding all earlier positions to the chains. */
-  find(at: number): boolean {
-    this.#insertBefore(at);
-    const plain = this.#plain;
-    const limit = plain.length - LAST_LITERAL_BYTES;
+  find(position: number): boolean {
+    this.#insertBefore(position);
+    const uncompressed = this.#uncompressed;
+    const limit = uncompressed.length - LAST_LITERAL_BYTES;
     this.length = MIN_MATCH_BYTES - 1;
-    let candidate = this.#heads[this.#hash(at)] as number;
-    for (let left = this.#attempts; left > 0 && candidate !== NONE; left--) {
-      this.tried++;
-      if (plain[candidate + this.length] === plain[at + this.length]) {
+    let candidate = this.#heads[this.#hash(position)] as number;
+    for (let remaining = this.#attempts; remaining > 0 && candidate !== NONE; remaining--) {
+      this.candidatesTried++;
+      if (uncompressed[candidate + this.length] === uncompressed[position + this.length]) {
         let length = 0;
-        while (at + length < limit && plain[candidate + length] === plain[at + length]) length++;
+        while (
+          position + length < limit &&
+          uncompressed[candidate + length] === uncompressed[position + length]
+        )
+          length++;
         if (length > this.length) {
           this.length = length;
           this.start = candidate;
-          if (at + length === limit) break;
+          if (position + length === limit) break;
         }
       }
       candidate = this.#previous[candidate] as number;
@@ -97,50 +101,50 @@ class MatchSearch {
     }
   }
 
-  #hash(at: number): number {
-    return Math.imul(this.#plain.readInt32LE(at), 0x9e3779b1) >>> (32 - HASH_BITS);
+  #hash(position: number): number {
+    return Math.imul(this.#uncompressed.readInt32LE(position), 0x9e3779b1) >>> (32 - HASH_BITS);
   }
 }
 
 class SequenceWriter {
-  readonly #plain: Buffer;
+  readonly #uncompressed: Buffer;
   readonly #out: Buffer;
   #size = 0;
   #literalStart = 0;
 
-  constructor(plain: Buffer) {
-    this.#plain = plain;
-    this.#out = Buffer.allocUnsafe(plain.length + Math.ceil(plain.length / 255) + 16);
+  constructor(uncompressed: Buffer) {
+    this.#uncompressed = uncompressed;
+    this.#out = Buffer.allocUnsafe(uncompressed.length + Math.ceil(uncompressed.length / 255) + 16);
   }
 
   /**
    * Writes a sequence: the literals since the previous match, followed by a match of `length` bytes at
    * `position`.
    */
-  match(at: number, offset: number, length: number): void {
+  writeMatch(position: number, offset: number, length: number): void {
     const extra = length - MIN_MATCH_BYTES;
-    this.#literals(at, Math.min(extra, 15));
+    this.#writeLiterals(position, Math.min(extra, 15));
     this.#size = this.#out.writeUInt16LE(offset, this.#size);
-    if (extra >= 15) this.#length(extra - 15);
-    this.#literalStart = at + length;
+    if (extra >= 15) this.#writeLength(extra - 15);
+    this.#literalStart = position + length;
   }
 
   finish(): Buffer {
-    this.#literals(this.#plain.length, 0);
+    this.#writeLiterals(this.#uncompressed.length, 0);
     return this.#out.subarray(0, this.#size);
   }
 
-  #literals(end: number, matchToken: number): void {
+  #writeLiterals(end: number, matchToken: number): void {
     const count = end - this.#literalStart;
     this.#out[this.#size++] = (Math.min(count, 15) << 4) | matchToken;
-    if (count >= 15) this.#length(count - 15);
-    this.#plain.copy(this.#out, this.#size, this.#literalStart, end);
+    if (count >= 15) this.#writeLength(count - 15);
+    this.#uncompressed.copy(this.#out, this.#size, this.#literalStart, end);
     this.#size += count;
   }
 
-  #length(rest: number): void {
-    let left = rest;
-    for (; left >= 255; left -= 255) this.#out[this.#size++] = 255;
-    this.#out[this.#size++] = left;
+  #writeLength(rest: number): void {
+    let remaining = rest;
+    for (; remaining >= 255; remaining -= 255) this.#out[this.#size++] = 255;
+    this.#out[this.#size++] = remaining;
   }
 }

@@ -1,8 +1,8 @@
 import type * as snappy from 'snappy';
 import { ComputeError, type ComputeCallback } from '../../compute.ts';
 import { loadPackage } from './load-package.ts';
-import { Pieces } from './pieces.ts';
-import { asComputeError, joined, STEP_BYTES, type CodecSteps, tooLarge } from './steps.ts';
+import { ChunkedOutput } from './pieces.ts';
+import { asComputeError, concatChunks, STEP_BYTES, type CodecSteps, tooLarge } from './steps.ts';
 
 // The snappy-java ("xerial") stream format used by Kafka clients. Some send a single raw block instead.
 //
@@ -10,12 +10,12 @@ import { asComputeError, joined, STEP_BYTES, type CodecSteps, tooLarge } from '.
 //     block := length int32 | raw snappy block (uvarint: uncompressed length | elements …)
 //     The 16-byte header may repeat between blocks if streams were concatenated.
 
-const HEAD = Buffer.from('82534e41505059000000000100000001', 'hex');
+const HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;
-const HEAD_BYTES = 16;
+const HEADER_BYTES = 16;
 const LENGTH_BYTES = 4;
-const MAGIC_START = HEAD.readInt32BE(0);
-const WRITTEN_BLOCK_BYTES = 32 * 1024;
+const MAGIC_START = HEADER.readInt32BE(0);
+const BLOCK_BYTES = 32 * 1024;
 /** Three bytes of a raw block expand to at most 64 bytes. */
 const MAX_EXPANSION = 22;
 
@@ -25,34 +25,34 @@ const MAX_EXPANSION = 22;
  */
 export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecSteps {
   if (isRaw(input)) return decompressBlock(input, maxOutputBytes, maxOutputBytes);
-  const output = new Pieces(maxOutputBytes);
-  let at = HEAD_BYTES;
+  const output = new ChunkedOutput(maxOutputBytes);
+  let position = HEADER_BYTES;
   // Like snappy-java, ignore trailing bytes that are too short for a length prefix.
-  while (at + LENGTH_BYTES <= input.length) {
-    const sizeBytes = input.readInt32BE(at);
+  while (position + LENGTH_BYTES <= input.length) {
+    const sizeBytes = input.readInt32BE(position);
     if (sizeBytes === MAGIC_START) {
-      at += HEAD_BYTES;
+      position += HEADER_BYTES;
       continue;
     }
-    const start = at + LENGTH_BYTES;
-    at = start + sizeBytes;
-    if (sizeBytes < 0 || at > input.length) throw corrupt('block is truncated');
-    const bytes = decompressBlock(input.subarray(start, at), output.roomBytes, maxOutputBytes);
+    const start = position + LENGTH_BYTES;
+    position = start + sizeBytes;
+    if (sizeBytes < 0 || position > input.length) throw corrupt('block is truncated');
+    const bytes = decompressBlock(input.subarray(start, position), output.remainingBytes, maxOutputBytes);
     if (output.add(bytes)) yield;
   }
-  if (at > input.length) throw corrupt('stream is truncated');
-  return output.joined();
+  if (position > input.length) throw corrupt('stream is truncated');
+  return output.toBuffer();
 }
 
 /** Whether the input is a single raw block without xerial framing. */
 export function isRaw(input: Buffer): boolean {
-  return input.length < MAGIC_BYTES || input.compare(HEAD, 0, MAGIC_BYTES, 0, MAGIC_BYTES) !== 0;
+  return input.length < MAGIC_BYTES || input.compare(HEADER, 0, MAGIC_BYTES, 0, MAGIC_BYTES) !== 0;
 }
 
 /** Decompresses a raw block on a worker thread. */
 export function decompressRaw(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void {
   try {
-    checkClaim(input, maxOutputBytes, maxOutputBytes);
+    checkDeclaredLength(input, maxOutputBytes, maxOutputBytes);
   } catch (error) {
     done(asComputeError(error), null);
     return;
@@ -67,30 +67,31 @@ export function decompressRaw(input: Buffer, maxOutputBytes: number, done: Compu
 
 /** Compresses into a xerial stream. */
 export function* compressSnappy(input: Buffer): CodecSteps {
-  const output: Buffer[] = [HEAD];
-  for (let at = 0; at < input.length; at += WRITTEN_BLOCK_BYTES) {
-    const block = library().compressSync(input.subarray(at, at + WRITTEN_BLOCK_BYTES));
+  const output: Buffer[] = [HEADER];
+  for (let position = 0; position < input.length; position += BLOCK_BYTES) {
+    const block = library().compressSync(input.subarray(position, position + BLOCK_BYTES));
     const size = Buffer.alloc(4);
     size.writeInt32BE(block.length);
     output.push(size, block);
-    if (at > 0 && at % STEP_BYTES === 0) yield;
+    if (position > 0 && position % STEP_BYTES === 0) yield;
   }
-  return joined(output);
+  return concatChunks(output);
 }
 
 function decompressBlock(block: Buffer, maxBytes: number, maxOutputBytes: number): Buffer {
-  checkClaim(block, maxBytes, maxOutputBytes);
+  checkDeclaredLength(block, maxBytes, maxOutputBytes);
   return library().uncompressSync(block) as Buffer;
 }
 
 /** Validates the block's declared length before the library allocates that much memory. */
-function checkClaim(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
-  const plainBytes = claimedLength(block);
-  if (plainBytes > block.length * MAX_EXPANSION) throw corrupt('declared length is too large for the block');
-  if (plainBytes > maxBytes) throw tooLarge(maxOutputBytes);
+function checkDeclaredLength(block: Buffer, maxBytes: number, maxOutputBytes: number): void {
+  const uncompressedBytes = declaredLength(block);
+  if (uncompressedBytes > block.length * MAX_EXPANSION)
+    throw corrupt('declared length is too large for the block');
+  if (uncompressedBytes > maxBytes) throw tooLarge(maxOutputBytes);
 }
 
-function claimedLength(block: Buffer): number {
+function declaredLength(block: Buffer): number {
   let length = 0;
   for (let i = 0; i < 5; i++) {
     const byte = block[i];

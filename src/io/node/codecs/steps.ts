@@ -11,7 +11,7 @@ export type CodecSteps = Steps<Buffer>;
  * Runs all steps synchronously.
  * @throws ComputeError
  */
-export function runNow(steps: CodecSteps): Buffer {
+export function runSync(steps: CodecSteps): Buffer {
   try {
     return finishSteps(steps);
   } catch (error) {
@@ -20,7 +20,7 @@ export function runNow(steps: CodecSteps): Buffer {
 }
 
 /** Runs the first step immediately and each later step in a separate event loop iteration. */
-export function runInTurns(steps: CodecSteps, done: ComputeCallback): void {
+export function runIncrementally(steps: CodecSteps, done: ComputeCallback): void {
   runStepsDeferred(setImmediate, steps, codecCallback(done));
 }
 
@@ -41,6 +41,6 @@ export function tooLarge(maxOutputBytes: number): ComputeError {
 }
 
 /** Concatenates the chunks. A single chunk is not copied. */
-export function joined(pieces: readonly Buffer[]): Buffer {
-  return pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces);
+export function concatChunks(chunks: readonly Buffer[]): Buffer {
+  return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
 }

@@ -9,23 +9,23 @@ const PRIME_5 = 0x165667b1;
  * integer.
  */
 export function xxhash32(buffer: Buffer): number {
-  let at = 0;
+  let position = 0;
   let hash = PRIME_5;
   if (buffer.length >= 16) {
     const lanes: [number, number, number, number] = [(PRIME_1 + PRIME_2) | 0, PRIME_2, 0, -PRIME_1];
-    for (; at + 16 <= buffer.length; at += 16) {
+    for (; position + 16 <= buffer.length; position += 16) {
       for (let lane = 0; lane < 4; lane++) {
-        lanes[lane] = round(lanes[lane] as number, buffer.readInt32LE(at + 4 * lane));
+        lanes[lane] = round(lanes[lane] as number, buffer.readInt32LE(position + 4 * lane));
       }
     }
     hash = rotate(lanes[0], 1) + rotate(lanes[1], 7) + rotate(lanes[2], 12) + rotate(lanes[3], 18);
   }
   hash = (hash + buffer.length) | 0;
-  for (; at + 4 <= buffer.length; at += 4) {
-    hash = Math.imul(rotate((hash + Math.imul(buffer.readInt32LE(at), PRIME_3)) | 0, 17), PRIME_4);
+  for (; position + 4 <= buffer.length; position += 4) {
+    hash = Math.imul(rotate((hash + Math.imul(buffer.readInt32LE(position), PRIME_3)) | 0, 17), PRIME_4);
   }
-  for (; at < buffer.length; at++) {
-    hash = Math.imul(rotate((hash + Math.imul(buffer[at] as number, PRIME_5)) | 0, 11), PRIME_1);
+  for (; position < buffer.length; position++) {
+    hash = Math.imul(rotate((hash + Math.imul(buffer[position] as number, PRIME_5)) | 0, 11), PRIME_1);
   }
   hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);
   hash = Math.imul(hash ^ (hash >>> 13), PRIME_3);

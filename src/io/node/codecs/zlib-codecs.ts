@@ -1,9 +1,9 @@
 import type * as zlibModule from 'node:zlib';
 import { finishSteps, type Steps } from '../../../base/steps.ts';
 import { type ComputeCallback, ComputeError } from '../../compute.ts';
-import { deflatedStart, GZIP_TRAILER_BYTES } from './gzip-members.ts';
-import { Pieces } from './pieces.ts';
-import { asComputeError, type CodecSteps, runInTurns, tooLarge } from './steps.ts';
+import { findDeflateData, GZIP_TRAILER_BYTES } from './gzip-members.ts';
+import { ChunkedOutput } from './pieces.ts';
+import { asComputeError, type CodecSteps, runIncrementally, tooLarge } from './steps.ts';
 
 /**
  * With `info: true`, `node:zlib` also reports how much input it consumed. Its type declarations omit this.
@@ -16,8 +16,8 @@ interface InflateOptions {
   readonly maxOutputLength: number;
   readonly info: true;
 }
-type InflateNow = (input: Buffer, options: InflateOptions) => Inflated;
-type InflateLater = (
+type InflateSync = (input: Buffer, options: InflateOptions) => Inflated;
+type InflateAsync = (
   input: Buffer,
   options: InflateOptions,
   done: (error: Error | null, result: Inflated) => void,
@@ -36,11 +36,11 @@ interface Job {
 /** A codec backed by `node:zlib`. */
 export interface ZlibCodec {
   /** @throws ComputeError, with reason `bounded` if either limit is exceeded */
-  decompressNow(input: Buffer, maxOutputBytes: number, maxFrames?: number): Buffer;
+  decompressSync(input: Buffer, maxOutputBytes: number, maxFrames?: number): Buffer;
   /** Runs on the thread pool. */
   decompress(input: Buffer, maxOutputBytes: number, done: ComputeCallback): void;
   /** A null `level` selects the codec's default. */
-  compressNow(input: Buffer, level: number | null): Buffer;
+  compressSync(input: Buffer, level: number | null): Buffer;
   /** Runs on the thread pool. */
   compress(input: Buffer, level: number | null, done: ComputeCallback): void;
 }
@@ -49,7 +49,7 @@ export interface ZlibCodec {
  * Producers write one frame per batch. Each frame costs a zlib call, about as expensive as a small request,
  * so the limit is a fixed allowance plus one frame per small request's worth of input bytes.
  */
-const MIN_MOST_FRAMES = 256;
+const BASE_MAX_FRAMES = 256;
 const BYTES_PER_FRAME = 64;
 
 let loaded: typeof zlibModule | null = null;
@@ -61,21 +61,21 @@ function zlib(): typeof zlibModule {
 
 /** One or more gzip members; trailing garbage is ignored. Levels are -1 (default) and 1..9. */
 export const gzipCodec: ZlibCodec = {
-  decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
+  decompressSync: (input, maxOutputBytes, maxFrames = maxFramesFor(input)) =>
     finishSteps(gunzip(input, { maxOutputBytes, maxFrames, isAsync: false })),
   decompress: (input, maxOutputBytes, done) =>
-    runInTurns(gunzip(input, { maxOutputBytes, maxFrames: mostFrames(input), isAsync: true }), done),
-  compressNow: (input, level) => zlib().gzipSync(input, { level: level ?? -1 }),
+    runIncrementally(gunzip(input, { maxOutputBytes, maxFrames: maxFramesFor(input), isAsync: true }), done),
+  compressSync: (input, level) => zlib().gzipSync(input, { level: level ?? -1 }),
   compress: (input, level, done) => zlib().gzip(input, { level: level ?? -1 }, toCallback(done)),
 };
 
 /** One or more zstd frames; skippable frames are ignored. Levels are -131072..22, and the default is 3. */
 export const zstdCodec: ZlibCodec = {
-  decompressNow: (input, maxOutputBytes, maxFrames = mostFrames(input)) =>
+  decompressSync: (input, maxOutputBytes, maxFrames = maxFramesFor(input)) =>
     finishSteps(unzstd(input, { maxOutputBytes, maxFrames, isAsync: false })),
   decompress: (input, maxOutputBytes, done) =>
-    runInTurns(unzstd(input, { maxOutputBytes, maxFrames: mostFrames(input), isAsync: true }), done),
-  compressNow: (input, level) => zlib().zstdCompressSync(input, zstdOptions(level)),
+    runIncrementally(unzstd(input, { maxOutputBytes, maxFrames: maxFramesFor(input), isAsync: true }), done),
+  compressSync: (input, level) => zlib().zstdCompressSync(input, zstdOptions(level)),
   compress: (input, level, done) => zlib().zstdCompress(input, zstdOptions(level), toCallback(done)),
 };
 
@@ -99,7 +99,7 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
   let endPosition = 0;
   for (let count = 0; ; count++) {
     const rest = input.subarray(endPosition);
-    const start = deflatedStart(rest);
+    const start = findDeflateData(rest);
     if (start === null) return endPosition;
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
     const { engine } = yield* inflate('deflate', rest.subarray(start), job);
@@ -109,27 +109,32 @@ function* endOfMembers(input: Buffer, job: Job): Steps<number> {
 
 /** Each zlib call decompresses only one frame. */
 function* unzstd(input: Buffer, job: Job): CodecSteps {
-  const output = new Pieces(job.maxOutputBytes);
+  const output = new ChunkedOutput(job.maxOutputBytes);
   let rest = input;
   for (let count = 0; count === 0 || rest.length > 0; count++) {
     if (count >= job.maxFrames) throw tooManyFrames(job.maxFrames);
-    const { buffer, engine } = yield* inflate('zstd', rest, job, output.roomBytes);
+    const { buffer, engine } = yield* inflate('zstd', rest, job, output.remainingBytes);
     output.add(buffer);
     // Avoid an infinite loop if no input was consumed.
     if (engine.bytesWritten === 0) break;
     rest = rest.subarray(engine.bytesWritten);
   }
-  return output.joined();
+  return output.toBuffer();
 }
 
 /**
  * Makes one `node:zlib` call that may produce at most `remainingBytes`.
  * @throws ComputeError
  */
-function* inflate(format: Format, input: Buffer, job: Job, roomBytes = job.maxOutputBytes): Steps<Inflated> {
-  const options = optionsFor(roomBytes);
+function* inflate(
+  format: Format,
+  input: Buffer,
+  job: Job,
+  remainingBytes = job.maxOutputBytes,
+): Steps<Inflated> {
+  const options = optionsFor(remainingBytes);
   try {
-    return job.isAsync ? yield* inflateInPool(format, input, options) : inflateNow(format)(input, options);
+    return job.isAsync ? yield* inflateInPool(format, input, options) : syncInflater(format)(input, options);
   } catch (error) {
     throw zlibError(error, job.maxOutputBytes);
   }
@@ -138,7 +143,7 @@ function* inflate(format: Format, input: Buffer, job: Job, roomBytes = job.maxOu
 function* inflateInPool(format: Format, input: Buffer, options: InflateOptions): Steps<Inflated> {
   let outcome!: Inflated | Error;
   yield (resume) =>
-    inflateLater(format)(input, options, (error, result) => {
+    asyncInflater(format)(input, options, (error, result) => {
       outcome = error ?? result;
       resume();
     });
@@ -146,29 +151,29 @@ function* inflateInPool(format: Format, input: Buffer, options: InflateOptions):
   throw outcome;
 }
 
-function inflateNow(format: Format): InflateNow {
+function syncInflater(format: Format): InflateSync {
   const { gunzipSync, inflateRawSync, zstdDecompressSync } = zlib();
   const functions = { gzip: gunzipSync, deflate: inflateRawSync, zstd: zstdDecompressSync };
   // The types of node:zlib omit the result of `info: true`.
-  return functions[format] as unknown as InflateNow;
+  return functions[format] as unknown as InflateSync;
 }
 
-function inflateLater(format: Format): InflateLater {
+function asyncInflater(format: Format): InflateAsync {
   const { gunzip: gzip, inflateRaw: deflate, zstdDecompress: zstd } = zlib();
   // The types of node:zlib omit the result of `info: true`.
-  return { gzip, deflate, zstd }[format] as unknown as InflateLater;
+  return { gzip, deflate, zstd }[format] as unknown as InflateAsync;
 }
 
-function mostFrames(input: Buffer): number {
-  return MIN_MOST_FRAMES + Math.floor(input.length / BYTES_PER_FRAME);
+function maxFramesFor(input: Buffer): number {
+  return BASE_MAX_FRAMES + Math.floor(input.length / BYTES_PER_FRAME);
 }
 
 function tooManyFrames(maxFrames: number): ComputeError {
   return new ComputeError('bounded', `input has more than ${maxFrames} frames`);
 }
 
-function optionsFor(roomBytes: number): InflateOptions {
-  return { maxOutputLength: Math.max(1, roomBytes), info: true };
+function optionsFor(remainingBytes: number): InflateOptions {
+  return { maxOutputLength: Math.max(1, remainingBytes), info: true };
 }
 
 function zstdOptions(level: number | null): zlibModule.ZstdOptions {

@@ -9,7 +9,7 @@ import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
 import type { DiskFile } from '../../disk.ts';
 import type { ConnectionId, Network, SendPart } from '../../network.ts';
 import { READ_AHEAD_BYTES } from '../../read-ahead.ts';
-import { framed, limits, pattern, Recorder, until } from '../addon/network-fixture.ts';
+import { framed, limits, pattern, Recorder, waitUntil } from '../addon/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../node-disk.ts';
 import { PortableFileOperations } from './file-operations.ts';
@@ -21,7 +21,7 @@ type AsyncRead = Parameters<PortableFileOperations['readAsync']>;
 
 class SlowOperations extends PortableFileOperations {
   /** Number of upcoming asynchronous reads to suspend until `resume`. */
-  suspends = 0;
+  readsToSuspend = 0;
   readonly suspended: AsyncRead[] = [];
   maxReadBytes = Number.POSITIVE_INFINITY;
   requestedBytes = 0;
@@ -38,7 +38,7 @@ class SlowOperations extends PortableFileOperations {
 
   override readAsync(...[descriptor, target, position, done]: AsyncRead): void {
     this.requestedBytes += target.length;
-    if (this.suspends-- > 0) this.suspended.push([descriptor, target, position, done]);
+    if (this.readsToSuspend-- > 0) this.suspended.push([descriptor, target, position, done]);
     else super.readAsync(descriptor, target.subarray(0, this.maxReadBytes), position, done);
   }
 
@@ -60,7 +60,7 @@ interface Link {
   readonly client: Recorder;
 }
 
-interface World {
+interface Fixture {
   readonly operations: SlowOperations;
   readonly disk: NodeDisk;
   readonly file: DiskFile;
@@ -69,7 +69,7 @@ interface World {
   readonly send: (...parts: SendPart[]) => Promise<Link>;
 }
 
-function worldOf(t: TestContext, transport: 'plaintext' | 'TLS'): World {
+function setUp(t: TestContext, transport: 'plaintext' | 'TLS'): Fixture {
   const root = fs.mkdtempSync(join(tmpdir(), 'odradek-async-'));
   fs.writeFileSync(`${root}/log`, CONTENT);
   const clock = new NodeClock();
@@ -87,7 +87,7 @@ function worldOf(t: TestContext, transport: 'plaintext' | 'TLS'): World {
     const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
     client.whenOpen = (connection) => network.setCredits(connection, 10);
     network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
-    await until(() => server.opened.length === 1, 'the connection to open');
+    await waitUntil(() => server.opened.length === 1, 'the connection to open');
     const id = server.opened[0] as ConnectionId;
     const prefix = Buffer.alloc(4);
     prefix.writeInt32BE(parts.reduce((sum, p) => sum + (Buffer.isBuffer(p) ? p.length : p.lengthBytes), 0));
@@ -98,12 +98,12 @@ function worldOf(t: TestContext, transport: 'plaintext' | 'TLS'): World {
 }
 
 async function assertReceived({ client }: Link, ...frames: Buffer[]): Promise<void> {
-  await until(() => client.frames.length === frames.length, 'the frames');
+  await waitUntil(() => client.frames.length === frames.length, 'the frames');
   for (const [i, frame] of frames.entries()) assert.ok(client.frames[i]?.bytes.equals(frame), `frame ${i}`);
 }
 
 async function assertAborted({ server, client }: Link, detail: RegExp): Promise<void> {
-  await until(() => server.closed.length === 1 && client.closed.length === 1, 'the connection to close');
+  await waitUntil(() => server.closed.length === 1 && client.closed.length === 1, 'the connection to close');
   assert.equal(server.closed[0]?.reason, 'range');
   assert.match(server.closed[0].detail, detail);
   assert.equal(client.frames.length, 0);
@@ -112,7 +112,7 @@ async function assertAborted({ server, client }: Link, detail: RegExp): Promise<
 for (const transport of ['plaintext', 'TLS'] as const) {
   suite(`portable sends over ${transport}`, () => {
     test('keep ranges and buffers in order without blocking reads, even after short reads', async (t) => {
-      const { operations, file, send } = worldOf(t, transport);
+      const { operations, file, send } = setUp(t, transport);
       operations.maxReadBytes = 70_001;
       const lengths = [1, 700_000, 5, READ_AHEAD_BYTES, ...Array.from({ length: 100 }, (_, i) => 3000 + i)];
       const link = await send(...lengths.flatMap((length, i) => [file.lease(i, length), Buffer.of(i)]));
@@ -122,8 +122,8 @@ for (const transport of ['plaintext', 'TLS'] as const) {
     });
 
     test('delay only the affected connection during a slow read, and read one window ahead', async (t) => {
-      const { operations, file, network, send } = worldOf(t, transport);
-      operations.suspends = 1;
+      const { operations, file, network, send } = setUp(t, transport);
+      operations.readsToSuspend = 1;
       const slow = await send(file.lease(0, CONTENT.length), file.lease(0, 10));
       network.send(slow.id, [framed('next')]);
       network.close(slow.id, 'drain');
@@ -132,14 +132,14 @@ for (const transport of ['plaintext', 'TLS'] as const) {
       assert.equal(operations.requestedBytes, READ_AHEAD_BYTES + 100);
       await operations.resume();
       await assertReceived(slow, Buffer.concat([CONTENT, CONTENT.subarray(0, 10)]), Buffer.from('next'));
-      await until(() => slow.client.closed.length === 1, 'the drained connection to close');
+      await waitUntil(() => slow.client.closed.length === 1, 'the drained connection to close');
     });
 
     test('complete if the segment is deleted during a read', async (t) => {
-      const { operations, disk, file, send } = worldOf(t, transport);
-      operations.suspends = 1;
+      const { operations, disk, file, send } = setUp(t, transport);
+      operations.readsToSuspend = 1;
       const link = await send(file.lease(0, CONTENT.length));
-      await until(() => operations.suspended.length === 1, 'the read');
+      await waitUntil(() => operations.suspended.length === 1, 'the read');
       file.unlink();
       await operations.resume();
       await assertReceived(link, CONTENT);
@@ -147,11 +147,11 @@ for (const transport of ['plaintext', 'TLS'] as const) {
     });
 
     test('close the connection if the segment is truncated and rewritten during a read', async (t) => {
-      const { operations, file, send } = worldOf(t, transport);
-      operations.suspends = 1;
+      const { operations, file, send } = setUp(t, transport);
+      operations.readsToSuspend = 1;
       const range = file.lease(0, 1000);
       const link = await send(range);
-      await until(() => operations.suspended.length === 1, 'the read');
+      await waitUntil(() => operations.suspended.length === 1, 'the read');
       file.truncate(500);
       file.append([Buffer.alloc(500)], (error) => assert.equal(error, null));
       await operations.resume();
@@ -160,13 +160,13 @@ for (const transport of ['plaintext', 'TLS'] as const) {
     });
 
     test('keep the descriptor open for a read that outlives its connection, and start no further reads', async (t) => {
-      const { operations, disk, file, network, send } = worldOf(t, transport);
-      operations.suspends = 1;
+      const { operations, disk, file, network, send } = setUp(t, transport);
+      operations.readsToSuspend = 1;
       const { id, server } = await send(file.lease(0, 1000), file.lease(1000, 1000));
-      await until(() => operations.suspended.length === 1, 'the read');
+      await waitUntil(() => operations.suspended.length === 1, 'the read');
       network.close(id, 'now');
       file.unlink();
-      await until(() => server.closed.length === 1, 'the connection to close');
+      await waitUntil(() => server.closed.length === 1, 'the connection to close');
       assert.equal(disk.descriptors.openDescriptors, 1);
       assert.equal(await operations.resume(), null);
       assert.equal(disk.descriptors.openDescriptors, 0);
@@ -174,10 +174,10 @@ for (const transport of ['plaintext', 'TLS'] as const) {
     });
 
     test('close the connection on a read error or a short file', async (t) => {
-      const { operations, file, send } = worldOf(t, transport);
-      operations.suspends = 1;
+      const { operations, file, send } = setUp(t, transport);
+      operations.readsToSuspend = 1;
       const failing = await send(file.lease(0, 1000));
-      await until(() => operations.suspended.length === 1, 'the read');
+      await waitUntil(() => operations.suspended.length === 1, 'the read');
       operations.suspended.shift()?.[3]('EIO', 0);
       await assertAborted(failing, /EIO/);
       fs.truncateSync(file.path, 500);

@@ -8,7 +8,7 @@ import type {
   SendPart,
 } from '../../network.ts';
 import type { BudgetGate } from '../../receive-budget.ts';
-import { type ReceiveShared, ReceiveSide, type ReceiveSource } from '../../receive-side.ts';
+import { type SharedReceiveState, ReceiveSide, type ReceiveSource } from '../../receive-side.ts';
 import { SendQueue } from '../../send-queue.ts';
 import { readDirectly } from '../tls/direct-reads.ts';
 import type { ChunkPool } from './chunk-pool.ts';
@@ -19,16 +19,16 @@ const SOCKET_BACKLOG_BYTES = 256 * 1024;
  * Maximum bytes that a connection sends per event loop iteration, so that a fast reader cannot starve the
  * others.
  */
-const TURN_BYTES = 1024 * 1024;
+const MAX_BYTES_PER_ITERATION = 1024 * 1024;
 
 /** State shared by the connections of one `PortableNetwork`. */
-export interface ConnectionShared extends ReceiveShared {
+export interface SharedConnectionState extends SharedReceiveState {
   readonly chunks: ChunkPool;
   /** Reused buffer into which TLS records are decrypted; see `readDirectly`. */
-  readonly records: Buffer;
-  gateOf(limits: ConnectionLimits): BudgetGate;
+  readonly tlsRecordBuffer: Buffer;
+  gateFor(limits: ConnectionLimits): BudgetGate;
   /** Called when a connection has closed. */
-  forget(id: ConnectionId): void;
+  unregister(id: ConnectionId): void;
 }
 
 /** A connection over a `net.Socket`, accepted or outgoing. */
@@ -36,78 +36,82 @@ export class PortableConnection implements ReceiveSource {
   readonly id: ConnectionId;
   readonly #socket: net.Socket;
   readonly #handler: NetworkHandler;
-  readonly #shared: ConnectionShared;
+  readonly #shared: SharedConnectionState;
   readonly #receive: ReceiveSide;
   readonly #queue: SendQueue;
-  readonly #isSecured: boolean;
+  readonly #isTls: boolean;
   #established = false;
   /** The first recorded close reason. */
-  #ending: { reason: CloseReason; detail: string } | null = null;
+  #closeCause: { reason: CloseReason; detail: string } | null = null;
   #draining = false;
-  #drainOwed = false;
+  #awaitsDrain = false;
   /** Socket writes whose callback has not run yet. */
-  #writesInSocket = 0;
-  #activeMs: number;
+  #pendingWrites = 0;
+  #lastActiveMs: number;
   /** Pooled chunks referenced by pending socket writes. */
-  #chunksInSocket: Buffer[] = [];
+  #pendingChunks: Buffer[] = [];
 
   constructor(
     id: ConnectionId,
     socket: net.Socket,
     options: { limits: ConnectionLimits; handler: NetworkHandler },
-    shared: ConnectionShared,
+    shared: SharedConnectionState,
   ) {
     this.id = id;
     this.#socket = socket;
-    this.#isSecured = 'encrypted' in socket;
+    this.#isTls = 'encrypted' in socket;
     this.#handler = options.handler;
     this.#shared = shared;
-    this.#activeMs = shared.clock.monotonicMs();
+    this.#lastActiveMs = shared.clock.monotonicMs();
     this.#receive = new ReceiveSide(id, options.limits, options.handler, {
       source: this,
       shared,
-      gate: shared.gateOf(options.limits),
+      gate: shared.gateFor(options.limits),
     });
     this.#queue = new SendQueue(
-      (range) => this.cut('range', `${range.path} was truncated or its lease expired`),
+      (range) => this.abort('range', `${range.path} was truncated or its lease expired`),
       () => {
-        if (this.#writesInSocket === 0) this.#pump();
+        if (this.#pendingWrites === 0) this.#pump();
       },
     );
-    socket.on('error', (error) => this.#noteEnd(this.#established ? 'reset' : 'connect', error.message));
-    socket.on('close', () => this.#gone());
+    socket.on('error', (error) =>
+      this.#recordCloseCause(this.#established ? 'reset' : 'connect', error.message),
+    );
+    socket.on('close', () => this.#onSocketClosed());
   }
 
   /** Called when the connection is established. The socket stays paused until credits are granted. */
-  opened(secured: Pick<Peer, 'subject' | 'handshake'> = {}): void {
+  onEstablished(tlsInfo: Pick<Peer, 'subject' | 'handshake'> = {}): void {
     const socket = this.#socket;
     this.#established = true;
     socket.setNoDelay(true);
     socket.setKeepAlive(true, 60_000);
-    const { records } = this.#shared;
-    const isDirect = readDirectly(socket, records, (lengthBytes) => {
-      this.#activeMs = this.#shared.clock.monotonicMs();
-      this.#receive.lent(records, lengthBytes);
+    const { tlsRecordBuffer } = this.#shared;
+    const isDirect = readDirectly(socket, tlsRecordBuffer, (lengthBytes) => {
+      this.#lastActiveMs = this.#shared.clock.monotonicMs();
+      this.#receive.onBorrowedData(tlsRecordBuffer, lengthBytes);
     });
     if (!isDirect)
       socket.on('data', (chunk: Buffer) => {
-        this.#activeMs = this.#shared.clock.monotonicMs();
-        this.#receive.arrived(chunk);
+        this.#lastActiveMs = this.#shared.clock.monotonicMs();
+        this.#receive.onData(chunk);
       });
     socket.pause();
-    socket.on('end', () => this.#receive.ended());
+    socket.on('end', () => this.#receive.onEnd());
     if (this.#queue.unsentBytes > 0) this.#pump();
-    const peer = { host: plainAddress(socket.remoteAddress), port: socket.remotePort ?? 0 };
-    this.#handler.onOpen(this.id, { ...peer, ...secured });
+    const peer = { host: normalizeAddress(socket.remoteAddress), port: socket.remotePort ?? 0 };
+    this.#handler.onOpen(this.id, { ...peer, ...tlsInfo });
   }
 
   /** See `Network.idleMs`. */
   get idleMs(): number {
-    return this.#ending !== null && !this.#draining ? 0 : this.#shared.clock.monotonicMs() - this.#activeMs;
+    return this.#closeCause !== null && !this.#draining
+      ? 0
+      : this.#shared.clock.monotonicMs() - this.#lastActiveMs;
   }
 
   get unsentBytes(): number {
-    return this.#ending === null || this.#draining
+    return this.#closeCause === null || this.#draining
       ? this.#queue.unsentBytes + this.#socket.writableLength
       : 0;
   }
@@ -115,9 +119,9 @@ export class PortableConnection implements ReceiveSource {
   send(parts: readonly SendPart[]): number {
     const idle = this.#queue.unsentBytes === 0 && this.#socket.writableLength === 0;
     this.#queue.push(parts);
-    if (this.#established && (idle || this.#writesInSocket === 0)) this.#pump();
+    if (this.#established && (idle || this.#pendingWrites === 0)) this.#pump();
     const { unsentBytes } = this;
-    if (unsentBytes > 0) this.#drainOwed = true;
+    if (unsentBytes > 0) this.#awaitsDrain = true;
     return unsentBytes;
   }
 
@@ -126,15 +130,15 @@ export class PortableConnection implements ReceiveSource {
   }
 
   setLimits(limits: ConnectionLimits): void {
-    this.#receive.setLimits(limits, this.#shared.gateOf(limits));
+    this.#receive.setLimits(limits, this.#shared.gateFor(limits));
   }
 
-  close(how: 'drain' | 'now'): void {
-    if (how === 'now' || this.unsentBytes === 0 || !this.#established) {
-      this.cut('local', '');
+  close(mode: 'drain' | 'now'): void {
+    if (mode === 'now' || this.unsentBytes === 0 || !this.#established) {
+      this.abort('local', '');
       return;
     }
-    this.#noteEnd('local', '');
+    this.#recordCloseCause('local', '');
     this.#draining = true;
     this.#receive.close();
   }
@@ -151,8 +155,8 @@ export class PortableConnection implements ReceiveSource {
     setImmediate(() => this.#receive.deliver());
   }
 
-  cut(reason: CloseReason, detail: string): void {
-    this.#noteEnd(reason, detail);
+  abort(reason: CloseReason, detail: string): void {
+    this.#recordCloseCause(reason, detail);
     this.#draining = false;
     this.#receive.close();
     this.#queue.close();
@@ -164,25 +168,25 @@ export class PortableConnection implements ReceiveSource {
    * reached.
    */
   #pump(): void {
-    if (this.#isSecured) return this.#pumpSecured();
+    if (this.#isTls) return this.#pumpTls();
     const socket = this.#socket;
-    let turnBytes = 0;
+    let sentBytes = 0;
     let last: Buffer | null = null;
     socket.cork();
     try {
-      while (socket.writableLength < SOCKET_BACKLOG_BYTES && turnBytes < TURN_BYTES) {
-        const bytes = this.#queue.take(this.#shared.chunks.chunkBytes, this.#scratch);
+      while (socket.writableLength < SOCKET_BACKLOG_BYTES && sentBytes < MAX_BYTES_PER_ITERATION) {
+        const bytes = this.#queue.take(this.#shared.chunks.chunkBytes, this.#acquireChunk);
         if (bytes === null) break;
-        turnBytes += bytes.length;
+        sentBytes += bytes.length;
         if (last !== null) socket.write(last);
         last = bytes;
       }
     } catch (error) {
-      this.cut('range', String(error));
+      this.abort('range', String(error));
       return;
     }
     if (last !== null) {
-      this.#writesInSocket++;
+      this.#pendingWrites++;
       socket.write(last, this.#onWritten);
     }
     socket.uncork();
@@ -192,25 +196,25 @@ export class PortableConnection implements ReceiveSource {
    * Writes one buffer at a time, because Node would copy multiple buffers into a new allocation before
    * encrypting them.
    */
-  #pumpSecured(): void {
+  #pumpTls(): void {
     try {
-      const bytes = this.#takeTogether();
+      const bytes = this.#takeCoalesced();
       if (bytes === null) return;
-      this.#writesInSocket++;
+      this.#pendingWrites++;
       this.#socket.write(bytes, this.#onWritten);
     } catch (error) {
-      this.cut('range', String(error));
+      this.abort('range', String(error));
     }
   }
 
   /** Returns up to one chunk of queued bytes as a contiguous buffer. */
-  #takeTogether(): Buffer | null {
+  #takeCoalesced(): Buffer | null {
     const { chunkBytes } = this.#shared.chunks;
-    const first = this.#queue.take(chunkBytes, this.#scratch);
+    const first = this.#queue.take(chunkBytes, this.#acquireChunk);
     if (first === null || this.#queue.unsentBytes === 0 || first.length === chunkBytes) return first;
-    const isOurs = first.buffer === this.#chunksInSocket.at(-1)?.buffer;
-    const chunk = isOurs ? (this.#chunksInSocket.at(-1) as Buffer) : this.#scratch();
-    if (!isOurs) first.copy(chunk);
+    const isPooledChunk = first.buffer === this.#pendingChunks.at(-1)?.buffer;
+    const chunk = isPooledChunk ? (this.#pendingChunks.at(-1) as Buffer) : this.#acquireChunk();
+    if (!isPooledChunk) first.copy(chunk);
     let filledBytes = first.length;
     while (filledBytes < chunkBytes) {
       const rest = chunk.subarray(filledBytes);
@@ -222,46 +226,46 @@ export class PortableConnection implements ReceiveSource {
     return chunk.subarray(0, filledBytes);
   }
 
-  readonly #scratch = (): Buffer => {
-    const chunk = this.#shared.chunks.take();
-    this.#chunksInSocket.push(chunk);
+  readonly #acquireChunk = (): Buffer => {
+    const chunk = this.#shared.chunks.acquire();
+    this.#pendingChunks.push(chunk);
     return chunk;
   };
 
   /** Called when a batch of socket writes completes. Never called synchronously from `send`. */
   readonly #onWritten = (error?: Error | null): void => {
-    this.#activeMs = this.#shared.clock.monotonicMs();
-    if (error || --this.#writesInSocket > 0) return;
-    for (const chunk of this.#chunksInSocket) this.#shared.chunks.give(chunk);
-    this.#chunksInSocket = [];
+    this.#lastActiveMs = this.#shared.clock.monotonicMs();
+    if (error || --this.#pendingWrites > 0) return;
+    for (const chunk of this.#pendingChunks) this.#shared.chunks.release(chunk);
+    this.#pendingChunks = [];
     this.#pump();
-    if (this.unsentBytes > 0 || (this.#ending !== null && !this.#draining)) return;
+    if (this.unsentBytes > 0 || (this.#closeCause !== null && !this.#draining)) return;
     if (this.#draining) {
       this.#draining = false;
       this.#queue.close();
       this.#socket.destroySoon();
-    } else if (this.#drainOwed) {
-      this.#drainOwed = false;
+    } else if (this.#awaitsDrain) {
+      this.#awaitsDrain = false;
       this.#handler.onDrain(this.id);
     }
   };
 
-  #noteEnd(reason: CloseReason, detail: string): void {
-    this.#ending ??= { reason, detail };
+  #recordCloseCause(reason: CloseReason, detail: string): void {
+    this.#closeCause ??= { reason, detail };
   }
 
-  #gone(): void {
-    this.#noteEnd('reset', 'the socket was closed');
+  #onSocketClosed(): void {
+    this.#recordCloseCause('reset', 'the socket was closed');
     this.#draining = false;
     this.#receive.close();
     this.#queue.close();
-    this.#shared.forget(this.id);
-    const { reason, detail } = this.#ending as { reason: CloseReason; detail: string };
+    this.#shared.unregister(this.id);
+    const { reason, detail } = this.#closeCause as { reason: CloseReason; detail: string };
     this.#handler.onClose(this.id, reason, detail);
   }
 }
 
 /** Strips the IPv4-mapped prefix that dual-stack sockets report, as in `::ffff:10.0.0.1`. */
-export function plainAddress(address: string | undefined): string {
+export function normalizeAddress(address: string | undefined): string {
   return (address ?? '').replace(/^::ffff:(?=\d+\.)/, '');
 }

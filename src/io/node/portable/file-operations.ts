@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import type { DirectoryEntry, ListedDirectories, OpenMode } from '../../disk.ts';
+import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 import { type FileLock, type FileOperations, PRIORITY_LANE } from '../file-operations.ts';
 import { type JobCallback, JobQueue, type StartJob } from '../job-queue.ts';
 import { systemCode } from '../system-code.ts';
@@ -49,11 +49,11 @@ export class PortableFileOperations implements FileOperations {
   ): void {
     let writtenBytes: number;
     try {
-      const only = parts.length === 1 ? parts[0] : undefined;
+      const singlePart = parts.length === 1 ? parts[0] : undefined;
       writtenBytes =
-        only === undefined
+        singlePart === undefined
           ? fs.writevSync(descriptor, parts, position)
-          : fs.writeSync(descriptor, only, 0, only.length, position);
+          : fs.writeSync(descriptor, singlePart, 0, singlePart.length, position);
     } catch (error) {
       done(systemCode(error), 0);
       return;
@@ -61,9 +61,9 @@ export class PortableFileOperations implements FileOperations {
     done(null, writtenBytes);
   }
 
-  writeNow(descriptor: number, data: Buffer, position: number): void {
-    for (let at = 0; at < data.length; ) {
-      at += fs.writeSync(descriptor, data, at, data.length - at, position + at);
+  writeSync(descriptor: number, data: Buffer, position: number): void {
+    for (let offset = 0; offset < data.length; ) {
+      offset += fs.writeSync(descriptor, data, offset, data.length - offset, position + offset);
     }
   }
 
@@ -96,10 +96,10 @@ export class PortableFileOperations implements FileOperations {
   ): void {
     let readBytes = 0;
     this.#pool.run(
-      (_slot, ended) =>
+      (_slot, onFinished) =>
         fs.read(descriptor, target, 0, target.length, position, (error, count) => {
           readBytes = count;
-          ended(error === null ? null : systemCode(error));
+          onFinished(error === null ? null : systemCode(error));
         }),
       (code) => done(code, readBytes),
     );
@@ -124,7 +124,7 @@ export class PortableFileOperations implements FileOperations {
   }
 
   /** Lists directories lazily and synchronously, which is faster than going through Node's thread pool. */
-  listInside(path: string, done: (found: ListedDirectories) => void): void {
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
     done((name) => {
       try {
         return this.list(name === '' ? path : `${path}/${name}`);
@@ -136,16 +136,16 @@ export class PortableFileOperations implements FileOperations {
 
   reserveDescriptors(): void {}
 
-  noReadAhead(): void {}
+  disableReadAhead(): void {}
 
   truncate(descriptor: number, sizeBytes: number): void {
     fs.ftruncateSync(descriptor, sizeBytes);
   }
 
   sync(descriptor: number, lane: number, done: JobCallback): void {
-    const start: StartJob = (_slot, ended) => syncInPool(descriptor, ended);
+    const start: StartJob = (_slot, onFinished) => syncInPool(descriptor, onFinished);
     if (lane === PRIORITY_LANE) syncInPool(descriptor, done);
-    else this.#syncs.run((_slot, ended) => this.#pool.run(start, ended), done);
+    else this.#syncs.run((_slot, onFinished) => this.#pool.run(start, onFinished), done);
   }
 
   lock(path: string): FileLock | null {

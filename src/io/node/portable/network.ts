@@ -1,7 +1,7 @@
 import type net from 'node:net';
 import type { Clock } from '../../clock.ts';
 import { FrameBatch } from '../../frame-batch.ts';
-import { FrameMemory } from '../../frame-memory.ts';
+import { FramePool } from '../../frame-memory.ts';
 import type {
   ConnectionId,
   ConnectionLimits,
@@ -14,19 +14,19 @@ import type {
 import { BudgetGate } from '../../receive-budget.ts';
 import { releaseParts } from '../../send-queue.ts';
 import type { TlsClient, TlsServer } from '../../tls.ts';
-import { addressOf } from '../host-address.ts';
+import { resolveHost } from '../host-address.ts';
 import { HostResolver } from '../host-resolver.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
-import { type ConnectionShared, PortableConnection } from './connection.ts';
-import { listenNow } from './server-handle.ts';
+import { type SharedConnectionState, PortableConnection } from './connection.ts';
+import { listenSync } from './server-handle.ts';
 import { TlsListener } from './tls-listener.ts';
 
 /** In tests, this byte overwrites recycled frames. */
-const RECYCLED = 0xdb;
+const POISON = 0xdb;
 
 /** Maximum plaintext size of a TLS record. */
-const RECORD_BYTES = 16 * 1024;
+const MAX_TLS_RECORD_BYTES = 16 * 1024;
 
 export interface PortableNetworkOptions {
   readonly clock: Clock;
@@ -49,33 +49,33 @@ export interface PortableNetworkOptions {
 export class PortableNetwork implements Network {
   readonly #connections = new Map<ConnectionId, PortableConnection>();
   /** Functions that close the listeners. */
-  readonly #servers = new Set<() => void>();
+  readonly #listenerClosers = new Set<() => void>();
   readonly #gates = new Map<ReceiveBudget, BudgetGate>();
-  readonly #shared: ConnectionShared;
+  readonly #shared: SharedConnectionState;
   readonly #background: boolean;
-  readonly #memory: FrameMemory;
-  readonly #poisons: boolean;
+  readonly #framePool: FramePool;
+  readonly #debugPoison: boolean;
   readonly #resolver: HostResolver;
   readonly #connector = new TlsConnector();
   #nextId: ConnectionId;
-  #whenEmpty: (() => void) | null = null;
+  #onAllClosed: (() => void) | null = null;
 
   constructor(options: PortableNetworkOptions) {
     this.#background = options.background === true;
     this.#resolver = options.resolver ?? new HostResolver();
     this.#nextId = options.firstId ?? 1;
     const batch = new FrameBatch();
-    this.#memory = new FrameMemory(options.clock);
-    this.#poisons = options.debugPoison === true;
-    if (this.#poisons) batch.poisonAfterUse();
+    this.#framePool = new FramePool(options.clock);
+    this.#debugPoison = options.debugPoison === true;
+    if (this.#debugPoison) batch.poisonAfterUse();
     this.#shared = {
       batch,
       clock: options.clock,
-      memory: this.#memory,
+      allocator: this.#framePool,
       chunks: new ChunkPool(),
-      records: Buffer.allocUnsafeSlow(RECORD_BYTES),
-      gateOf: (limits) => this.#gateOf(limits.budget),
-      forget: (id) => this.#forget(id),
+      tlsRecordBuffer: Buffer.allocUnsafeSlow(MAX_TLS_RECORD_BYTES),
+      gateFor: (limits) => this.#gateFor(limits.budget),
+      unregister: (id) => this.#unregister(id),
     };
   }
 
@@ -91,24 +91,26 @@ export class PortableNetwork implements Network {
     const acceptor =
       tls === null
         ? null
-        : new TlsListener(tls, options.handler, (socket, peer) => this.#add(socket, options).opened(peer));
+        : new TlsListener(tls, options.handler, (socket, peer) =>
+            this.#add(socket, options).onEstablished(peer),
+          );
     const server = process
       .getBuiltinModule('node:net')
       // Disable Nagle's algorithm from the start, or the TLS handshake would stall on a delayed ACK.
       .createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: acceptor === null }, (socket) => {
-        if (acceptor === null) this.#add(socket, options).opened();
+        if (acceptor === null) this.#add(socket, options).onEstablished();
         else acceptor.accept(socket);
       });
-    const port = listenNow(server, options.host, options.port, options.backlog);
+    const port = listenSync(server, options.host, options.port, options.backlog);
     // Later errors only affect a single accept, and the client sees that failure.
     server.on('error', () => {});
     if (this.#background) server.unref();
     const close = (): void => {
-      if (!this.#servers.delete(close)) return;
+      if (!this.#listenerClosers.delete(close)) return;
       server.close();
       acceptor?.close();
     };
-    this.#servers.add(close);
+    this.#listenerClosers.add(close);
     // Node cannot leave connections in the backlog; it closes those that exceed `maxConnections`.
     const setAccepting = (accepting: boolean): void => {
       server.maxConnections = accepting ? Number.POSITIVE_INFINITY : 0;
@@ -133,14 +135,14 @@ export class PortableNetwork implements Network {
     const connection = this.#add(socket, options);
     socket.once(tls === null ? 'connect' : 'secureConnect', () => {
       // The connector's own certificate check may have rejected the server.
-      if (!socket.destroyed) connection.opened();
+      if (!socket.destroyed) connection.onEstablished();
     });
     return connection.id;
   }
 
   send(connection: ConnectionId, parts: readonly SendPart[]): number {
-    const found = this.#connections.get(connection);
-    if (found !== undefined) return found.send(parts);
+    const target = this.#connections.get(connection);
+    if (target !== undefined) return target.send(parts);
     releaseParts(parts);
     return 0;
   }
@@ -154,33 +156,33 @@ export class PortableNetwork implements Network {
   }
 
   recycle(frame: Buffer): void {
-    if (this.#poisons) frame.fill(RECYCLED);
-    this.#memory.give(frame);
+    if (this.#debugPoison) frame.fill(POISON);
+    this.#framePool.release(frame);
   }
 
   unsentBytes(connection: ConnectionId): number {
     return this.#connections.get(connection)?.unsentBytes ?? 0;
   }
 
-  addressOf(host: string, done: (address: string | null) => void): void {
-    addressOf(host, done);
+  resolveHost(host: string, done: (address: string | null) => void): void {
+    resolveHost(host, done);
   }
 
   idleMs(connection: ConnectionId): number {
     return this.#connections.get(connection)?.idleMs ?? 0;
   }
 
-  close(connection: ConnectionId, how: 'drain' | 'now'): void {
-    this.#connections.get(connection)?.close(how);
+  close(connection: ConnectionId, mode: 'drain' | 'now'): void {
+    this.#connections.get(connection)?.close(mode);
   }
 
   shutdown(done: () => void): void {
-    for (const close of this.#servers) close();
+    for (const close of this.#listenerClosers) close();
     for (const connection of this.#connections.values()) connection.close('now');
     for (const gate of this.#gates.values()) gate.close();
-    this.#memory.close();
+    this.#framePool.close();
     if (this.#connections.size === 0) setImmediate(done);
-    else this.#whenEmpty = done;
+    else this.#onAllClosed = done;
   }
 
   #add(
@@ -193,14 +195,14 @@ export class PortableNetwork implements Network {
     return connection;
   }
 
-  #forget(id: ConnectionId): void {
+  #unregister(id: ConnectionId): void {
     this.#connections.delete(id);
-    if (this.#connections.size > 0 || this.#whenEmpty === null) return;
-    setImmediate(this.#whenEmpty);
-    this.#whenEmpty = null;
+    if (this.#connections.size > 0 || this.#onAllClosed === null) return;
+    setImmediate(this.#onAllClosed);
+    this.#onAllClosed = null;
   }
 
-  #gateOf(budget: ReceiveBudget): BudgetGate {
+  #gateFor(budget: ReceiveBudget): BudgetGate {
     let gate = this.#gates.get(budget);
     if (gate === undefined) this.#gates.set(budget, (gate = new BudgetGate(budget, this.#shared.clock)));
     return gate;

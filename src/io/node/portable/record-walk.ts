@@ -15,10 +15,10 @@ export class RecordWalker {
   /** Result of the last walk; overwritten by the next. */
   readonly result: RecordWalk = emptyRecordWalk();
   #buffer: Uint8Array = new Uint8Array(0);
-  #at = 0;
+  #position = 0;
   #firstOffsetDelta = 0;
   /** Set when a read overruns its bounds or a varint is unterminated. */
-  #bad = false;
+  #isMalformed = false;
 
   /** See `Compute.walkRecords`. */
   walk(
@@ -30,8 +30,8 @@ export class RecordWalker {
   ): RecordWalk {
     const { result } = this;
     this.#buffer = buffer;
-    this.#at = start;
-    this.#bad = false;
+    this.#position = start;
+    this.#isMalformed = false;
     this.#firstOffsetDelta = firstOffsetDelta;
     result.status = 'ok';
     result.count = 0;
@@ -41,8 +41,9 @@ export class RecordWalker {
     result.sequentialOffsets = true;
     result.hasNullKey = false;
     result.firstNullKeyIndex = -1;
-    while (result.count < expectedCount && this.#record(end)) result.count++;
-    if (result.count !== expectedCount || this.#at !== end || this.#bad) result.status = 'corrupt';
+    while (result.count < expectedCount && this.#readRecord(end)) result.count++;
+    if (result.count !== expectedCount || this.#position !== end || this.#isMalformed)
+      result.status = 'corrupt';
     else if (
       !Number.isSafeInteger(result.maxTimestampDelta) ||
       !Number.isSafeInteger(result.minTimestampDelta)
@@ -53,34 +54,34 @@ export class RecordWalker {
   }
 
   /** Parses one record. Returns false if it is malformed. */
-  #record(limit: number): boolean {
-    const length = this.#varint(limit);
-    if (this.#bad || length < 1 || length > limit - this.#at) return false;
-    const end = this.#at + length;
-    this.#at++;
-    const timestampDelta = this.#varlong(end);
-    const offsetDelta = this.#varint(end);
-    const keyLength = this.#varint(end);
+  #readRecord(limit: number): boolean {
+    const length = this.#readVarint(limit);
+    if (this.#isMalformed || length < 1 || length > limit - this.#position) return false;
+    const end = this.#position + length;
+    this.#position++;
+    const timestampDelta = this.#readVarlong(end);
+    const offsetDelta = this.#readVarint(end);
+    const keyLength = this.#readVarint(end);
     this.#skip(keyLength, end);
-    this.#skip(this.#varint(end), end);
-    this.#headers(end);
-    if (this.#bad || this.#at !== end) return false;
-    this.#note(timestampDelta, offsetDelta, keyLength);
+    this.#skip(this.#readVarint(end), end);
+    this.#skipHeaders(end);
+    if (this.#isMalformed || this.#position !== end) return false;
+    this.#updateResult(timestampDelta, offsetDelta, keyLength);
     return true;
   }
 
-  #headers(end: number): void {
-    const count = this.#varint(end);
-    if (count < 0) this.#bad = true;
-    for (let i = 0; i < count && !this.#bad; i++) {
-      const keyLength = this.#varint(end);
-      if (keyLength < 0) this.#bad = true;
+  #skipHeaders(end: number): void {
+    const count = this.#readVarint(end);
+    if (count < 0) this.#isMalformed = true;
+    for (let i = 0; i < count && !this.#isMalformed; i++) {
+      const keyLength = this.#readVarint(end);
+      if (keyLength < 0) this.#isMalformed = true;
       this.#skip(keyLength, end);
-      this.#skip(this.#varint(end), end);
+      this.#skip(this.#readVarint(end), end);
     }
   }
 
-  #note(timestampDelta: number, offsetDelta: number, keyLength: number): void {
+  #updateResult(timestampDelta: number, offsetDelta: number, keyLength: number): void {
     const { result } = this;
     if (result.count === 0 || timestampDelta > result.maxTimestampDelta) {
       result.maxTimestampDelta = timestampDelta;
@@ -96,45 +97,45 @@ export class RecordWalker {
   }
 
   #skip(length: number, end: number): void {
-    if (length <= 0 || this.#bad) return;
-    if (length > end - this.#at) this.#bad = true;
-    else this.#at += length;
+    if (length <= 0 || this.#isMalformed) return;
+    if (length > end - this.#position) this.#isMalformed = true;
+    else this.#position += length;
   }
 
-  #varint(end: number): number {
-    const first = this.#at < end ? (this.#buffer[this.#at] as number) : 0x80;
+  #readVarint(end: number): number {
+    const first = this.#position < end ? (this.#buffer[this.#position] as number) : 0x80;
     if (first < 0x80) {
-      this.#at++;
+      this.#position++;
       return (first >>> 1) ^ -(first & 1);
     }
     let value = 0;
-    for (let i = 0; i < MAX_VARINT_BYTES && this.#at < end; i++) {
-      const byte = this.#buffer[this.#at++] as number;
+    for (let i = 0; i < MAX_VARINT_BYTES && this.#position < end; i++) {
+      const byte = this.#buffer[this.#position++] as number;
       value |= (byte & 0x7f) << (7 * i);
       if (byte < 0x80) return (value >>> 1) ^ -(value & 1);
     }
-    this.#bad = true;
+    this.#isMalformed = true;
     return 0;
   }
 
   /** Exact for magnitudes up to 2^53. Larger values are rounded but stay outside the safe integer range. */
-  #varlong(end: number): number {
-    const first = this.#at < end ? (this.#buffer[this.#at] as number) : 0x80;
+  #readVarlong(end: number): number {
+    const first = this.#position < end ? (this.#buffer[this.#position] as number) : 0x80;
     if (first < 0x80) {
-      this.#at++;
+      this.#position++;
       return (first >>> 1) ^ -(first & 1);
     }
     // The lowest bit is the sign. Accumulate the magnitude without it, so that 53-bit values stay exact.
     let magnitude = 0;
     let unit = 0.5;
-    for (let i = 0; i < MAX_VARLONG_BYTES && this.#at < end; i++) {
-      const byte = this.#buffer[this.#at++] as number;
+    for (let i = 0; i < MAX_VARLONG_BYTES && this.#position < end; i++) {
+      const byte = this.#buffer[this.#position++] as number;
       const bits = i === 0 ? byte & 0x7e : i === MAX_VARLONG_BYTES - 1 ? byte & 1 : byte & 0x7f;
       magnitude += bits * unit;
       unit *= 128;
       if (byte < 0x80) return (first & 1) === 0 ? magnitude : -magnitude - 1;
     }
-    this.#bad = true;
+    this.#isMalformed = true;
     return 0;
   }
 }

@@ -19,34 +19,34 @@ type CreateServerHandle = (address: string, port: number, addressType: 4 | 6) =>
  * @returns the bound port
  * @throws BrokerError `LISTEN_FAILED`
  */
-export function listenNow(server: net.Server, host: string, port: number, backlog?: number): number {
-  const failed = (code: string): BrokerError =>
+export function listenSync(server: net.Server, host: string, port: number, backlog?: number): number {
+  const listenError = (code: string): BrokerError =>
     new BrokerError(
       'LISTEN_FAILED',
-      `cannot listen on ${host || 'all addresses'}, port ${port}: ${explain(code)}`,
+      `cannot listen on ${host || 'all addresses'}, port ${port}: ${describeError(code)}`,
     );
   const module = process.getBuiltinModule('node:net');
   const { getSystemErrorName } = process.getBuiltinModule('node:util');
   const create = Reflect.get(module, '_createServerHandle') as CreateServerHandle;
   const bind = (address: string): ServerHandle | number =>
     create(address, port, module.isIPv6(address) ? 6 : 4);
-  const address = resolveNow(host);
-  if (address === null) throw failed('ENOTFOUND');
+  const address = resolveSync(host);
+  if (address === null) throw listenError('ENOTFOUND');
   let handle = bind(address);
   // `::` also accepts IPv4 connections, but is unavailable on hosts without IPv6.
   if (typeof handle === 'number' && host === '') handle = bind('0.0.0.0');
-  if (typeof handle === 'number') throw failed(getSystemErrorName(handle));
+  if (typeof handle === 'number') throw listenError(getSystemErrorName(handle));
   // libuv defers an EADDRINUSE from bind until the next call on the handle.
   const bound: { port?: number } = {};
   const status = handle.getsockname(bound);
   if (status !== 0) {
     handle.close();
-    throw failed(getSystemErrorName(status));
+    throw listenError(getSystemErrorName(status));
   }
   let code = 'EADDRINUSE';
   server.once('error', (error: NodeJS.ErrnoException) => (code = error.code ?? code));
   server.listen(handle, backlog);
-  if (!server.listening) throw failed(code);
+  if (!server.listening) throw listenError(code);
   return bound.port as number;
 }
 
@@ -54,7 +54,7 @@ export function listenNow(server: net.Server, host: string, port: number, backlo
  * Resolves a host name synchronously with the system resolver, or returns null. This may spawn a process, so
  * use it only for the few names in the config.
  */
-function resolveNow(host: string): string | null {
+function resolveSync(host: string): string | null {
   if (host === '') return '::';
   const { isIP } = process.getBuiltinModule('node:net');
   if (isIP(host) !== 0) return host;
@@ -65,7 +65,7 @@ function resolveNow(host: string): string | null {
   return isIP(stdout) === 0 ? null : stdout;
 }
 
-function explain(code: string): string {
+function describeError(code: string): string {
   if (code === 'EADDRINUSE')
     return `${code}, the address is already in use; choose another port or stop the process that is using it`;
   if (code === 'EADDRNOTAVAIL') return `${code}, the address is not assigned to this host`;

@@ -32,13 +32,13 @@ export function lockWithSqlite(path: string): FileLock | null {
       code: 'ENOLCK',
     });
   }
-  const held = database;
+  const lockedDatabase = database;
   let released = false;
   return {
     release: () => {
       if (released) return;
       released = true;
-      held.close();
+      lockedDatabase.close();
     },
   };
 }

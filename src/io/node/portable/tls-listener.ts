@@ -2,7 +2,7 @@ import type net from 'node:net';
 import type { Handshake, NetworkHandler, Peer } from '../../network.ts';
 import type { TlsServer } from '../../tls.ts';
 import { peerOf, TlsAcceptor } from '../tls/acceptor.ts';
-import { plainAddress } from './connection.ts';
+import { normalizeAddress } from './connection.ts';
 
 /** Receives a socket whose handshake has succeeded. */
 type OnSecure = (socket: net.Socket, peer: Pick<Peer, 'subject' | 'handshake'>) => void;
@@ -32,7 +32,7 @@ export class TlsListener {
     if (this.#handler.onHandshake === undefined) return this.#acceptor.accept(socket);
     const peer = peerOf(socket);
     const handshake: Handshake = {
-      host: plainAddress(socket.remoteAddress),
+      host: normalizeAddress(socket.remoteAddress),
       start: () => {
         if (!socket.destroyed) this.#acceptor.accept(socket);
       },

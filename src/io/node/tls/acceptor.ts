@@ -3,8 +3,8 @@ import type { Server, TLSSocket } from 'node:tls';
 import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsServer, TlsServerSettings } from '../../tls.ts';
 import { subjectOf } from './distinguished-name.ts';
-import { LiveContext, type Loaded } from './live-context.ts';
-import { handshakeProblem } from './problems.ts';
+import { ReloadingContext, type LoadedContext } from './live-context.ts';
+import { describeHandshakeError } from './problems.ts';
 
 /** Limits on pending handshakes. */
 export interface HandshakeLimits {
@@ -14,7 +14,7 @@ export interface HandshakeLimits {
   readonly maxCount: number;
 }
 
-const LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxCount: 1000 };
+const DEFAULT_LIMITS: HandshakeLimits = { timeoutMs: 10_000, maxCount: 1000 };
 
 /** `subject` is that of the peer's certificate, or undefined if it presented none. */
 type OnSecure = (socket: TLSSocket, subject: string | undefined) => void;
@@ -22,22 +22,22 @@ type OnSecure = (socket: TLSSocket, subject: string | undefined) => void;
 /** Performs the server side of TLS handshakes for a listener, using the current keys and settings. */
 export class TlsAcceptor {
   readonly #tls: TlsServer;
-  readonly #context: LiveContext<TlsServerSettings>;
+  readonly #context: ReloadingContext<TlsServerSettings>;
   readonly #onSecure: OnSecure;
   readonly #limits: HandshakeLimits;
   /** Sockets with a pending handshake by peer address and port, oldest first. */
   readonly #pending = new Map<string, net.Socket>();
   /** Peer of the most recently closed socket. Node's subsequent error event no longer has the address. */
-  #ended = '';
+  #lastClosedPeer = '';
   /** This server never listens; `accept` passes connections to it. */
-  #server: { readonly from: Loaded<TlsServerSettings>; readonly server: Server } | null = null;
+  #server: { readonly loaded: LoadedContext<TlsServerSettings>; readonly server: Server } | null = null;
 
   /** @throws BrokerError `TLS_INVALID` if the keys or certificates are unusable */
-  constructor(tls: TlsServer, onSecure: OnSecure, limits = LIMITS) {
+  constructor(tls: TlsServer, onSecure: OnSecure, limits = DEFAULT_LIMITS) {
     this.#tls = tls;
     this.#limits = limits;
     this.#onSecure = onSecure;
-    this.#context = new LiveContext(tls);
+    this.#context = new ReloadingContext(tls);
     if (this.#context.current.identity === null) {
       const text =
         "ssl.keystore.location is not set; set it to the file that contains this node's key and certificate";
@@ -50,17 +50,17 @@ export class TlsAcceptor {
     const peer = peerOf(socket);
     const { maxCount } = this.#limits;
     if (this.#pending.size >= maxCount) {
-      const [[oldest, waiting] = ['', null]] = this.#pending;
+      const [[oldest, oldestSocket] = ['', null]] = this.#pending;
       this.#pending.delete(oldest);
-      waiting?.destroy();
+      oldestSocket?.destroy();
       this.#report(oldest, `more than ${maxCount} handshakes were pending, so the oldest was dropped`);
     }
     this.#pending.set(peer, socket);
     socket.on('close', () => {
-      this.#ended = peer;
+      this.#lastClosedPeer = peer;
       if (this.#pending.get(peer) === socket) this.#pending.delete(peer);
     });
-    this.#current().emit('connection', socket);
+    this.#currentServer().emit('connection', socket);
   }
 
   /** Closes all connections with a pending handshake. */
@@ -69,52 +69,56 @@ export class TlsAcceptor {
     this.#pending.clear();
   }
 
-  #current(): Server {
-    const from = this.#context.current;
-    if (this.#server?.from !== from) this.#server = { from, server: this.#make(from) };
+  #currentServer(): Server {
+    const loaded = this.#context.current;
+    if (this.#server?.loaded !== loaded) this.#server = { loaded, server: this.#createServer(loaded) };
     return this.#server.server;
   }
 
-  #make(loaded: Loaded<TlsServerSettings>): Server {
+  #createServer(loaded: LoadedContext<TlsServerSettings>): Server {
     const { options, settings, trust } = loaded;
     const { constants } = process.getBuiltinModule('node:crypto');
     const { clientAuth } = settings;
-    const asks = clientAuth !== 'none';
+    const requestsCertificate = clientAuth !== 'none';
     const server = process.getBuiltinModule('node:tls').createServer({
       ...options,
       handshakeTimeout: this.#limits.timeoutMs,
-      requestCert: asks,
+      requestCert: requestsCertificate,
       rejectUnauthorized: clientAuth === 'required' && trust?.needsRecheck !== true,
       // Disable session tickets, because a resumed session would skip client certificate verification.
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION | (asks ? constants.SSL_OP_NO_TICKET : 0),
+      secureOptions:
+        constants.SSL_OP_NO_RENEGOTIATION | (requestsCertificate ? constants.SSL_OP_NO_TICKET : 0),
     });
-    server.on('secureConnection', (socket) => this.#secured(socket, loaded));
+    server.on('secureConnection', (socket) => this.#onSecureConnection(socket, loaded));
     server.on('tlsClientError', (error, socket) => {
-      const peer = socket.remoteAddress === undefined ? this.#ended : peerOf(socket);
+      const peer = socket.remoteAddress === undefined ? this.#lastClosedPeer : peerOf(socket);
       this.#pending.delete(peer);
       // Despite its declared type, this is an error code, or null if the certificate was not the cause.
-      const refused = socket.authorizationError as unknown as string | null;
+      const certificateError = socket.authorizationError as unknown as string | null;
       // Do not report port probes that close without sending anything.
-      if (refused || socket.bytesRead > 0 || !isEnd(error))
-        this.#report(peer, handshakeProblem(refused ? { code: refused } : error, 'client'));
+      if (certificateError || socket.bytesRead > 0 || !isConnectionReset(error))
+        this.#report(
+          peer,
+          describeHandshakeError(certificateError ? { code: certificateError } : error, 'client'),
+        );
       socket.destroy();
     });
     return server;
   }
 
-  #secured(socket: TLSSocket, { settings, trust }: Loaded<TlsServerSettings>): void {
+  #onSecureConnection(socket: TLSSocket, { settings, trust }: LoadedContext<TlsServerSettings>): void {
     const peer = peerOf(socket);
     this.#pending.delete(peer);
     const certificate = socket.getPeerX509Certificate();
     if (certificate === undefined && settings.clientAuth !== 'required')
       return this.#onSecure(socket, undefined);
     try {
-      if (certificate === undefined) throw failure('ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE');
+      if (certificate === undefined) throw errorWithCode('ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE');
       if (!socket.authorized && trust?.recheck(certificate, 'client') !== true)
-        throw failure(String(socket.authorizationError));
+        throw errorWithCode(String(socket.authorizationError));
       this.#onSecure(socket, subjectOf(certificate.raw));
     } catch (error) {
-      this.#report(peer, handshakeProblem(error as Error, 'client'));
+      this.#report(peer, describeHandshakeError(error as Error, 'client'));
       socket.on('error', () => {});
       socket.destroy();
     }
@@ -131,10 +135,10 @@ export function peerOf({ remoteAddress = '', remotePort = 0 }: net.Socket): stri
   return `${remoteAddress} ${remotePort}`;
 }
 
-function failure(code: string): Error {
+function errorWithCode(code: string): Error {
   return Object.assign(new Error(), { code });
 }
 
-function isEnd(error: Error): boolean {
+function isConnectionReset(error: Error): boolean {
   return (error as NodeJS.ErrnoException).code === 'ECONNRESET';
 }

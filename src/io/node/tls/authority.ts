@@ -4,7 +4,7 @@ import forge from 'node-forge';
 const KEY_BITS = 2048;
 const DAY_MS = 86_400_000;
 /** Certificates are backdated to tolerate clock skew. */
-const EARLIER_MS = 3_600_000;
+const BACKDATE_MS = 3_600_000;
 
 /** A private key and its certificate, both PEM-encoded. */
 export interface KeyPair {
@@ -21,8 +21,8 @@ export interface CertificateRequest {
 }
 
 /** Creates a self-signed CA. */
-export function makeAuthority(name: string, days: number): KeyPair {
-  return make({ name, days }, null, [
+export function createCa(name: string, days: number): KeyPair {
+  return generate({ name, days }, null, [
     { name: 'basicConstraints', cA: true, critical: true },
     { name: 'keyUsage', keyCertSign: true, cRLSign: true, critical: true },
   ]);
@@ -32,12 +32,12 @@ export function makeAuthority(name: string, days: number): KeyPair {
  * Issues a certificate that is valid for both server and client authentication.
  * @throws Error if the CA's key or certificate cannot be parsed
  */
-export function makeCertificate(request: CertificateRequest, authority: KeyPair): KeyPair {
+export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyPair {
   const { isIP } = process.getBuiltinModule('node:net');
   const altNames = request.hosts.map((host) =>
     isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host },
   );
-  return make(request, authority, [
+  return generate(request, ca, [
     { name: 'basicConstraints', cA: false, critical: true },
     { name: 'keyUsage', digitalSignature: true, keyEncipherment: true, critical: true },
     { name: 'extKeyUsage', serverAuth: true, clientAuth: true },
@@ -45,9 +45,9 @@ export function makeCertificate(request: CertificateRequest, authority: KeyPair)
   ]);
 }
 
-function make(
+function generate(
   { name, days }: Pick<CertificateRequest, 'name' | 'days'>,
-  authority: KeyPair | null,
+  ca: KeyPair | null,
   extensions: readonly object[],
 ): KeyPair {
   const { generateKeyPairSync, randomBytes } = process.getBuiltinModule('node:crypto');
@@ -59,14 +59,12 @@ function make(
   certificate.publicKey = pki.publicKeyFromPem(publicKey.export({ type: 'spki', format: 'pem' }).toString());
   // The serial number must be positive and minimally encoded, so its first byte is nonzero and below 0x80.
   certificate.serialNumber = `4${randomBytes(16).toString('hex').slice(1)}`;
-  certificate.validity.notBefore = new Date(nowMs - EARLIER_MS);
+  certificate.validity.notBefore = new Date(nowMs - BACKDATE_MS);
   certificate.validity.notAfter = new Date(nowMs + days * DAY_MS);
   certificate.setSubject(subject);
-  certificate.setIssuer(
-    authority === null ? subject : pki.certificateFromPem(authority.certificate).subject.attributes,
-  );
+  certificate.setIssuer(ca === null ? subject : pki.certificateFromPem(ca.certificate).subject.attributes);
   certificate.setExtensions([...extensions, { name: 'subjectKeyIdentifier' }]);
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
-  certificate.sign(pki.privateKeyFromPem(authority?.key ?? key), forge.md.sha256.create());
+  certificate.sign(pki.privateKeyFromPem(ca?.key ?? key), forge.md.sha256.create());
   return { key, certificate: pki.certificateToPem(certificate).replaceAll('\r', '') };
 }

@@ -2,7 +2,7 @@ import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsReport } from '../../tls.ts';
 
 /** TLS 1.3 suites have the same names in Java and OpenSSL. */
-const NEW_SUITE = /^TLS_(AES|CHACHA20)_/;
+const TLS13_SUITE = /^TLS_(AES|CHACHA20)_/;
 
 /** Java lists these among its suites, but they only signal a capability. */
 const SIGNALING_SUITE = /_SCSV$/;
@@ -33,7 +33,7 @@ export function cipherList(suites: readonly string[], report: TlsReport): string
 
 /** For example, maps `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` to `ECDHE-RSA-AES128-GCM-SHA256`. */
 function openSslName(suite: string): string {
-  if (!/^(TLS|SSL)_/.test(suite) || NEW_SUITE.test(suite)) return suite;
+  if (!/^(TLS|SSL)_/.test(suite) || TLS13_SUITE.test(suite)) return suite;
   return suite
     .replace(/^(TLS|SSL)_/, '')
     .replace(/^RSA_WITH_/, '')

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
-import { addonOrSkip, framed, limits, pattern, Recorder, until } from '../addon/network-fixture.ts';
+import { addonOrSkip, framed, limits, pattern, Recorder, waitUntil } from '../addon/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
 import { NodeDisk } from '../node-disk.ts';
 import { PortableNetwork } from '../portable/network.ts';
@@ -60,7 +60,7 @@ test('a range outside the page cache is sent over TLS without a blocking read', 
   const client = new Recorder();
   client.whenOpen = (connection) => network.setCredits(connection, 2);
   network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
-  await until(() => client.frames.length === 2, 'both frames');
+  await waitUntil(() => client.frames.length === 2, 'both frames');
   assert.ok(client.frames[0]?.bytes.equals(content));
   assert.equal(operations.blockingReads, 0);
 });

@@ -1,13 +1,13 @@
 import type net from 'node:net';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { TlsClient, TlsClientSettings } from '../../tls.ts';
-import { LiveContext } from './live-context.ts';
-import { handshakeProblem } from './problems.ts';
+import { ReloadingContext } from './live-context.ts';
+import { describeHandshakeError } from './problems.ts';
 import type { TrustAnchors } from './trust-anchors.ts';
 
 /** Opens outgoing TLS connections using the current keys and settings. */
 export class TlsConnector {
-  readonly #contexts = new WeakMap<TlsClient, LiveContext<TlsClientSettings>>();
+  readonly #contexts = new WeakMap<TlsClient, ReloadingContext<TlsClientSettings>>();
 
   /**
    * Starts connecting; the socket emits `secureConnect` when the handshake succeeds. All failures, including
@@ -16,7 +16,7 @@ export class TlsConnector {
   connect(tls: TlsClient, address: { readonly host: string; readonly port: number }): net.Socket {
     let context = this.#contexts.get(tls);
     try {
-      if (context === undefined) this.#contexts.set(tls, (context = new LiveContext(tls)));
+      if (context === undefined) this.#contexts.set(tls, (context = new ReloadingContext(tls)));
     } catch (error) {
       const { Socket } = process.getBuiltinModule('node:net');
       return new Socket().destroy(error as Error);
@@ -37,7 +37,7 @@ export class TlsConnector {
         if (error !== undefined) socket.destroy(error);
       });
     socket.prependListener('error', (error: NodeJS.ErrnoException) => {
-      error.message = handshakeProblem(error, 'server');
+      error.message = describeHandshakeError(error, 'server');
     });
     return socket;
   }

@@ -24,14 +24,14 @@ let symbols: ReadSymbols | null | undefined;
 export function readDirectly(
   socket: net.Socket,
   buffer: Buffer,
-  take: (lengthBytes: number) => void,
+  onRead: (lengthBytes: number) => void,
 ): boolean {
   if (!('encrypted' in socket) || socket.readableLength > 0) return false;
   const handle = Reflect.get(socket, '_handle') as Handle | null;
   if (symbols === undefined) symbols = findSymbols(socket);
   if (symbols === null || handle?.useUserBuffer === undefined) return false;
   Reflect.set(socket, symbols.buffer, buffer);
-  Reflect.set(socket, symbols.callback, take);
+  Reflect.set(socket, symbols.callback, onRead);
   handle.useUserBuffer(buffer);
   return true;
 }

@@ -34,17 +34,17 @@ export function subjectOf(certificate: Buffer): string {
   const subject = childAt(body, tagOf(childAt(body, 0)) === Tag.CONTEXT_0 ? 5 : 4);
   return childrenOf(subject)
     .toReversed()
-    .map((relative) => childrenOf(relative).map(attributeText).join('+'))
+    .map((rdn) => childrenOf(rdn).map(formatAttribute).join('+'))
     .join(',');
 }
 
-function attributeText(attribute: Asn1): string {
+function formatAttribute(attribute: Asn1): string {
   const id = objectId(childAt(attribute, 0));
   const value = childAt(attribute, 1);
   const name = NAMES.get(id);
   const text = name === undefined ? null : stringOf(value);
   if (text === null) return `${name ?? id}=#${encodeDer(value).toString('hex')}`;
-  return `${name}=${escaped(text)}`;
+  return `${name}=${escapeValue(text)}`;
 }
 
 function stringOf(value: Asn1): string | null {
@@ -65,7 +65,7 @@ function stringOf(value: Asn1): string | null {
 }
 
 /** Escapes special characters and leading or trailing spaces. */
-function escaped(text: string): string {
+function escapeValue(text: string): string {
   return text
     .replace(/[,=+<>#;"\\]/g, '\\$&')
     .replaceAll('\0', '\\00')

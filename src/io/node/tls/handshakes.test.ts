@@ -5,10 +5,10 @@ import tls from 'node:tls';
 import { limits, Recorder } from '../../../../test/conformance/network.ts';
 import { revocationList } from '../../../../test/harness/revocation.ts';
 import {
-  authority,
+  testCa,
   certificateFor,
   keyStoreOf,
-  type Reported,
+  type TlsReport,
   tlsClient,
   tlsServer,
   trustStore,
@@ -17,7 +17,7 @@ import { eventually } from '../../../../test/harness/wait.ts';
 import type { TlsClientSettings, TlsServerSettings } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
 import { TlsAcceptor } from './acceptor.ts';
-import { makeAuthority, makeCertificate } from './authority.ts';
+import { createCa, issueCertificate } from './authority.ts';
 
 const HOST = '127.0.0.1';
 
@@ -25,7 +25,7 @@ const HOST = '127.0.0.1';
 function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
   const { network } = createPorts();
   t.after(() => new Promise<void>((done) => network.shutdown(done)));
-  const reported: Reported[] = [];
+  const reported: TlsReport[] = [];
   const server = new Recorder(network);
   const { port } = network.listen({
     host: HOST,
@@ -34,9 +34,9 @@ function listen(t: TestContext, settings: Partial<TlsServerSettings> = {}) {
     handler: server,
     tls: tlsServer(settings, reported),
   });
-  const connect = (changes: Partial<TlsClientSettings> = {}, host = HOST) => {
+  const connect = (overrides: Partial<TlsClientSettings> = {}, host = HOST) => {
     const client = new Recorder(network);
-    network.connect({ host, port, limits: limits(), handler: client, tls: tlsClient(changes) });
+    network.connect({ host, port, limits: limits(), handler: client, tls: tlsClient(overrides) });
     return client;
   };
   const peers = () => [...server.opened.values()] as { readonly subject?: string }[];
@@ -52,7 +52,7 @@ async function until(condition: () => boolean): Promise<void> {
   await eventually(String(condition), condition, { timeoutMs: 2000, intervalMs: 2 });
 }
 
-async function refusal(client: Recorder): Promise<string> {
+async function rejectionDetail(client: Recorder): Promise<string> {
   await until(() => client.closed.size === 1);
   return [...client.closed.values()][0]?.detail ?? '';
 }
@@ -71,17 +71,17 @@ test('a client without a certificate is accepted only if none is required', asyn
   assert.equal(requested.peers()[0]?.subject, undefined);
 
   const required = listen(t, { clientAuth: 'required' });
-  await refusal(required.connect());
+  await rejectionDetail(required.connect());
   await until(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /presented no certificate, but ssl\.client\.auth=required/);
   assert.equal(required.peers().length, 0);
 });
 
 test('a certificate from an untrusted CA is rejected even if none is required', async (t) => {
-  const stranger = makeCertificate({ name: 'anna', days: 1, hosts: [] }, makeAuthority('stranger', 1));
+  const untrusted = issueCertificate({ name: 'anna', days: 1, hosts: [] }, createCa('stranger', 1));
   for (const clientAuth of ['requested', 'required'] as const) {
     const { connect, peers, problems } = listen(t, { clientAuth });
-    await refusal(connect({ keyStore: keyStoreOf(stranger) }));
+    await rejectionDetail(connect({ keyStore: keyStoreOf(untrusted) }));
     await until(() => problems().length === 1);
     assert.match(problems()[0] ?? '', /not signed by any CA in ssl\.truststore\.location/);
     assert.equal(peers().length, 0);
@@ -91,31 +91,31 @@ test('a certificate from an untrusted CA is rejected even if none is required', 
 test('both sides reject an expired certificate', async (t) => {
   const expired = keyStoreOf(certificateFor('old', [HOST], -0.01));
   const required = listen(t, { clientAuth: 'required' });
-  await refusal(required.connect({ keyStore: expired }));
+  await rejectionDetail(required.connect({ keyStore: expired }));
   await until(() => required.problems().length === 1);
   assert.match(required.problems()[0] ?? '', /certificate has expired/);
-  assert.match(await refusal(listen(t, { keyStore: expired }).connect()), /certificate has expired/);
+  assert.match(await rejectionDetail(listen(t, { keyStore: expired }).connect()), /certificate has expired/);
 });
 
 test('both sides reject a revoked certificate, but accept others from the same CA', async (t) => {
   const [revoked, good] = [certificateFor('lost'), certificateFor('anna')];
-  const certificates = authority.certificate + revocationList(authority, [revoked]);
-  const lists = { trustStore: { ...trustStore, certificates } };
-  const required = listen(t, { ...lists, clientAuth: 'required' });
-  await refusal(required.connect({ keyStore: keyStoreOf(revoked) }));
+  const certificates = testCa.certificate + revocationList(testCa, [revoked]);
+  const withCrl = { trustStore: { ...trustStore, certificates } };
+  const required = listen(t, { ...withCrl, clientAuth: 'required' });
+  await rejectionDetail(required.connect({ keyStore: keyStoreOf(revoked) }));
   await until(() => required.problems().length === 1);
   assert.deepEqual(required.problems(), ["the peer's certificate has been revoked"]);
   required.connect({ keyStore: keyStoreOf(good) });
   await until(() => required.peers().length === 1);
   const server = listen(t, { keyStore: keyStoreOf(revoked) });
-  assert.match(await refusal(server.connect(lists)), /certificate has been revoked/);
+  assert.match(await rejectionDetail(server.connect(withCrl)), /certificate has been revoked/);
 });
 
 test('all clients are rejected if the revocation list has expired', async (t) => {
-  const certificates = authority.certificate + revocationList(authority, [], -1);
-  const lists = { trustStore: { ...trustStore, certificates } };
-  const { connect, peers, problems } = listen(t, { ...lists, clientAuth: 'required' });
-  await refusal(connect({ keyStore: keyStoreOf(certificateFor('anna')) }));
+  const certificates = testCa.certificate + revocationList(testCa, [], -1);
+  const withCrl = { trustStore: { ...trustStore, certificates } };
+  const { connect, peers, problems } = listen(t, { ...withCrl, clientAuth: 'required' });
+  await rejectionDetail(connect({ keyStore: keyStoreOf(certificateFor('anna')) }));
   await until(() => problems().length === 1);
   assert.match(problems()[0] ?? '', /revocation list for the peer's CA .* has expired/);
   assert.equal(peers().length, 0);
@@ -123,7 +123,7 @@ test('all clients are rejected if the revocation list has expired', async (t) =>
 
 test('a certificate for another host is rejected unless host name verification is disabled', async (t) => {
   const { connect, peers } = listen(t, { keyStore: keyStoreOf(certificateFor('node', ['other.example'])) });
-  assert.match(await refusal(connect()), /does not match certificate's altnames/);
+  assert.match(await rejectionDetail(connect()), /does not match certificate's altnames/);
   assert.equal(connect({ checksHostName: false }).closed.size, 0);
   await until(() => peers().length === 1);
 });
@@ -155,9 +155,9 @@ test('negotiates only versions and cipher suites that both sides allow', async (
     protocols: ['TLSv1.2'],
     cipherSuites: ['TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384', 'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256'],
   });
-  assert.match(await refusal(connect({ protocols: ['TLSv1.3'] })), /no TLS version in common/);
+  assert.match(await rejectionDetail(connect({ protocols: ['TLSv1.3'] })), /no TLS version in common/);
   const socket = tls.connect({ port, host: HOST, rejectUnauthorized: false });
-  await new Promise((secured) => socket.on('secureConnect', secured));
+  await new Promise((resolve) => socket.on('secureConnect', resolve));
   assert.equal(socket.getProtocol(), 'TLSv1.2');
   assert.equal(socket.getCipher().name, 'ECDHE-RSA-AES256-GCM-SHA384');
   await until(() => peers().length === 1);
@@ -167,10 +167,10 @@ test('negotiates only versions and cipher suites that both sides allow', async (
 test('rejects renegotiation', async (t) => {
   const { port } = listen(t, { protocols: ['TLSv1.2'] });
   const socket = tls.connect({ port, host: HOST, rejectUnauthorized: false });
-  await new Promise((secured) => socket.on('secureConnect', secured));
-  const renegotiated = await new Promise((told) => {
-    socket.on('error', told);
-    socket.renegotiate({ rejectUnauthorized: false }, told);
+  await new Promise((resolve) => socket.on('secureConnect', resolve));
+  const renegotiated = await new Promise((resolve) => {
+    socket.on('error', resolve);
+    socket.renegotiate({ rejectUnauthorized: false }, resolve);
   });
   assert.match(String(renegotiated), /renegotiation/i);
   socket.destroy();
@@ -201,22 +201,22 @@ test('an outgoing connection sends the host name via SNI', async (t) => {
 });
 
 test('stalled handshakes time out, and the oldest is dropped when too many are pending', async (t) => {
-  const reported: Reported[] = [];
-  const bounds = { timeoutMs: 150, maxCount: 2 };
-  const acceptor = new TlsAcceptor(tlsServer({}, reported), () => undefined, bounds);
+  const reported: TlsReport[] = [];
+  const handshakeLimits = { timeoutMs: 150, maxCount: 2 };
+  const acceptor = new TlsAcceptor(tlsServer({}, reported), () => undefined, handshakeLimits);
   const server = net.createServer((socket) => acceptor.accept(socket));
   await new Promise<void>((listening) => server.listen(0, HOST, listening));
   t.after(() => server.close());
   const { port } = server.address() as net.AddressInfo;
-  const ended: number[] = [];
+  const closedOrder: number[] = [];
   for (const number of [1, 2, 3]) {
     const socket = net.connect(port, HOST);
-    socket.on('error', () => undefined).on('close', () => ended.push(number));
+    socket.on('error', () => undefined).on('close', () => closedOrder.push(number));
     socket.resume();
     await new Promise((connected) => socket.on('connect', connected));
   }
-  await until(() => ended.length === 3);
-  assert.equal(ended[0], 1);
+  await until(() => closedOrder.length === 3);
+  assert.equal(closedOrder[0], 1);
   assert.deepEqual(
     reported.map(({ details }) => details['problem']),
     [

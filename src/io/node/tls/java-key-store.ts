@@ -13,28 +13,28 @@ const WHITENER = 'Mighty Aphrodite';
 /** Sequential reader for the file's fields. */
 class Reader {
   readonly #bytes: Buffer;
-  #at = 0;
+  #position = 0;
 
   constructor(bytes: Buffer) {
     this.#bytes = bytes;
   }
 
-  int(): number {
-    this.#at += 4;
-    return this.#bytes.readInt32BE(this.#at - 4);
+  readInt(): number {
+    this.#position += 4;
+    return this.#bytes.readInt32BE(this.#position - 4);
   }
 
-  take(lengthBytes: number): Buffer {
-    const end = this.#at + lengthBytes;
+  readBytes(lengthBytes: number): Buffer {
+    const end = this.#position + lengthBytes;
     if (lengthBytes < 0 || end > this.#bytes.length) throw new Error('the keystore is truncated');
-    const taken = this.#bytes.subarray(this.#at, end);
-    this.#at = end;
-    return taken;
+    const result = this.#bytes.subarray(this.#position, end);
+    this.#position = end;
+    return result;
   }
 
-  text(): string {
-    this.#at += 2;
-    return this.take(this.#bytes.readUInt16BE(this.#at - 2)).toString('utf8');
+  readString(): string {
+    this.#position += 2;
+    return this.readBytes(this.#bytes.readUInt16BE(this.#position - 2)).toString('utf8');
   }
 }
 
@@ -45,7 +45,7 @@ class Reader {
  * @returns null if a password is wrong
  * @throws Error if the keystore is malformed
  */
-export function readJavaKeyStore(
+export function readJks(
   bytes: Buffer,
   password: string | null,
   keyPassword: string | null,
@@ -56,47 +56,47 @@ export function readJavaKeyStore(
       return null;
   }
   const reader = new Reader(bytes.subarray(4));
-  const version = reader.int();
+  const version = reader.readInt();
   const keys: Buffer[] = [];
   const certificates: Buffer[] = [];
   const trusted: Buffer[] = [];
-  for (let left = reader.int(); left > 0; left--) {
-    const tag = reader.int();
-    reader.text();
-    reader.take(8);
+  for (let remaining = reader.readInt(); remaining > 0; remaining--) {
+    const tag = reader.readInt();
+    reader.readString();
+    reader.readBytes(8);
     if (tag === PRIVATE_KEY) {
-      const sealed = reader.take(reader.int());
-      const chain = Array.from({ length: reader.int() }, () => certificate(reader, version));
+      const encryptedKey = reader.readBytes(reader.readInt());
+      const chain = Array.from({ length: reader.readInt() }, () => readCertificate(reader, version));
       certificates.push(...chain);
       trusted.push(...chain.slice(0, 1));
       if (keyPassword === null) continue;
-      const key = openKey(sealed, keyPassword);
+      const key = decryptKey(encryptedKey, keyPassword);
       if (key === null) return null;
       keys.push(key);
-    } else if (tag === TRUSTED_CERTIFICATE) trusted.push(certificate(reader, version));
+    } else if (tag === TRUSTED_CERTIFICATE) trusted.push(readCertificate(reader, version));
     else throw new Error(`the keystore has an entry of unknown type ${tag}`);
   }
   return { keys, certificates, trusted };
 }
 
-function certificate(reader: Reader, version: number): Buffer {
-  if (version === 2) reader.text();
-  return reader.take(reader.int());
+function readCertificate(reader: Reader, version: number): Buffer {
+  if (version === 2) reader.readString();
+  return reader.readBytes(reader.readInt());
 }
 
 /**
  * Decrypts a key protected with Java's proprietary algorithm. The data consists of a salt, the key XORed with
  * a SHA-1 keystream, and a digest of the password and key. Returns null if the password is wrong.
  */
-function openKey(sealed: Buffer, password: string): Buffer | null {
-  const bytes = contentOf(childAt(parseDer(sealed), 1));
+function decryptKey(encryptedKey: Buffer, password: string): Buffer | null {
+  const bytes = contentOf(childAt(parseDer(encryptedKey), 1));
   const secret = passwordBytes(password);
   const key = Buffer.from(bytes.subarray(SHA1_BYTES, -SHA1_BYTES));
-  let stream = bytes.subarray(0, SHA1_BYTES);
-  for (let at = 0; at < key.length; at += SHA1_BYTES) {
-    stream = sha1(secret, stream);
-    for (let i = 0; i < SHA1_BYTES && at + i < key.length; i++)
-      key.writeUInt8(key.readUInt8(at + i) ^ stream.readUInt8(i), at + i);
+  let keystream = bytes.subarray(0, SHA1_BYTES);
+  for (let offset = 0; offset < key.length; offset += SHA1_BYTES) {
+    keystream = sha1(secret, keystream);
+    for (let i = 0; i < SHA1_BYTES && offset + i < key.length; i++)
+      key.writeUInt8(key.readUInt8(offset + i) ^ keystream.readUInt8(i), offset + i);
   }
   return sha1(secret, key).equals(bytes.subarray(-SHA1_BYTES)) ? key : null;
 }

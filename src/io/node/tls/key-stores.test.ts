@@ -47,7 +47,7 @@ test('a truststore yields its certificates, and a keystore used as one yields it
 });
 
 test('errors name the config and the file', () => {
-  const problem = (read: () => unknown): string => {
+  const errorMessageOf = (read: () => unknown): string => {
     try {
       read();
     } catch (error) {
@@ -57,7 +57,7 @@ test('errors name the config and the file', () => {
     }
     return assert.fail('expected an error');
   };
-  const identity = (...given: Parameters<typeof store>) => problem(() => readIdentity(store(...given)));
+  const identity = (...args: Parameters<typeof store>) => errorMessageOf(() => readIdentity(store(...args)));
   assert.equal(
     identity('ec.p12', 'x'),
     'ssl.keystore.password is incorrect for ec.p12 (ssl.keystore.location)',
@@ -73,39 +73,43 @@ test('errors name the config and the file', () => {
   );
   assert.equal(identity('trust.p12'), 'trust.p12 (ssl.keystore.location) contains no private key');
   assert.equal(
-    problem(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'none') })),
+    errorMessageOf(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'none') })),
     'Cannot read none (ssl.keystore.location): no such file',
   );
   const [node, other] = [certificateFor('node'), certificateFor('other')];
   assert.equal(
-    problem(() => readIdentity(keyStoreOf({ key: node.key, certificate: other.certificate }))),
+    errorMessageOf(() => readIdentity(keyStoreOf({ key: node.key, certificate: other.certificate }))),
     'The private key in ssl.keystore.key does not match its certificate (CN=other)',
   );
   writeFileSync(join(directory.path, 'cut.p12'), Buffer.from(STORES['ec.p12'], 'base64').subarray(0, 500));
   assert.match(
-    problem(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'cut.p12') })),
+    errorMessageOf(() => readIdentity({ ...store('ec.p12'), path: join(directory.path, 'cut.p12') })),
     /^cut\.p12 \(ssl\.keystore\.location\) is not a valid PKCS12 store; supported types are PEM, PKCS12 and JKS/,
   );
 });
 
 test('a corrupt store is either rejected or yields the original key', () => {
   for (const name of ['ec.p12', 'ec.jks'] as const) {
-    const whole = Buffer.from(STORES[name], 'base64');
-    const damaged = { ...store(name, 'secret1', 'secret2'), path: join(directory.path, `damaged-${name}`) };
+    const original = Buffer.from(STORES[name], 'base64');
+    const corrupt = { ...store(name, 'secret1', 'secret2'), path: join(directory.path, `damaged-${name}`) };
     const { key } = readIdentity(store(name, 'secret1', 'secret2'));
-    let refused = 0;
-    for (let at = 0; at < whole.length; at += 37) {
-      const bytes = Buffer.from(whole);
-      bytes.writeUInt8(whole.readUInt8(at) ^ 0x41, at);
-      writeFileSync(damaged.path, bytes);
+    let rejected = 0;
+    for (let position = 0; position < original.length; position += 37) {
+      const bytes = Buffer.from(original);
+      bytes.writeUInt8(original.readUInt8(position) ^ 0x41, position);
+      writeFileSync(corrupt.path, bytes);
       try {
-        assert.ok(readIdentity(damaged).key.equals(key), `${name} at ${at}`);
+        assert.ok(readIdentity(corrupt).key.equals(key), `${name} at ${position}`);
       } catch (error) {
-        assert.equal((error as { code?: string }).code, 'TLS_INVALID', `${name} at ${at}: ${String(error)}`);
-        refused++;
+        assert.equal(
+          (error as { code?: string }).code,
+          'TLS_INVALID',
+          `${name} at ${position}: ${String(error)}`,
+        );
+        rejected++;
       }
     }
-    assert.ok(refused > whole.length / 37 / 2, `only ${refused} corrupt stores were rejected`);
+    assert.ok(rejected > original.length / 37 / 2, `only ${rejected} corrupt stores were rejected`);
   }
 });
 
@@ -116,21 +120,31 @@ test('formats subjects as Java does', () => {
 
 test('rejects a key with an excessive iteration count without deriving it', () => {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const sealed = privateKey.export({ type: 'pkcs8', format: 'der', cipher: 'aes-256-cbc', passphrase: 'p' });
-  const at = sealed.indexOf(Buffer.from([0x02, 0x02, 0x08, 0x00]));
-  assert.ok(at > 0, 'the iteration count is 2048');
+  const encryptedKey = privateKey.export({
+    type: 'pkcs8',
+    format: 'der',
+    cipher: 'aes-256-cbc',
+    passphrase: 'p',
+  });
+  const position = encryptedKey.indexOf(Buffer.from([0x02, 0x02, 0x08, 0x00]));
+  assert.ok(position > 0, 'the iteration count is 2048');
   const identity = (der: Buffer) => {
     const lines = ['-----BEGIN ENCRYPTED PRIVATE KEY-----', der.toString('base64')];
     const key = [...lines, '-----END ENCRYPTED PRIVATE KEY-----'].join('\n');
-    const without = { type: 'PEM', path: null, password: null, certificates: null };
-    return readIdentity({ ...without, key, keyPassword: 'p' });
+    const emptyStore = { type: 'PEM', path: null, password: null, certificates: null };
+    return readIdentity({ ...emptyStore, key, keyPassword: 'p' });
   };
-  assert.throws(() => identity(sealed), /certificate/, 'the key itself is readable');
+  assert.throws(() => identity(encryptedKey), /certificate/, 'the key itself is readable');
   // The new count is two bytes longer; shorten the preceding salt to keep the enclosing lengths valid.
   const count = Buffer.from([0x02, 0x04, 0x7f, 0xff, 0xff, 0xff]);
-  const costly = Buffer.concat([sealed.subarray(0, at - 2), count, sealed.subarray(at + 4)]);
-  const saltBytes = [8, 16].find((bytes) => sealed.readUInt16BE(at - bytes - 2) === 0x0400 + bytes) ?? 0;
-  costly.writeUInt8(saltBytes - 2, at - saltBytes - 1);
+  const costly = Buffer.concat([
+    encryptedKey.subarray(0, position - 2),
+    count,
+    encryptedKey.subarray(position + 4),
+  ]);
+  const saltBytes =
+    [8, 16].find((bytes) => encryptedKey.readUInt16BE(position - bytes - 2) === 0x0400 + bytes) ?? 0;
+  costly.writeUInt8(saltBytes - 2, position - saltBytes - 1);
   assert.throws(
     () => identity(costly),
     ({ cause }: Error) => /iteration count must be between 1 and/.test(String(cause)),

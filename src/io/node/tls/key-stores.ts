@@ -3,7 +3,7 @@ import type { KeyObject, PrivateKeyInput, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsKeyStore, TlsStore } from '../../tls.ts';
-import { JKS_MAGIC, readJavaKeyStore } from './java-key-store.ts';
+import { JKS_MAGIC, readJks } from './java-key-store.ts';
 import { checkKeyIterations } from './password-encryption.ts';
 import { readPkcs12 } from './pkcs12.ts';
 import type { StoreEntries } from './store-entries.ts';
@@ -28,19 +28,23 @@ const PRIVATE_KEY = /-----BEGIN ([A-Z ]*)PRIVATE KEY-----[^-]*-----END [A-Z ]*PR
 export function readIdentity(store: TlsKeyStore): Identity {
   const { path } = store;
   const origin = path ?? 'ssl.keystore.key';
-  const bytes = path === null ? null : read('ssl.keystore.location', path);
+  const bytes = path === null ? null : readStoreFile('ssl.keystore.location', path);
   if (bytes === null || isPem(bytes)) {
     const text = bytes?.toString('latin1');
     const key = pemKey(text ?? store.key ?? '', origin, store.keyPassword ?? store.password);
-    return withChain(key, pemCertificates(text ?? store.certificates ?? ''), origin);
+    return buildIdentity(key, pemCertificates(text ?? store.certificates ?? ''), origin);
   }
-  const entries = open(bytes, store, 'ssl.keystore');
+  const entries = decodeStore(bytes, store, 'ssl.keystore');
   const [key] = entries.keys;
   if (key === undefined) throw invalid(`${origin} (ssl.keystore.location) contains no private key`);
-  return withChain(keyOf({ key, format: 'der', type: 'pkcs8' }, origin), entries.certificates, origin);
+  return buildIdentity(
+    parsePrivateKey({ key, format: 'der', type: 'pkcs8' }, origin),
+    entries.certificates,
+    origin,
+  );
 }
 
-function keyOf(input: PrivateKeyInput, origin: string): KeyObject {
+function parsePrivateKey(input: PrivateKeyInput, origin: string): KeyObject {
   try {
     return process.getBuiltinModule('node:crypto').createPrivateKey(input);
   } catch (cause) {
@@ -54,14 +58,15 @@ function keyOf(input: PrivateKeyInput, origin: string): KeyObject {
  */
 export function readTrusted(store: TlsStore): X509Certificate[] {
   const { path } = store;
-  const bytes = path === null ? null : read('ssl.truststore.location', path);
-  const found =
+  const bytes = path === null ? null : readStoreFile('ssl.truststore.location', path);
+  const certificates =
     bytes === null || isPem(bytes)
       ? pemCertificates(bytes?.toString('latin1') ?? store.certificates ?? '')
-      : open(bytes, { ...store, keyPassword: null }, 'ssl.truststore').trusted;
+      : decodeStore(bytes, { ...store, keyPassword: null }, 'ssl.truststore').trusted;
   const origin = path === null ? 'ssl.truststore.certificates' : `${path} (ssl.truststore.location)`;
-  if (found.length === 0) throw invalid(`${origin} contains no certificates, so no peer would be trusted`);
-  return found.map((each) => certificateOf(each, origin));
+  if (certificates.length === 0)
+    throw invalid(`${origin} contains no certificates, so no peer would be trusted`);
+  return certificates.map((candidate) => parseCertificate(candidate, origin));
 }
 
 /**
@@ -69,17 +74,18 @@ export function readTrusted(store: TlsStore): X509Certificate[] {
  * @throws BrokerError `TLS_INVALID`
  */
 export function readRevocationLists({ path, certificates }: TlsStore): string[] {
-  const text = path === null ? certificates : read('ssl.truststore.location', path).toString('latin1');
+  const text =
+    path === null ? certificates : readStoreFile('ssl.truststore.location', path).toString('latin1');
   return text?.match(REVOCATION_LIST)?.map(normalizePem) ?? [];
 }
 
-function read(name: string, path: string): Buffer {
+function readStoreFile(name: string, path: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    const why = code === 'ENOENT' ? 'no such file' : code === 'EACCES' ? 'permission denied' : code;
-    throw invalid(`Cannot read ${path} (${name}): ${why}`);
+    const reason = code === 'ENOENT' ? 'no such file' : code === 'EACCES' ? 'permission denied' : code;
+    throw invalid(`Cannot read ${path} (${name}): ${reason}`);
   }
 }
 
@@ -88,7 +94,7 @@ function isPem(bytes: Buffer): boolean {
 }
 
 /** Reads a password-protected JKS or PKCS12 store. */
-function open(
+function decodeStore(
   bytes: Buffer,
   store: TlsStore & { readonly keyPassword: string | null },
   prefix: 'ssl.keystore' | 'ssl.truststore',
@@ -98,7 +104,7 @@ function open(
   try {
     const isJks = bytes.length > 4 && bytes.readUInt32BE(0) === JKS_MAGIC;
     entries = isJks
-      ? readJavaKeyStore(bytes, password, prefix === 'ssl.keystore' ? (keyPassword ?? password) : null)
+      ? readJks(bytes, password, prefix === 'ssl.keystore' ? (keyPassword ?? password) : null)
       : readPkcs12(bytes, password, prefix === 'ssl.keystore' ? [keyPassword, password] : null);
   } catch (cause) {
     const text = `${path} (${prefix}.location) is not a valid ${type} store; supported types are PEM, PKCS12 and JKS`;
@@ -115,10 +121,10 @@ function pemKey(text: string, origin: string, passphrase: string | null): KeyObj
   const [block, kind = ''] = PRIVATE_KEY.exec(text) ?? [];
   if (block === undefined) throw invalid(`${origin} contains no PEM private key`);
   const pem = normalizePem(block);
-  const isSealed = kind.includes('ENCRYPTED') || pem.includes('ENCRYPTED');
-  if (isSealed && passphrase === null)
+  const isEncrypted = kind.includes('ENCRYPTED') || pem.includes('ENCRYPTED');
+  if (isEncrypted && passphrase === null)
     throw invalid(`ssl.key.password is not set, but the private key in ${origin} is encrypted`);
-  if (!isSealed) return keyOf({ key: pem }, origin);
+  if (!isEncrypted) return parsePrivateKey({ key: pem }, origin);
   try {
     const { createPrivateKey } = process.getBuiltinModule('node:crypto');
     if (kind.includes('ENCRYPTED'))
@@ -144,7 +150,7 @@ function normalizePem(block: string): string {
   return `-----BEGIN ${label}-----\n${lines}-----END ${label}-----\n`;
 }
 
-function certificateOf(bytes: Buffer | string, origin: string): X509Certificate {
+function parseCertificate(bytes: Buffer | string, origin: string): X509Certificate {
   const { X509Certificate: Certificate } = process.getBuiltinModule('node:crypto');
   try {
     return new Certificate(bytes);
@@ -154,19 +160,21 @@ function certificateOf(bytes: Buffer | string, origin: string): X509Certificate 
 }
 
 /** Builds the key's certificate chain, in which each certificate is signed by the next. */
-function withChain(key: KeyObject, certificates: readonly (Buffer | string)[], origin: string): Identity {
-  const left = certificates.map((each) => certificateOf(each, origin));
-  if (left.length === 0) throw invalid(`${origin} contains no certificate for its private key`);
+function buildIdentity(key: KeyObject, certificates: readonly (Buffer | string)[], origin: string): Identity {
+  const remaining = certificates.map((candidate) => parseCertificate(candidate, origin));
+  if (remaining.length === 0) throw invalid(`${origin} contains no certificate for its private key`);
   const chain: X509Certificate[] = [];
-  let next = left.findIndex((each) => each.checkPrivateKey(key));
+  let next = remaining.findIndex((candidate) => candidate.checkPrivateKey(key));
   if (next < 0)
-    throw invalid(`The private key in ${origin} does not match its certificate (${subjectLine(left[0])})`);
+    throw invalid(
+      `The private key in ${origin} does not match its certificate (${subjectLine(remaining[0])})`,
+    );
   while (next >= 0) {
-    const [certificate] = left.splice(next, 1) as [X509Certificate];
+    const [certificate] = remaining.splice(next, 1) as [X509Certificate];
     chain.push(certificate);
     next = isSignedBy(certificate, certificate)
       ? -1
-      : left.findIndex((each) => isSignedBy(certificate, each));
+      : remaining.findIndex((candidate) => isSignedBy(certificate, candidate));
   }
   return { key, chain };
 }

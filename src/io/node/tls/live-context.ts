@@ -2,13 +2,13 @@ import type { X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tls';
 import { BrokerError } from '../../../base/broker-error.ts';
-import type { TlsReport, TlsServerSettings, TlsSettings, TlsSide } from '../../tls.ts';
+import type { TlsReport, TlsServerSettings, TlsSettings, TlsEndpoint } from '../../tls.ts';
 import { cipherList } from './cipher-names.ts';
 import { type Identity, readIdentity, readRevocationLists, readTrusted, subjectLine } from './key-stores.ts';
 import { TrustAnchors } from './trust-anchors.ts';
 
 /** Minimum interval between checks for changed files. Checks only happen on new connections. */
-const LOOK_MS = 1000;
+const FILE_CHECK_INTERVAL_MS = 1000;
 
 /** Oldest first. OpenSSL only accepts a contiguous range of versions. */
 const PROTOCOLS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
@@ -21,7 +21,7 @@ const JAVA_PROTOCOLS: ReadonlyMap<string, readonly SecureVersion[]> = new Map([
 ]);
 
 /** TLS settings together with the keys and certificates loaded from them. */
-export interface Loaded<Settings extends TlsSettings> {
+export interface LoadedContext<Settings extends TlsSettings> {
   readonly settings: Settings;
   readonly options: SecureContextOptions;
   /** Created from `options`. */
@@ -35,39 +35,41 @@ export interface Loaded<Settings extends TlsSettings> {
  * Keeps a TLS context up to date. Changed files and settings take effect for the next connection. If they are
  * unusable, a warning is logged and the previous context stays in use.
  */
-export class LiveContext<Settings extends TlsSettings> {
-  readonly #side: TlsSide<Settings>;
-  #loaded: Loaded<Settings>;
+export class ReloadingContext<Settings extends TlsSettings> {
+  readonly #side: TlsEndpoint<Settings>;
+  #loaded: LoadedContext<Settings>;
   /** The settings of the last load attempt, whether or not it succeeded. */
-  #seen: Settings;
-  #stamp: string;
-  #lookedMs: number;
+  #lastSettings: Settings;
+  #fingerprint: string;
+  #lastCheckMs: number;
 
   /** @throws BrokerError `TLS_INVALID` */
-  constructor(side: TlsSide<Settings>) {
+  constructor(side: TlsEndpoint<Settings>) {
     this.#side = side;
-    this.#seen = side.settings();
-    this.#stamp = stampOf(this.#seen);
-    this.#lookedMs = Date.now();
-    this.#loaded = this.#loadFirst();
-    side.onLoaded?.((next, isBetweenNodes) => this.#validate(next, isBetweenNodes));
-    this.#checkDates();
+    this.#lastSettings = side.settings();
+    this.#fingerprint = storeFingerprint(this.#lastSettings);
+    this.#lastCheckMs = Date.now();
+    this.#loaded = this.#loadInitial();
+    side.onLoaded?.((next, isInterNode) => this.#validate(next, isInterNode));
+    this.#warnIfNotValid();
   }
 
   /** Returns the same object until the settings or files change. */
-  get current(): Loaded<Settings> {
+  get current(): LoadedContext<Settings> {
     const settings = this.#side.settings();
     const nowMs = Date.now();
-    if (settings === this.#seen && Math.abs(nowMs - this.#lookedMs) < LOOK_MS) return this.#loaded;
-    this.#lookedMs = nowMs;
-    const stamp = stampOf(settings);
-    if (settings !== this.#seen || stamp !== this.#stamp) this.#renew(settings, stamp);
+    if (settings === this.#lastSettings && Math.abs(nowMs - this.#lastCheckMs) < FILE_CHECK_INTERVAL_MS)
+      return this.#loaded;
+    this.#lastCheckMs = nowMs;
+    const fingerprint = storeFingerprint(settings);
+    if (settings !== this.#lastSettings || fingerprint !== this.#fingerprint)
+      this.#reload(settings, fingerprint);
     return this.#loaded;
   }
 
   /** A stored dynamic config cannot be corrected while the node is down, so it must not prevent startup. */
-  #loadFirst(): Loaded<Settings> {
-    const first = this.#tryLoad(this.#seen);
+  #loadInitial(): LoadedContext<Settings> {
+    const first = this.#tryLoad(this.#lastSettings);
     if (!(first instanceof BrokerError)) return first;
     for (const settings of this.#side.fallbacks?.() ?? []) {
       const loaded = this.#tryLoad(settings);
@@ -82,7 +84,7 @@ export class LiveContext<Settings extends TlsSettings> {
     throw first;
   }
 
-  #tryLoad(settings: Settings): Loaded<Settings> | BrokerError {
+  #tryLoad(settings: Settings): LoadedContext<Settings> | BrokerError {
     try {
       return load(settings, this.#side.report);
     } catch (error) {
@@ -91,11 +93,11 @@ export class LiveContext<Settings extends TlsSettings> {
     }
   }
 
-  #validate(settings: Settings, isBetweenNodes: boolean): string | null {
+  #validate(settings: Settings, isInterNode: boolean): string | null {
     try {
       const next = load(settings, () => undefined);
-      checkSuccessor(this.#loaded, next);
-      if (isBetweenNodes) checkMutualTrust(this.#loaded, next);
+      checkIdentityChange(this.#loaded, next);
+      if (isInterNode) checkMutualTrust(this.#loaded, next);
       return null;
     } catch (error) {
       if (error instanceof BrokerError) return error.message;
@@ -103,12 +105,12 @@ export class LiveContext<Settings extends TlsSettings> {
     }
   }
 
-  #renew(settings: Settings, stamp: string): void {
-    this.#seen = settings;
-    this.#stamp = stamp;
+  #reload(settings: Settings, fingerprint: string): void {
+    this.#lastSettings = settings;
+    this.#fingerprint = fingerprint;
     try {
       const next = load(settings, this.#side.report);
-      checkSuccessor(this.#loaded, next);
+      checkIdentityChange(this.#loaded, next);
       this.#loaded = next;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -126,10 +128,10 @@ export class LiveContext<Settings extends TlsSettings> {
       subject: subjectLine(certificate),
       validTo: certificate?.validTo ?? '',
     });
-    this.#checkDates();
+    this.#warnIfNotValid();
   }
 
-  #checkDates(): void {
+  #warnIfNotValid(): void {
     const [certificate] = this.#loaded.identity?.chain ?? [];
     if (certificate === undefined) return;
     const { validFrom, validTo } = certificate;
@@ -151,11 +153,11 @@ export class LiveContext<Settings extends TlsSettings> {
 }
 
 /** @throws BrokerError `TLS_INVALID` */
-function load<Settings extends TlsSettings>(settings: Settings, report: TlsReport): Loaded<Settings> {
+function load<Settings extends TlsSettings>(settings: Settings, report: TlsReport): LoadedContext<Settings> {
   const { keyStore, trustStore, cipherSuites } = settings;
   const identity = keyStore === null ? null : readIdentity(keyStore);
   const options: SecureContextOptions = {
-    ...versions(settings.protocols),
+    ...versionRange(settings.protocols),
     // As in Java, trust every certificate in the truststore, even if its issuer is missing.
     allowPartialTrustChain: true,
   };
@@ -165,10 +167,11 @@ function load<Settings extends TlsSettings>(settings: Settings, report: TlsRepor
     options.key = identity.key.export({ type: 'pkcs8', format: 'pem' });
     options.cert = identity.chain.map(String).join('');
   }
-  const lists = trustStore === null ? [] : readRevocationLists(trustStore);
-  const trust = trustStore === null ? null : new TrustAnchors(readTrusted(trustStore), lists.length > 0);
+  const revocationLists = trustStore === null ? [] : readRevocationLists(trustStore);
+  const trust =
+    trustStore === null ? null : new TrustAnchors(readTrusted(trustStore), revocationLists.length > 0);
   if (trust !== null) options.ca = trust.toPem();
-  if (lists.length > 0) options.crl = lists;
+  if (revocationLists.length > 0) options.crl = revocationLists;
   try {
     const context = process.getBuiltinModule('node:tls').createSecureContext(options);
     return { settings, options, context, identity, trust };
@@ -178,8 +181,8 @@ function load<Settings extends TlsSettings>(settings: Settings, report: TlsRepor
   }
 }
 
-function versions(listed: readonly string[]): Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
-  const names = listed.flatMap((name) => JAVA_PROTOCOLS.get(name) ?? name);
+function versionRange(protocols: readonly string[]): Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
+  const names = protocols.flatMap((name) => JAVA_PROTOCOLS.get(name) ?? name);
   const allowed = PROTOCOLS.filter((protocol) => names.includes(protocol));
   const [minVersion] = allowed;
   const maxVersion = allowed.at(-1);
@@ -196,28 +199,30 @@ function versions(listed: readonly string[]): Pick<SecureContextOptions, 'minVer
 /**
  * Rejects a new listener certificate that changes the subject or drops a SAN, unless the settings allow it.
  */
-function checkSuccessor(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>): void {
+function checkIdentityChange(before: LoadedContext<TlsSettings>, after: LoadedContext<TlsSettings>): void {
   const [old] = before.identity?.chain ?? [];
   const [next] = after.identity?.chain ?? [];
-  const { mayChange } = after.settings as Partial<TlsServerSettings>;
-  if (old === undefined || mayChange === undefined) return;
+  const { allowedChanges } = after.settings as Partial<TlsServerSettings>;
+  if (old === undefined || allowedChanges === undefined) return;
   if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener requires a keystore');
-  if (!mayChange.subject && old.subject !== next.subject) {
+  if (!allowedChanges.subject && old.subject !== next.subject) {
     const text = `The certificate subject changed from ${subjectLine(old)} to ${subjectLine(next)}`;
     throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.dn.changes=true to allow this`);
   }
-  const names = namesOf(next);
-  const lost = [...namesOf(old)].filter((name) => !names.has(name));
-  if (!mayChange.names && lost.length > 0) {
-    const text = `The new certificate is missing ${lost.join(', ')}`;
+  const names = subjectAltNames(next);
+  const missingNames = [...subjectAltNames(old)].filter((name) => !names.has(name));
+  if (!allowedChanges.names && missingNames.length > 0) {
+    const text = `The new certificate is missing ${missingNames.join(', ')}`;
     throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.san.changes=true to allow this`);
   }
 }
 
 /** Other nodes still use the old stores, so the old and new ones must trust each other. */
-function checkMutualTrust(before: Loaded<TlsSettings>, after: Loaded<TlsSettings>): void {
-  const accepts = ({ trust }: Loaded<TlsSettings>, { identity }: Loaded<TlsSettings>): boolean =>
-    trust === null || identity === null || trust.anchors(identity.chain);
+function checkMutualTrust(before: LoadedContext<TlsSettings>, after: LoadedContext<TlsSettings>): void {
+  const accepts = (
+    { trust }: LoadedContext<TlsSettings>,
+    { identity }: LoadedContext<TlsSettings>,
+  ): boolean => trust === null || identity === null || trust.trustsChain(identity.chain);
   if (!accepts(before, before)) return;
   if (!accepts(before, after))
     throw new BrokerError(
@@ -231,16 +236,16 @@ function checkMutualTrust(before: Loaded<TlsSettings>, after: Loaded<TlsSettings
     );
 }
 
-function namesOf({ subjectAltName }: X509Certificate): Set<string> {
+function subjectAltNames({ subjectAltName }: X509Certificate): Set<string> {
   return new Set((subjectAltName ?? '').split(', ').filter((name) => name !== ''));
 }
 
 /** Returns a fingerprint that changes when a store file is modified or replaced. */
-function stampOf({ keyStore, trustStore }: TlsSettings): string {
-  return [keyStore?.path, trustStore?.path].map((path) => (path ? fileStamp(path) : '')).join(' ');
+function storeFingerprint({ keyStore, trustStore }: TlsSettings): string {
+  return [keyStore?.path, trustStore?.path].map((path) => (path ? fileFingerprint(path) : '')).join(' ');
 }
 
-function fileStamp(path: string): string {
+function fileFingerprint(path: string): string {
   try {
     const { ino, size, mtimeMs } = statSync(path);
     return `${ino}-${size}-${mtimeMs}`;

@@ -1,7 +1,7 @@
 // Runs the network conformance suites over TLS, on the same network as the addon's plaintext connections.
 import { networkFlowSuite } from '../../../../test/conformance/network-flow.ts';
 import { networkFramesSuite } from '../../../../test/conformance/network-frames.ts';
-import { networkLifeSuite } from '../../../../test/conformance/network-life.ts';
+import { networkLifecycleSuite } from '../../../../test/conformance/network-life.ts';
 import { networkSendSuite } from '../../../../test/conformance/network-send.ts';
 import { nodeNetworkFactory } from '../../../../test/conformance/node-network-world.ts';
 import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
@@ -17,4 +17,4 @@ const factory = nodeNetworkFactory({
 networkFramesSuite('secured', factory);
 networkFlowSuite('secured', factory);
 networkSendSuite('secured', factory);
-networkLifeSuite('secured', factory);
+networkLifecycleSuite('secured', factory);

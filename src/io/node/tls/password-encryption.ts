@@ -38,7 +38,7 @@ const CIPHERS: ReadonlyMap<string, Cipher> = new Map([
 ]);
 
 /** Legacy PKCS12 ciphers, whose keys are derived with SHA-1. */
-const OLD_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
+const LEGACY_CIPHERS: ReadonlyMap<string, Cipher> = new Map([
   ['1.2.840.113549.1.12.1.3', { name: 'des-ede3-cbc', keyBytes: 24, ivBytes: 8 }],
   ['1.2.840.113549.1.12.1.5', { name: 'rc2', keyBytes: 16, ivBytes: 8 }],
   ['1.2.840.113549.1.12.1.6', { name: 'rc2', keyBytes: 5, ivBytes: 8 }],
@@ -52,7 +52,7 @@ export function decrypt(algorithm: Asn1, encrypted: Buffer, password: string): B
   const name = objectId(childAt(algorithm, 0));
   const parameters = childAt(algorithm, 1);
   const [cipher, key, iv] =
-    name === PBES2 ? newKey(parameters, password) : oldKey(name, parameters, password);
+    name === PBES2 ? derivePbes2Key(parameters, password) : deriveLegacyKey(name, parameters, password);
   return cipher.name === 'rc2'
     ? decryptRc2(key, iv, encrypted)
     : decryptWith(cipher.name, key, iv, encrypted);
@@ -68,7 +68,7 @@ export function checkKeyIterations(bytes: Buffer): void {
   const isPbes2 = objectId(childAt(algorithm, 0)) === PBES2;
   // Other key derivation functions are bounded by their memory limit.
   if (isPbes2 && objectId(childAt(parameters, 0, 0)) !== PBKDF2) return;
-  iterationsOf(isPbes2 ? childAt(parameters, 0, 1, 1) : childAt(parameters, 1));
+  parseIterations(isPbes2 ? childAt(parameters, 0, 1, 1) : childAt(parameters, 1));
 }
 
 /** Computes the MAC that verifies a store's integrity and password. */
@@ -90,7 +90,7 @@ export function storeMac(
  * Parses an iteration count.
  * @throws Error if it is out of range
  */
-export function iterationsOf(value: Asn1): number {
+export function parseIterations(value: Asn1): number {
   const content = contentOf(value);
   const iterations = content.length < 1 || content.length > 4 ? 0 : content.readUIntBE(0, content.length);
   if (iterations >= 1 && iterations <= MAX_ITERATIONS) return iterations;
@@ -103,7 +103,7 @@ function hashOf(id: string): string {
   return hash;
 }
 
-function newKey(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
+function derivePbes2Key(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
   // salt, iteration count, [key length], [pseudorandom function]
   const derivation = childAt(parameters, 0, 1);
   const prf = childrenOf(derivation)
@@ -115,20 +115,23 @@ function newKey(parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
   const cipher = CIPHERS.get(name);
   if (cipher === undefined) throw new Error(`unsupported cipher ${name}`);
   const { pbkdf2Sync } = process.getBuiltinModule('node:crypto');
-  const iterations = iterationsOf(childAt(derivation, 1));
+  const iterations = parseIterations(childAt(derivation, 1));
   const key = pbkdf2Sync(password, contentOf(childAt(derivation, 0)), iterations, cipher.keyBytes, hash);
   return [cipher, key, contentOf(childAt(encryption, 1))];
 }
 
-function oldKey(name: string, parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
-  const cipher = OLD_CIPHERS.get(name);
+function deriveLegacyKey(name: string, parameters: Asn1, password: string): [Cipher, Buffer, Buffer] {
+  const cipher = LEGACY_CIPHERS.get(name);
   if (cipher === undefined) throw new Error(`unsupported encryption algorithm ${name}`);
-  const from = { salt: contentOf(childAt(parameters, 0)), iterations: iterationsOf(childAt(parameters, 1)) };
+  const kdfParameters = {
+    salt: contentOf(childAt(parameters, 0)),
+    iterations: parseIterations(childAt(parameters, 1)),
+  };
   const { keyBytes, ivBytes } = cipher;
   return [
     cipher,
-    deriveKey('sha1', Purpose.KEY, password, { ...from, keyBytes }),
-    deriveKey('sha1', Purpose.IV, password, { ...from, keyBytes: ivBytes }),
+    deriveKey('sha1', Purpose.KEY, password, { ...kdfParameters, keyBytes }),
+    deriveKey('sha1', Purpose.IV, password, { ...kdfParameters, keyBytes: ivBytes }),
   ];
 }
 
@@ -144,7 +147,7 @@ function deriveKey(
     parts.reduce((all, part) => all.update(part), createHash(hash)).digest();
   const blockBytes = hash === 'sha384' || hash === 'sha512' ? 128 : 64;
   const secret = Buffer.from(`${password}\0`, 'utf16le').swap16();
-  const input = Buffer.concat([filled(salt, blockBytes), filled(secret, blockBytes)]);
+  const input = Buffer.concat([repeatToBlockSize(salt, blockBytes), repeatToBlockSize(secret, blockBytes)]);
   const diversifier = Buffer.alloc(blockBytes, purpose);
   const key: Buffer[] = [];
   for (let length = 0; length < keyBytes; ) {
@@ -153,13 +156,14 @@ function deriveKey(
     key.push(block);
     length += block.length;
     const addend = Buffer.alloc(blockBytes, block);
-    for (let at = 0; at < input.length; at += blockBytes) addTo(input.subarray(at, at + blockBytes), addend);
+    for (let offset = 0; offset < input.length; offset += blockBytes)
+      addTo(input.subarray(offset, offset + blockBytes), addend);
   }
   return Buffer.concat(key).subarray(0, keyBytes);
 }
 
 /** Repeats the bytes up to the next multiple of the block size. */
-function filled(bytes: Buffer, blockBytes: number): Buffer {
+function repeatToBlockSize(bytes: Buffer, blockBytes: number): Buffer {
   if (bytes.length === 0) return bytes;
   return Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes);
 }
@@ -167,9 +171,9 @@ function filled(bytes: Buffer, blockBytes: number): Buffer {
 /** Sets `target` to `target + addend + 1`, as big-endian integers, discarding overflow. */
 function addTo(target: Buffer, addend: Buffer): void {
   let carry = 1;
-  for (let at = target.length - 1; at >= 0; at--) {
-    carry += target.readUInt8(at) + addend.readUInt8(at);
-    target.writeUInt8(carry & 0xff, at);
+  for (let offset = target.length - 1; offset >= 0; offset--) {
+    carry += target.readUInt8(offset) + addend.readUInt8(offset);
+    target.writeUInt8(carry & 0xff, offset);
     carry >>= 8;
   }
 }

@@ -11,11 +11,11 @@ import {
   tagOf,
 } from './asn1.ts';
 import type { StoreEntries } from './store-entries.ts';
-import { decrypt, iterationsOf, storeMac } from './password-encryption.ts';
+import { decrypt, parseIterations, storeMac } from './password-encryption.ts';
 
 const ENCRYPTED_DATA = '1.2.840.113549.1.7.6';
 const KEY_BAG = '1.2.840.113549.1.12.10.1.1';
-const SEALED_KEY_BAG = '1.2.840.113549.1.12.10.1.2';
+const SHROUDED_KEY_BAG = '1.2.840.113549.1.12.10.1.2';
 const CERTIFICATE_BAG = '1.2.840.113549.1.12.10.1.3';
 const LOCAL_KEY_ID = '1.2.840.113549.1.9.21';
 /** The attribute with which keytool marks a trusted certificate entry. */
@@ -44,15 +44,15 @@ export function readPkcs12(
   const store = parseDer(bytes);
   const content = contentOf(dataOf(childAt(store, 1)));
   const mac = childrenOf(store)[2];
-  if (mac !== undefined && password !== null && !isRight(mac, content, password)) return null;
+  if (mac !== undefined && password !== null && !verifyMac(mac, content, password)) return null;
   const bags: Bag[] = [];
   for (const part of childrenOf(parseDer(content))) {
-    const opened = openPart(part, password);
-    if (opened === null) return null;
-    for (const bag of childrenOf(parseDer(opened))) {
-      const read = readBag(bag, keyPasswords);
-      if (read === null) return null;
-      bags.push(read);
+    const decrypted = decryptPart(part, password);
+    if (decrypted === null) return null;
+    for (const bag of childrenOf(parseDer(decrypted))) {
+      const entry = readBag(bag, keyPasswords);
+      if (entry === null) return null;
+      bags.push(entry);
     }
   }
   const keys = bags.filter(({ kind }) => kind === KEY_BAG);
@@ -62,7 +62,7 @@ export function readPkcs12(
     keys.length === 0
       ? certificates
       : certificates.filter(({ keyId, isTrusted }) => isTrusted || keyIds.has(keyId));
-  const values = (some: readonly Bag[]) => some.map(({ value }) => value);
+  const values = (entries: readonly Bag[]) => entries.map(({ value }) => value);
   return { keys: values(keys), certificates: values(certificates), trusted: values(trusted) };
 }
 
@@ -71,17 +71,17 @@ function dataOf(info: Asn1): Asn1 {
   return childAt(info, 1, 0);
 }
 
-function isRight(mac: Asn1, content: Buffer, password: string): boolean {
+function verifyMac(mac: Asn1, content: Buffer, password: string): boolean {
   const digestInfo = childAt(mac, 0);
   const hashId = objectId(childAt(digestInfo, 0, 0));
   const count = childrenOf(mac)[2];
-  const iterations = count === undefined ? 1 : iterationsOf(count);
+  const iterations = count === undefined ? 1 : parseIterations(count);
   const expected = storeMac(hashId, password, contentOf(childAt(mac, 1)), iterations, content);
   return expected.equals(contentOf(childAt(digestInfo, 1)));
 }
 
 /** Returns the encoded bags of one part of the store, or null if the password is wrong. */
-function openPart(part: Asn1, password: string | null): Buffer | null {
+function decryptPart(part: Asn1, password: string | null): Buffer | null {
   const data = dataOf(part);
   if (objectId(childAt(part, 0)) !== ENCRYPTED_DATA) return contentOf(data);
   // content type, algorithm, encrypted content
@@ -94,18 +94,18 @@ function readBag(bag: Asn1, passwords: readonly (string | null)[] | null): Bag |
   const kind = objectId(childAt(bag, 0));
   const value = childAt(bag, 1, 0);
   const attributes = childrenOf(bag)[2];
-  const marks = {
+  const metadata = {
     keyId: attributeOf(attributes, LOCAL_KEY_ID),
     isTrusted: attributeOf(attributes, TRUSTED_KEY_USAGE) !== null,
   };
-  if (kind === CERTIFICATE_BAG) return { kind, ...marks, value: contentOf(childAt(value, 1, 0)) };
-  if (kind !== SEALED_KEY_BAG) return { kind, ...marks, value: encodeDer(value) };
+  if (kind === CERTIFICATE_BAG) return { kind, ...metadata, value: contentOf(childAt(value, 1, 0)) };
+  if (kind !== SHROUDED_KEY_BAG) return { kind, ...metadata, value: encodeDer(value) };
   const algorithm = childAt(value, 0);
-  const sealed = contentOf(childAt(value, 1));
-  if (passwords === null) return { kind: KEY_BAG, ...marks, value: sealed };
+  const encryptedKey = contentOf(childAt(value, 1));
+  if (passwords === null) return { kind: KEY_BAG, ...metadata, value: encryptedKey };
   for (const password of new Set(passwords)) {
-    const key = password === null ? null : decrypt(algorithm, sealed, password);
-    if (key !== null) return { kind: KEY_BAG, ...marks, value: key };
+    const key = password === null ? null : decrypt(algorithm, encryptedKey, password);
+    if (key !== null) return { kind: KEY_BAG, ...metadata, value: key };
   }
   return null;
 }

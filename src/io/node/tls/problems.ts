@@ -25,7 +25,7 @@ const CAUSES: ReadonlyMap<string, string> = new Map([
   ['ERR_TLS_HANDSHAKE_TIMEOUT', 'the handshake timed out'],
 ]);
 
-const UNTRUSTED = new Set([
+const UNTRUSTED_CODES = new Set([
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT',
@@ -33,7 +33,7 @@ const UNTRUSTED = new Set([
   'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
 ]);
 
-const NO_TLS = new Set([
+const NOT_TLS_CODES = new Set([
   'ERR_SSL_HTTP_REQUEST',
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
   'ERR_SSL_WRONG_VERSION_NUMBER',
@@ -41,20 +41,20 @@ const NO_TLS = new Set([
 ]);
 
 /** Explains why a handshake failed, as a clause for use in a log or error message. */
-export function handshakeProblem(
+export function describeHandshakeError(
   error: { readonly code?: string | undefined; readonly message?: string },
-  other: 'client' | 'server',
+  peerRole: 'client' | 'server',
 ): string {
   const { code = '', message = '' } = error;
-  if (NO_TLS.has(code))
-    return other === 'client'
+  if (NOT_TLS_CODES.has(code))
+    return peerRole === 'client'
       ? 'the client is not using TLS; it needs security.protocol=SSL or SASL_SSL'
       : 'the server is not using TLS; is this a PLAINTEXT listener?';
   if (code === 'ECONNRESET')
-    return other === 'client'
+    return peerRole === 'client'
       ? 'the client closed the connection during the handshake'
       : 'the server closed the connection during the TLS handshake; is this a PLAINTEXT listener?';
-  if (UNTRUSTED.has(code))
+  if (UNTRUSTED_CODES.has(code))
     return `the peer's certificate is not signed by any CA in ssl.truststore.location (${code})`;
   const cause = CAUSES.get(code);
   return cause ?? (message === '' ? code : message);

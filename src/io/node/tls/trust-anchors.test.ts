@@ -4,7 +4,7 @@ import { type TestContext, test } from 'node:test';
 import forge from 'node-forge';
 import { limits, Recorder } from '../../../../test/conformance/network.ts';
 import { revocationList } from '../../../../test/harness/revocation.ts';
-import { authority, keyStoreOf, tlsClient, tlsServer, trustStore } from '../../../../test/harness/tls.ts';
+import { testCa, keyStoreOf, tlsClient, tlsServer, trustStore } from '../../../../test/harness/tls.ts';
 import { eventually } from '../../../../test/harness/wait.ts';
 import type { TlsClientSettings, TlsServerSettings, TlsStore } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
@@ -14,7 +14,7 @@ import { hasStrongKey } from './trust-anchors.ts';
 const HOST = '127.0.0.1';
 const DAY_MS = 86_400_000;
 const CA = [{ name: 'basicConstraints', cA: true }];
-const OF_HOST = [{ name: 'subjectAltName', altNames: [{ type: 7, ip: HOST }] }];
+const HOST_SAN = [{ name: 'subjectAltName', altNames: [{ type: 7, ip: HOST }] }];
 
 function newKey(): string {
   return generateKeyPairSync('rsa', { modulusLength: 2048 })
@@ -29,7 +29,7 @@ const PEER_KEY = newKey();
 function issue(
   name: string,
   issuer: KeyPair | null,
-  { key = PEER_KEY, extensions = OF_HOST as object[], days = 1 } = {},
+  { key = PEER_KEY, extensions = HOST_SAN as object[], days = 1 } = {},
 ): KeyPair {
   const { pki } = forge;
   const certificate = pki.createCertificate();
@@ -50,7 +50,7 @@ function issue(
 
 const oldCa = issue('clients', null, { key: newKey(), extensions: CA });
 const newCa = issue('clients', null, { key: newKey(), extensions: CA });
-const node = issue('node', authority);
+const node = issue('node', testCa);
 
 function trusting(...pairs: readonly KeyPair[]): TlsStore {
   return { ...trustStore, certificates: pairs.map(({ certificate }) => certificate).join('') };
@@ -89,16 +89,16 @@ function acceptsClient(t: TestContext, store: TlsStore, client: KeyPair | null):
 }
 
 test("an intermediate CA is trusted without its root, but the root's other certificates are not", async (t) => {
-  const issuing = issue('issuing', authority, { key: oldCa.key, extensions: CA });
+  const issuing = issue('issuing', testCa, { key: oldCa.key, extensions: CA });
   assert.equal(await acceptsClient(t, trusting(issuing), issue('anna', issuing)), true);
-  assert.equal(await acceptsClient(t, trusting(issuing), issue('ben', authority)), false);
+  assert.equal(await acceptsClient(t, trusting(issuing), issue('ben', testCa)), false);
 });
 
 test('a client certificate in the truststore admits only that client', async (t) => {
-  const [anna, expired] = [issue('anna', authority), issue('old', authority, { days: -1 })];
+  const [anna, expired] = [issue('anna', testCa), issue('old', testCa, { days: -1 })];
   const store = trusting(anna, expired);
   assert.equal(await acceptsClient(t, store, anna), true);
-  for (const other of [issue('ben', authority), issue('signed by anna', anna), expired, null])
+  for (const other of [issue('ben', testCa), issue('signed by anna', anna), expired, null])
     assert.equal(await acceptsClient(t, store, other), false);
 });
 

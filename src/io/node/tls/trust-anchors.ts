@@ -41,9 +41,13 @@ export class TrustAnchors {
     this.#certificates = certificates;
     const candidates = hasRevocationLists ? [] : certificates;
     const cas = candidates.filter(({ ca }) => ca);
-    this.#pinned = candidates.filter((each) => !each.ca && !isSignedBy(each, each));
-    this.#ambiguous = cas.filter((one) =>
-      cas.some((other) => other.subject === one.subject && !other.publicKey.equals(one.publicKey)),
+    this.#pinned = candidates.filter(
+      (certificate) => !certificate.ca && !isSignedBy(certificate, certificate),
+    );
+    this.#ambiguous = cas.filter((candidate) =>
+      cas.some(
+        (other) => other.subject === candidate.subject && !other.publicKey.equals(candidate.publicKey),
+      ),
     );
   }
 
@@ -70,9 +74,11 @@ export class TrustAnchors {
    * Whether any certificate in the chain is trusted or signed by a trusted certificate. Only for this node's
    * own chains.
    */
-  anchors(chain: readonly X509Certificate[]): boolean {
-    return chain.some((each) =>
-      this.#certificates.some((trusted) => trusted.raw.equals(each.raw) || isSignedBy(each, trusted)),
+  trustsChain(chain: readonly X509Certificate[]): boolean {
+    return chain.some((certificate) =>
+      this.#certificates.some(
+        (trusted) => trusted.raw.equals(certificate.raw) || isSignedBy(certificate, trusted),
+      ),
     );
   }
 

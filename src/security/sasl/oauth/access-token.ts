@@ -1,8 +1,8 @@
 import type { Secrets, SecurityPorts } from '../../../io/secrets.ts';
-import { fieldOf, tokenParts } from './token-parts.ts';
+import { ownField, parseJwt } from './token-parts.ts';
 
 /** The `sasl.login.refresh.*` settings, which control when a token is refreshed. */
-export interface RenewalRules {
+export interface RefreshPolicy {
   /** The fraction of the token's lifetime after which it is refreshed. */
   readonly windowFactor: number;
   /** The maximum random amount added to `windowFactor`. */
@@ -14,31 +14,31 @@ export interface RenewalRules {
   readonly bufferMs: number;
 }
 
-interface HeldToken {
+interface CachedToken {
   readonly text: string;
-  readonly renewMs: number;
-  readonly expiresMs: number;
+  readonly refreshAtMs: number;
+  readonly expiresAtMs: number;
 }
 
 /** Backoff after a failed refresh. */
-const RETRY_MS = 10_000;
+const RETRY_BACKOFF_MS = 10_000;
 
 /**
  * Caches a client's access token. Refreshes are triggered by authentication, which keeps using the cached
  * token while it is valid. No timer is needed, because sessions expire with their token and re-authenticate
  * before that.
  */
-export class AccessToken {
+export class AccessTokenCache {
   readonly #ports: SecurityPorts;
   readonly #retrieve: () => Promise<string>;
-  readonly #rules: RenewalRules;
-  #held: HeldToken | null = null;
-  #renewal: Promise<HeldToken> | null = null;
+  readonly #policy: RefreshPolicy;
+  #cached: CachedToken | null = null;
+  #pendingRefresh: Promise<CachedToken> | null = null;
 
-  constructor(ports: SecurityPorts, retrieve: () => Promise<string>, rules: RenewalRules) {
+  constructor(ports: SecurityPorts, retrieve: () => Promise<string>, policy: RefreshPolicy) {
     this.#ports = ports;
     this.#retrieve = retrieve;
-    this.#rules = rules;
+    this.#policy = policy;
   }
 
   /**
@@ -47,49 +47,49 @@ export class AccessToken {
    */
   async current(): Promise<string> {
     const nowMs = this.#ports.clock.wallMs();
-    const held = this.#held;
-    if (held === null || nowMs >= held.expiresMs) return (await this.#renew()).text;
-    if (nowMs >= held.renewMs)
-      this.#renew().catch(() => {
-        this.#held = { ...held, renewMs: nowMs + RETRY_MS };
+    const cached = this.#cached;
+    if (cached === null || nowMs >= cached.expiresAtMs) return (await this.#refresh()).text;
+    if (nowMs >= cached.refreshAtMs)
+      this.#refresh().catch(() => {
+        this.#cached = { ...cached, refreshAtMs: nowMs + RETRY_BACKOFF_MS };
       });
-    return held.text;
+    return cached.text;
   }
 
-  #renew(): Promise<HeldToken> {
-    this.#renewal ??= this.#retrieve()
-      .then((text) => (this.#held = hold(this.#ports, text, this.#rules)))
-      .finally(() => (this.#renewal = null));
-    return this.#renewal;
+  #refresh(): Promise<CachedToken> {
+    this.#pendingRefresh ??= this.#retrieve()
+      .then((text) => (this.#cached = toCachedToken(this.#ports, text, this.#policy)))
+      .finally(() => (this.#pendingRefresh = null));
+    return this.#pendingRefresh;
   }
 }
 
-function hold({ clock, secrets }: SecurityPorts, text: string, rules: RenewalRules): HeldToken {
-  const claims = tokenParts(text)?.claims;
+function toCachedToken({ clock, secrets }: SecurityPorts, text: string, policy: RefreshPolicy): CachedToken {
+  const claims = parseJwt(text)?.claims;
   if (claims === undefined) throw new Error('the identity provider did not return a JSON Web Token');
-  const expires = fieldOf(claims, 'exp');
-  const issued = fieldOf(claims, 'iat');
+  const expires = ownField(claims, 'exp');
+  const issued = ownField(claims, 'iat');
   if (typeof expires !== 'number')
     throw new Error('the token from the identity provider has no expiration time');
   const nowMs = clock.wallMs();
-  const expiresMs = expires * 1000;
-  if (expiresMs <= nowMs) throw new Error('the token from the identity provider has expired');
-  const beganMs = typeof issued === 'number' ? Math.min(issued * 1000, nowMs) : nowMs;
-  return { text, expiresMs, renewMs: renewalTime(secrets, { nowMs, beganMs, expiresMs }, rules) };
+  const expiresAtMs = expires * 1000;
+  if (expiresAtMs <= nowMs) throw new Error('the token from the identity provider has expired');
+  const issuedAtMs = typeof issued === 'number' ? Math.min(issued * 1000, nowMs) : nowMs;
+  return { text, expiresAtMs, refreshAtMs: refreshTime(secrets, { nowMs, issuedAtMs, expiresAtMs }, policy) };
 }
 
 /** As in Kafka, `minPeriodMs` and `bufferMs` apply only if the token's remaining lifetime covers both. */
-export function renewalTime(
+export function refreshTime(
   secrets: Secrets,
   {
     nowMs,
-    beganMs,
-    expiresMs,
-  }: { readonly nowMs: number; readonly beganMs: number; readonly expiresMs: number },
-  { windowFactor, windowJitter, minPeriodMs, bufferMs }: RenewalRules,
+    issuedAtMs,
+    expiresAtMs,
+  }: { readonly nowMs: number; readonly issuedAtMs: number; readonly expiresAtMs: number },
+  { windowFactor, windowJitter, minPeriodMs, bufferMs }: RefreshPolicy,
 ): number {
-  const share = windowFactor + windowJitter * (secrets.random(4).readUInt32BE() / 2 ** 32);
-  if (nowMs + minPeriodMs + bufferMs > expiresMs) return nowMs + (expiresMs - nowMs) * share;
-  const proposedMs = beganMs + (expiresMs - beganMs) * share;
-  return Math.max(nowMs + minPeriodMs, Math.min(expiresMs - bufferMs, proposedMs));
+  const fraction = windowFactor + windowJitter * (secrets.random(4).readUInt32BE() / 2 ** 32);
+  if (nowMs + minPeriodMs + bufferMs > expiresAtMs) return nowMs + (expiresAtMs - nowMs) * fraction;
+  const proposedMs = issuedAtMs + (expiresAtMs - issuedAtMs) * fraction;
+  return Math.max(nowMs + minPeriodMs, Math.min(expiresAtMs - bufferMs, proposedMs));
 }

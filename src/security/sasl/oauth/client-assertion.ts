@@ -9,7 +9,7 @@ import type { SettingsReader } from './settings-reader.ts';
 
 const KEY_FILE = 'sasl.oauthbearer.assertion.private.key.file';
 const TEMPLATE_FILE = 'sasl.oauthbearer.assertion.template.file';
-const GRANT = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
+const GRANT_TYPE = 'urn:ietf:params:oauth:grant-type:jwt-bearer';
 
 /** The contents of the template file, merged with the configured header and claims. */
 interface Template {
@@ -21,21 +21,21 @@ interface Template {
  * Returns a grant that supplies a fresh assertion for each token request.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function clientAssertion(
+export function clientAssertionGrant(
   ports: SecurityPorts,
   settings: SettingsReader,
 ): () => Promise<Pick<ResourceRequest, 'form' | 'authorization'>> {
-  const assertion = assertions(ports, settings);
+  const assertion = assertionSource(ports, settings);
   const scope = settings.get('sasl.oauthbearer.scope')?.trim() ?? '';
   return async () => {
-    const fields = { grant_type: GRANT, assertion: await assertion(), ...(scope !== '' && { scope }) };
+    const fields = { grant_type: GRANT_TYPE, assertion: await assertion(), ...(scope !== '' && { scope }) };
     return { form: new URLSearchParams(fields).toString(), authorization: null };
   };
 }
 
-function assertions(ports: SecurityPorts, settings: SettingsReader): () => Promise<string> {
-  const ready = settings.get('sasl.oauthbearer.assertion.file');
-  if (ready !== null) return async () => (await fileText(ports.resources, ready)).trim();
+function assertionSource(ports: SecurityPorts, settings: SettingsReader): () => Promise<string> {
+  const assertionFile = settings.get('sasl.oauthbearer.assertion.file');
+  if (assertionFile !== null) return async () => (await readFileText(ports.resources, assertionFile)).trim();
   const keyFile = settings.get(KEY_FILE);
   if (keyFile === null) throw configError([`${KEY_FILE} must be set to sign client assertions`]);
   if (settings.get('sasl.oauthbearer.assertion.private.key.passphrase') !== null)
@@ -43,16 +43,21 @@ function assertions(ports: SecurityPorts, settings: SettingsReader): () => Promi
   const templateFile = settings.get(TEMPLATE_FILE);
   const algorithm = settings.get('sasl.oauthbearer.assertion.algorithm').toUpperCase();
   return async () => {
-    const template = templateFile === null ? {} : templateOf(await fileText(ports.resources, templateFile));
+    const template =
+      templateFile === null ? {} : parseTemplate(await readFileText(ports.resources, templateFile));
     const { importPKCS8, SignJWT } = await import('jose');
-    const key = await importPKCS8(await fileText(ports.resources, keyFile), algorithm);
-    return await new SignJWT({ ...namedClaims(settings), ...template.payload, ...ownClaims(ports, settings) })
+    const key = await importPKCS8(await readFileText(ports.resources, keyFile), algorithm);
+    return await new SignJWT({
+      ...configuredClaims(settings),
+      ...template.payload,
+      ...generatedClaims(ports, settings),
+    })
       .setProtectedHeader({ ...template.header, alg: algorithm, typ: 'JWT' })
       .sign(key);
   };
 }
 
-function namedClaims(settings: SettingsReader): Record<string, string> {
+function configuredClaims(settings: SettingsReader): Record<string, string> {
   const claims = {
     aud: settings.get('sasl.oauthbearer.assertion.claim.aud'),
     iss: settings.get('sasl.oauthbearer.assertion.claim.iss'),
@@ -63,7 +68,7 @@ function namedClaims(settings: SettingsReader): Record<string, string> {
   );
 }
 
-function ownClaims(
+function generatedClaims(
   { clock, secrets }: SecurityPorts,
   settings: SettingsReader,
 ): Record<string, string | number> {
@@ -78,7 +83,7 @@ function ownClaims(
   };
 }
 
-function templateOf(text: string): Template {
+function parseTemplate(text: string): Template {
   try {
     return JSON.parse(text) as Template;
   } catch {
@@ -86,15 +91,15 @@ function templateOf(text: string): Template {
   }
 }
 
-async function fileText(resources: Resources, path: string): Promise<string> {
+async function readFileText(resources: Resources, path: string): Promise<string> {
   const request: ResourceRequest = {
     url: pathToFileURL(path).href,
     form: null,
     authorization: null,
     tls: null,
     connectTimeoutMs: 0,
-    answerTimeoutMs: 0,
-    retryMs: 0,
+    readTimeoutMs: 0,
+    retryBackoffMs: 0,
     maxRetryMs: 0,
   };
   return (await readResource(resources, request)).text;

@@ -1,12 +1,12 @@
 import type { SecurityPorts } from '../../../io/secrets.ts';
-import type { SaslLogin } from '../../peer-security.ts';
+import type { SaslClient } from '../../peer-security.ts';
 import { configError } from '../../../config/settings.ts';
 import { checkExtensions } from './client-message.ts';
-import { OAuthLogin } from './oauth-login.ts';
-import { ProvidedLogin } from './provided-login.ts';
+import { OAuthClient } from './oauth-login.ts';
+import { ProviderOAuthClient } from './provided-login.ts';
 import type { SettingsReader } from './settings-reader.ts';
-import { tokenSource } from './token-source.ts';
-import { unsecuredTokens } from './unsecured-token.ts';
+import { createTokenSource } from './token-source.ts';
+import { unsecuredTokenFactory } from './unsecured-token.ts';
 
 const HANDLER = 'sasl.login.callback.handler.class';
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
@@ -19,24 +19,24 @@ const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredLog
  * @param options the JAAS login module's options.
  * @throws Error if the configuration is invalid. The message contains no secrets.
  */
-export function oauthLogins(
+export function createOAuthClientFactory(
   ports: SecurityPorts,
   settings: SettingsReader,
   options: ReadonlyMap<string, string>,
-): () => SaslLogin {
+): () => SaslClient {
   const handler = settings.get(HANDLER);
   const handlerName = settings.nameOf(HANDLER);
   if (handler !== null && handler !== PROVIDER_HANDLER && handler !== UNSECURED_HANDLER)
     throw configError([`${handlerName} names an unsupported class; allowed: ${PROVIDER_HANDLER}`]);
-  const getToken = handler === UNSECURED_HANDLER ? null : tokenSource(ports, settings, options);
+  const getToken = handler === UNSECURED_HANDLER ? null : createTokenSource(ports, settings, options);
   if (getToken === null && handler === PROVIDER_HANDLER)
     throw configError([
       `sasl.oauthbearer.token.endpoint.url must be set because ${handlerName} fetches tokens from it`,
     ]);
   const extensions = extensionsOf(options, getToken === null ? 'unsecuredLoginExtension_' : 'extension_');
-  if (getToken !== null) return () => new ProvidedLogin(getToken, extensions);
-  const token = unsecuredTokens(ports.clock, options);
-  return () => new OAuthLogin(token, extensions);
+  if (getToken !== null) return () => new ProviderOAuthClient(getToken, extensions);
+  const token = unsecuredTokenFactory(ports.clock, options);
+  return () => new OAuthClient(token, extensions);
 }
 
 function extensionsOf(options: ReadonlyMap<string, string>, prefix: string): ReadonlyMap<string, string> {

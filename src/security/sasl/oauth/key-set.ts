@@ -13,7 +13,7 @@ export interface KeySetSettings {
 /** Generous, since providers publish only the last few months' keys. */
 const MAX_KEYS = 100;
 /** Minimum time between fetches triggered by an unknown key ID, since clients can make up key IDs. */
-const MIN_AGE_MS = 5000;
+const MIN_REFETCH_INTERVAL_MS = 5000;
 
 /**
  * Caches an identity provider's public keys (JWKS). Fetches are triggered by authentication and normally
@@ -23,8 +23,8 @@ export class KeySet {
   readonly #ports: SecurityPorts;
   readonly #settings: KeySetSettings;
   #keys: JWTVerifyGetKey | null = null;
-  #fetching: Promise<void> | null = null;
-  #endedMs = 0;
+  #pendingFetch: Promise<void> | null = null;
+  #lastFetchMs = 0;
   #problem = '';
 
   constructor(ports: SecurityPorts, settings: KeySetSettings) {
@@ -40,7 +40,7 @@ export class KeySet {
   /** Returns the keys. Waits for a fetch only if there are none or they are very stale. */
   async current(): Promise<JWTVerifyGetKey | null> {
     const { refreshMs, request } = this.#settings;
-    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
+    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#lastFetchMs);
     const isDue = ageMs >= (this.#problem === '' ? refreshMs : Math.min(refreshMs, request.maxRetryMs));
     if (this.#keys === null || ageMs > 2 * refreshMs) await this.#fetch();
     else if (isDue) void this.#fetch();
@@ -48,26 +48,27 @@ export class KeySet {
   }
 
   /** Fetches and returns the keys. Returns null if the last fetch was too recent or this one fails. */
-  async renewed(): Promise<JWTVerifyGetKey | null> {
-    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#endedMs);
-    if (this.#fetching === null && ageMs < Math.min(MIN_AGE_MS, this.#settings.refreshMs)) return null;
+  async refresh(): Promise<JWTVerifyGetKey | null> {
+    const ageMs = Math.abs(this.#ports.clock.wallMs() - this.#lastFetchMs);
+    if (this.#pendingFetch === null && ageMs < Math.min(MIN_REFETCH_INTERVAL_MS, this.#settings.refreshMs))
+      return null;
     await this.#fetch();
     return this.#problem === '' ? this.#keys : null;
   }
 
   #fetch(): Promise<void> {
-    this.#fetching ??= this.#load().then(() => {
-      this.#fetching = null;
-      this.#endedMs = this.#ports.clock.wallMs();
+    this.#pendingFetch ??= this.#load().then(() => {
+      this.#pendingFetch = null;
+      this.#lastFetchMs = this.#ports.clock.wallMs();
     });
-    return this.#fetching;
+    return this.#pendingFetch;
   }
 
   async #load(): Promise<void> {
     try {
-      const found = await fetchKeys(this.#ports.resources, this.#settings.request);
+      const jwks = await fetchKeys(this.#ports.resources, this.#settings.request);
       const { createLocalJWKSet } = await import('jose');
-      this.#keys = createLocalJWKSet(found);
+      this.#keys = createLocalJWKSet(jwks);
       this.#problem = '';
     } catch (error) {
       this.#problem = `the key set cannot be used: ${(error as Error).message}`;
@@ -80,17 +81,17 @@ export class KeySet {
 async function fetchKeys(resources: Resources, request: ResourceRequest): Promise<JSONWebKeySet> {
   const { status, text } = await readResource(resources, request);
   if (status !== 200) throw new Error(`the endpoint responded with status ${status}`);
-  const keys = keysOf(text);
+  const keys = parseKeys(text);
   if (keys === null) throw new Error('it is not a JSON object with a "keys" array');
   if (keys.length === 0 || keys.length > MAX_KEYS) throw new Error(`it has ${keys.length} keys`);
   return { keys };
 }
 
-function keysOf(text: string): JSONWebKeySet['keys'] | null {
+function parseKeys(text: string): JSONWebKeySet['keys'] | null {
   try {
     const { keys } = JSON.parse(text) as Partial<JSONWebKeySet>;
-    const isGood = Array.isArray(keys) && keys.every((key) => typeof key === 'object' && key !== null);
-    return isGood ? keys : null;
+    const isValid = Array.isArray(keys) && keys.every((key) => typeof key === 'object' && key !== null);
+    return isValid ? keys : null;
   } catch {
     return null;
   }

@@ -8,11 +8,11 @@ import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import { MetadataImage } from '../../../metadata/metadata-image.ts';
-import { listenerSasl } from '../listener-sasl.ts';
+import { createListenerSasl } from '../listener-sasl.ts';
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
 const PREFIX = 'listener.name.sasl_plaintext.oauthbearer.';
-const KEY_SET = 'sasl.oauthbearer.jwks.endpoint.url';
+const JWKS_ENDPOINT = 'sasl.oauthbearer.jwks.endpoint.url';
 const HANDLER = 'sasl.server.callback.handler.class';
 const UNSECURED = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
 const JAAS = { [`${PREFIX}sasl.jaas.config`]: `${PACKAGE}OAuthBearerLoginModule required;` };
@@ -24,13 +24,13 @@ function open(config: BrokerConfig): void {
   const [endpoint] = config.listeners.broker;
   assert.ok(endpoint !== undefined);
   assert.equal(
-    listenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY })?.mechanisms
-      .size,
+    createListenerSasl(config, endpoint, { ports: nodeSecurityPorts, image: () => MetadataImage.EMPTY })
+      ?.mechanisms.size,
     1,
   );
 }
 
-const warningOf = (config: BrokerConfig) =>
+const countWarnings = (config: BrokerConfig) =>
   config.warnings.filter((line) => line.includes('any client can authenticate as any user')).length;
 
 test('a listener warns that it accepts unsigned tokens unless a key set is configured', (t) => {
@@ -40,13 +40,13 @@ test('a listener warns that it accepts unsigned tokens unless a key set is confi
   writeFileSync(path, '{"keys":[]}');
   const unsecured = configOf(JAAS);
   open(unsecured);
-  assert.equal(warningOf(unsecured), 1);
+  assert.equal(countWarnings(unsecured), 1);
   for (const prefix of [PREFIX, 'listener.name.sasl_plaintext.', '']) {
-    const secured = configOf({ [`${prefix}${KEY_SET}`]: pathToFileURL(path).href });
+    const secured = configOf({ [`${prefix}${JWKS_ENDPOINT}`]: pathToFileURL(path).href });
     open(secured);
-    assert.equal(warningOf(secured), 0, prefix);
+    assert.equal(countWarnings(secured), 0, prefix);
   }
-  assert.equal(warningOf(configOf({ ...JAAS, 'sasl.enabled.mechanisms': 'PLAIN' })), 0);
+  assert.equal(countWarnings(configOf({ ...JAAS, 'sasl.enabled.mechanisms': 'PLAIN' })), 0);
 });
 
 test('an invalid OAUTHBEARER listener configuration fails startup with a one-line error', () => {
@@ -57,21 +57,21 @@ test('an invalid OAUTHBEARER listener configuration fails startup with a one-lin
       /^sasl\.oauthbearer\.jwks\.endpoint\.url must be set because sasl\.server\.callback\.handler\.class verifies/,
     ],
     [
-      { [`${PREFIX}${KEY_SET}`]: 'id.example.com/keys' },
+      { [`${PREFIX}${JWKS_ENDPOINT}`]: 'id.example.com/keys' },
       /^listener\.name\.sasl_plaintext\.oauthbearer\.sasl\.oauthbearer\.jwks\.endpoint\.url must be a file, HTTP/,
     ],
     [
-      { [KEY_SET]: 'file:///no/such/keys.json' },
+      { [JWKS_ENDPOINT]: 'file:///no/such/keys.json' },
       /^sasl\.oauthbearer\.jwks\.endpoint\.url cannot be read: ENOENT/,
     ],
-    [{ [KEY_SET]: 'file:///' }, /is no file$/],
+    [{ [JWKS_ENDPOINT]: 'file:///' }, /is no file$/],
     [
       { ...JAAS, [HANDLER]: 'com.example.Mine' },
       /^sasl\.server\.callback\.handler\.class names an unsupported class/,
     ],
-    [{ [KEY_SET]: 'https://h/keys', [HANDLER]: UNSECURED }, /is set; remove one of them$/],
+    [{ [JWKS_ENDPOINT]: 'https://h/keys', [HANDLER]: UNSECURED }, /is set; remove one of them$/],
     [
-      { [KEY_SET]: 'https://h/keys', 'sasl.oauthbearer.jwt.validator.class': 'com.example.Mine' },
+      { [JWKS_ENDPOINT]: 'https://h/keys', 'sasl.oauthbearer.jwt.validator.class': 'com.example.Mine' },
       /^sasl\.oauthbearer\.jwt\.validator\.class names an unsupported class/,
     ],
   ];

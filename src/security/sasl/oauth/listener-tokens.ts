@@ -3,11 +3,11 @@ import type { SecurityPorts } from '../../../io/secrets.ts';
 import type { MechanismSettings } from '../mechanism-settings.ts';
 import { KeySet } from './key-set.ts';
 import { providerRequest } from './settings-reader.ts';
-import { signedCheck } from './signed-check.ts';
-import type { CheckToken } from './token-check.ts';
-import { unsecuredCheck } from './unsecured-check.ts';
+import { createSignedValidator } from './signed-check.ts';
+import type { TokenValidator } from './token-check.ts';
+import { createUnsecuredValidator } from './unsecured-check.ts';
 
-const KEY_SET = 'sasl.oauthbearer.jwks.endpoint.url';
+const JWKS_ENDPOINT = 'sasl.oauthbearer.jwks.endpoint.url';
 const HANDLER = 'sasl.server.callback.handler.class';
 const VALIDATOR = 'sasl.oauthbearer.jwt.validator.class';
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
@@ -23,31 +23,31 @@ const FILE_REFRESH_MS = 1000;
  * @param onProblem called whenever the keys cannot be fetched.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function listenerTokens(
+export function createListenerValidator(
   ports: SecurityPorts,
   settings: MechanismSettings,
   onProblem: (problem: string) => void,
-): CheckToken {
+): TokenValidator {
   const handler = settings.get(HANDLER);
-  const login = settings.jaas();
-  const request = providerRequest(settings, KEY_SET, login?.options ?? new Map());
+  const loginModule = settings.serverLoginModule();
+  const request = providerRequest(settings, JWKS_ENDPOINT, loginModule?.options ?? new Map());
   if (handler !== null && handler !== SIGNED_HANDLER && handler !== UNSECURED_HANDLER)
     throw configError([`${settings.nameOf(HANDLER)} names an unsupported class; allowed: ${SIGNED_HANDLER}`]);
   if (request === null) {
     if (handler === SIGNED_HANDLER)
       throw configError([
-        `${KEY_SET} must be set because ${settings.nameOf(HANDLER)} verifies tokens with its keys`,
+        `${JWKS_ENDPOINT} must be set because ${settings.nameOf(HANDLER)} verifies tokens with its keys`,
       ]);
-    if (login === null)
+    if (loginModule === null)
       throw configError([
-        `${KEY_SET} must be set to verify OAUTHBEARER tokens. For development, set ` +
-          `${settings.jaasName} to an OAuthBearerLoginModule to accept unsigned tokens`,
+        `${JWKS_ENDPOINT} must be set to verify OAUTHBEARER tokens. For development, set ` +
+          `${settings.jaasConfigName} to an OAuthBearerLoginModule to accept unsigned tokens`,
       ]);
-    return settings.checked(() => unsecuredCheck(ports.clock, login.options));
+    return settings.withJaasErrorContext(() => createUnsecuredValidator(ports.clock, loginModule.options));
   }
   if (handler === UNSECURED_HANDLER)
     throw configError([
-      `${settings.nameOf(HANDLER)} accepts unsigned tokens, but ${KEY_SET} is set; remove one of them`,
+      `${settings.nameOf(HANDLER)} accepts unsigned tokens, but ${JWKS_ENDPOINT} is set; remove one of them`,
     ]);
   if (!VALIDATORS.includes(settings.get(VALIDATOR)))
     throw configError([
@@ -55,9 +55,9 @@ export function listenerTokens(
     ]);
   const isFile = request.url.startsWith('file:');
   const problem = isFile ? ports.resources.fileProblem(request.url) : null;
-  if (problem !== null) throw configError([`${settings.nameOf(KEY_SET)} cannot be read: ${problem}`]);
+  if (problem !== null) throw configError([`${settings.nameOf(JWKS_ENDPOINT)} cannot be read: ${problem}`]);
   const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
-  return signedCheck(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
+  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
     expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
     expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),
     clockSkewSeconds: settings.get('sasl.oauthbearer.clock.skew.seconds'),

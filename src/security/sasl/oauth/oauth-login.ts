@@ -1,27 +1,27 @@
-import type { LoginStep, SaslLogin } from '../../peer-security.ts';
+import type { SaslResponseCallback, SaslClient } from '../../peer-security.ts';
 import { formatClientMessage } from './client-message.ts';
 
-const ACKNOWLEDGED = Buffer.from([1]);
+const ERROR_ACKNOWLEDGMENT = Buffer.from([1]);
 
 /** The client side of OAUTHBEARER (RFC 7628). */
-export class OAuthLogin implements SaslLogin {
+export class OAuthClient implements SaslClient {
   readonly mechanism = 'OAUTHBEARER';
-  readonly #token: () => string;
+  readonly #getToken: () => string;
   readonly #extensions: ReadonlyMap<string, string>;
 
-  constructor(token: () => string, extensions: ReadonlyMap<string, string>) {
-    this.#token = token;
+  constructor(getToken: () => string, extensions: ReadonlyMap<string, string>) {
+    this.#getToken = getToken;
     this.#extensions = extensions;
   }
 
-  first(): Buffer {
-    return formatClientMessage(this.#token(), this.#extensions);
+  initialResponse(): Buffer {
+    return formatClientMessage(this.#getToken(), this.#extensions);
   }
 
   /**
    * A non-empty challenge is an error report. After it is acknowledged, the server fails the authentication.
    */
-  next(challenge: Buffer, done: LoginStep): void {
-    done(challenge.length === 0 ? null : ACKNOWLEDGED);
+  evaluateChallenge(challenge: Buffer, done: SaslResponseCallback): void {
+    done(challenge.length === 0 ? null : ERROR_ACKNOWLEDGMENT);
   }
 }

@@ -1,46 +1,46 @@
-import { refused, type ServerMechanism, type ServerStep } from '../server-mechanism.ts';
+import { rejected, type ServerMechanism, type ServerStep } from '../server-mechanism.ts';
 import { parseClientMessage } from './client-message.ts';
-import type { BadToken, CheckToken, GoodToken } from './token-check.ts';
+import type { TokenRejection, TokenValidator, ValidToken } from './token-check.ts';
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_TOKEN = Buffer.alloc(0);
 
 /**
  * The server side of OAUTHBEARER (RFC 7628). A rejected token is reported in a JSON challenge, the client
  * acknowledges it with one byte, and then authentication fails. Extensions are accepted but ignored.
  */
 export class OAuthServer implements ServerMechanism {
-  readonly #check: CheckToken;
-  #refusal: ServerStep | null = null;
+  readonly #validateToken: TokenValidator;
+  #rejection: ServerStep | null = null;
 
-  constructor(check: CheckToken) {
-    this.#check = check;
+  constructor(validateToken: TokenValidator) {
+    this.#validateToken = validateToken;
   }
 
   step(bytes: Buffer, done: (step: ServerStep) => void): void {
-    if (this.#refusal !== null) return done(this.#refusal);
+    if (this.#rejection !== null) return done(this.#rejection);
     const message = parseClientMessage(bytes);
     if (typeof message === 'string') return done({ kind: 'refused', message: null, detail: message });
-    return this.#check(message.token, (outcome) => {
-      done('status' in outcome ? this.#refuse(outcome) : accept(outcome, message.authorizationId));
+    return this.#validateToken(message.token, (result) => {
+      done('status' in result ? this.#reject(result) : accept(result, message.authorizationId));
     });
   }
 
-  #refuse({ status, scope, detail }: BadToken): ServerStep {
+  #reject({ status, scope, detail }: TokenRejection): ServerStep {
     const fields = [
       `"status":"${status}"`,
       ...(scope === undefined ? [] : [`"scope":${JSON.stringify(scope)}`]),
     ];
     const message = `{${fields.join(', ')}}`;
-    this.#refusal = { kind: 'refused', message, detail };
+    this.#rejection = { kind: 'refused', message, detail };
     return { kind: 'challenge', token: Buffer.from(message), failure: detail };
   }
 }
 
-function accept({ subject, expiresAtMs }: GoodToken, authorizationId: string): ServerStep {
+function accept({ subject, expiresAtMs }: ValidToken, authorizationId: string): ServerStep {
   if (authorizationId !== '' && authorizationId !== subject)
-    return refused(
+    return rejected(
       `Authentication failed: Client requested an authorization id (${authorizationId}) that is different from the token's principal name (${subject})`,
     );
   const identity = { principal: `User:${subject}`, isTokenAuthenticated: false, expiresAtMs };
-  return { kind: 'complete', token: NOTHING, identity };
+  return { kind: 'complete', token: EMPTY_TOKEN, identity };
 }

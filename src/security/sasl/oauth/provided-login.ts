@@ -1,21 +1,21 @@
-import { OAuthLogin } from './oauth-login.ts';
-import type { GetToken } from './token-source.ts';
+import { OAuthClient } from './oauth-login.ts';
+import type { TokenSource } from './token-source.ts';
 
 /** An OAUTHBEARER client that fetches its token from an identity provider before the exchange. */
-export class ProvidedLogin extends OAuthLogin {
-  readonly #getToken: GetToken;
-  readonly #held: { token: string };
+export class ProviderOAuthClient extends OAuthClient {
+  readonly #fetchToken: TokenSource;
+  readonly #tokenHolder: { token: string };
 
-  constructor(getToken: GetToken, extensions: ReadonlyMap<string, string>) {
-    const held = { token: '' };
-    super(() => held.token, extensions);
-    this.#getToken = getToken;
-    this.#held = held;
+  constructor(fetchToken: TokenSource, extensions: ReadonlyMap<string, string>) {
+    const tokenHolder = { token: '' };
+    super(() => tokenHolder.token, extensions);
+    this.#fetchToken = fetchToken;
+    this.#tokenHolder = tokenHolder;
   }
 
   prepare(done: (error: Error | null) => void): void {
-    this.#getToken().then((token) => {
-      this.#held.token = token;
+    this.#fetchToken().then((token) => {
+      this.#tokenHolder.token = token;
       done(null);
     }, done);
   }

@@ -12,8 +12,8 @@ import { freePort, temporaryDirectory } from '../../../../test/harness/temporary
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
 import { MAX_RESOURCE_BYTES, type ResourceRequest } from '../../../io/resources.ts';
 import { KeySet } from './key-set.ts';
-import { signedCheck, type TokenRules } from './signed-check.ts';
-import type { BadToken, CheckToken, GoodToken } from './token-check.ts';
+import { createSignedValidator, type TokenRules } from './signed-check.ts';
+import type { TokenRejection, TokenValidator, ValidToken } from './token-check.ts';
 
 let nowMs = 1_700_000_000_000;
 const ports = { ...nodeSecurityPorts, clock: { wallMs: () => nowMs } };
@@ -38,12 +38,12 @@ before(async () => {
 /** Starts a local identity provider and returns its URL and a request counter. */
 async function serve(
   t: TestContext,
-  answer: (response: ServerResponse, request: IncomingMessage) => void,
+  respond: (response: ServerResponse, request: IncomingMessage) => void,
 ): Promise<{ readonly url: string; readonly count: () => number }> {
   let count = 0;
   const server = createServer((request, response) => {
     count++;
-    answer(response, request);
+    respond(response, request);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   t.after(() => {
@@ -61,51 +61,47 @@ async function keySetOf(keys: Readonly<Record<string, KeyPair>>): Promise<string
   return JSON.stringify({ keys: await Promise.all(all) });
 }
 
-function checkOf(
+function createValidator(
   url: string,
   rules: Partial<TokenRules> = {},
-  changes: Partial<ResourceRequest> = {},
+  overrides: Partial<ResourceRequest> = {},
   onProblem?: (problem: string) => void,
-): CheckToken {
+): TokenValidator {
   const request: ResourceRequest = {
     url,
     form: null,
     authorization: null,
     tls: null,
     connectTimeoutMs: 5000,
-    answerTimeoutMs: 5000,
-    retryMs: 0,
+    readTimeoutMs: 5000,
+    retryBackoffMs: 0,
     maxRetryMs: 0,
-    ...changes,
+    ...overrides,
   };
-  return signedCheck(ports.clock, new KeySet(ports, { request, refreshMs: 60_000, onProblem }), {
+  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs: 60_000, onProblem }), {
     ...RULES,
     ...rules,
   });
 }
 
-const outcomeOf = (check: CheckToken, token: string) =>
-  new Promise<GoodToken | BadToken>((resolve) => check(token, resolve));
+const validate = (validator: TokenValidator, token: string) =>
+  new Promise<ValidToken | TokenRejection>((resolve) => validator(token, resolve));
 
 /** Returns the authenticated subject, or the reason for the rejection. */
-async function verdict(check: CheckToken, token: string): Promise<string> {
-  const outcome = await outcomeOf(check, token);
-  if (!('status' in outcome)) return outcome.subject;
-  assert.doesNotMatch(
-    outcome.detail,
-    new RegExp(token.slice(0, 20)),
-    'the detail must not contain the token',
-  );
-  return outcome.detail;
+async function verdict(validator: TokenValidator, token: string): Promise<string> {
+  const result = await validate(validator, token);
+  if (!('status' in result)) return result.subject;
+  assert.doesNotMatch(result.detail, new RegExp(token.slice(0, 20)), 'the detail must not contain the token');
+  return result.detail;
 }
 
-const claims = (changes: Readonly<Record<string, unknown>> = {}): JWTPayload => ({
+const claims = (overrides: Readonly<Record<string, unknown>> = {}): JWTPayload => ({
   sub: 'anna',
   aud: 'kafka',
   iss: 'provider',
   iat: nowMs / 1000,
   exp: nowMs / 1000 + 600,
-  ...changes,
+  ...overrides,
 });
 
 const sign = (payload: JWTPayload, { privateKey }: KeyPair = first, kid = 'first') =>
@@ -114,26 +110,26 @@ const sign = (payload: JWTPayload, { privateKey }: KeyPair = first, kid = 'first
 test('a token signed by the provider yields the subject and the expiration time', async (t) => {
   const keys = await keySetOf({ first, second });
   const { url, count } = await serve(t, (response) => response.end(keys));
-  const check = checkOf(url);
-  assert.deepEqual(await outcomeOf(check, await sign(claims())), {
+  const validator = createValidator(url);
+  assert.deepEqual(await validate(validator, await sign(claims())), {
     subject: 'anna',
     expiresAtMs: nowMs + 600_000,
   });
   const withoutId = await new SignJWT(claims({ sub: 'ben' }))
     .setProtectedHeader({ alg: 'RS256' })
     .sign(second.privateKey);
-  assert.equal(await verdict(check, withoutId), 'ben');
+  assert.equal(await verdict(validator, withoutId), 'ben');
   assert.equal(count(), 1, 'the keys are fetched once');
 });
 
 test('rejects invalid tokens', async (t) => {
   const keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
-  const check = checkOf(url);
+  const validator = createValidator(url);
   const part = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
   const hmac = `${part({ alg: 'HS256', kid: 'first' })}.${part(claims())}`;
   const publicKey = await exportSPKI(first.publicKey);
-  const good = await sign(claims());
+  const valid = await sign(claims());
   const cases: readonly (readonly [string, string, RegExp])[] = [
     [
       'expired',
@@ -148,7 +144,7 @@ test('rejects invalid tokens', async (t) => {
     ['wrong signature', await sign(claims(), second), /signature verification failed/],
     [
       'tampered claims',
-      good.replace(/\.[^.]+\./, `.${part(claims({ sub: 'root' }))}.`),
+      valid.replace(/\.[^.]+\./, `.${part(claims({ sub: 'root' }))}.`),
       /signature verification failed/,
     ],
     ['unsigned', `${part({ alg: 'none' })}.${part(claims())}.`, /"alg"/],
@@ -158,36 +154,37 @@ test('rejects invalid tokens', async (t) => {
       /"alg"/,
     ],
     ['not a JWT', 'abc', /Invalid Compact JWS/],
-    ['500 KB signature', `${good}${'A'.repeat(500_000)}`, /signature verification failed/],
+    ['500 KB signature', `${valid}${'A'.repeat(500_000)}`, /signature verification failed/],
   ];
-  for (const [what, token, reason] of cases) assert.match(await verdict(check, token), reason, what);
+  for (const [description, token, reason] of cases)
+    assert.match(await verdict(validator, token), reason, description);
   assert.equal(count(), 1);
 });
 
 test('rejects a token with an audience if none is expected, as Kafka does', async (t) => {
   const keys = await keySetOf({ first });
   const { url } = await serve(t, (response) => response.end(keys));
-  const check = checkOf(url, { expectedAudience: [] });
-  assert.match(await verdict(check, await sign(claims())), /expected\.audience/);
-  assert.equal(await verdict(check, await sign(claims({ aud: undefined }))), 'anna');
+  const validator = createValidator(url, { expectedAudience: [] });
+  assert.match(await verdict(validator, await sign(claims())), /expected\.audience/);
+  assert.equal(await verdict(validator, await sign(claims({ aud: undefined }))), 'anna');
 });
 
 test('fetches a new key on first use, and made-up key IDs cause only one request', async (t) => {
   let keys = await keySetOf({ first });
   const { url, count } = await serve(t, (response) => response.end(keys));
-  const check = checkOf(url);
-  assert.equal(await verdict(check, await sign(claims())), 'anna');
+  const validator = createValidator(url);
+  assert.equal(await verdict(validator, await sign(claims())), 'anna');
   keys = await keySetOf({ first, second });
   const rotated = await sign(claims(), second, 'second');
   assert.match(
-    await verdict(check, rotated),
+    await verdict(validator, rotated),
     /the key "second" that is not in the key set/,
     'the keys were fetched too recently',
   );
   nowMs += 5000;
-  const invented = await sign(claims(), second, 'invented');
+  const madeUp = await sign(claims(), second, 'invented');
   const verdicts = await Promise.all(
-    [rotated, ...Array(50).fill(invented)].map((token) => verdict(check, token)),
+    [rotated, ...Array(50).fill(madeUp)].map((token) => verdict(validator, token)),
   );
   assert.equal(verdicts[0], 'anna');
   assert.match(verdicts[1] ?? '', /the key "invented" that is not in the key set/);
@@ -202,18 +199,18 @@ test('keeps using cached keys while the provider is down', async (t) => {
     (response) => void response.writeHead(isDown ? 503 : 200).end(isDown ? '' : keys),
   );
   const problems: string[] = [];
-  const check = checkOf(url, {}, {}, (problem) => problems.push(problem));
-  assert.equal(await verdict(check, await sign(claims())), 'anna');
+  const validator = createValidator(url, {}, {}, (problem) => problems.push(problem));
+  assert.equal(await verdict(validator, await sign(claims())), 'anna');
   isDown = true;
   nowMs += 200_000;
-  assert.equal(await verdict(check, await sign(claims())), 'anna');
+  assert.equal(await verdict(validator, await sign(claims())), 'anna');
   assert.equal(count(), 2);
   assert.deepEqual(
     problems,
     ['the key set cannot be used: the endpoint responded with status 503'],
     'the failure is reported',
   );
-  const unknown = await verdict(check, await sign(claims(), second, 'second'));
+  const unknown = await verdict(validator, await sign(claims(), second, 'second'));
   assert.match(
     unknown,
     /not in the key set; the key set cannot be used: the endpoint responded with status 503/,
@@ -222,12 +219,16 @@ test('keeps using cached keys while the provider is down', async (t) => {
 
 test('rejects all tokens, in bounded time and memory, if the provider returns no usable keys', async (t) => {
   const keys = await keySetOf({ first });
-  const elsewhere = await serve(t, (response) => response.end(keys));
-  const answers: readonly (readonly [string, (response: ServerResponse) => void, RegExp])[] = [
+  const redirectTarget = await serve(t, (response) => response.end(keys));
+  const cases: readonly (readonly [string, (response: ServerResponse) => void, RegExp])[] = [
     ['an HTML page', (response) => response.end('<html>'), /is not a JSON object with a "keys" array/],
     ['unexpected JSON', (response) => response.end('[1]'), /is not a JSON object with a "keys" array/],
     ['no keys', (response) => response.end('{"keys":[]}'), /has 0 keys/],
-    ['a redirect', (response) => response.writeHead(302, { location: elsewhere.url }).end(), /status 302/],
+    [
+      'a redirect',
+      (response) => response.writeHead(302, { location: redirectTarget.url }).end(),
+      /status 302/,
+    ],
     [
       'an oversized response',
       (response) => response.end(Buffer.alloc(MAX_RESOURCE_BYTES + 1, 32)),
@@ -238,12 +239,15 @@ test('rejects all tokens, in bounded time and memory, if the provider returns no
     ['a closed connection', (response) => response.destroy(), /socket hang up/],
   ];
   const token = await sign(claims());
-  for (const [what, answer, reason] of answers) {
-    const { url } = await serve(t, answer);
-    assert.match(await verdict(checkOf(url, {}, { answerTimeoutMs: 200 }), token), reason, what);
+  for (const [description, respond, reason] of cases) {
+    const { url } = await serve(t, respond);
+    assert.match(await verdict(createValidator(url, {}, { readTimeoutMs: 200 }), token), reason, description);
   }
-  assert.equal(elsewhere.count(), 0, 'redirects are not followed');
-  assert.match(await verdict(checkOf(`http://127.0.0.1:${await freePort()}/keys`), token), /ECONNREFUSED/);
+  assert.equal(redirectTarget.count(), 0, 'redirects are not followed');
+  assert.match(
+    await verdict(createValidator(`http://127.0.0.1:${await freePort()}/keys`), token),
+    /ECONNREFUSED/,
+  );
 });
 
 test('retries a provider that fails temporarily', async (t) => {
@@ -253,7 +257,7 @@ test('retries a provider that fails temporarily', async (t) => {
     failures-- > 0 ? void response.writeHead(503).end() : void response.end(keys),
   );
   assert.equal(
-    await verdict(checkOf(url, {}, { retryMs: 1, maxRetryMs: 10_000 }), await sign(claims())),
+    await verdict(createValidator(url, {}, { retryBackoffMs: 1, maxRetryMs: 10_000 }), await sign(claims())),
     'anna',
   );
 });
@@ -263,10 +267,10 @@ test('reloads a key set file after it changes', async (t) => {
   t.after(directory.remove);
   const path = join(directory.path, 'keys.json');
   writeFileSync(path, await keySetOf({ first }));
-  const check = checkOf(pathToFileURL(path).href);
-  assert.equal(await verdict(check, await sign(claims())), 'anna');
+  const validator = createValidator(pathToFileURL(path).href);
+  assert.equal(await verdict(validator, await sign(claims())), 'anna');
   writeFileSync(path, await keySetOf({ second }));
   nowMs += 200_000;
-  assert.equal(await verdict(check, await sign(claims(), second, 'second')), 'anna');
-  assert.match(await verdict(check, await sign(claims())), /not in the key set/);
+  assert.equal(await verdict(validator, await sign(claims(), second, 'second')), 'anna');
+  assert.match(await verdict(validator, await sign(claims())), /not in the key set/);
 });

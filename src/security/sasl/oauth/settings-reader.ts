@@ -1,6 +1,6 @@
 import type { BrokerConfigName, BrokerConfigValue } from '../../../config/broker-configs.ts';
 import { brokerConfigs } from '../../../config/broker-configs.ts';
-import { type ConfigDefinition, defaultOf, readText } from '../../../config/definition.ts';
+import { type ConfigDefinition, defaultOf, parseConfigValue } from '../../../config/definition.ts';
 import { configError } from '../../../config/settings.ts';
 import type { TlsClient } from '../../../io/tls.ts';
 import type { ResourceRequest } from '../../../io/resources.ts';
@@ -27,7 +27,7 @@ export class ClientSettings implements SettingsReader {
     const definition: ConfigDefinition = brokerConfigs[name];
     const text = this.#properties.get(name);
     if (text === undefined) return (defaultOf(definition)?.value ?? null) as BrokerConfigValue<K>;
-    const { typed, problem } = readText(definition, text);
+    const { typed, problem } = parseConfigValue(definition, text);
     if (typed === null) throw configError([`${name} is not valid; ${problem}`]);
     return typed.value as BrokerConfigValue<K>;
   }
@@ -42,14 +42,14 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const TLS_DEFAULTS = { 'ssl.enabled.protocols': 'TLSv1.2,TLSv1.3', 'ssl.cipher.suites': '' } as const;
 
 /** The retry backoff settings for each identity provider URL setting. */
-const RETRIES = {
+const BACKOFF_SETTINGS = {
   'sasl.oauthbearer.jwks.endpoint.url': {
-    first: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms',
-    most: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms',
+    initial: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.ms',
+    max: 'sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms',
   },
   'sasl.oauthbearer.token.endpoint.url': {
-    first: 'sasl.login.retry.backoff.ms',
-    most: 'sasl.login.retry.backoff.max.ms',
+    initial: 'sasl.login.retry.backoff.ms',
+    max: 'sasl.login.retry.backoff.max.ms',
   },
 } as const;
 
@@ -60,7 +60,7 @@ const RETRIES = {
  */
 export function providerRequest(
   settings: SettingsReader,
-  name: keyof typeof RETRIES,
+  name: keyof typeof BACKOFF_SETTINGS,
   options: ReadonlyMap<string, string>,
 ): ResourceRequest | null {
   const url = settings.get(name)?.trim() ?? '';
@@ -71,15 +71,15 @@ export function providerRequest(
     url,
     form: null,
     authorization: null,
-    tls: [...options.keys()].some((option) => option.startsWith('ssl.')) ? tlsOf(options) : null,
+    tls: [...options.keys()].some((option) => option.startsWith('ssl.')) ? tlsFromOptions(options) : null,
     connectTimeoutMs: settings.get('sasl.login.connect.timeout.ms') ?? DEFAULT_TIMEOUT_MS,
-    answerTimeoutMs: settings.get('sasl.login.read.timeout.ms') ?? DEFAULT_TIMEOUT_MS,
-    retryMs: settings.get(RETRIES[name].first),
-    maxRetryMs: settings.get(RETRIES[name].most),
+    readTimeoutMs: settings.get('sasl.login.read.timeout.ms') ?? DEFAULT_TIMEOUT_MS,
+    retryBackoffMs: settings.get(BACKOFF_SETTINGS[name].initial),
+    maxRetryMs: settings.get(BACKOFF_SETTINGS[name].max),
   };
 }
 
-function tlsOf(options: ReadonlyMap<string, string>): TlsClient {
+function tlsFromOptions(options: ReadonlyMap<string, string>): TlsClient {
   const text = (name: string) => options.get(name)?.trim() || null;
   const settings = {
     ...tlsSettings({

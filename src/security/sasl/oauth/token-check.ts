@@ -1,10 +1,10 @@
-export interface GoodToken {
+export interface ValidToken {
   readonly subject: string;
   /** Epoch milliseconds. */
   readonly expiresAtMs: number;
 }
 
-export interface BadToken {
+export interface TokenRejection {
   /** The RFC 6750 error code sent to the client. */
   readonly status: 'invalid_token' | 'insufficient_scope';
   /** The required scope, also sent to the client. */
@@ -14,8 +14,8 @@ export interface BadToken {
 }
 
 /** Validates a token. `done` is called exactly once, possibly synchronously. */
-export type CheckToken = (token: string, done: (outcome: GoodToken | BadToken) => void) => void;
+export type TokenValidator = (token: string, done: (result: ValidToken | TokenRejection) => void) => void;
 
-export function invalidToken(detail: string): BadToken {
+export function invalidToken(detail: string): TokenRejection {
   return { status: 'invalid_token', detail };
 }

@@ -6,17 +6,17 @@ export type JsonFields = Readonly<Record<string, unknown>>;
 const BASE64_URL = /^[\w-]+={0,2}$/;
 
 /** Decodes a token without verifying it. Returns null if it is malformed. */
-export function tokenParts(
+export function parseJwt(
   token: string,
 ): { readonly header: JsonFields; readonly claims: JsonFields; readonly signature: string } | null {
-  const [first = '', second = '', signature, ...more] = token.split('.');
-  const header = jsonFields(first);
-  const claims = jsonFields(second);
-  if (header === null || claims === null || signature === undefined || more.length > 0) return null;
+  const [encodedHeader = '', encodedClaims = '', signature, ...extraParts] = token.split('.');
+  const header = decodePart(encodedHeader);
+  const claims = decodePart(encodedClaims);
+  if (header === null || claims === null || signature === undefined || extraParts.length > 0) return null;
   return { header, claims, signature };
 }
 
-function jsonFields(part: string): JsonFields | null {
+function decodePart(part: string): JsonFields | null {
   if (!BASE64_URL.test(part)) return null;
   try {
     const value: unknown = JSON.parse(Buffer.from(part, 'base64url').toString());
@@ -29,6 +29,6 @@ function jsonFields(part: string): JsonFields | null {
 }
 
 /** Returns an own property, so that names such as `constructor` are not found on the prototype. */
-export function fieldOf(fields: JsonFields, name: string): unknown {
+export function ownField(fields: JsonFields, name: string): unknown {
   return Object.hasOwn(fields, name) ? fields[name] : undefined;
 }

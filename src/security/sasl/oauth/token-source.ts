@@ -4,10 +4,10 @@
 import { configError } from '../../../config/settings.ts';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
-import { AccessToken } from './access-token.ts';
-import { clientAssertion } from './client-assertion.ts';
+import { AccessTokenCache } from './access-token.ts';
+import { clientAssertionGrant } from './client-assertion.ts';
 import { providerRequest, type SettingsReader } from './settings-reader.ts';
-import { fieldOf, type JsonFields, tokenParts } from './token-parts.ts';
+import { ownField, type JsonFields, parseJwt } from './token-parts.ts';
 
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
 const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';
@@ -19,43 +19,46 @@ const ERROR_CODE = /^\w{1,50}$/;
  * Returns the token for one authentication.
  * @throws Error if no token can be obtained. The message contains no secrets.
  */
-export type GetToken = () => Promise<string>;
+export type TokenSource = () => Promise<string>;
 
 /**
  * Creates a client's token source, or returns null if no token endpoint is configured.
  * @param options the JAAS login module's options.
  * @throws BrokerError `CONFIG_INVALID`
  */
-export function tokenSource(
+export function createTokenSource(
   ports: SecurityPorts,
   settings: SettingsReader,
   options: ReadonlyMap<string, string>,
-): GetToken | null {
+): TokenSource | null {
   const request = providerRequest(settings, ENDPOINT, options);
   if (request === null) return null;
   const retriever = settings.get(RETRIEVER).replace(PACKAGE, '');
   if (request.url.startsWith('file:'))
-    return async () => checked(await textOf(ports.resources, request), request.url);
+    return async () => requireJwt(await fetchText(ports.resources, request), request.url);
   const isAssertion = retriever === 'JwtBearerJwtRetriever';
   if (!isAssertion && !['DefaultJwtRetriever', 'ClientCredentialsJwtRetriever'].includes(retriever))
     throw configError([
       `${settings.nameOf(RETRIEVER)} names an unsupported class; allowed: ` +
         `${PACKAGE}DefaultJwtRetriever and ${PACKAGE}JwtBearerJwtRetriever`,
     ]);
-  const grant = isAssertion ? clientAssertion(ports, settings) : clientCredentials(settings, options);
-  const retrieve = async () => tokenOf(await textOf(ports.resources, { ...request, ...(await grant()) }));
-  const token = new AccessToken(ports, retrieve, {
+  const grant = isAssertion
+    ? clientAssertionGrant(ports, settings)
+    : clientCredentialsGrant(settings, options);
+  const retrieve = async () =>
+    extractToken(await fetchText(ports.resources, { ...request, ...(await grant()) }));
+  const cache = new AccessTokenCache(ports, retrieve, {
     windowFactor: settings.get('sasl.login.refresh.window.factor'),
     windowJitter: settings.get('sasl.login.refresh.window.jitter'),
     minPeriodMs: settings.get('sasl.login.refresh.min.period.seconds') * 1000,
     bufferMs: settings.get('sasl.login.refresh.buffer.seconds') * 1000,
   });
-  return () => token.current();
+  return () => cache.current();
 }
 
-function checked(text: string, url: string): string {
+function requireJwt(text: string, url: string): string {
   const token = text.trim();
-  if (tokenParts(token) === null) throw new Error(`${url} does not contain a JSON Web Token`);
+  if (parseJwt(token) === null) throw new Error(`${url} does not contain a JSON Web Token`);
   return token;
 }
 
@@ -63,7 +66,7 @@ function checked(text: string, url: string): string {
 export type Grant = () => Promise<Pick<ResourceRequest, 'form' | 'authorization'>>;
 
 /** The `client_credentials` grant (RFC 6749, section 4.4). */
-function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string, string>): Grant {
+function clientCredentialsGrant(settings: SettingsReader, options: ReadonlyMap<string, string>): Grant {
   const secret = settings.get('sasl.oauthbearer.client.credentials.client.secret')?.reveal();
   const values = {
     clientId: settings.get('sasl.oauthbearer.client.credentials.client.id') ?? options.get('clientId'),
@@ -86,24 +89,24 @@ function clientCredentials(settings: SettingsReader, options: ReadonlyMap<string
  * Returns the body of a successful response.
  * @throws Error if the request fails.
  */
-export async function textOf(resources: Resources, request: ResourceRequest): Promise<string> {
+export async function fetchText(resources: Resources, request: ResourceRequest): Promise<string> {
   const { status, text } = await readResource(resources, request);
   if (status === 200 || status === 201) return text;
-  const error = fieldOf(jsonOf(text), 'error');
-  const why = typeof error === 'string' && ERROR_CODE.test(error) ? ` (${error})` : '';
-  throw new Error(`the token request failed: the identity provider responded with status ${status}${why}`);
+  const error = ownField(parseJsonObject(text), 'error');
+  const suffix = typeof error === 'string' && ERROR_CODE.test(error) ? ` (${error})` : '';
+  throw new Error(`the token request failed: the identity provider responded with status ${status}${suffix}`);
 }
 
-function tokenOf(text: string): string {
-  const fields = jsonOf(text);
-  const token = [fieldOf(fields, 'access_token'), fieldOf(fields, 'id_token')].find(
+function extractToken(text: string): string {
+  const fields = parseJsonObject(text);
+  const token = [ownField(fields, 'access_token'), ownField(fields, 'id_token')].find(
     (value) => typeof value === 'string' && value.trim() !== '',
   );
   if (token === undefined) throw new Error("the identity provider's response has no access_token");
   return (token as string).trim();
 }
 
-function jsonOf(text: string): JsonFields {
+function parseJsonObject(text: string): JsonFields {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? (value as JsonFields) : {};

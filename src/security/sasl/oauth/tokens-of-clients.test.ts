@@ -9,36 +9,36 @@ import { pathToFileURL } from 'node:url';
 import { exportPKCS8, generateKeyPair, jwtVerify } from 'jose';
 import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
-import type { SaslLogin } from '../../peer-security.ts';
-import { clientLogin } from '../client-login.ts';
-import { AccessToken, renewalTime, type RenewalRules } from './access-token.ts';
+import type { SaslClient } from '../../peer-security.ts';
+import { saslClientFromProperties } from '../client-login.ts';
+import { AccessTokenCache, refreshTime, type RefreshPolicy } from './access-token.ts';
 
 const NOW_MS = 1_700_000_000_000;
 let nowMs = NOW_MS;
 const ports = { ...nodeSecurityPorts, clock: { wallMs: () => nowMs } };
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
-const RULES: RenewalRules = { windowFactor: 0.8, windowJitter: 0, minPeriodMs: 60_000, bufferMs: 300_000 };
+const POLICY: RefreshPolicy = { windowFactor: 0.8, windowJitter: 0, minPeriodMs: 60_000, bufferMs: 300_000 };
 
-const part = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
-const tokenOf = (lifetimeMs: number, id = '') =>
-  `${part({ alg: 'x', id })}.${part({ iat: nowMs / 1000, exp: (nowMs + lifetimeMs) / 1000 })}.c2ln`;
+const encodePart = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
+const createToken = (lifetimeMs: number, id = '') =>
+  `${encodePart({ alg: 'x', id })}.${encodePart({ iat: nowMs / 1000, exp: (nowMs + lifetimeMs) / 1000 })}.c2ln`;
 
-interface Asked {
+interface TokenRequest {
   readonly authorization: string | undefined;
   readonly form: Record<string, string>;
 }
 
 /** Starts a token endpoint that always sends the same response. */
-async function serve(t: TestContext, status: number, answer: string) {
-  const asked: Asked[] = [];
+async function serve(t: TestContext, status: number, responseBody: string) {
+  const requests: TokenRequest[] = [];
   const server = createServer((request, response) => {
     let body = '';
     request.on('data', (chunk: Buffer) => (body += chunk.toString()));
     request.on('end', () => {
       const form = Object.fromEntries(new URLSearchParams(body));
-      asked.push({ authorization: request.headers.authorization, form });
-      response.writeHead(status).end(answer);
+      requests.push({ authorization: request.headers.authorization, form });
+      response.writeHead(status).end(responseBody);
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -46,13 +46,16 @@ async function serve(t: TestContext, status: number, answer: string) {
     server.closeAllConnections();
     server.close();
   });
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/token?key=geheim`, asked };
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/token?key=geheim`,
+    asked: requests,
+  };
 }
 
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
 
-const loginOf = (properties: Readonly<Record<string, string>>, options = '') =>
-  clientLogin(
+const clientFactory = (properties: Readonly<Record<string, string>>, options = '') =>
+  saslClientFromProperties(
     ports,
     new Map(
       Object.entries({
@@ -65,32 +68,35 @@ const loginOf = (properties: Readonly<Record<string, string>>, options = '') =>
   );
 
 /** Returns the client's initial response, or the error message if it cannot obtain a token. */
-async function firstOf(login: SaslLogin): Promise<string> {
-  const error = await new Promise<Error | null>((resolve) => login.prepare?.(resolve));
-  const said = error?.message ?? login.first().toString();
-  if (error !== null) assert.doesNotMatch(said, /geheim/);
-  return said;
+async function initialResponseOf(client: SaslClient): Promise<string> {
+  const error = await new Promise<Error | null>((resolve) => client.prepare?.(resolve));
+  const message = error?.message ?? client.initialResponse().toString();
+  if (error !== null) assert.doesNotMatch(message, /geheim/);
+  return message;
 }
 
 test('a client fetches one token with its ID and secret and shares it across connections', async (t) => {
-  const token = tokenOf(600_000);
-  const { url, asked } = await serve(t, 200, JSON.stringify({ access_token: token }));
-  const newer = loginOf({
+  const token = createToken(600_000);
+  const { url, asked: requests } = await serve(t, 200, JSON.stringify({ access_token: token }));
+  const fromProperties = clientFactory({
     [ENDPOINT]: url,
     'sasl.oauthbearer.client.credentials.client.id': 'anna',
     'sasl.oauthbearer.client.credentials.client.secret': 'geheim',
     'sasl.oauthbearer.scope': 'read write',
   });
-  const said = `n,,\u0001auth=Bearer ${token}\u0001\u0001`;
-  assert.deepEqual(await Promise.all([firstOf(newer()), firstOf(newer())]), [said, said]);
+  const message = `n,,\u0001auth=Bearer ${token}\u0001\u0001`;
+  assert.deepEqual(
+    await Promise.all([initialResponseOf(fromProperties()), initialResponseOf(fromProperties())]),
+    [message, message],
+  );
   const options = 'clientId="anna" clientSecret="geheim" scope="read write" extension_tenant="a"';
-  const older = loginOf({ [ENDPOINT]: url }, options);
-  assert.match(await firstOf(older()), /\btenant=a\b/);
+  const fromJaasOptions = clientFactory({ [ENDPOINT]: url }, options);
+  assert.match(await initialResponseOf(fromJaasOptions()), /\btenant=a\b/);
   const expected = {
     authorization: `Basic ${Buffer.from('anna:geheim').toString('base64')}`,
     form: { grant_type: 'client_credentials', scope: 'read write' },
   };
-  assert.deepEqual(asked, [expected, expected]);
+  assert.deepEqual(requests, [expected, expected]);
 });
 
 test('a failed token request is reported without leaking secrets', async (t) => {
@@ -100,12 +106,12 @@ test('a failed token request is reported without leaking secrets', async (t) => 
     [302, '', /responded with status 302/],
     [200, 'geheim', /has no access_token/],
     [200, '{"access_token":"geheim"}', /did not return a JSON Web Token/],
-    [200, JSON.stringify({ access_token: tokenOf(-1) }), /has expired/],
+    [200, JSON.stringify({ access_token: createToken(-1) }), /has expired/],
   ];
-  for (const [status, answer, reason] of cases) {
-    const { url } = await serve(t, status, answer);
-    const login = loginOf({ [ENDPOINT]: url }, 'clientId="anna" clientSecret="geheim"');
-    assert.match(await firstOf(login()), reason);
+  for (const [status, responseBody, reason] of cases) {
+    const { url } = await serve(t, status, responseBody);
+    const createClient = clientFactory({ [ENDPOINT]: url }, 'clientId="anna" clientSecret="geheim"');
+    assert.match(await initialResponseOf(createClient()), reason);
   }
 });
 
@@ -113,14 +119,14 @@ test('rereads a token file for each authentication', async (t) => {
   const directory = temporaryDirectory('token');
   t.after(directory.remove);
   const path = join(directory.path, 'token');
-  const login = loginOf({ [ENDPOINT]: pathToFileURL(path).href });
-  assert.match(await firstOf(login()), /ENOENT/);
-  for (const token of [tokenOf(1000, 'a'), tokenOf(1000, 'b')]) {
+  const createClient = clientFactory({ [ENDPOINT]: pathToFileURL(path).href });
+  assert.match(await initialResponseOf(createClient()), /ENOENT/);
+  for (const token of [createToken(1000, 'a'), createToken(1000, 'b')]) {
     writeFileSync(path, `${token}\n`);
-    assert.ok((await firstOf(login())).includes(token));
+    assert.ok((await initialResponseOf(createClient())).includes(token));
   }
   writeFileSync(path, 'geheim');
-  assert.match(await firstOf(login()), /does not contain a JSON Web Token/);
+  assert.match(await initialResponseOf(createClient()), /does not contain a JSON Web Token/);
 });
 
 test('a client sends a signed assertion when the jwt-bearer retriever is configured', async (t) => {
@@ -129,8 +135,12 @@ test('a client sends a signed assertion when the jwt-bearer retriever is configu
   const { privateKey, publicKey } = await generateKeyPair('ES256', { extractable: true });
   const path = join(directory.path, 'key.pem');
   writeFileSync(path, await exportPKCS8(privateKey));
-  const { url, asked } = await serve(t, 200, JSON.stringify({ access_token: tokenOf(600_000) }));
-  const login = loginOf({
+  const { url, asked: requests } = await serve(
+    t,
+    200,
+    JSON.stringify({ access_token: createToken(600_000) }),
+  );
+  const createClient = clientFactory({
     [ENDPOINT]: url,
     'sasl.oauthbearer.jwt.retriever.class':
       'org.apache.kafka.common.security.oauthbearer.JwtBearerJwtRetriever',
@@ -139,8 +149,8 @@ test('a client sends a signed assertion when the jwt-bearer retriever is configu
     'sasl.oauthbearer.assertion.claim.sub': 'anna',
     'sasl.oauthbearer.assertion.claim.aud': 'provider',
   });
-  assert.match(await firstOf(login()), /auth=Bearer /);
-  const form = asked[0]?.form ?? {};
+  assert.match(await initialResponseOf(createClient()), /auth=Bearer /);
+  const form = requests[0]?.form ?? {};
   assert.equal(form['grant_type'], 'urn:ietf:params:oauth:grant-type:jwt-bearer');
   const { payload } = await jwtVerify(form['assertion'] ?? '', publicKey, { currentDate: new Date(nowMs) });
   const now = NOW_MS / 1000;
@@ -167,7 +177,7 @@ test('rejects an invalid token endpoint configuration with a clear error', () =>
   ];
   for (const [properties, message] of cases)
     assert.throws(
-      () => loginOf(properties),
+      () => clientFactory(properties),
       (error: Error) => message.test(error.message) && !error.message.includes('geheim'),
     );
 });
@@ -176,14 +186,14 @@ test('refreshes a valid token in the background and never returns an expired one
   nowMs = NOW_MS;
   let count = 0;
   let isDown = false;
-  const token = new AccessToken(
+  const token = new AccessTokenCache(
     ports,
     async () => {
       count++;
       if (isDown) throw new Error('down');
-      return tokenOf(1000_000, String(count));
+      return createToken(1000_000, String(count));
     },
-    RULES,
+    POLICY,
   );
   const first = await token.current();
   nowMs += 600_000;
@@ -206,10 +216,10 @@ test('refreshes a valid token in the background and never returns an expired one
 });
 
 test('the refresh time respects the minimum period and the buffer when both fit', () => {
-  const times = (lifetimeMs: number, ageMs = 0) =>
-    renewalTime(ports.secrets, { nowMs: ageMs, beganMs: 0, expiresMs: lifetimeMs }, RULES);
-  assert.equal(times(10_000_000), 8_000_000);
-  assert.equal(times(1_000_000), 700_000, 'five minutes before expiration');
-  assert.equal(times(2_000_000, 1_600_000), 1_660_000, 'a minute from now');
-  assert.equal(times(100_000), 80_000, 'the lifetime is too short for both limits');
+  const refreshAt = (lifetimeMs: number, ageMs = 0) =>
+    refreshTime(ports.secrets, { nowMs: ageMs, issuedAtMs: 0, expiresAtMs: lifetimeMs }, POLICY);
+  assert.equal(refreshAt(10_000_000), 8_000_000);
+  assert.equal(refreshAt(1_000_000), 700_000, 'five minutes before expiration');
+  assert.equal(refreshAt(2_000_000, 1_600_000), 1_660_000, 'a minute from now');
+  assert.equal(refreshAt(100_000), 80_000, 'the lifetime is too short for both limits');
 });

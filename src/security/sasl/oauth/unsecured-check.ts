@@ -3,8 +3,8 @@
  * the options match its `OAuthBearerUnsecuredValidatorCallbackHandler`.
  */
 import type { WallClock } from '../../../io/clock.ts';
-import { type CheckToken, type BadToken, type GoodToken, invalidToken } from './token-check.ts';
-import { fieldOf, type JsonFields, tokenParts } from './token-parts.ts';
+import { type TokenValidator, type TokenRejection, type ValidToken, invalidToken } from './token-check.ts';
+import { ownField, type JsonFields, parseJwt } from './token-parts.ts';
 
 interface UnsecuredRules {
   readonly subjectClaim: string;
@@ -17,7 +17,10 @@ interface UnsecuredRules {
  * @param options the JAAS login module's options.
  * @throws Error naming an option with an invalid value.
  */
-export function unsecuredCheck(clock: WallClock, options: ReadonlyMap<string, string>): CheckToken {
+export function createUnsecuredValidator(
+  clock: WallClock,
+  options: ReadonlyMap<string, string>,
+): TokenValidator {
   const option = (name: string) => options.get(`unsecuredValidator${name}`)?.trim() ?? '';
   const skew = option('AllowableClockSkewMs') || '0';
   if (!/^\d{1,9}$/.test(skew))
@@ -30,21 +33,21 @@ export function unsecuredCheck(clock: WallClock, options: ReadonlyMap<string, st
       .filter((scope) => scope !== ''),
     clockSkewMs: Number(skew),
   };
-  return (token, done) => done(check(token, rules, clock.wallMs()));
+  return (token, done) => done(validate(token, rules, clock.wallMs()));
 }
 
-function check(token: string, rules: UnsecuredRules, nowMs: number): GoodToken | BadToken {
-  const parts = tokenParts(token);
+function validate(token: string, rules: UnsecuredRules, nowMs: number): ValidToken | TokenRejection {
+  const parts = parseJwt(token);
   if (parts === null) return invalidToken('the token is not a JSON Web Token');
-  if (fieldOf(parts.header, 'alg') !== 'none' || parts.signature !== '')
+  if (ownField(parts.header, 'alg') !== 'none' || parts.signature !== '')
     return invalidToken(
       'the token is signed, but sasl.oauthbearer.jwks.endpoint.url is not set, so it cannot be verified',
     );
-  const subject = fieldOf(parts.claims, rules.subjectClaim);
+  const subject = ownField(parts.claims, rules.subjectClaim);
   if (typeof subject !== 'string' || subject.trim() === '')
     return invalidToken(`the token's ${rules.subjectClaim} claim is missing or empty`);
-  const expires = fieldOf(parts.claims, 'exp');
-  const issued = fieldOf(parts.claims, 'iat') ?? null;
+  const expires = ownField(parts.claims, 'exp');
+  const issued = ownField(parts.claims, 'iat') ?? null;
   if (typeof expires !== 'number') return invalidToken('the token has no expiration time');
   if (issued !== null && typeof issued !== 'number')
     return invalidToken('the token has an invalid issue time');
@@ -64,7 +67,7 @@ function check(token: string, rules: UnsecuredRules, nowMs: number): GoodToken |
 
 /** As in Kafka, a string claim is a single scope even if it contains spaces. */
 function scopesOf(claims: JsonFields, name: string): readonly string[] {
-  const value = fieldOf(claims, name);
+  const value = ownField(claims, name);
   const scopes: readonly unknown[] = Array.isArray(value) ? value : [value];
   return scopes.flatMap((scope) => (typeof scope === 'string' ? scope.trim() : []));
 }

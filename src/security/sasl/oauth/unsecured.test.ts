@@ -1,41 +1,43 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseJaasLogin } from '../../../config/jaas.ts';
+import { parseJaasEntry } from '../../../config/jaas.ts';
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
-import { loginFactory } from '../jaas-login.ts';
+import { createSaslClientFactory } from '../jaas-login.ts';
 import type { ServerStep } from '../server-mechanism.ts';
 import { ClientSettings } from './settings-reader.ts';
 import { OAuthServer } from './oauth-server.ts';
-import { unsecuredCheck } from './unsecured-check.ts';
+import { createUnsecuredValidator } from './unsecured-check.ts';
 
 const NOW_S = 1_700_000_000;
 const ports = { ...nodeSecurityPorts, clock: { wallMs: () => NOW_S * 1000 } };
 
 const MODULE = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required';
 
-const loginOf = (options: string) =>
-  loginFactory(ports, 'OAUTHBEARER', `${MODULE} ${options};`, new ClientSettings(new Map()));
+const clientFactory = (options: string) =>
+  createSaslClientFactory(ports, 'OAUTHBEARER', `${MODULE} ${options};`, new ClientSettings(new Map()));
 
-function serverOf(options = ''): OAuthServer {
-  return new OAuthServer(unsecuredCheck(ports.clock, parseJaasLogin(`${MODULE} ${options};`).options));
+function createServer(options = ''): OAuthServer {
+  return new OAuthServer(
+    createUnsecuredValidator(ports.clock, parseJaasEntry(`${MODULE} ${options};`).options),
+  );
 }
 
-function stepOf(server: OAuthServer, bytes: Buffer | string): ServerStep {
-  let found: ServerStep | null = null;
-  server.step(Buffer.from(bytes), (step) => (found = step));
-  assert.ok(found !== null, 'the server must respond synchronously');
-  return found;
+function runStep(server: OAuthServer, bytes: Buffer | string): ServerStep {
+  let result: ServerStep | null = null;
+  server.step(Buffer.from(bytes), (step) => (result = step));
+  assert.ok(result !== null, 'the server must respond synchronously');
+  return result;
 }
 
-const encoded = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
-const GOOD = { sub: 'anna', iat: NOW_S, exp: NOW_S + 60 };
-const tokenOf = (claims: object, header: object = { alg: 'none' }) =>
-  `${encoded(header)}.${encoded(claims)}.`;
-const messageOf = (token: string, header = 'n,,') => `${header}\u0001auth=Bearer ${token}\u0001\u0001`;
+const encodePart = (fields: object) => Buffer.from(JSON.stringify(fields)).toString('base64url');
+const VALID_CLAIMS = { sub: 'anna', iat: NOW_S, exp: NOW_S + 60 };
+const createToken = (claims: object, header: object = { alg: 'none' }) =>
+  `${encodePart(header)}.${encodePart(claims)}.`;
+const clientMessage = (token: string, header = 'n,,') => `${header}\u0001auth=Bearer ${token}\u0001\u0001`;
 
 test('a client authenticates with a token built from its login module options', () => {
-  const login = loginOf('unsecuredLoginStringClaim_sub="anna"')();
-  const step = stepOf(serverOf(), login.first());
+  const client = clientFactory('unsecuredLoginStringClaim_sub="anna"')();
+  const step = runStep(createServer(), client.initialResponse());
   assert.equal(step.kind, 'complete');
   assert.deepEqual('identity' in step && step.identity, {
     principal: 'User:anna',
@@ -48,7 +50,7 @@ test('takes claims, lists and extensions from the login module options', () => {
   const options = `unsecuredLoginPrincipalClaimName="user" unsecuredLoginStringClaim_user="anna"
     unsecuredLoginListClaim_scope="|read|write" unsecuredLoginNumberClaim_level="7"
     unsecuredLoginLifetimeSeconds="10" unsecuredLoginExtension_tenant="a b"`;
-  const first = loginOf(options)().first();
+  const first = clientFactory(options)().initialResponse();
   const [, claims = ''] = first.toString().split('.');
   assert.deepEqual(JSON.parse(Buffer.from(claims, 'base64url').toString()), {
     user: 'anna',
@@ -59,20 +61,20 @@ test('takes claims, lists and extensions from the login module options', () => {
   });
   assert.ok(first.toString().endsWith('\u0001tenant=a b\u0001\u0001'));
   const rules = 'unsecuredValidatorPrincipalClaimName="user" unsecuredValidatorRequiredScope="read write"';
-  assert.equal(stepOf(serverOf(rules), first).kind, 'complete');
+  assert.equal(runStep(createServer(rules), first).kind, 'complete');
 });
 
 test('reports a rejected token in a JSON challenge and fails on the next response, whatever it contains', () => {
-  for (const answer of ['\u0001', messageOf(tokenOf(GOOD))]) {
-    const server = serverOf();
+  for (const response of ['\u0001', clientMessage(createToken(VALID_CLAIMS))]) {
+    const server = createServer();
     const json = '{"status":"invalid_token"}';
-    const first = stepOf(server, messageOf(tokenOf({ ...GOOD, exp: NOW_S })));
+    const first = runStep(server, clientMessage(createToken({ ...VALID_CLAIMS, exp: NOW_S })));
     assert.deepEqual(first, {
       kind: 'challenge',
       token: Buffer.from(json),
       failure: 'the token has expired',
     });
-    assert.deepEqual(stepOf(server, answer), {
+    assert.deepEqual(runStep(server, response), {
       kind: 'refused',
       message: json,
       detail: 'the token has expired',
@@ -84,26 +86,26 @@ test('rejects invalid tokens with a reason for the log', () => {
   const cases: readonly (readonly [string, RegExp])[] = [
     ['abc', /not a JSON Web Token/],
     ['a.b.c', /not a JSON Web Token/],
-    [`${tokenOf(GOOD)}.`, /not a JSON Web Token/],
-    [tokenOf([GOOD]), /not a JSON Web Token/],
-    [tokenOf(GOOD, { alg: 'RS256' }), /is signed/],
-    [`${tokenOf(GOOD)}c2ln`, /is signed/],
-    [tokenOf({ ...GOOD, sub: ' ' }), /sub claim is missing or empty/],
-    [tokenOf({ ...GOOD, sub: 7 }), /sub claim is missing or empty/],
-    [tokenOf({ sub: 'anna' }), /no expiration time/],
-    [tokenOf({ ...GOOD, exp: '1' }), /no expiration time/],
-    [tokenOf({ ...GOOD, iat: 'x' }), /invalid issue time/],
-    [tokenOf({ ...GOOD, exp: NOW_S - 1 }), /has expired/],
-    [tokenOf({ ...GOOD, iat: NOW_S + 1 }), /in the future/],
+    [`${createToken(VALID_CLAIMS)}.`, /not a JSON Web Token/],
+    [createToken([VALID_CLAIMS]), /not a JSON Web Token/],
+    [createToken(VALID_CLAIMS, { alg: 'RS256' }), /is signed/],
+    [`${createToken(VALID_CLAIMS)}c2ln`, /is signed/],
+    [createToken({ ...VALID_CLAIMS, sub: ' ' }), /sub claim is missing or empty/],
+    [createToken({ ...VALID_CLAIMS, sub: 7 }), /sub claim is missing or empty/],
+    [createToken({ sub: 'anna' }), /no expiration time/],
+    [createToken({ ...VALID_CLAIMS, exp: '1' }), /no expiration time/],
+    [createToken({ ...VALID_CLAIMS, iat: 'x' }), /invalid issue time/],
+    [createToken({ ...VALID_CLAIMS, exp: NOW_S - 1 }), /has expired/],
+    [createToken({ ...VALID_CLAIMS, iat: NOW_S + 1 }), /in the future/],
   ];
   for (const [token, reason] of cases) {
-    const server = serverOf();
-    assert.equal(stepOf(server, messageOf(token)).kind, 'challenge', token);
-    const last = stepOf(server, '\u0001');
+    const server = createServer();
+    assert.equal(runStep(server, clientMessage(token)).kind, 'challenge', token);
+    const last = runStep(server, '\u0001');
     assert.match(('detail' in last && last.detail) || '', reason);
   }
-  const scoped = serverOf('unsecuredValidatorRequiredScope="read write"');
-  const step = stepOf(scoped, messageOf(tokenOf({ ...GOOD, scope: ['read'] })));
+  const scoped = createServer('unsecuredValidatorRequiredScope="read write"');
+  const step = runStep(scoped, clientMessage(createToken({ ...VALID_CLAIMS, scope: ['read'] })));
   const json = '{"status":"insufficient_scope", "scope":"[read, write]"}';
   assert.deepEqual(step, {
     kind: 'challenge',
@@ -113,7 +115,7 @@ test('rejects invalid tokens with a reason for the log', () => {
 });
 
 test('immediately rejects a malformed message or a mismatched authorization ID', () => {
-  const token = tokenOf(GOOD);
+  const token = createToken(VALID_CLAIMS);
   const cases = [
     '',
     '\u0001',
@@ -127,11 +129,11 @@ test('immediately rejects a malformed message or a mismatched authorization ID',
     '\u0001'.repeat(100_000),
   ];
   for (const message of cases) {
-    const step = stepOf(serverOf(), message);
+    const step = runStep(createServer(), message);
     assert.ok(step.kind === 'refused' && step.message === null, message);
   }
-  assert.equal(stepOf(serverOf(), messageOf(token, 'n,a=anna,')).kind, 'complete');
-  const other = stepOf(serverOf(), messageOf(token, 'n,a=ben,'));
+  assert.equal(runStep(createServer(), clientMessage(token, 'n,a=anna,')).kind, 'complete');
+  const other = runStep(createServer(), clientMessage(token, 'n,a=ben,'));
   assert.match(('message' in other && other.message) || '', /authorization id \(ben\) that is different/);
 });
 
@@ -143,9 +145,10 @@ test('rejects a missing principal or an invalid option with a clear error', () =
     'unsecuredLoginStringClaim_sub="a" unsecuredLoginLifetimeSeconds="0"': /LifetimeSeconds/,
     'unsecuredLoginStringClaim_sub="a" unsecuredLoginExtension_auth="x"': /invalid extension "auth"/,
   };
-  for (const [options, message] of Object.entries(cases)) assert.throws(() => loginOf(options), message);
+  for (const [options, message] of Object.entries(cases))
+    assert.throws(() => clientFactory(options), message);
   assert.throws(
-    () => serverOf('unsecuredValidatorAllowableClockSkewMs="-1"'),
+    () => createServer('unsecuredValidatorAllowableClockSkewMs="-1"'),
     /must be a number of milliseconds/,
   );
 });

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { Partitions } from '../partitions.ts';
-import type { Pace } from './pace.ts';
+import type { WorkBudget } from './pace.ts';
 
 /** An assignor's view of a member. */
 export interface MemberSpec {
@@ -26,4 +26,4 @@ export interface GroupSpec {
  * A pure function that computes the new target assignment, yielding whenever `budget` runs out. Members
  * missing from the result have no partitions.
  */
-export type Assignor = (spec: GroupSpec, pace: Pace) => Steps<ReadonlyMap<string, Partitions>>;
+export type Assignor = (spec: GroupSpec, budget: WorkBudget) => Steps<ReadonlyMap<string, Partitions>>;

@@ -5,7 +5,7 @@ import { rounds } from '../../../../../test/harness/rounds.ts';
 import { finishSteps } from '../../../../base/steps.ts';
 import { NO_PARTITIONS, type Partitions } from '../partitions.ts';
 import type { Assignor, GroupSpec, MemberSpec } from './assignor.ts';
-import { Pace } from './pace.ts';
+import { WorkBudget } from './pace.ts';
 import * as range from './range.ts';
 import * as uniform from './uniform.ts';
 
@@ -14,16 +14,16 @@ const TOPICS = ['a', 'b', 'c', 'd'];
 type Targets = ReadonlyMap<string, Partitions>;
 
 /** Runs an assignor to completion, and checks that the slice size does not affect the result. */
-function whole(assign: Assignor): (spec: GroupSpec) => Targets {
+function runToCompletion(assign: Assignor): (spec: GroupSpec) => Targets {
   return (spec) => {
-    const targets = finishSteps(assign(spec, new Pace(1)));
-    assert.deepEqual(finishSteps(assign(spec, new Pace(1_000_000))), targets);
+    const targets = finishSteps(assign(spec, new WorkBudget(1)));
+    assert.deepEqual(finishSteps(assign(spec, new WorkBudget(1_000_000))), targets);
     return targets;
   };
 }
 
-const assignUniform = whole(uniform.assignUniform);
-const assignRange = whole(range.assignRange);
+const assignUniform = runToCompletion(uniform.assignUniform);
+const assignRange = runToCompletion(range.assignRange);
 
 interface Group {
   readonly counts: Readonly<Record<string, number>>;
@@ -38,10 +38,12 @@ function specOf(group: Group, before: ReadonlyMap<string, Partitions>): GroupSpe
     topicIds: new Set(topics),
     assignment: before.get(memberId) ?? NO_PARTITIONS,
   }));
-  const texts = new Set([...group.subscriptions.values()].map((topics) => [...topics].sort().join()));
+  const distinctSubscriptions = new Set(
+    [...group.subscriptions.values()].map((topics) => [...topics].sort().join()),
+  );
   return {
     members,
-    isHomogeneous: texts.size <= 1,
+    isHomogeneous: distinctSubscriptions.size <= 1,
     partitionCount: (topicId) => group.counts[topicId] ?? 0,
   };
 }
@@ -50,20 +52,20 @@ function specOf(group: Group, before: ReadonlyMap<string, Partitions>): GroupSpe
 function checkComplete(group: Group, targets: ReadonlyMap<string, Partitions>): void {
   const owners = new Map<string, string>();
   for (const [memberId, target] of targets) {
-    for (const [topicId, numbers] of target) {
+    for (const [topicId, partitions] of target) {
       assert.ok(
         group.subscriptions.get(memberId)?.includes(topicId),
         `${memberId} must subscribe to ${topicId}`,
       );
-      assert.ok(numbers.length > 0, 'partition lists must not be empty');
+      assert.ok(partitions.length > 0, 'partition lists must not be empty');
       assert.deepEqual(
-        [...numbers].sort((x, y) => x - y),
-        numbers,
+        [...partitions].sort((x, y) => x - y),
+        partitions,
         'partition lists must be sorted',
       );
-      for (const number of numbers) {
-        assert.ok(!owners.has(`${topicId}-${number}`), `${topicId}-${number} must have only one owner`);
-        owners.set(`${topicId}-${number}`, memberId);
+      for (const partition of partitions) {
+        assert.ok(!owners.has(`${topicId}-${partition}`), `${topicId}-${partition} must have only one owner`);
+        owners.set(`${topicId}-${partition}`, memberId);
       }
     }
   }
@@ -77,16 +79,16 @@ function checkComplete(group: Group, targets: ReadonlyMap<string, Partitions>): 
 
 function loadOf(target: Partitions | undefined): number {
   let load = 0;
-  for (const numbers of target?.values() ?? []) load += numbers.length;
+  for (const partitions of target?.values() ?? []) load += partitions.length;
   return load;
 }
 
-function moved(before: ReadonlyMap<string, Partitions>, after: ReadonlyMap<string, Partitions>): number {
+function countMoves(before: ReadonlyMap<string, Partitions>, after: ReadonlyMap<string, Partitions>): number {
   let count = 0;
   for (const [memberId, target] of after) {
-    for (const [topicId, numbers] of target) {
-      const had = before.get(memberId)?.get(topicId) ?? [];
-      count += numbers.filter((number) => !had.includes(number)).length;
+    for (const [topicId, partitions] of target) {
+      const previous = before.get(memberId)?.get(topicId) ?? [];
+      count += partitions.filter((partition) => !previous.includes(partition)).length;
     }
   }
   return count;
@@ -110,7 +112,7 @@ const heterogeneous: fc.Arbitrary<Group> = fc
   }));
 
 /** Assigns a sequence of groups, each starting from the previous assignment. */
-function play(assign: (spec: GroupSpec) => Targets, groups: readonly Group[]): void {
+function checkHistory(assign: (spec: GroupSpec) => Targets, groups: readonly Group[]): void {
   let before: ReadonlyMap<string, Partitions> = new Map();
   for (const group of groups) {
     const after = assign(specOf(group, before));
@@ -127,7 +129,7 @@ function play(assign: (spec: GroupSpec) => Targets, groups: readonly Group[]): v
 test('uniform assigns every partition to exactly one subscriber', () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
   fc.assert(
-    fc.property(history, (groups) => play(assignUniform, groups)),
+    fc.property(history, (groups) => checkHistory(assignUniform, groups)),
     { numRuns: rounds(400) },
   );
 });
@@ -135,7 +137,7 @@ test('uniform assigns every partition to exactly one subscriber', () => {
 test('range assigns every partition to exactly one subscriber', () => {
   const history = fc.array(fc.oneof(homogeneous, heterogeneous), { minLength: 1, maxLength: 6 });
   fc.assert(
-    fc.property(history, (groups) => play(assignRange, groups)),
+    fc.property(history, (groups) => checkHistory(assignRange, groups)),
     { numRuns: rounds(400) },
   );
 });
@@ -150,7 +152,7 @@ test('with identical subscriptions, uniform keeps loads within one of each other
         const loads = [...group.subscriptions.keys()].map((memberId) => loadOf(after.get(memberId)));
         assert.ok(Math.max(...loads) - Math.min(...loads) <= 1, `loads ${loads.join()}`);
         assert.equal(
-          moved(after, assignUniform(specOf(group, after))),
+          countMoves(after, assignUniform(specOf(group, after))),
           0,
           'reassigning an unchanged group must move nothing',
         );
@@ -179,9 +181,9 @@ test('uniform moves only the partitions of a leaving member, or the share of a j
   };
   const first = assignUniform(specOf(three, new Map()));
   const second = assignUniform(specOf(two, first));
-  assert.equal(moved(first, second), 3);
+  assert.equal(countMoves(first, second), 3);
   const third = assignUniform(specOf(three, second));
-  assert.equal(moved(second, third), 3);
+  assert.equal(countMoves(second, third), 3);
 });
 
 test('uniform balances members with different subscriptions', () => {

@@ -1,6 +1,6 @@
 import { assert } from '../../../../base/assert.ts';
 
-const NOBODY = -1;
+const NO_MEMBER = -1;
 
 /**
  * Picks the least and most loaded members as partitions move between them, without re-sorting. Members are
@@ -11,17 +11,17 @@ export class Balancer {
   readonly #loads: Int32Array;
   #members: number[] = [];
   /** Exclusive end of the range of least loaded members. */
-  #leastEnd = 0;
-  #leastLoad = -1;
-  #nextLeast = 0;
+  #leastLoadedEnd = 0;
+  #minLoad = -1;
+  #nextLeastLoadedIndex = 0;
   /**
    * The most loaded members are in `[#mostLoadedStart, #mostLoadedEnd)`. Members after that range have no
    * partition to give up.
    */
-  #mostStart = 0;
-  #mostEnd = 0;
-  #mostLoad = 1;
-  #nextMost = -1;
+  #mostLoadedStart = 0;
+  #mostLoadedEnd = 0;
+  #maxLoad = 1;
+  #nextMostLoadedIndex = -1;
 
   /** @param loads partition count per member, which the caller keeps up to date */
   constructor(loads: Int32Array) {
@@ -32,58 +32,62 @@ export class Balancer {
    * Resets the balancer to a non-empty set of members. Returns the difference between the highest and lowest
    * load.
    */
-  begin(members: readonly number[]): number {
+  reset(members: readonly number[]): number {
     assert(members.length > 0, 'balancer needs at least one member');
     this.#members = [...members].sort((a, b) => this.#load(a) - this.#load(b) || a - b);
     const count = this.#members.length;
-    const least = this.#loadAt(0);
-    const most = this.#loadAt(count - 1);
-    this.#leastEnd = 0;
-    this.#leastLoad = least - 1;
-    this.#nextLeast = 0;
-    this.#mostStart = count;
-    this.#mostEnd = count;
-    this.#mostLoad = most + 1;
-    this.#nextMost = count - 1;
-    return most - least;
+    const minLoad = this.#loadAt(0);
+    const maxLoad = this.#loadAt(count - 1);
+    this.#leastLoadedEnd = 0;
+    this.#minLoad = minLoad - 1;
+    this.#nextLeastLoadedIndex = 0;
+    this.#mostLoadedStart = count;
+    this.#mostLoadedEnd = count;
+    this.#maxLoad = maxLoad + 1;
+    this.#nextMostLoadedIndex = count - 1;
+    return maxLoad - minLoad;
   }
 
   /** Returns the member that should receive the next partition. */
   nextLeastLoaded(): number {
-    if (this.#nextLeast >= this.#leastEnd) {
-      this.#leastLoad++;
-      while (this.#leastEnd < this.#members.length && this.#loadAt(this.#leastEnd) === this.#leastLoad) {
-        this.#leastEnd++;
+    if (this.#nextLeastLoadedIndex >= this.#leastLoadedEnd) {
+      this.#minLoad++;
+      while (
+        this.#leastLoadedEnd < this.#members.length &&
+        this.#loadAt(this.#leastLoadedEnd) === this.#minLoad
+      ) {
+        this.#leastLoadedEnd++;
       }
-      this.#nextLeast = 0;
+      this.#nextLeastLoadedIndex = 0;
     }
-    return this.#members[this.#nextLeast++] as number;
+    return this.#members[this.#nextLeastLoadedIndex++] as number;
   }
 
   /** Returns the member that should give up the next partition, or -1 if there is none. */
   nextMostLoaded(): number {
-    if (this.#nextMost < this.#mostStart) {
-      const isUsedUp = this.#mostEnd <= this.#mostStart && this.#mostStart > 0;
-      this.#mostLoad = isUsedUp ? this.#loadAt(this.#mostStart - 1) : this.#mostLoad - 1;
-      while (this.#mostStart > 0 && this.#loadAt(this.#mostStart - 1) === this.#mostLoad) this.#mostStart--;
-      this.#nextMost = this.#mostEnd - 1;
+    if (this.#nextMostLoadedIndex < this.#mostLoadedStart) {
+      const isRangeEmpty = this.#mostLoadedEnd <= this.#mostLoadedStart && this.#mostLoadedStart > 0;
+      this.#maxLoad = isRangeEmpty ? this.#loadAt(this.#mostLoadedStart - 1) : this.#maxLoad - 1;
+      while (this.#mostLoadedStart > 0 && this.#loadAt(this.#mostLoadedStart - 1) === this.#maxLoad)
+        this.#mostLoadedStart--;
+      this.#nextMostLoadedIndex = this.#mostLoadedEnd - 1;
     }
-    return this.#nextMost < 0 ? NOBODY : (this.#members[this.#nextMost--] as number);
+    return this.#nextMostLoadedIndex < 0 ? NO_MEMBER : (this.#members[this.#nextMostLoadedIndex--] as number);
   }
 
   /** Excludes the member last returned by `nextMostLoaded` because it has no partition to give up. */
   excludeMostLoaded(): void {
-    const at = this.#nextMost + 1;
-    const last = this.#mostEnd - 1;
-    const member = this.#members[at] as number;
-    this.#members[at] = this.#members[last] as number;
+    const index = this.#nextMostLoadedIndex + 1;
+    const last = this.#mostLoadedEnd - 1;
+    const member = this.#members[index] as number;
+    this.#members[index] = this.#members[last] as number;
     this.#members[last] = member;
-    this.#mostEnd--;
+    this.#mostLoadedEnd--;
   }
 
   /** True if the highest and the lowest load differ by at most one. */
   get isBalanced(): boolean {
-    return this.#mostLoad - this.#leastLoad <= 1;
+    return this.#maxLoad - this.#minLoad <= 1;
   }
 
   #load(member: number): number {

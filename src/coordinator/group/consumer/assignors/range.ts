@@ -2,13 +2,13 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../partitions.ts';
 import type { GroupSpec, MemberSpec } from './assignor.ts';
-import type { Pace } from './pace.ts';
+import type { WorkBudget } from './pace.ts';
 
 /** Assignment progress for one topic. */
 interface Range {
   readonly partitionCount: number;
   quota: number;
-  extras: number;
+  extraPartitions: number;
   next: number;
 }
 
@@ -18,12 +18,12 @@ interface Range {
  * instance id, followed by dynamic members ordered by member id. As a result, topics with equal partition
  * counts are co-partitioned and static members keep their partitions.
  */
-export function* assignRange(spec: GroupSpec, pace: Pace): Steps<ReadonlyMap<string, Partitions>> {
+export function* assignRange(spec: GroupSpec, budget: WorkBudget): Steps<ReadonlyMap<string, Partitions>> {
   const members = [...spec.members].sort(byInstanceThenMember);
   const subscribers = new Map<Uuid, number>();
   for (const { topicIds } of members) {
     for (const topicId of topicIds) subscribers.set(topicId, (subscribers.get(topicId) ?? 0) + 1);
-    if (pace.isOver(topicIds.size)) yield;
+    if (budget.shouldYield(topicIds.size)) yield;
   }
   const ranges = new Map<Uuid, Range>();
   for (const [topicId, count] of subscribers) {
@@ -31,26 +31,26 @@ export function* assignRange(spec: GroupSpec, pace: Pace): Steps<ReadonlyMap<str
     ranges.set(topicId, {
       partitionCount,
       quota: Math.floor(partitionCount / count),
-      extras: partitionCount % count,
+      extraPartitions: partitionCount % count,
       next: 0,
     });
   }
   const targets = new Map<string, Partitions>();
   for (const member of members) {
-    const target = cut(member, ranges);
+    const target = takeRanges(member, ranges);
     targets.set(member.memberId, target);
-    if (pace.isOver(member.topicIds.size + partitionCountOf(target))) yield;
+    if (budget.shouldYield(member.topicIds.size + partitionCountOf(target))) yield;
   }
   return targets;
 }
 
-function cut({ topicIds }: MemberSpec, ranges: ReadonlyMap<Uuid, Range>): Partitions {
+function takeRanges({ topicIds }: MemberSpec, ranges: ReadonlyMap<Uuid, Range>): Partitions {
   const assignment = new Map<Uuid, readonly number[]>();
   for (const topicId of topicIds) {
     const range = ranges.get(topicId) as Range;
     const start = range.next;
-    const length = range.quota + (range.extras > 0 ? 1 : 0);
-    if (range.extras > 0) range.extras--;
+    const length = range.quota + (range.extraPartitions > 0 ? 1 : 0);
+    if (range.extraPartitions > 0) range.extraPartitions--;
     range.next = Math.min(start + length, range.partitionCount);
     if (range.next > start) {
       assignment.set(

@@ -4,11 +4,11 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../partitions.ts';
 import type { GroupSpec } from './assignor.ts';
 import { Balancer } from './balancer.ts';
-import type { Pace } from './pace.ts';
+import type { WorkBudget } from './pace.ts';
 
 /** Maximum number of balancing passes over all topics. */
 const MAX_ROUNDS = 16;
-const NOBODY = -1;
+const NO_MEMBER = -1;
 
 /** Assignment state of one topic. */
 interface Topic {
@@ -27,76 +27,76 @@ interface Topic {
  */
 export function* assignUniformHeterogeneous(
   spec: GroupSpec,
-  pace: Pace,
+  budget: WorkBudget,
 ): Steps<ReadonlyMap<string, Partitions>> {
-  const topics = yield* topicsOf(spec, pace);
+  const topics = yield* sortedTopics(spec, budget);
   if (topics.length === 0) return new Map();
   const loads = new Int32Array(spec.members.length);
-  yield* keepSubscribed(spec, { topics, loads }, pace);
+  yield* retainSubscribedPartitions(spec, { topics, loads }, budget);
   const balancer = new Balancer(loads);
   for (const topic of topics) {
-    const free: number[] = [];
+    const unassigned: number[] = [];
     topic.owners.forEach((owner, partition) => {
-      if (owner === NOBODY) free.push(partition);
+      if (owner === NO_MEMBER) unassigned.push(partition);
     });
-    if (free.length === 0) continue;
-    balancer.begin(topic.subscribers);
-    for (const partition of free) give(topic, partition, balancer.nextLeastLoaded(), loads);
-    if (pace.isOver(workOf(topic))) yield;
+    if (unassigned.length === 0) continue;
+    balancer.reset(topic.subscribers);
+    for (const partition of unassigned) assignPartition(topic, partition, balancer.nextLeastLoaded(), loads);
+    if (budget.shouldYield(workUnits(topic))) yield;
   }
   const shared = topics.filter(({ subscribers }) => subscribers.length > 1);
-  yield* balance(shared, { balancer, loads }, pace);
-  return yield* targetsOf(spec, topics, pace);
+  yield* balance(shared, { balancer, loads }, budget);
+  return yield* buildTargets(spec, topics, budget);
 }
 
 /** Returns the subscribed topics in descending order of partitions per subscriber. */
-function* topicsOf(spec: GroupSpec, pace: Pace): Steps<Topic[]> {
+function* sortedTopics(spec: GroupSpec, budget: WorkBudget): Steps<Topic[]> {
   const topics = new Map<Uuid, Topic>();
   for (const [index, { topicIds }] of spec.members.entries()) {
     for (const topicId of topicIds) {
       let topic = topics.get(topicId);
       if (topic === undefined) {
-        const owners = new Int32Array(spec.partitionCount(topicId)).fill(NOBODY);
+        const owners = new Int32Array(spec.partitionCount(topicId)).fill(NO_MEMBER);
         topics.set(topicId, (topic = { topicId, owners, subscribers: [] }));
       }
       topic.subscribers.push(index);
     }
-    if (pace.isOver(1 + topicIds.size)) yield;
+    if (budget.shouldYield(1 + topicIds.size)) yield;
   }
   return [...topics.values()].sort((a, b) => {
-    const share = b.owners.length / b.subscribers.length - a.owners.length / a.subscribers.length;
-    if (share !== 0) return share;
+    const difference = b.owners.length / b.subscribers.length - a.owners.length / a.subscribers.length;
+    if (difference !== 0) return difference;
     if (a.subscribers.length !== b.subscribers.length) return a.subscribers.length - b.subscribers.length;
     return a.topicId < b.topicId ? -1 : 1;
   });
 }
 
 /** Work units of one pass over a topic. */
-function workOf({ owners, subscribers }: Topic): number {
+function workUnits({ owners, subscribers }: Topic): number {
   return owners.length + subscribers.length;
 }
 
-function* keepSubscribed(
+function* retainSubscribedPartitions(
   spec: GroupSpec,
   { topics, loads }: { readonly topics: readonly Topic[]; readonly loads: Int32Array },
-  pace: Pace,
+  budget: WorkBudget,
 ): Steps<void> {
   const byId = new Map(topics.map((topic) => [topic.topicId, topic]));
   for (const [index, { assignment, topicIds }] of spec.members.entries()) {
-    for (const [topicId, numbers] of assignment) {
+    for (const [topicId, partitions] of assignment) {
       const topic = topicIds.has(topicId) ? byId.get(topicId) : undefined;
       if (topic === undefined) continue;
-      for (const partition of numbers) {
-        if (partition < topic.owners.length) give(topic, partition, index, loads);
+      for (const partition of partitions) {
+        if (partition < topic.owners.length) assignPartition(topic, partition, index, loads);
       }
     }
-    if (pace.isOver(1 + partitionCountOf(assignment))) yield;
+    if (budget.shouldYield(1 + partitionCountOf(assignment))) yield;
   }
 }
 
-function give({ owners }: Topic, partition: number, member: number, loads: Int32Array): void {
+function assignPartition({ owners }: Topic, partition: number, member: number, loads: Int32Array): void {
   const owner = owners[partition] as number;
-  if (owner !== NOBODY) loads[owner] = (loads[owner] as number) - 1;
+  if (owner !== NO_MEMBER) loads[owner] = (loads[owner] as number) - 1;
   owners[partition] = member;
   loads[member] = (loads[member] as number) + 1;
 }
@@ -105,21 +105,21 @@ function give({ owners }: Topic, partition: number, member: number, loads: Int32
 function* balance(
   topics: readonly Topic[],
   { balancer, loads }: { readonly balancer: Balancer; readonly loads: Int32Array },
-  pace: Pace,
+  budget: WorkBudget,
 ): Steps<void> {
   let lastMoved = -1;
   for (let round = 0; round < MAX_ROUNDS; round++) {
     for (const [index, topic] of topics.entries()) {
       if (index === lastMoved) return;
       if (balanceTopic(topic, balancer, loads) > 0 || lastMoved === -1) lastMoved = index;
-      if (pace.isOver(workOf(topic))) yield;
+      if (budget.shouldYield(workUnits(topic))) yield;
     }
   }
 }
 
 /** Moves partitions of a topic from its most to its least loaded subscribers; returns how many moved. */
 function balanceTopic(topic: Topic, balancer: Balancer, loads: Int32Array): number {
-  if (balancer.begin(topic.subscribers) <= 1) return 0;
+  if (balancer.reset(topic.subscribers) <= 1) return 0;
   const owned = new Map<number, number[]>();
   topic.owners.forEach((owner, partition) => {
     const partitions = owned.get(owner);
@@ -128,37 +128,37 @@ function balanceTopic(topic: Topic, balancer: Balancer, loads: Int32Array): numb
   });
   let moved = 0;
   while (!balancer.isBalanced) {
-    let most = balancer.nextMostLoaded();
-    while (most !== NOBODY && (owned.get(most)?.length ?? 0) === 0) {
+    let mostLoaded = balancer.nextMostLoaded();
+    while (mostLoaded !== NO_MEMBER && (owned.get(mostLoaded)?.length ?? 0) === 0) {
       // This member's load comes entirely from other topics.
       balancer.excludeMostLoaded();
-      most = balancer.nextMostLoaded();
+      mostLoaded = balancer.nextMostLoaded();
     }
-    const partition = owned.get(most)?.pop();
+    const partition = owned.get(mostLoaded)?.pop();
     if (partition === undefined) break;
-    const least = balancer.nextLeastLoaded();
+    const leastLoaded = balancer.nextLeastLoaded();
     if (balancer.isBalanced) break;
-    give(topic, partition, least, loads);
+    assignPartition(topic, partition, leastLoaded, loads);
     moved++;
   }
   return moved;
 }
 
-function* targetsOf(
+function* buildTargets(
   spec: GroupSpec,
   topics: readonly Topic[],
-  pace: Pace,
+  budget: WorkBudget,
 ): Steps<ReadonlyMap<string, Partitions>> {
   const targets = spec.members.map(() => new Map<Uuid, number[]>());
   for (const { topicId, owners } of topics) {
     owners.forEach((owner, partition) => {
       const target = targets[owner];
       assert(target !== undefined, 'every partition of a subscribed topic must have an owner');
-      const numbers = target.get(topicId);
-      if (numbers === undefined) target.set(topicId, [partition]);
-      else numbers.push(partition);
+      const partitions = target.get(topicId);
+      if (partitions === undefined) target.set(topicId, [partition]);
+      else partitions.push(partition);
     });
-    if (pace.isOver(1 + owners.length)) yield;
+    if (budget.shouldYield(1 + owners.length)) yield;
   }
   return new Map(spec.members.map(({ memberId }, index) => [memberId, targets[index] as Partitions]));
 }

@@ -3,16 +3,16 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupSpec, MemberSpec } from './assignor.ts';
-import type { Pace } from './pace.ts';
+import type { WorkBudget } from './pace.ts';
 
 /** Partitions without an owner, in the order in which they are assigned. */
-interface Free {
+interface UnassignedPartitions {
   readonly topicIds: Uuid[];
-  readonly numbers: number[];
+  readonly partitions: number[];
 }
 
 /** A member that has fewer partitions than its quota. */
-interface Unfilled {
+interface UnfilledMember {
   readonly memberId: string;
   readonly quota: number;
 }
@@ -25,7 +25,7 @@ interface Unfilled {
  */
 export function* assignUniformHomogeneous(
   spec: GroupSpec,
-  pace: Pace,
+  budget: WorkBudget,
 ): Steps<ReadonlyMap<string, Partitions>> {
   const partitionCounts = new Map<Uuid, number>();
   let total = 0;
@@ -35,112 +35,124 @@ export function* assignUniformHomogeneous(
     total += count;
   }
   if (partitionCounts.size === 0) return new Map();
-  const free = yield* findFree(spec, partitionCounts, pace);
+  const unassigned = yield* findUnassigned(spec, partitionCounts, budget);
   const memberCount = spec.members.length;
   const minimum = Math.floor(total / memberCount);
-  let extras = total % memberCount;
+  let extraPartitions = total % memberCount;
   const targets = new Map<string, Partitions>();
-  const unfilled: Unfilled[] = [];
+  const unfilled: UnfilledMember[] = [];
   for (const [index, member] of spec.members.entries()) {
-    let hasExtra = extras > 0;
-    const kept = keep(member, { partitionCounts, quota: minimum + (hasExtra ? 1 : 0), free });
+    let hasExtra = extraPartitions > 0;
+    const kept = retainUpToQuota(member, {
+      partitionCounts,
+      quota: minimum + (hasExtra ? 1 : 0),
+      unassigned,
+    });
     let { quota } = kept;
     // The member does not need the extra partition, and enough members follow that can take it.
-    if (quota > 0 && hasExtra && memberCount - index > extras) {
+    if (quota > 0 && hasExtra && memberCount - index > extraPartitions) {
       quota--;
       hasExtra = false;
     }
     if (quota > 0) unfilled.push({ memberId: member.memberId, quota });
-    if (hasExtra) extras--;
+    if (hasExtra) extraPartitions--;
     targets.set(member.memberId, kept.assignment);
-    if (pace.isOver(1 + member.assignment.size)) yield;
+    if (budget.shouldYield(1 + member.assignment.size)) yield;
   }
-  let at = 0;
+  let position = 0;
   for (const { memberId, quota } of unfilled) {
-    const before = targets.get(memberId);
-    assert(before !== undefined, 'unfilled member must have a target assignment');
-    targets.set(memberId, filled(before, free, { start: at, end: at + quota }));
-    at += quota;
-    if (pace.isOver(1 + before.size + quota)) yield;
+    const previous = targets.get(memberId);
+    assert(previous !== undefined, 'unfilled member must have a target assignment');
+    targets.set(
+      memberId,
+      withAddedPartitions(previous, unassigned, { start: position, end: position + quota }),
+    );
+    position += quota;
+    if (budget.shouldYield(1 + previous.size + quota)) yield;
   }
-  assert(at >= free.numbers.length, 'all partitions must be assigned');
+  assert(position >= unassigned.partitions.length, 'all partitions must be assigned');
   return targets;
 }
 
-function* findFree(spec: GroupSpec, partitionCounts: ReadonlyMap<Uuid, number>, pace: Pace): Steps<Free> {
+function* findUnassigned(
+  spec: GroupSpec,
+  partitionCounts: ReadonlyMap<Uuid, number>,
+  budget: WorkBudget,
+): Steps<UnassignedPartitions> {
   const assigned = new Map<Uuid, Uint8Array>();
   for (const [topicId, count] of partitionCounts) assigned.set(topicId, new Uint8Array(count));
   for (const { assignment } of spec.members) {
-    for (const [topicId, numbers] of assignment) {
+    for (const [topicId, partitions] of assignment) {
       const flags = assigned.get(topicId);
-      if (flags !== undefined) for (const number of numbers) flags[number] = 1;
+      if (flags !== undefined) for (const partition of partitions) flags[partition] = 1;
     }
-    if (pace.isOver(1 + assignment.size)) yield;
+    if (budget.shouldYield(1 + assignment.size)) yield;
   }
-  const free: Free = { topicIds: [], numbers: [] };
+  const unassigned: UnassignedPartitions = { topicIds: [], partitions: [] };
   for (const [topicId, flags] of assigned) {
-    for (let at = flags.indexOf(0); at !== -1; at = flags.indexOf(0, at + 1)) {
-      free.topicIds.push(topicId);
-      free.numbers.push(at);
+    for (let position = flags.indexOf(0); position !== -1; position = flags.indexOf(0, position + 1)) {
+      unassigned.topicIds.push(topicId);
+      unassigned.partitions.push(position);
     }
-    if (pace.isOver(1 + (flags.length >> 4))) yield;
+    if (budget.shouldYield(1 + (flags.length >> 4))) yield;
   }
-  return free;
+  return unassigned;
 }
 
 /**
  * Returns the part of a member's previous target that fits the quota, and the unused quota. Excess partitions
  * are added to `unassigned`. An unchanged assignment reuses its map, which avoids an allocation per member.
  */
-function keep(
+function retainUpToQuota(
   { assignment }: MemberSpec,
   bounds: {
     readonly partitionCounts: ReadonlyMap<Uuid, number>;
     readonly quota: number;
-    readonly free: Free;
+    readonly unassigned: UnassignedPartitions;
   },
 ): { readonly assignment: Partitions; readonly quota: number } {
-  const { partitionCounts, free } = bounds;
-  let left = bounds.quota;
+  const { partitionCounts, unassigned } = bounds;
+  let remainingQuota = bounds.quota;
   let changed: Map<Uuid, readonly number[]> | null = null;
-  for (const [topicId, all] of assignment) {
+  for (const [topicId, owned] of assignment) {
     const partitionCount = partitionCounts.get(topicId) ?? 0;
     // The log may name partitions that do not exist; they are ignored.
-    const there = (all.at(-1) ?? 0) < partitionCount ? all : all.filter((each) => each < partitionCount);
-    const mine = there.length <= left ? there : there.slice(0, left);
-    left -= mine.length;
-    if (mine === all) continue;
-    for (let i = mine.length; i < there.length; i++) {
-      free.topicIds.push(topicId);
-      free.numbers.push(there[i] as number);
+    const existing =
+      (owned.at(-1) ?? 0) < partitionCount ? owned : owned.filter((partition) => partition < partitionCount);
+    const retained = existing.length <= remainingQuota ? existing : existing.slice(0, remainingQuota);
+    remainingQuota -= retained.length;
+    if (retained === owned) continue;
+    for (let i = retained.length; i < existing.length; i++) {
+      unassigned.topicIds.push(topicId);
+      unassigned.partitions.push(existing[i] as number);
     }
     changed ??= new Map(assignment);
-    if (mine.length > 0) changed.set(topicId, mine);
+    if (retained.length > 0) changed.set(topicId, retained);
     else changed.delete(topicId);
   }
-  return { assignment: changed ?? assignment, quota: left };
+  return { assignment: changed ?? assignment, quota: remainingQuota };
 }
 
 /** Returns `previous` plus the unassigned partitions in `[start, end)`. */
-function filled(
-  before: Partitions,
-  free: Free,
+function withAddedPartitions(
+  previous: Partitions,
+  unassigned: UnassignedPartitions,
   { start, end }: { readonly start: number; readonly end: number },
 ): Partitions {
   const added = new Map<Uuid, number[]>();
-  for (let at = start; at < end && at < free.numbers.length; at++) {
-    const topicId = free.topicIds[at] as Uuid;
-    const numbers = added.get(topicId);
-    if (numbers === undefined) added.set(topicId, [free.numbers[at] as number]);
-    else numbers.push(free.numbers[at] as number);
+  for (let position = start; position < end && position < unassigned.partitions.length; position++) {
+    const topicId = unassigned.topicIds[position] as Uuid;
+    const partitions = added.get(topicId);
+    if (partitions === undefined) added.set(topicId, [unassigned.partitions[position] as number]);
+    else partitions.push(unassigned.partitions[position] as number);
   }
-  const target = new Map(before);
-  for (const [topicId, numbers] of added) {
+  const target = new Map(previous);
+  for (const [topicId, partitions] of added) {
     const kept = target.get(topicId);
-    const all = kept === undefined ? numbers : [...kept, ...numbers];
+    const merged = kept === undefined ? partitions : [...kept, ...partitions];
     target.set(
       topicId,
-      all.sort((a, b) => a - b),
+      merged.sort((a, b) => a - b),
     );
   }
   return target;

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../../base/steps.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupSpec } from './assignor.ts';
-import type { Pace } from './pace.ts';
+import type { WorkBudget } from './pace.ts';
 import { assignUniformHeterogeneous } from './uniform-heterogeneous.ts';
 import { assignUniformHomogeneous } from './uniform-homogeneous.ts';
 
@@ -9,9 +9,9 @@ import { assignUniformHomogeneous } from './uniform-homogeneous.ts';
  * The `uniform` assignor: balances the number of partitions for each member and moves as few as possible.
  * Racks are ignored, as in Kafka 4.2.
  */
-export function* assignUniform(spec: GroupSpec, pace: Pace): Steps<ReadonlyMap<string, Partitions>> {
+export function* assignUniform(spec: GroupSpec, budget: WorkBudget): Steps<ReadonlyMap<string, Partitions>> {
   if (spec.members.length === 0) return new Map();
   return yield* spec.isHomogeneous
-    ? assignUniformHomogeneous(spec, pace)
-    : assignUniformHeterogeneous(spec, pace);
+    ? assignUniformHomogeneous(spec, budget)
+    : assignUniformHeterogeneous(spec, budget);
 }
