@@ -12,7 +12,7 @@ RUN npm install --global --ignore-scripts /tmp/odradek.tgz && rm /tmp/odradek.tg
 RUN mkdir --parents /var/lib/odradek && chown node:node /var/lib/odradek
 USER node
 WORKDIR /var/lib/odradek
-# Selects the defaults in src/config/container.ts. ENV KAFKA_... lines would override a mounted configuration file.
+# Selects the defaults in src/config/sources/container-profile.ts. ENV KAFKA_... lines would override a mounted configuration file.
 ENV ODRADEK_PROFILE=container
 EXPOSE 9092
 VOLUME /var/lib/odradek

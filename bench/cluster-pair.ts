@@ -1,13 +1,13 @@
 /** Runs a three-node Odradek cluster and a three-node Apache Kafka cluster side by side. */
-import { Admin, type NewTopic } from '../src/client/admin.ts';
+import { Admin, type NewTopic } from '../src/client/admin/admin.ts';
 import type { ClientPorts } from '../src/client/cluster.ts';
 import type { ClusterNode } from '../test/harness/cluster/cluster-node.ts';
 import { leaderOf } from '../test/harness/cluster/elections.ts';
 import { NodeCluster } from '../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../test/harness/cluster/node-program.ts';
-import { PRODUCTION_JVM_FLAGS } from '../test/harness/kafka-broker.ts';
-import { KafkaTools } from '../test/harness/kafka-tools.ts';
-import { realPorts } from '../test/harness/own-client.ts';
+import { PRODUCTION_JVM_FLAGS } from '../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../test/harness/brokers/kafka-tools.ts';
+import { realPorts } from '../test/harness/clients/real-ports.ts';
 import { eventually } from '../test/harness/wait.ts';
 import { cpuSeconds } from './harness.ts';
 

@@ -7,7 +7,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildCommit } from '../tools/built-commit.ts';
+import { buildCommit } from '../tools/build-commit.ts';
 
 const flags = process.argv.slice(2).filter((argument) => argument.startsWith('--'));
 const positionals = process.argv.slice(2).filter((argument) => !argument.startsWith('--'));
@@ -18,7 +18,7 @@ if (folder !== null) process.env.ODRADEK_BENCH_PROFILE = folder;
 const rounds = flags.map((flag) => /^--turns=([1-9]\d*)$/.exec(flag)?.[1]).find((text) => text !== undefined);
 if (rounds !== undefined) process.env.ODRADEK_BENCH_TURNS = rounds;
 
-const { BENCHES } = await import('./benches.ts');
+const { BENCHES } = await import('./benchmarks.ts');
 const { withCpusAwake } = await import('./harness.ts');
 const { environmentLine, formatTable, writeTables } = await import('./report.ts');
 

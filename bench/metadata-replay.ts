@@ -16,13 +16,13 @@ import { nullLogger } from '../src/base/logger.ts';
 import { Random } from '../src/base/random.ts';
 import { randomUuid, type Uuid } from '../src/base/uuid.ts';
 import { Broker } from '../src/node/broker.ts';
-import { readSnapshot, encodeSnapshotBatches } from '../src/quorum/snapshot-format.ts';
+import { readSnapshot, encodeSnapshotBatches } from '../src/quorum/snapshots/snapshot-format.ts';
 import { bootstrapRecords } from '../src/controller/activation.ts';
-import { ConfigRules } from '../src/controller/config-rules.ts';
+import { ConfigRules } from '../src/controller/configs/config-rules.ts';
 import { Controller } from '../src/controller/controller.ts';
-import { developmentConfig } from '../src/config/development.ts';
+import { developmentConfig } from '../src/config/sources/development-profile.ts';
 import { createPorts } from '../src/io/node/ports.ts';
-import { formatMetaProperties } from '../src/log/meta-properties.ts';
+import { formatMetaProperties } from '../src/log/directory/meta-properties.ts';
 import { runSteps, type Steps } from '../src/base/steps.ts';
 import { type MetadataRecord, metadataRecord } from '../src/metadata/metadata-record.ts';
 

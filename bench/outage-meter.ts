@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import type { KafkaTools } from '../test/harness/kafka-tools.ts';
+import type { KafkaTools } from '../test/harness/brokers/kafka-tools.ts';
 import { eventually } from '../test/harness/wait.ts';
 import { ROOT } from './harness.ts';
 

@@ -1,5 +1,5 @@
 /** Creates benchmark topics with the built-in client and fills them with the load generator. */
-import { Admin } from '../src/client/admin.ts';
+import { Admin } from '../src/client/admin/admin.ts';
 import { createPorts } from '../src/io/node/ports.ts';
 import type { Uuid } from '../src/base/uuid.ts';
 import { runLoad, type Server } from './harness.ts';

@@ -1,6 +1,6 @@
 // Lists a directory synchronously, or a directory and its immediate subdirectories on a worker thread. The
 // result is a single string, because creating a JS value per name and number costs more than the system
-// calls. It is parsed by src/io/node/addon/directory-text.ts.
+// calls. It is parsed by src/io/node/addon/directory-listing.ts.
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@ import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import { REPLICATION_SCENARIO } from './replication/replication-scenario.ts';
-import { type AnyScenarioName, simulate } from './run.ts';
-import { SCENARIOS } from './scenario.ts';
+import { type AnyScenarioName, simulate } from './runner/simulate.ts';
+import { SCENARIOS } from './broker/scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /** Scenarios that each inject a subset of the faults in `everything` or `groups-everything`. */

@@ -5,11 +5,11 @@ import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { AVAILABILITY_SCENARIO } from './availability/availability-scenario.ts';
 import { DEFAULT_TIMEOUTS_SCENARIO } from './availability/default-timeouts-scenario.ts';
-import { crashTasks, countOperations, type Shard } from './exhaustive.ts';
+import { crashTasks, countOperations, type Shard } from './runner/exhaustive.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
 import { runTasks } from './cli/jobs.ts';
-import { formatReport, type RunReport, toReport, type Task } from './report.ts';
-import { type AnyScenarioName, simulate } from './run.ts';
+import { formatReport, type RunReport, toReport, type Task } from './runner/report.ts';
+import { type AnyScenarioName, simulate } from './runner/simulate.ts';
 import { GROUP_SCENARIOS } from './groups/group-scenario.ts';
 import {
   CORRUPTION_SCENARIO,
@@ -18,8 +18,8 @@ import {
   REPLICATION_FACTOR,
   REPLICATION_SCENARIO,
 } from './replication/replication-scenario.ts';
-import { REPLICATED_SCENARIOS } from './replication/replicated-scenarios.ts';
-import { SCENARIOS, type ScenarioName } from './scenario.ts';
+import { REPLICATED_SCENARIOS } from './replication/scenario-catalog.ts';
+import { SCENARIOS, type ScenarioName } from './broker/scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm run sim:raft -- --help)

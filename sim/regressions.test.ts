@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { type SimulationOptions, simulate } from './run.ts';
+import { type SimulationOptions, simulate } from './runner/simulate.ts';
 import { CLUSTER_SCENARIOS } from './cluster/cluster-scenario.ts';
-import { SCENARIOS } from './scenario.ts';
+import { SCENARIOS } from './broker/scenario.ts';
 import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 
 /** Seeds that exposed bugs for which there is no mutant. */

@@ -7,7 +7,7 @@
  */
 export { BrokerError } from './base/broker-error.ts';
 export type { Logger } from './base/logger.ts';
-export type { LoggerLike } from './embedded/any-logger.ts';
+export type { LoggerLike } from './embedded/logger-adapter.ts';
 export { Broker } from './embedded/broker.ts';
 export type { Cluster, ClusterOptions } from './embedded/cluster.ts';
 export type { ClusterNode } from './embedded/cluster-node.ts';

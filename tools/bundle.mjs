@@ -150,7 +150,7 @@ export async function bundle({ root, release = false, addons = [], log = () => {
   writeLicenses(root, dist, built);
   const program = createHash('sha256').update(readFileSync(join(dist, 'program.js')));
   await build({
-    entryPoints: [join(root, 'src/io/node/launcher.ts')],
+    entryPoints: [join(root, 'src/io/process/launcher.ts')],
     outfile: join(dist, 'odradek.mjs'),
     format: 'esm',
     target: 'es2020',

@@ -9,7 +9,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { kafkaBrokerConfigs } from '../src/config/broker-configs.ts';
+import { kafkaBrokerConfigs } from '../src/config/tables/broker.ts';
 import type { ConfigDefinition } from '../src/config/definition.ts';
 import { clientMetricsConfigs } from '../src/config/tables/client-metrics.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../src/config/tables/client-quota.ts';

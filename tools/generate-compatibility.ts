@@ -7,8 +7,8 @@ import { nullLogger } from '../src/base/logger.ts';
 import { Random } from '../src/base/random.ts';
 import { Broker } from '../src/node/broker.ts';
 import { API_VERSIONS } from '../src/client/apis.ts';
-import { Connection } from '../src/client/connection.ts';
-import { developmentConfig } from '../src/config/development.ts';
+import { Connection } from '../src/client/connection/connection.ts';
+import { developmentConfig } from '../src/config/sources/development-profile.ts';
 import { API_KEYS, type ApiDescription } from '../src/protocol/api-keys.ts';
 import { VirtualClock } from '../sim/virtual/clock.ts';
 import { VirtualCompute } from '../sim/virtual/compute.ts';
@@ -17,7 +17,7 @@ import { VirtualHttpServer } from '../sim/virtual/http.ts';
 import { VirtualInternet } from '../sim/virtual/network.ts';
 import { MAX_DOC_COLUMNS } from './tidy/docs.ts';
 import { listFiles, ROOT } from './tidy/source.ts';
-import { writeGeneratedSection } from './written-list.ts';
+import { writeGeneratedSection } from './generated-section.ts';
 
 const BROKER = { host: 'broker', port: 9092 } as const;
 

@@ -6,13 +6,17 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConfigDefinition } from '../src/config/definition.ts';
-import { DEVELOPMENT_PROFILE } from '../src/config/development.ts';
-import { type ConfigKind, RESTART_REQUIRED_CONFIGS, ignoredReason } from '../src/config/effects.ts';
-import { IGNORED_VARIABLES, IGNORED_VARIABLE_PREFIXES } from '../src/config/environment.ts';
+import { DEVELOPMENT_PROFILE } from '../src/config/sources/development-profile.ts';
+import {
+  type ConfigKind,
+  RESTART_REQUIRED_CONFIGS,
+  ignoredReason,
+} from '../src/config/validation/ignored-configs.ts';
+import { IGNORED_VARIABLES, IGNORED_VARIABLE_PREFIXES } from '../src/config/sources/environment.ts';
 import { clientMetricsConfigs } from '../src/config/tables/client-metrics.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../src/config/tables/client-quota.ts';
 import { dynamicGroupConfigs } from '../src/config/tables/group.ts';
-import { groupCoordinatorConfigs } from '../src/config/tables/groups.ts';
+import { groupCoordinatorConfigs } from '../src/config/tables/group-coordinator.ts';
 import { kraftConfigs } from '../src/config/tables/kraft.ts';
 import { logConfigs } from '../src/config/tables/log.ts';
 import { networkConfigs } from '../src/config/tables/network.ts';

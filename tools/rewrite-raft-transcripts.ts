@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { runTranscript } from '../src/raft/transcript-runner.test.ts';
+import { runTranscript } from '../src/raft/testing/transcript-runner.ts';
 
 /** Regenerates the expected output in the `testdata/raft/` transcripts. Review the diff before committing. */
 const FOLDER = new URL('../testdata/raft/', import.meta.url);

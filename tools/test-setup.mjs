@@ -2,7 +2,7 @@
 import { registerHooks } from 'node:module';
 import process from 'node:process';
 import './direct-imports.mjs';
-import './end-of-tests.mjs';
+import './exit-after-tests.mjs';
 
 const seeded = new URL('./seeded-fast-check.ts', import.meta.url).href;
 

@@ -23,17 +23,17 @@ const INTEROP = ['test/interop/**/*.test.ts'];
 
 /** Interop tests that can also run against three nodes. The others inspect or compare single processes. */
 const ON_CLUSTER = [
-  'test/interop/clients.test.ts',
-  'test/interop/codecs.test.ts',
-  'test/interop/consumer-groups.test.ts',
-  'test/interop/consumer-groups-migrate.test.ts',
-  'test/interop/consumer-protocol-command.test.ts',
-  'test/interop/crash.test.ts',
-  'test/interop/group-churn.test.ts',
-  'test/interop/groups.test.ts',
-  'test/interop/numbered-file.test.ts',
-  'test/interop/rebalance-crash.test.ts',
-  'test/interop/rolling-migration.test.ts',
+  'test/interop/clients/client-basics.test.ts',
+  'test/interop/clients/codecs.test.ts',
+  'test/interop/groups/consumer-groups.test.ts',
+  'test/interop/groups/protocol-migration.test.ts',
+  'test/interop/groups/consumer-group-lifecycle.test.ts',
+  'test/interop/clients/producer-crash.test.ts',
+  'test/interop/groups/group-churn.test.ts',
+  'test/interop/groups/classic-groups.test.ts',
+  'test/interop/clients/numbered-file.test.ts',
+  'test/interop/groups/rebalance-crash.test.ts',
+  'test/interop/migration/rolling-migration.test.ts',
 ];
 
 /** The suites, keyed by the flag that selects them. */

@@ -10,12 +10,12 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { temporaryDirectory } from '../test/harness/temporary.ts';
-import { writeCluster } from '../test/released/cluster-writing.ts';
+import { writeCluster } from '../test/released/write-cluster.ts';
 import { FORMATS, writeFixture, archiveDirectories } from '../test/released/fixtures.ts';
-import { STEPS, STEP_BROKER_SETTINGS, runSteps } from '../test/released/steps.ts';
+import { STEPS, STEP_BROKER_SETTINGS, runSteps } from '../test/released/command-steps.ts';
 import { readSurface } from '../test/released/surface.ts';
-import { prepareBroker, type ExitMode, writeDirectories } from '../test/released/writing.ts';
-import { buildCommit } from './built-commit.ts';
+import { prepareBroker, type ExitMode, writeDirectories } from '../test/released/write-directories.ts';
+import { buildCommit } from './build-commit.ts';
 
 const ENDINGS: readonly ExitMode[] = ['stopped', 'killed'];
 

@@ -7,8 +7,8 @@ import { killControllers } from '../../test/harness/cluster/controller-kills.ts'
 import type { Roles } from '../../test/harness/cluster/cluster-node.ts';
 import { NodeCluster } from '../../test/harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
-import { KafkaTools } from '../../test/harness/kafka-tools.ts';
-import { createTopics, callLatest, withClient } from '../../test/harness/node-content.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import { createTopics, callLatest, withClient } from '../../test/harness/brokers/metadata-fixtures.ts';
 import { eventually } from '../../test/harness/wait.ts';
 import { median, type Row } from '../harness.ts';
 

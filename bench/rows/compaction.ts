@@ -4,7 +4,7 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseOffsetCheckpoint } from '../../src/log/checkpoint-file.ts';
+import { parseOffsetCheckpoint } from '../../src/log/directory/checkpoint-file.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import {
   FindCoordinatorRequest,
@@ -12,7 +12,7 @@ import {
 } from '../../src/protocol/messages/find-coordinator.ts';
 import { OffsetCommitRequest } from '../../src/protocol/messages/offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
-import { withClient } from '../../test/harness/node-content.ts';
+import { withClient } from '../../test/harness/brokers/metadata-fixtures.ts';
 import { runLoad, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
 import { createTopic } from '../topics.ts';
 

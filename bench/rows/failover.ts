@@ -1,7 +1,7 @@
 /** Measures how soon the partitions of a killed broker accept writes again, compared with Apache Kafka. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { decodeRecord } from '../../src/metadata/metadata-record.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { iterateRecords } from '../../src/records/reader.ts';

@@ -12,7 +12,7 @@ import {
   startBaseline,
   withDirectory,
 } from '../harness.ts';
-import { compare } from '../pairs.ts';
+import { compare } from '../comparison.ts';
 import { bareFetchFrame, fetchFrame } from '../requests.ts';
 import { createTopic, fillTopic } from '../topics.ts';
 

@@ -4,10 +4,10 @@
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { metadataOf } from '../../src/coordinator/group/consumer-metadata.test.ts';
+import { metadataOf } from '../../src/coordinator/group/testing/metadata-fixtures.ts';
 import { ConsumerGroup } from '../../src/coordinator/group/consumer/consumer-group.ts';
-import type { ConsumerHeartbeatResponseData } from '../../src/coordinator/group/consumer/consumer-heartbeat.ts';
-import { GroupHarness } from '../../src/coordinator/group/group-harness.test.ts';
+import type { ConsumerHeartbeatResponseData } from '../../src/coordinator/group/consumer/requests/consumer-heartbeat.ts';
+import { GroupHarness } from '../../src/coordinator/group/testing/group-harness.ts';
 import { GROUP_RECORD_TYPES, offsetCommitRecord } from '../../src/coordinator/group/group-records.ts';
 import { encodeCoordinatorRecord } from '../../src/coordinator/runtime/coordinator-record.ts';
 import type { Row } from '../harness.ts';

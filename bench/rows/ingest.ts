@@ -13,7 +13,7 @@ import {
   prefaultMemory,
   withDirectory,
 } from '../harness.ts';
-import { compare } from '../pairs.ts';
+import { compare } from '../comparison.ts';
 import { batchOfSize, produceFrame } from '../requests.ts';
 import { createTopic } from '../topics.ts';
 

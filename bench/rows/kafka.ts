@@ -1,9 +1,9 @@
 /** Compares a single node with Apache Kafka under librdkafka's performance client, in alternating rounds. */
 import { join } from 'node:path';
-import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/kafka-tools.ts';
-import { performanceClient } from '../../test/harness/node-rdkafka.ts';
-import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import { performanceClient } from '../../test/harness/clients/node-rdkafka.ts';
+import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
 import { type Row, withDirectory } from '../harness.ts';
 import { PerformanceClient } from '../performance-client.ts';
 

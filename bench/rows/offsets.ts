@@ -16,8 +16,8 @@ import {
 import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/list-groups.ts';
 import { OffsetCommitRequest } from '../../src/protocol/messages/offset-commit.ts';
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
-import { withClient } from '../../test/harness/node-content.ts';
-import type { TestClient } from '../../test/broker/test-client.ts';
+import { withClient } from '../../test/harness/brokers/metadata-fixtures.ts';
+import type { TestClient } from '../../test/broker/helpers/test-client.ts';
 import { runLoad, residentBytes, type Row, type Server, startBroker, withDirectory } from '../harness.ts';
 import { createTopic } from '../topics.ts';
 

@@ -4,14 +4,14 @@
  */
 import { join } from 'node:path';
 import process from 'node:process';
-import { electLeaders } from '../../src/client/elections.ts';
-import { describeQuorum } from '../../src/client/quorum-admin.ts';
-import { Testbed } from '../../test/chaos/arena.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
+import { describeQuorum } from '../../src/client/admin/quorum-admin.ts';
+import { Testbed } from '../../test/chaos/testbed.ts';
 import { NodeDisk } from '../../test/chaos/node-disk.ts';
 import { DEFAULT_TIMEOUTS, settingsOf } from '../../test/chaos/timeouts.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../test/harness/cluster/node-program.ts';
-import { PRODUCTION_JVM_FLAGS } from '../../test/harness/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/kafka-tools.ts';
+import { PRODUCTION_JVM_FLAGS } from '../../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
 import { temporaryDirectory } from '../../test/harness/temporary.ts';
 import { eventually, sleep } from '../../test/harness/wait.ts';
 import type { Row } from '../harness.ts';

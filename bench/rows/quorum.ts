@@ -4,12 +4,12 @@
  */
 import { performance } from 'node:perf_hooks';
 import { nullLogger } from '../../src/base/logger.ts';
-import { ANONYMOUS, QuorumHarness } from '../../src/controller-server/quorum-harness.test.ts';
+import { ANONYMOUS, QuorumHarness } from '../../src/controller-server/testing/quorum-harness.ts';
 import { QuorumController } from '../../src/controller-server/quorum-controller.ts';
-import { developmentConfig } from '../../src/config/development.ts';
+import { developmentConfig } from '../../src/config/sources/development-profile.ts';
 import type { ControllerApis } from '../../src/metadata/channel/controller-apis.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
-import { openLogDirectories } from '../../src/log/open-directories.ts';
+import { openLogDirectories } from '../../src/log/directory/open-directories.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { median, type Row, withDirectory } from '../harness.ts';
 

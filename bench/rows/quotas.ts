@@ -3,8 +3,8 @@
  * small Produce requests.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Admin } from '../../src/client/admin.ts';
-import { alterClientQuotas } from '../../src/client/client-quotas.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { alterClientQuotas } from '../../src/client/admin/client-quotas.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { ProduceRequest } from '../../src/protocol/messages/produce.ts';

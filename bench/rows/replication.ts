@@ -1,7 +1,7 @@
 /** Compares three-node replication with Apache Kafka, and a follower's CPU time with a bare program. */
 import { performance } from 'node:perf_hooks';
-import { Consumer } from '../../src/client/consumer.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { type BenchCluster, withClusters } from '../cluster-pair.ts';
 import {
   cpuSeconds,

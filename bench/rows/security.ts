@@ -4,18 +4,18 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BrokerProcess } from '../../test/harness/broker-process.ts';
+import type { BrokerProcess } from '../../test/harness/brokers/broker-process.ts';
 import { findTool } from '../../test/harness/environment.ts';
-import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/kafka-tools.ts';
-import { performanceClient } from '../../test/harness/node-rdkafka.ts';
-import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
-import { reservePorts } from '../../test/harness/ports.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import { performanceClient } from '../../test/harness/clients/node-rdkafka.ts';
+import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
+import { reservePorts } from '../../test/harness/system/port-reservation.ts';
 import { run } from '../../test/harness/run.ts';
-import { testCa, certificateFor } from '../../test/harness/tls.ts';
-import { AclPattern, createAcls } from '../../src/client/acls.ts';
-import { Admin } from '../../src/client/admin.ts';
-import { alterClientQuotas } from '../../src/client/client-quotas.ts';
+import { testCa, certificateFor } from '../../test/harness/security/tls.ts';
+import { AclPattern, createAcls } from '../../src/client/admin/acls.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { alterClientQuotas } from '../../src/client/admin/client-quotas.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
 import {

@@ -3,7 +3,7 @@
  * server or a baseline commit.
  */
 import { type Row, type Server, startBare, startBroker, startBaseline, withDirectory } from '../harness.ts';
-import { compare } from '../pairs.ts';
+import { compare } from '../comparison.ts';
 import { apiVersionsFrame, batchOfSize, framed, produceFrame } from '../requests.ts';
 import { createTopic } from '../topics.ts';
 

@@ -1,14 +1,14 @@
 /** Compares single-node transactions with Apache Kafka under the same load, in alternating rounds. */
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { Producer } from '../../src/client/producer.ts';
-import type { BrokerProcess } from '../../test/harness/broker-process.ts';
-import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/kafka-broker.ts';
-import { KafkaTools } from '../../test/harness/kafka-tools.ts';
-import { prepareOdradek } from '../../test/harness/odradek-broker.ts';
-import { realPorts } from '../../test/harness/own-client.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
+import type { BrokerProcess } from '../../test/harness/brokers/broker-process.ts';
+import { PRODUCTION_JVM_FLAGS, prepareKafka } from '../../test/harness/brokers/kafka-broker.ts';
+import { KafkaTools } from '../../test/harness/brokers/kafka-tools.ts';
+import { prepareOdradek } from '../../test/harness/brokers/odradek-broker.ts';
+import { realPorts } from '../../test/harness/clients/real-ports.ts';
 import { cpuSeconds, median, type Row, withDirectory } from '../harness.ts';
 
 const TOPIC = 'orders';

@@ -1,9 +1,9 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, LIST_OFFSETS, METADATA } from '../../src/client/apis.ts';
-import type { TopicPlan } from '../scenario.ts';
-import type { World } from '../world.ts';
-import { ActorClient, type ActorPorts } from './peer.ts';
+import type { TopicPlan } from '../broker/scenario.ts';
+import type { World } from '../core/world.ts';
+import { ActorClient, type ActorPorts } from './actor-client.ts';
 
 const RETRY_MS = 50;
 const LATEST = -1;

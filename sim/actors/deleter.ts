@@ -1,8 +1,8 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { DELETE_RECORDS, LIST_OFFSETS } from '../../src/client/apis.ts';
-import type { World } from '../world.ts';
-import { ActorClient, type ActorPorts } from './peer.ts';
-import type { TopicInfo } from './topic-facts.ts';
+import type { World } from '../core/world.ts';
+import { ActorClient, type ActorPorts } from './actor-client.ts';
+import type { TopicInfo } from './topic-info.ts';
 
 const LATEST = -1;
 

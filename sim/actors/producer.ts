@@ -1,12 +1,12 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
 import { buildBatch, buildCompressedBatch, type RecordInput } from '../../src/records/builder.ts';
-import { drawLargeValueBytes, largeValue } from '../batch-sizes.ts';
-import { recordKey } from '../events.ts';
-import type { ProducerPlan } from '../scenario.ts';
-import type { World } from '../world.ts';
-import { ActorClient, type ActorPorts } from './peer.ts';
-import type { TopicInfo } from './topic-facts.ts';
+import { drawLargeValueBytes, largeValue } from '../core/batch-sizes.ts';
+import { recordKey } from '../core/events.ts';
+import type { ProducerPlan } from '../broker/scenario.ts';
+import type { World } from '../core/world.ts';
+import { ActorClient, type ActorPorts } from './actor-client.ts';
+import type { TopicInfo } from './topic-info.ts';
 
 interface Batch {
   readonly firstNumber: number;

@@ -1,11 +1,11 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { FETCH, LIST_OFFSETS } from '../../src/client/apis.ts';
 import type { FetchResponse } from '../../src/protocol/messages/fetch.ts';
-import type { ReaderPlan } from '../scenario.ts';
-import type { World } from '../world.ts';
-import { parseBatches } from './batches.ts';
-import { ActorClient, type ActorPorts } from './peer.ts';
-import type { TopicInfo } from './topic-facts.ts';
+import type { ReaderPlan } from '../broker/scenario.ts';
+import type { World } from '../core/world.ts';
+import { parseBatches } from './parse-batches.ts';
+import { ActorClient, type ActorPorts } from './actor-client.ts';
+import type { TopicInfo } from './topic-info.ts';
 
 const RETRY_MS = 25;
 const EARLIEST = -2;
@@ -167,7 +167,7 @@ export class ReaderActor {
     }
     if (parsed.problem !== null)
       this.#world.emit({
-        kind: 'unsound',
+        kind: 'invalid-read',
         partition: name,
         detail: `reader-${this.plan.id}: ${parsed.problem}`,
       });

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
 import { NODE_FAULTS } from '../cluster/node-fault-kinds.ts';
 import { REPLICATION_FACTOR, type ReplicationScenario } from '../replication/replication-scenario.ts';

@@ -1,11 +1,11 @@
 import type { Random } from '../../src/base/random.ts';
-import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { injectNodeFault, type NodeFault } from '../cluster/node-faults.ts';
 import type { ReplicatedCluster } from '../replication/replicated-cluster.ts';
 import type { ReplicatedTopicPlan } from '../replication/replication-scenario.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { type EpisodeKind, recoveryBoundMs } from './recovery-bounds.ts';
 import { WriteProbe } from './write-probe.ts';
 

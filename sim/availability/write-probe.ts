@@ -1,12 +1,12 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { PRODUCE } from '../../src/client/apis.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerConnections } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/connection/peer-connections.ts';
 import type { TimerHandle } from '../../src/io/clock.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { BROKER_PORT, hostOf } from '../cluster/cluster-node.ts';
-import { recordKey } from '../events.ts';
+import { recordKey } from '../core/events.ts';
 import type { ClientHost } from '../replication/client-host.ts';
 
 const INTERVAL_MS = 2_000;

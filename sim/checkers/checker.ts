@@ -1,4 +1,4 @@
-import type { SimulationEvent } from '../events.ts';
+import type { SimulationEvent } from '../core/events.ts';
 
 /** Checks one invariant against the externally observable events of a run. */
 export interface Checker {

@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { toReport, type RunReport, type Task } from '../report.ts';
-import { simulate } from '../run.ts';
+import { toReport, type RunReport, type Task } from '../runner/report.ts';
+import { simulate } from '../runner/simulate.ts';
 
 /**
  * Runs up to `jobs` tasks in parallel. `onReport` receives each result and can stop further tasks from

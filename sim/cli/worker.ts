@@ -1,7 +1,7 @@
 // Worker process that runs the tasks sent by its parent, one at a time; see `jobs.ts`.
 import process from 'node:process';
-import { toReport, type Task } from '../report.ts';
-import { simulate } from '../run.ts';
+import { toReport, type Task } from '../runner/report.ts';
+import { simulate } from '../runner/simulate.ts';
 
 process.on('message', (task: Task) => {
   simulate(task).then(

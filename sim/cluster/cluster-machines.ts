@@ -1,15 +1,15 @@
 import { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
 import { Violation } from '../checkers/checker.ts';
-import type { CrashKind } from '../machine-disk.ts';
+import type { CrashKind } from '../core/machine-disk.ts';
 import { MachineDown } from '../virtual/machine-down.ts';
-import { SECOND_DIRECTORY } from '../node.ts';
-import { clearFaults, injectDiskFault } from '../trouble.ts';
+import { SECOND_DIRECTORY } from '../core/simulated-node.ts';
+import { clearFaults, injectDiskFault } from '../broker/fault-injection.ts';
 import { VirtualInternet } from '../virtual/network.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { type ClusterIdentity, ClusterNode, initialVoters } from './cluster-node.ts';
 import type { ClusterPlan } from './cluster-scenario.ts';
-import { NetworkFaults } from './cluster-trouble.ts';
+import { NetworkFaults } from './network-faults.ts';
 import { isDestructive, type NodeFaultPlan } from './node-fault-kinds.ts';
 import { injectNodeFault } from './node-faults.ts';
 

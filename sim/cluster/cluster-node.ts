@@ -1,16 +1,16 @@
 import type { Random } from '../../src/base/random.ts';
 import type { Uuid } from '../../src/base/uuid.ts';
-import { developmentConfig } from '../../src/config/development.ts';
+import { developmentConfig } from '../../src/config/sources/development-profile.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { formatNode } from '../../src/node/format/format-node.ts';
-import { initialFeatureLevels } from '../../src/metadata/initial-features.ts';
+import { initialFeatureLevels } from '../../src/metadata/features/initial-features.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
 import { Violation } from '../checkers/checker.ts';
-import { hasEvent } from '../log-check.ts';
-import { DATA_DIRECTORY, SECOND_DIRECTORY, SimulatedNode } from '../node.ts';
+import { hasEvent } from '../core/log-check.ts';
+import { DATA_DIRECTORY, SECOND_DIRECTORY, SimulatedNode } from '../core/simulated-node.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type { ClusterNodePlan, ClusterPlan } from './cluster-scenario.ts';
 import { isUnexpectedDenial } from './cluster-security.ts';
 

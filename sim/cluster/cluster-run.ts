@@ -1,4 +1,4 @@
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { ClusterMachines } from './cluster-machines.ts';
 import type { ClusterScenario } from './cluster-scenario.ts';
 import { MetadataClient } from './metadata-client.ts';

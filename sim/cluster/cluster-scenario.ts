@@ -6,7 +6,7 @@ import {
   type DiskSpeed,
   type DiskFaultKind,
   RECOVERABLE_DISK_FAULTS,
-} from '../scenario.ts';
+} from '../broker/scenario.ts';
 
 /**
  * Multi-node scenarios. `cluster-disks` adds full and failing disks, and `cluster-voters` adds controllers

@@ -1,7 +1,7 @@
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { PeerSecurity } from '../../src/security/peer-security.ts';
 import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
-import { PlainClient } from '../../src/security/sasl/plain-login.ts';
+import { PlainClient } from '../../src/security/sasl/plain-client.ts';
 
 /** `node` is a super user, `app` has ACLs for everything, `intruder` can authenticate and has no ACLs. */
 const USERS = ['node', 'app', 'intruder'] as const;

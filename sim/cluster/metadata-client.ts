@@ -10,16 +10,16 @@ import {
 } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerConnections } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/connection/peer-connections.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Network } from '../../src/io/network.ts';
-import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../src/protocol/messages/incremental-alter-configs.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type { MetadataChange } from './cluster-events.ts';
 import { BROKER_PORT } from './cluster-node.ts';
 

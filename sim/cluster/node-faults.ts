@@ -1,8 +1,8 @@
 import type { Random } from '../../src/base/random.ts';
-import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
+import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../core/simulated-node.ts';
 import type { DiskOperation } from '../virtual/disk-faults.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { NodeFaultKind } from './node-fault-kinds.ts';
 
@@ -39,7 +39,7 @@ const FAILING_OPERATIONS: readonly (readonly DiskOperation[])[] = [
   ['append'],
   ['flush', 'flushDirectory'],
   ['read'],
-  ['open', 'append', 'cut', 'write', 'read', 'truncate', 'flush', 'flushDirectory', 'rename', 'remove'],
+  ['open', 'append', 'rollback', 'write', 'read', 'truncate', 'flush', 'flushDirectory', 'rename', 'remove'],
 ];
 
 const isMetadata = (path: string): boolean => path.startsWith(METADATA_LOG);

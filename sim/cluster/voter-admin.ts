@@ -3,7 +3,7 @@ import type { Random } from '../../src/base/random.ts';
 import { defineCall } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerConnections } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/connection/peer-connections.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import type { InitialVoter } from '../../src/node/format/initial-voters.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../../src/protocol/messages/add-raft-voter.ts';
@@ -12,7 +12,7 @@ import {
   RemoveRaftVoterResponse,
 } from '../../src/protocol/messages/remove-raft-voter.ts';
 import type { VirtualNetwork } from '../virtual/network.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { BROKER_PORT } from './cluster-node.ts';
 
 const ADD_RAFT_VOTER = defineCall(AddRaftVoterRequest, AddRaftVoterResponse);

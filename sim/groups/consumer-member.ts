@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { ConsumerGroupHeartbeatResponse } from '../../src/protocol/messages/consumer-group-heartbeat.ts';
-import type { ActorPorts } from '../actors/peer.ts';
+import type { ActorPorts } from '../actors/actor-client.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
 import type { GroupRequest, GroupPartition } from './group-events.ts';

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, METADATA } from '../../src/client/apis.ts';
-import { ActorClient, type ActorPorts } from '../actors/peer.ts';
+import { ActorClient, type ActorPorts } from '../actors/actor-client.ts';
 import { CREATE_PARTITIONS, DELETE_GROUPS, LEAVE_GROUP, OFFSET_DELETE } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
 import type { CommittedValue, GroupPartition } from './group-events.ts';

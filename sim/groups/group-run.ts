@@ -1,19 +1,19 @@
 import type { Random } from '../../src/base/random.ts';
-import type { ActorPorts } from '../actors/peer.ts';
+import type { ActorPorts } from '../actors/actor-client.ts';
 import { Violation } from '../checkers/checker.ts';
-import type { CrashKind } from '../machine-disk.ts';
+import type { CrashKind } from '../core/machine-disk.ts';
 import { MachineDown } from '../virtual/machine-down.ts';
-import { BROKER_ADDRESS, SimulatedNode } from '../node.ts';
-import { clearFaults, injectNetworkFault } from '../trouble.ts';
+import { BROKER_ADDRESS, SimulatedNode } from '../core/simulated-node.ts';
+import { clearFaults, injectNetworkFault } from '../broker/fault-injection.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
 import { VirtualInternet } from '../virtual/network.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { GroupAdmin } from './group-admin.ts';
 import type { GroupPartition } from './group-events.ts';
-import { GroupWorkload } from './group-people.ts';
+import { GroupWorkload } from './group-workload.ts';
 import type { GroupScenario } from './group-scenario.ts';
 import { GroupTopics } from './group-topics.ts';
-import { injectGroupDiskFault } from './group-trouble.ts';
+import { injectGroupDiskFault } from './group-disk-faults.ts';
 import { GroupLedger } from './ledger.ts';
 
 const DOWN_MS = 60;

@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import type { DiskSpeed } from '../scenario.ts';
+import type { DiskSpeed } from '../broker/scenario.ts';
 
 /**
  * Assignors that a classic member can use. `range` revokes all partitions before rejoining; `cooperative`

@@ -1,5 +1,5 @@
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type {
   CommittedValue,
   GroupRequest,

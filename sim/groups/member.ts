@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { ActorClient, type ActorPorts } from '../actors/peer.ts';
+import { ActorClient, type ActorPorts } from '../actors/actor-client.ts';
 import { FIND_COORDINATOR } from './calls.ts';
 import type { GroupPartition } from './group-events.ts';
 import type { MemberPlan } from './group-scenario.ts';

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { OffsetCommitResponse } from '../../src/protocol/messages/offset-commit.ts';
 import type { OffsetFetchResponse } from '../../src/protocol/messages/offset-fetch.ts';
-import type { ActorClient } from '../actors/peer.ts';
+import type { ActorClient } from '../actors/actor-client.ts';
 import { OFFSET_COMMIT, OFFSET_FETCH } from './calls.ts';
 import { splitPartition } from './consumer-protocol.ts';
 import type { CommittedValue, GroupRequest, GroupOutcome, GroupPartition } from './group-events.ts';

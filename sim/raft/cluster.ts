@@ -22,9 +22,9 @@ import {
 import { VoterSet, type Voter } from '../../src/raft/voter-set.ts';
 import type { RoleName } from '../../src/raft/role-states.ts';
 import { Violation } from '../checkers/checker.ts';
-import type { Trace } from '../trace.ts';
+import type { Trace } from '../core/trace.ts';
 import { type Batch, EMPTY_IMAGE, type Snapshot } from './batch.ts';
-import { CommittedLog } from './committed.ts';
+import { CommittedLog } from './committed-log.ts';
 import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { allInvariants } from './invariants/all.ts';

@@ -4,7 +4,7 @@ import type { ElectionState } from '../../src/raft/election-state.ts';
 import { compareSnapshots, type LogSummary, reachesSnapshot } from '../../src/raft/log-state.ts';
 import type { QuorumRecord, RaftInitialState } from '../../src/raft/raft-api.ts';
 import type { Batch, Snapshot } from './batch.ts';
-import { MemoryLog } from './log-copy.ts';
+import { MemoryLog } from './memory-log.ts';
 
 /** A log change that is not necessarily durable yet. */
 export type LogChange =

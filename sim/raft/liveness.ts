@@ -5,7 +5,7 @@ import { Violation } from '../checkers/checker.ts';
 import type { Cluster } from './cluster.ts';
 import { RELIABLE_NETWORK } from './network.ts';
 import type { SimProcess } from './node.ts';
-import { hasDisk, hasQuorum } from './voters-in-use.ts';
+import { hasDisk, hasQuorum } from './voter-sets.ts';
 
 /**
  * Virtual time allowed for each liveness step on a healed cluster. It is three times the worst case over

@@ -13,7 +13,7 @@ import { VoterSet } from '../../src/raft/voter-set.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { type Batch, EMPTY_IMAGE, applyBatch, type Snapshot } from './batch.ts';
 import type { Disk } from './disk.ts';
-import type { MemoryLog } from './log-copy.ts';
+import type { MemoryLog } from './memory-log.ts';
 import type { NodeClock } from './node-clock.ts';
 import { type DiskSpeed, ElectionLane, LogLane } from './lanes.ts';
 

@@ -1,9 +1,9 @@
 import { Random } from '../../src/base/random.ts';
-import { Trace } from '../trace.ts';
+import { Trace } from '../core/trace.ts';
 import { Cluster } from './cluster.ts';
 import { drawMinority, heal, checkLiveness } from './liveness.ts';
 import type { SimNode } from './node.ts';
-import { FAULTS, type FaultName } from './mishaps.ts';
+import { FAULTS, type FaultName } from './faults.ts';
 import { RELIABLE_NETWORK } from './network.ts';
 import { planRaftScenario, RAFT_SCENARIOS, type RaftScenario, type RaftScenarioName } from './scenario.ts';
 

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import type { ClusterPlan } from './cluster.ts';
-import type { FaultName } from './mishaps.ts';
+import type { FaultName } from './faults.ts';
 import { RELIABLE_NETWORK, type NetworkConditions } from './network.ts';
 
 /** All parameters of a run, fixed before it starts. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Trace } from '../trace.ts';
+import { Trace } from '../core/trace.ts';
 import { Cluster } from './cluster.ts';
 import { checkLiveness } from './liveness.ts';
 import type { SimProcess } from './node.ts';

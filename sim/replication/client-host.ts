@@ -3,7 +3,7 @@ import type { ClientPorts } from '../../src/client/cluster.ts';
 import type { PeerSecurity } from '../../src/security/peer-security.ts';
 import type { VirtualInternet } from '../virtual/network.ts';
 import { VirtualCompute } from '../virtual/compute.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { BROKER_PORT } from '../cluster/cluster-node.ts';
 
 /** A client's simulated machine, with its connection settings and timeouts. */

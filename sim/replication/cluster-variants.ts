@@ -1,5 +1,5 @@
 import { Random } from '../../src/base/random.ts';
-import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import { aclRecords, SECURED_SETTINGS } from '../cluster/cluster-security.ts';
 import { cleanerSettings } from './compacted-topic.ts';
 import { topicsWithHighEpochs } from './high-epochs.ts';

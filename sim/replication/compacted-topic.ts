@@ -1,4 +1,4 @@
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { readRecords } from '../../src/records/reader.ts';

@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { defineCall } from '../../src/client/apis.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { MetadataImage } from '../../src/metadata/metadata-image.ts';
@@ -7,7 +7,7 @@ import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
 } from '../../src/protocol/messages/alter-replica-log-dirs.ts';
-import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
+import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../core/simulated-node.ts';
 import type { ClientHost } from './client-host.ts';
 
 const ALTER_REPLICA_LOG_DIRS = defineCall(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse);

@@ -6,7 +6,7 @@ import {
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
 } from '../../src/protocol/messages/offset-for-leader-epoch.ts';
-import { parseBatches } from '../actors/batches.ts';
+import { parseBatches } from '../actors/parse-batches.ts';
 import { InlineCompute } from '../virtual/compute.ts';
 import { type ClientHost, scheduleRandomly } from './client-host.ts';
 import { reportRead } from './reader.ts';
@@ -117,7 +117,7 @@ export class EpochReader {
     const { nextOffset, records, leaderEpoch, problem } = parseBatches(bytes, this.#offset, COMPUTE);
     const isExpected = this.#host.expectsCorruption && problem?.startsWith('invalid CRC') === true;
     if (problem !== null && !isExpected)
-      this.#host.world.emit({ kind: 'unsound', partition: this.#name, detail: problem });
+      this.#host.world.emit({ kind: 'invalid-read', partition: this.#name, detail: problem });
     if (records.length === 0) return;
     reportRead(this.#host, this.#name, this.#offset, { records, highWatermark });
     this.#offset = nextOffset;
@@ -156,7 +156,7 @@ export class EpochReader {
     const detail =
       `${this.#host.name} read epoch ${this.#lastEpoch} up to offset ${this.#offset}, but the leader ` +
       `reports that epoch ${epoch} ends at ${endOffset}`;
-    this.#host.world.emit({ kind: 'unsound', partition: this.#name, detail });
+    this.#host.world.emit({ kind: 'invalid-read', partition: this.#name, detail });
   }
 
   get #name(): string {

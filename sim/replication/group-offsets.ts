@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { TopicPartition } from '../../src/client/consumer-protocol.ts';
-import type { GroupAdmin } from '../../src/client/group-admin.ts';
+import type { GroupAdmin } from '../../src/client/admin/group-admin.ts';
 import type { CommittedValue } from '../groups/group-events.ts';
 import { type GroupLedger, toCommittedValue } from '../groups/ledger.ts';
 import type { ClientHost } from './client-host.ts';

@@ -1,7 +1,7 @@
 import { ClientError } from '../../src/client/client-error.ts';
-import { Consumer } from '../../src/client/consumer.ts';
-import { GroupAdmin } from '../../src/client/group-admin.ts';
-import { GroupMember } from '../../src/client/group-member.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { GroupMember } from '../../src/client/consumer/group-member.ts';
 import type { GroupLedger } from '../groups/ledger.ts';
 import type { ClientHost } from './client-host.ts';
 import { type GroupOffset, GroupOffsets, partitionName } from './group-offsets.ts';

@@ -1,8 +1,8 @@
 import type { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
-import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
-import { NO_LEADER } from '../../src/metadata/partition-registration.ts';
+import { NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
 import { type ReplicatedClusterPlan, topicConfigs } from './replicated-cluster.ts';
 
 /**

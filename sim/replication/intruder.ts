@@ -3,7 +3,7 @@ import { ZERO_UUID } from '../../src/base/uuid.ts';
 import { CREATE_TOPICS, DELETE_TOPICS, METADATA, PRODUCE } from '../../src/client/apis.ts';
 import type { Call } from '../../src/client/call.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { PeerConnections } from '../../src/client/peer-links.ts';
+import { PeerConnections } from '../../src/client/connection/peer-connections.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { Violation } from '../checkers/checker.ts';
 import { BROKER_PORT } from '../cluster/cluster-node.ts';

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../src/base/errors.ts';
 import { ClientError } from '../../src/client/client-error.ts';
-import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer.ts';
-import { parseRecordKey, type RecordIdentity } from '../events.ts';
+import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer/consumer.ts';
+import { parseRecordKey, type RecordIdentity } from '../core/events.ts';
 import { type ClientHost, scheduleRandomly } from './client-host.ts';
 
 const POLL_MS = 1_000;
@@ -118,7 +118,7 @@ export function reportFailure(
   world.note(`${name}: ${error.message}`);
   const isLost = error.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE || error.reason === 'LOG_TRUNCATED';
   if ((isLost && !resetsOffset) || (error.reason === 'MALFORMED_RECORDS' && !expectsCorruption))
-    world.emit({ kind: 'unsound', partition: topic, detail: `${name}: ${error.message}` });
+    world.emit({ kind: 'invalid-read', partition: topic, detail: `${name}: ${error.message}` });
 }
 
 /** Reports a reader's position and the range it received to the checkers. */
@@ -148,7 +148,7 @@ function identifyRecords(
     if (record !== null) identified.push({ offset, record });
     else
       world.emit({
-        kind: 'unsound',
+        kind: 'invalid-read',
         partition,
         detail: `${name}: the record at offset ${offset} was never produced`,
       });

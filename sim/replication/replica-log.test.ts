@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { offsetFileName } from '../../src/log/file-names.ts';
+import { offsetFileName } from '../../src/log/directory/file-names.ts';
 import { assignOffsetAndEpoch } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { InlineCompute } from '../virtual/compute.ts';

@@ -1,6 +1,6 @@
 import type { Random } from '../../src/base/random.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchView } from '../../src/records/batch.ts';
-import { LOG_SUFFIX, offsetOfFileName } from '../../src/log/file-names.ts';
+import { LOG_SUFFIX, offsetOfFileName } from '../../src/log/directory/file-names.ts';
 import type { VirtualDisk } from '../virtual/disk.ts';
 import type { FileNode, TreeNode } from '../virtual/disk-tree.ts';
 import type { LogBatch } from './replication-events.ts';

@@ -1,9 +1,9 @@
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { UNSECURED } from '../../src/security/peer-security.ts';
 import { ClusterMachines, type UncleanStop } from '../cluster/cluster-machines.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import { clientSecurityFor } from '../cluster/cluster-security.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { type ClientHost, createClientHost } from './client-host.ts';
 import {
   COMPACTED_MIN_INSYNC_REPLICAS,
@@ -15,7 +15,7 @@ import {
 import { type BudgetedPartition, FaultBudget } from './fault-budget.ts';
 import { Intruder } from './intruder.ts';
 import { Reader, type ReadRecord } from './reader.ts';
-import { ReplicaMonitor } from './replica-watch.ts';
+import { ReplicaMonitor } from './replica-monitor.ts';
 import type { ReplicatedTopicPlan, ReplicationScenario } from './replication-scenario.ts';
 
 const CREATE_TIMEOUT_MS = 60_000;

@@ -1,13 +1,13 @@
 import { FaultEpisodes } from '../availability/fault-episodes.ts';
 import { GroupLedger } from '../groups/ledger.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import type { ClientHost } from './client-host.ts';
-import { CorruptionInjector } from './damager.ts';
+import { CorruptionInjector } from './corruption-injector.ts';
 import { EpochReader } from './epoch-reader.ts';
 import { GroupReader } from './group-reader.ts';
 import { DirectoryMover } from './directory-mover.ts';
-import { PartitionReassigner } from './mover.ts';
-import { OffsetCommitter } from './offset-keeper.ts';
+import { PartitionReassigner } from './partition-reassigner.ts';
+import { OffsetCommitter } from './offset-committer.ts';
 import { Reader } from './reader.ts';
 import { ReplicatedCluster } from './replicated-cluster.ts';
 import { durableTopicsOf, type ReplicationScenario } from './replication-scenario.ts';

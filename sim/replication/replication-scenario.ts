@@ -1,13 +1,13 @@
 import type { Random } from '../../src/base/random.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import type { EpisodeKind } from '../availability/recovery-bounds.ts';
-import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../node.ts';
+import { DATA_DIRECTORY, SECOND_DIRECTORY } from '../core/simulated-node.ts';
 import type { ClusterFaults, ClusterNodePlan, ClusterPlan } from '../cluster/cluster-scenario.ts';
 import type { EpochReaderPlan } from './epoch-reader.ts';
 import type { GroupReaderPlan } from './group-reader.ts';
 import { drawRacks } from './racks.ts';
-import type { OffsetCommitterPlan } from './offset-keeper.ts';
+import type { OffsetCommitterPlan } from './offset-committer.ts';
 import type { ReaderPlan } from './reader.ts';
 import type { WriterPlan } from './writer.ts';
 

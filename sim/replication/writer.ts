@@ -1,8 +1,8 @@
 import type { ClientError } from '../../src/client/client-error.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { drawLargeValueBytes, largeValue } from '../batch-sizes.ts';
-import { type RecordIdentity, recordKey } from '../events.ts';
+import { drawLargeValueBytes, largeValue } from '../core/batch-sizes.ts';
+import { type RecordIdentity, recordKey } from '../core/events.ts';
 import { type ClientHost, scheduleRandomly } from './client-host.ts';
 
 export interface WriterPlan {

@@ -1,9 +1,9 @@
 import type { Random } from '../../src/base/random.ts';
 import { partitionFor } from '../../src/coordinator/runtime/partition-for.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../src/metadata/topics/internal-topics.ts';
 import type { ClusterNode } from '../cluster/cluster-node.ts';
 import type { ReplicatedCluster } from '../replication/replicated-cluster.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 
 /**
  * Faults injected during a commit.

@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../src/base/errors.ts';
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../src/metadata/topics/internal-topics.ts';
 import { INIT_PRODUCER_ID, PRODUCE } from '../../src/client/apis.ts';
 import type { ProducerIdentity } from '../../src/coordinator/transaction/transaction-shard.ts';
 import type { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
@@ -10,10 +10,10 @@ import type {
 import type { InputOf } from '../../src/protocol/schema.ts';
 import { buildBatch } from '../../src/records/builder.ts';
 import { Violation } from '../checkers/checker.ts';
-import { recordKey, type RecordIdentity } from '../events.ts';
+import { recordKey, type RecordIdentity } from '../core/events.ts';
 import { OFFSET_FETCH } from '../groups/calls.ts';
 import { InlineCompute } from '../virtual/compute.ts';
-import type { RetryingClient, RoutedRequest } from './patient-client.ts';
+import type { RetryingClient, RoutedRequest } from './retrying-client.ts';
 import {
   ADD_OFFSETS_TO_TXN,
   ADD_PARTITIONS_TO_TXN,

@@ -1,4 +1,4 @@
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import { type ClientHost, scheduleRandomly } from '../replication/client-host.ts';
 import type { ReplicatedTopicPlan } from '../replication/replication-scenario.ts';

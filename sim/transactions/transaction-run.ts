@@ -1,10 +1,10 @@
 import type { ClientHost } from '../replication/client-host.ts';
 import { Reader } from '../replication/reader.ts';
 import { ReplicatedCluster } from '../replication/replicated-cluster.ts';
-import type { World } from '../world.ts';
+import type { World } from '../core/world.ts';
 import { CommitFaults, type CommitStage } from './commit-faults.ts';
-import { seedProducerEpochs } from './old-producers.ts';
-import { RetryingClient, RequestFailedError } from './patient-client.ts';
+import { seedProducerEpochs } from './initial-epochs.ts';
+import { RetryingClient, RequestFailedError } from './retrying-client.ts';
 import { committedOffset, type GroupTopicPartition, type TopicPartition } from './producer-session.ts';
 import { TopicCreator } from './topic-creator.ts';
 import type { TransactionScenario } from './transaction-scenario.ts';

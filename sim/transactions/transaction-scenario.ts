@@ -1,5 +1,5 @@
 import type { Random } from '../../src/base/random.ts';
-import { ELR_FEATURE } from '../../src/metadata/supported-features.ts';
+import { ELR_FEATURE } from '../../src/metadata/features/supported-features.ts';
 import type { ClusterFaults } from '../cluster/cluster-scenario.ts';
 import { drawRacks } from '../replication/racks.ts';
 import type { ReaderPlan } from '../replication/reader.ts';

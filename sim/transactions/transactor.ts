@@ -1,10 +1,10 @@
 import { ClientError } from '../../src/client/client-error.ts';
-import { Consumer } from '../../src/client/consumer.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ProducerIdentity } from '../../src/coordinator/transaction/transaction-shard.ts';
-import { parseRecordKey, type RecordIdentity, recordKey } from '../events.ts';
+import { parseRecordKey, type RecordIdentity, recordKey } from '../core/events.ts';
 import type { ClientHost } from '../replication/client-host.ts';
 import type { CommitStage } from './commit-faults.ts';
-import { RetryingClient, RequestFailedError } from './patient-client.ts';
+import { RetryingClient, RequestFailedError } from './retrying-client.ts';
 import {
   type Batch,
   committedOffset,

@@ -1,12 +1,12 @@
 import type { Random } from '../../src/base/random.ts';
 
 /**
- * The virtual disk operations that can be made to fail. `cut` is the truncation after a failed append.
+ * The virtual disk operations that can be made to fail. `rollback` is the truncation after a failed append.
  */
 export type DiskOperation =
   | 'open'
   | 'append'
-  | 'cut'
+  | 'rollback'
   | 'write'
   | 'read'
   | 'truncate'

@@ -190,7 +190,7 @@ export class VirtualFile implements DiskFile, LeasedFile, WriteTarget {
   }
 
   rollbackTo(sizeBytes: number): string | null {
-    const code = this.#disk.triggerFault('cut', this.path);
+    const code = this.#disk.triggerFault('rollback', this.path);
     if (code === null) this.node.content.truncate(sizeBytes, this.#disk.nowMs);
     return code;
   }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { codePoint } from '../../test/harness/code-points.ts';
+import { codePoint } from '../../test/harness/data/code-points.ts';
 import { BrokerError } from './broker-error.ts';
 import { createLogger, MAX_FIELD_LENGTH, MAX_FIELDS, nullLogger, type LoggerOptions } from './logger.ts';
 

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { SSD_LATENCY, VirtualDisk } from '../../sim/virtual/disk.ts';
 import { Random } from './random.ts';
 import type { DiskError } from '../io/disk.ts';
-import { SmallFileWriter } from '../log/small-file-writer.ts';
+import { SmallFileWriter } from '../log/flush/small-file-writer.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { finishSteps, runSteps, runStepsDeferred, type Steps, stepsWhile } from './steps.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { readVectors } from '../../test/harness/schemas.ts';
+import { readVectors } from '../../test/harness/data/schemas.ts';
 import { Random } from './random.ts';
 import { isValidUuid, METADATA_TOPIC_ID, randomUuid, uuidFromBytes, writeUuid, ZERO_UUID } from './uuid.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { readVectors } from '../../test/harness/schemas.ts';
+import { readVectors } from '../../test/harness/data/schemas.ts';
 import {
   MAX_VARINT_BYTES,
   MAX_VARLONG_BYTES,

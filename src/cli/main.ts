@@ -6,13 +6,13 @@ import { Command, CommanderError } from 'commander';
 import { BrokerError } from '../base/broker-error.ts';
 import { printable } from '../base/printable.ts';
 import { VERSION } from '../base/version.ts';
-import { nearestName } from '../config/nearest.ts';
-import { commandArguments, exit, lineSink } from '../io/node/process.ts';
+import { nearestName } from '../config/validation/nearest-name.ts';
+import { commandArguments, exit, lineSink } from '../io/process/process.ts';
 import { EXIT_FAILURE, EXIT_USAGE } from './exit-codes.ts';
-import { formatError } from './failure.ts';
+import { formatError } from './output/format-error.ts';
 import { COMMANDS } from './commands.ts';
 import { rejectRepeatedOptions } from './repeated-options.ts';
-import { startCommand } from './start-command.ts';
+import { startCommand } from './start/command.ts';
 
 const EXAMPLES = `
 Examples:

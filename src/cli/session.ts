@@ -1,11 +1,11 @@
 import { ErrorCode } from '../base/errors.ts';
-import { Admin } from '../client/admin.ts';
+import { Admin } from '../client/admin/admin.ts';
 import { ClientError } from '../client/client-error.ts';
 import type { ClientPorts } from '../client/cluster.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
-import { exit, lineSink } from '../io/node/process.ts';
-import { prompt, canPrompt } from '../io/node/terminal.ts';
+import { exit, lineSink } from '../io/process/process.ts';
+import { prompt, canPrompt } from '../io/process/terminal.ts';
 import {
   type ConfirmationFlags,
   type ConnectionFlags,
@@ -13,7 +13,7 @@ import {
   UsageError,
 } from './command-options.ts';
 import { EXIT_FAILURE } from './exit-codes.ts';
-import { formatError } from './failure.ts';
+import { formatError } from './output/format-error.ts';
 import { resolveConnection } from './profile/connection.ts';
 
 /** Clients and output helpers for a command that connects to a cluster. */

@@ -1,6 +1,6 @@
 import { BrokerError } from '../base/broker-error.ts';
-import { decodePropertiesFile } from '../config/properties.ts';
-import { readSmallFile } from '../io/node/process.ts';
+import { decodePropertiesFile } from '../config/sources/properties.ts';
+import { readSmallFile } from '../io/process/process.ts';
 
 /**
  * Reads the text file given by a command-line option, accepting the same encodings as properties files.

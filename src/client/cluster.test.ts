@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createClientFixture, MOCK_BOOTSTRAP, MOCK_PORT } from '../../test/harness/client-world.ts';
+import { createClientFixture, MOCK_BOOTSTRAP, MOCK_PORT } from '../../test/harness/mocks/client-fixture.ts';
 import { ErrorCode } from '../base/errors.ts';
-import { Admin } from './admin.ts';
+import { Admin } from './admin/admin.ts';
 import { METADATA } from './apis.ts';
 import type { ClientError } from './client-error.ts';
 import { Cluster } from './cluster.ts';

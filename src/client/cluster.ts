@@ -11,10 +11,10 @@ import type { DescribeClusterResponse } from '../protocol/messages/describe-clus
 import { CLIENT_VERSION, DESCRIBE_CLUSTER, METADATA } from './apis.ts';
 import type { Call } from './call.ts';
 import { responseError, ClientError, type Done } from './client-error.ts';
-import { Connection, type SendOptions } from './connection.ts';
+import { Connection, type SendOptions } from './connection/connection.ts';
 import { assertReadOnly } from './dry-run.ts';
 import { FinalizedFeatures } from './finalized-features.ts';
-import { MetadataCache } from './metadata.ts';
+import { MetadataCache } from './metadata-cache.ts';
 import type { PeerSecurity } from '../security/peer-security.ts';
 
 export interface ClientPorts {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { configureForHost } from './advertised-host.ts';
-import { developmentConfig } from './development.ts';
+import { developmentConfig } from './sources/development-profile.ts';
 
 test('the canonical host name is looked up and advertised only for listeners bound to all interfaces', async () => {
   let lookups = 0;

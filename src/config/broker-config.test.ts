@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerError } from '../base/broker-error.ts';
 import { BrokerConfig } from './broker-config.ts';
-import { developmentConfig } from './development.ts';
+import { developmentConfig } from './sources/development-profile.ts';
 import { settingsFrom } from './settings.ts';
 import { Password } from './values.ts';
 

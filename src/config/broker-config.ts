@@ -1,19 +1,19 @@
 import { posix } from 'node:path';
-import { type BrokerConfigName, type BrokerConfigValue, brokerConfigs } from './broker-configs.ts';
+import { type BrokerConfigName, type BrokerConfigValue, brokerConfigs } from './tables/broker.ts';
 import { parseConnectionLimits } from './connection-limits.ts';
 import type { ConfigReader, ReportProblem } from './config-reader.ts';
 import { type ConfigDefinition, defaultOf } from './definition.ts';
-import { isFormatOnly } from './environment.ts';
-import type { JaasFile } from './jaas-file.ts';
+import { isFormatOnly } from './sources/environment.ts';
+import type { JaasFile } from './sources/jaas-file.ts';
 import { deriveListeners, type NodeListeners } from './listener-config.ts';
-import { unknownListenerWarnings } from './mistakes.ts';
-import { missingPlugins } from './plugins.ts';
-import { type ProviderSources, resolveDynamicVariables } from './providers.ts';
-import { type ParsedSettings, parseSettings, suggestsSetting } from './read-settings.ts';
-import { checkConstraints } from './relations.ts';
+import { unknownListenerWarnings } from './validation/common-mistakes.ts';
+import { missingPlugins } from './validation/plugins.ts';
+import { type ProviderSources, resolveDynamicVariables } from './sources/providers.ts';
+import { type ParsedSettings, parseSettings, suggestsSetting } from './validation/parse-settings.ts';
+import { checkConstraints } from './validation/constraints.ts';
 import { parseServers, parseVoters, type QuorumServer, type QuorumVoter } from './quorum-voters.ts';
 import { formatProblem, configError, DEVELOPMENT_ORIGIN, type Settings, redactSecrets } from './settings.ts';
-import { findUnsupported } from './support.ts';
+import { findUnsupported } from './validation/unsupported-features.ts';
 import { NO_VALUE, Password, type TypedValue } from './values.ts';
 
 /** Host properties that a configuration depends on. */

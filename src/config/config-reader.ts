@@ -1,4 +1,4 @@
-import type { BrokerConfigName, BrokerConfigValue } from './broker-configs.ts';
+import type { BrokerConfigName, BrokerConfigValue } from './tables/broker.ts';
 
 /** Typed access to broker configs: the subset of `BrokerConfig` that validation needs. */
 export interface ConfigReader {

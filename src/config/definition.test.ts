@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { kafkaBrokerConfigs } from './broker-configs.ts';
+import { kafkaBrokerConfigs } from './tables/broker.ts';
 import { validateValue, type ConfigTable, double, int } from './definition.ts';
 import { dynamicGroupConfigs } from './tables/group.ts';
 import { topicConfigs } from './tables/topic.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { Rule } from './rules.ts';
+import type { Rule } from './validation/value-rules.ts';
 import {
   type ConfigType,
   type ConfigValue,

@@ -9,7 +9,7 @@ import {
   parseEndpoint,
   parseProtocolMap,
   type SecurityProtocol,
-} from './listeners.ts';
+} from './endpoints.ts';
 
 /** The config values that listeners are derived from. */
 export interface ListenerSettings {

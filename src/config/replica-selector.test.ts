@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerConfig } from './broker-config.ts';
 import { usesRackAwareSelector } from './replica-selector.ts';
-import { fileSettings } from './sources.ts';
+import { fileSettings } from './sources/load-settings.ts';
 
 const PACKAGE = 'org.apache.kafka.common.replica';
 

@@ -1,5 +1,5 @@
 import type { ConfigReader } from './config-reader.ts';
-import { nearestName } from './nearest.ts';
+import { nearestName } from './validation/nearest-name.ts';
 
 const PACKAGE = 'org.apache.kafka.common.replica';
 /** The selector that directs consumers to a replica in their own rack. */

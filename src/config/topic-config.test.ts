@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { brokerConfigs } from './broker-configs.ts';
-import { developmentConfig } from './development.ts';
+import { brokerConfigs } from './tables/broker.ts';
+import { developmentConfig } from './sources/development-profile.ts';
 import { dynamicGroupConfigs } from './tables/group.ts';
 import { topicConfigs } from './tables/topic.ts';
 import {

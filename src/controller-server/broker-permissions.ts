@@ -1,4 +1,4 @@
-import { isInternalTopic } from '../metadata/internal-topics.ts';
+import { isInternalTopic } from '../metadata/topics/internal-topics.ts';
 import {
   AclOperation,
   type Authorizer,

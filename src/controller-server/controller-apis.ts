@@ -1,5 +1,5 @@
 import type { Logger } from '../base/logger.ts';
-import type { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
+import type { DynamicBrokerConfigs } from '../config/dynamic/dynamic-broker-configs.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { QuorumChannel } from '../metadata/channel/quorum-channel.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
@@ -12,7 +12,7 @@ import { describeConfigsApi } from '../server/api/describe-configs.ts';
 import { createTopicsApis } from '../server/api/create-topics.ts';
 import { quorumApis } from '../server/api/quorum.ts';
 import { updateFeaturesApi } from '../server/api/update-features.ts';
-import type { DispatchTable } from '../server/dispatch.ts';
+import type { DispatchTable } from '../server/dispatch-table.ts';
 import { unregisterBrokerApi } from '../server/api/unregister-broker.ts';
 import { deleteTopicsApi } from '../server/api/delete-topics.ts';
 import { electLeadersApi } from '../server/api/elect-leaders.ts';

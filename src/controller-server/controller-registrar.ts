@@ -2,13 +2,13 @@ import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { Clock, TimerHandle } from '../io/clock.ts';
-import type { NodeEndpoint } from '../metadata/broker-registration.ts';
+import type { NodeEndpoint } from '../metadata/cluster/broker-registration.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { hasControllerRegistration } from '../metadata/metadata-version.ts';
-import { ADVERTISED_FEATURES, PRODUCT_MARKER } from '../metadata/supported-features.ts';
+import { hasControllerRegistration } from '../metadata/features/metadata-version.ts';
+import { ADVERTISED_FEATURES, PRODUCT_MARKER } from '../metadata/features/supported-features.ts';
 
 const RETRY_DELAY_MS = 1_000;
 

@@ -7,11 +7,11 @@ import type { Logger } from '../base/logger.ts';
 import type { SendPart } from '../io/network.ts';
 import { ApiKey, apiByKey } from '../protocol/api-keys.ts';
 import { EnvelopeRequest, EnvelopeResponse } from '../protocol/messages/envelope.ts';
-import { isNotControllerResponse } from '../protocol/misdirected.ts';
+import { isNotControllerResponse } from '../protocol/not-controller-response.ts';
 import { decodeAddress, decodePrincipal } from '../protocol/principal-bytes.ts';
 import type { InputOf } from '../protocol/schema.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
-import { type ApiHandler, api, type DispatchTable } from '../server/dispatch.ts';
+import { type ApiHandler, api, type DispatchTable } from '../server/dispatch-table.ts';
 import { OwnedFrame } from '../server/frame.ts';
 import type { ResponseSink, RequestContext } from '../server/request-context.ts';
 

@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import type { ForwardContext } from '../metadata/channel/controller-channel.ts';
-import type { DispatchTable } from '../server/dispatch.ts';
+import type { DispatchTable } from '../server/dispatch-table.ts';
 import { OwnedFrame } from '../server/frame.ts';
 import type { ResponseSink } from '../server/request-context.ts';
 

@@ -3,9 +3,9 @@ import type { Compute } from '../io/compute.ts';
 import type { Disk } from '../io/disk.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
 import { type Steps } from '../base/steps.ts';
-import { BOOTSTRAP_FILE } from '../log/file-names.ts';
+import { BOOTSTRAP_FILE } from '../log/directory/file-names.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
-import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshot-format.ts';
+import { readSnapshot, encodeSnapshotBatches } from '../quorum/snapshots/snapshot-format.ts';
 
 /**
  * Returns the records that bootstrap a new cluster. They come from `bootstrap.checkpoint` if the directory

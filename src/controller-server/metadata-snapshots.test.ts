@@ -4,27 +4,35 @@ import { test } from 'node:test';
 import { rounds } from '../../test/harness/rounds.ts';
 import { nullLogger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
-import { createTopics } from '../controller/controller-harness.test.ts';
-import { RandomRequests } from '../controller/random-requests.test.ts';
+import { createTopics } from '../controller/testing/controller-harness.ts';
+import { RandomRequests } from '../controller/testing/random-requests.ts';
 import { PortableCompute } from '../io/node/portable/compute.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import {
   MetadataSnapshotStore,
   parseSnapshotFileName,
   type SnapshotId,
   snapshotFileName,
-} from '../quorum/metadata-snapshot-store.ts';
+} from '../quorum/snapshots/snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { BatchField, BatchView } from '../records/batch.ts';
-import { readSnapshot, encodeSnapshotBatches, type SnapshotPreamble } from '../quorum/snapshot-format.ts';
-import { type LoadedSnapshot, MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
-import { metadataLogConfig } from '../quorum/raft-start.ts';
+import {
+  readSnapshot,
+  encodeSnapshotBatches,
+  type SnapshotPreamble,
+} from '../quorum/snapshots/snapshot-format.ts';
+import {
+  type LoadedSnapshot,
+  MetadataSnapshots,
+  snapshotLimits,
+} from '../quorum/snapshots/metadata-snapshots.ts';
+import { metadataLogConfig } from '../quorum/raft-startup.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { contentOf, ControllerMachine } from './controller-machine.test.ts';
+import { contentOf, ControllerMachine } from './testing/controller-machine.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const compute = new PortableCompute();

@@ -27,7 +27,7 @@ import {
 import type { MessageSpec } from '../protocol/schema.ts';
 import { stableVersions } from '../protocol/versions.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
-import { type ApiHandler, api } from '../server/dispatch.ts';
+import { type ApiHandler, api } from '../server/dispatch-table.ts';
 import { forward, type ForwardServices } from '../server/forward.ts';
 
 const APIS: readonly (readonly [ControllerApiKey, MessageSpec, MessageSpec])[] = [

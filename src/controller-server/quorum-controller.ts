@@ -2,15 +2,15 @@ import { assert } from '../base/assert.ts';
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Logger } from '../base/logger.ts';
-import { ConfigRules } from '../controller/config-rules.ts';
+import { ConfigRules } from '../controller/configs/config-rules.ts';
 import { type ControllerApiKey, type ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { Controller } from '../controller/controller.ts';
 import { DiskError } from '../io/disk.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { openMetadataLog } from '../quorum/open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { isResourceExhausted } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/disk-errors.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
@@ -19,18 +19,18 @@ import type { ControllerCallback, MetadataSource } from '../metadata/channel/con
 import { type ControllerCall, RequestChannel } from '../metadata/channel/request-channel.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { CommitLatency } from './commit-latency.ts';
-import { ActiveController } from './controller-work.ts';
+import { ActiveController } from './active-controller.ts';
 import { IdleRecords } from './idle-records.ts';
 import { openBootstrap } from './metadata-bootstrap.ts';
 import { MetadataCommits } from './metadata-commits.ts';
-import { joinQuorum, snapshotContent } from '../quorum/joining.ts';
+import { joinQuorum, snapshotContent } from '../quorum/join-quorum.ts';
 import { MetadataFeed } from '../quorum/metadata-feed.ts';
-import { MetadataFollower } from '../quorum/metadata-following.ts';
+import { MetadataFollower } from '../quorum/metadata-follower.ts';
 import { mergePublications, replayLog, replaySnapshot } from '../quorum/metadata-replay.ts';
-import { MetadataSnapshots, snapshotLimits } from '../quorum/metadata-snapshots.ts';
+import { MetadataSnapshots, snapshotLimits } from '../quorum/snapshots/metadata-snapshots.ts';
 import { QuorumAccess } from '../quorum/quorum-access.ts';
 import type { BatchPosition, RaftClient, RaftClientListener } from '../quorum/raft-client.ts';
-import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../quorum/raft-start.ts';
+import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from '../quorum/raft-startup.ts';
 
 /**
  * Lifecycle of a `QuorumController`.

@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { createTopics } from '../controller/controller-harness.test.ts';
+import { createTopics } from '../controller/testing/controller-harness.ts';
 import type { RaftApis } from '../raft/raft-api.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { QuorumController } from './quorum-controller.ts';
-import { ANONYMOUS, type Member, QuorumHarness } from './quorum-harness.test.ts';
+import { ANONYMOUS, type Member, QuorumHarness } from './testing/quorum-harness.ts';
 
 test('three controllers elect a leader, and its changes reach every member, including an observer', () => {
   const quorum = new QuorumHarness(1, 4, 3);

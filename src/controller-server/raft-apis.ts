@@ -16,7 +16,7 @@ import type { MessageSpec } from '../protocol/schema.ts';
 import { parseVersions, stableVersions } from '../protocol/versions.ts';
 import type { PeerResponseCallback, PeerRequest } from '../quorum/raft-transport.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../security/authorizer.ts';
-import { type ApiHandler, api } from '../server/dispatch.ts';
+import { type ApiHandler, api } from '../server/dispatch-table.ts';
 
 const APIS: readonly (readonly [PeerRequest['apiKey'], MessageSpec, MessageSpec])[] = [
   [ApiKey.FETCH, FetchRequest, FetchResponse],

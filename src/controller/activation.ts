@@ -1,13 +1,13 @@
-import { ConfigResourceType } from '../metadata/configurations-image.ts';
-import { featureLevelRecords, initialFeatureLevels } from '../metadata/initial-features.ts';
+import { ConfigResourceType } from '../metadata/configs/configurations-image.ts';
+import { featureLevelRecords, initialFeatureLevels } from '../metadata/features/initial-features.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
 import {
   METADATA_VERSION_FEATURE,
   type MetadataVersion,
   hasTransactions,
-} from '../metadata/metadata-version.ts';
-import { ELR_FEATURE } from '../metadata/supported-features.ts';
-import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
+} from '../metadata/features/metadata-version.ts';
+import { ELR_FEATURE } from '../metadata/features/supported-features.ts';
+import { MIN_INSYNC_REPLICAS } from './configs/config-rules.ts';
 
 /** Default bootstrap records for a new cluster, with every feature at its latest level. */
 export function bootstrapRecords(): MetadataRecord[] {

@@ -1,11 +1,15 @@
 /** Derives operator-facing log events from a metadata change and the images before and after it. */
 import type { LogFields } from '../base/logger.ts';
-import type { BrokerRegistration } from '../metadata/broker-registration.ts';
+import type { BrokerRegistration } from '../metadata/cluster/broker-registration.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
-import { NO_LEADER, type PartitionRegistration, RECOVERING } from '../metadata/partition-registration.ts';
-import { sameList } from '../metadata/shared-lists.ts';
-import { isReassigning } from './reassignment.ts';
+import {
+  NO_LEADER,
+  type PartitionRegistration,
+  RECOVERING,
+} from '../metadata/topics/partition-registration.ts';
+import { sameList } from '../metadata/topics/interned-lists.ts';
+import { isReassigning } from './partitions/reassignment.ts';
 
 /** The log level and message of each event. */
 export const CLUSTER_EVENTS = {

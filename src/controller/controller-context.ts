@@ -1,13 +1,13 @@
 import type { Random } from '../base/random.ts';
-import { ELR_FEATURE } from '../metadata/supported-features.ts';
-import { isOnlineDirectory } from '../metadata/directory-id.ts';
-import { hasDirectoryAssignment } from '../metadata/metadata-version.ts';
-import { type PartitionRegistration, directoryOf } from '../metadata/partition-registration.ts';
-import type { BrokerHeartbeats } from './broker-heartbeats.ts';
-import type { ConfigRules } from './config-rules.ts';
+import { ELR_FEATURE } from '../metadata/features/supported-features.ts';
+import { isOnlineDirectory } from '../metadata/cluster/directory-id.ts';
+import { hasDirectoryAssignment } from '../metadata/features/metadata-version.ts';
+import { type PartitionRegistration, directoryOf } from '../metadata/topics/partition-registration.ts';
+import type { BrokerHeartbeats } from './cluster/broker-heartbeats.ts';
+import type { ConfigRules } from './configs/config-rules.ts';
 import type { ApiError } from './controller-request.ts';
 import type { ControllerState } from './controller-state.ts';
-import type { PartitionRules } from './partition-change.ts';
+import type { PartitionRules } from './partitions/partition-change.ts';
 
 /** Provides the `kraft.version` level, which is stored by the Raft layer instead of in metadata records. */
 export interface KraftVersionSource {

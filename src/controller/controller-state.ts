@@ -1,13 +1,13 @@
 import { assert } from '../base/assert.ts';
 import type { Steps } from '../base/steps.ts';
-import { PersistentSet } from '../base/timeline-set.ts';
-import { Timeline, type TimelineMap, type TimelineValue } from '../base/timeline.ts';
+import { PersistentSet } from '../base/timeline/persistent-set.ts';
+import { Timeline, type TimelineMap, type TimelineValue } from '../base/timeline/timeline.ts';
 import type { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage, MetadataProvenance } from '../metadata/metadata-image.ts';
 import { type LoaderState, MetadataLoader, type MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
-import { ReplicaIndex, expectedIndex } from './replica-index.ts';
-import { canCollide, normalizeTopicName } from '../metadata/topic-names.ts';
+import { ReplicaIndex, expectedIndex } from './partitions/replica-index.ts';
+import { canCollide, normalizeTopicName } from '../metadata/topics/topic-names.ts';
 
 /** Number of topics to process before yielding to the event loop. */
 const TOPICS_PER_STEP = 128;

@@ -6,9 +6,9 @@ import { MetadataDelta } from '../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
 import { bootstrapRecords } from './activation.ts';
-import { ControllerHarness, HARNESS_CLUSTER_ID, harnessRules } from './controller-harness.test.ts';
+import { ControllerHarness, HARNESS_CLUSTER_ID, harnessRules } from './testing/controller-harness.ts';
 import { Controller } from './controller.ts';
-import { RandomRequests } from './random-requests.test.ts';
+import { RandomRequests } from './testing/random-requests.ts';
 
 const rules = harnessRules();
 

@@ -7,27 +7,27 @@ import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { abortRecord, initialClusterRecords } from './activation.ts';
-import { assignReplicasToDirs } from './assign-replicas.ts';
-import { alterPartition } from './alter-partition.ts';
-import { BrokerHeartbeats } from './broker-heartbeats.ts';
-import { electMissingLeaders } from './broker-changes.ts';
+import { assignReplicasToDirs } from './partitions/assign-replicas.ts';
+import { alterPartition } from './partitions/alter-partition.ts';
+import { BrokerHeartbeats } from './cluster/broker-heartbeats.ts';
+import { electMissingLeaders } from './cluster/broker-changes.ts';
 import {
   fenceStaleBrokers,
   processBrokerHeartbeat,
   continueShutdown,
   registerBroker,
   unregisterBroker,
-} from './cluster.ts';
-import type { ConfigRules } from './config-rules.ts';
-import { alterConfigs, incrementalAlterConfigs } from './configs.ts';
+} from './cluster/broker-lifecycle.ts';
+import type { ConfigRules } from './configs/config-rules.ts';
+import { alterConfigs, incrementalAlterConfigs } from './configs/alter-configs.ts';
 import type { ControllerContext, KraftVersionSource } from './controller-context.ts';
 import type { ControllerApiKey, ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ControllerRequest, type ControllerResult, apiError } from './controller-request.ts';
-import { registerController } from './controller-registration.ts';
+import { registerController } from './cluster/controller-registration.ts';
 import { ControllerState } from './controller-state.ts';
-import { electLeaders } from './elect-leaders.ts';
+import { electLeaders } from './partitions/elect-leaders.ts';
 import { updateFeatures } from './features.ts';
-import { PeriodicElections } from './periodic-elections.ts';
+import { PeriodicElections } from './partitions/periodic-elections.ts';
 import { allocateProducerIds } from './producer-ids.ts';
 import { createAcls, deleteAcls } from './security/acls.ts';
 import { alterClientQuotas } from './security/client-quotas.ts';
@@ -36,10 +36,10 @@ import {
   expireDelegationToken,
   renewDelegationToken,
 } from './security/delegation-tokens.ts';
-import { ExpiredTokenSweeper } from './security/expired-tokens.ts';
+import { ExpiredTokenSweeper } from './security/expired-token-sweeper.ts';
 import { alterScramCredentials } from './security/scram-credentials.ts';
-import { createPartitions, createTopics, deleteTopics } from './topics.ts';
-import { alterReassignments, listReassignments } from './reassign-partitions.ts';
+import { createPartitions, createTopics, deleteTopics } from './topics/topic-requests.ts';
+import { alterReassignments, listReassignments } from './partitions/reassignment-requests.ts';
 
 export interface ControllerOptions {
   readonly clusterId: string;

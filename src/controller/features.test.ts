@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
 import { metadataRecord } from '../metadata/metadata-record.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { ControllerHarness, registration } from './controller-harness.test.ts';
+import { ControllerHarness, registration } from './testing/controller-harness.ts';
 
 const REJECTED = ErrorCode.INVALID_UPDATE_VERSION;
 const UPGRADE = 1;

@@ -1,15 +1,19 @@
 import { ErrorCode } from '../base/errors.ts';
-import { ConfigResourceType } from '../metadata/configurations-image.ts';
+import { ConfigResourceType } from '../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../metadata/metadata-record.ts';
 import {
   changesMetadata,
   hasControllerRegistration,
   METADATA_VERSION_FEATURE,
-} from '../metadata/metadata-version.ts';
-import { ELR_FEATURE, KRAFT_VERSION_FEATURE, supportedFeature } from '../metadata/supported-features.ts';
+} from '../metadata/features/metadata-version.ts';
+import {
+  ELR_FEATURE,
+  KRAFT_VERSION_FEATURE,
+  supportedFeature,
+} from '../metadata/features/supported-features.ts';
 import type { ApiKey } from '../protocol/api-keys.ts';
-import { MIN_INSYNC_REPLICAS } from './config-rules.ts';
+import { MIN_INSYNC_REPLICAS } from './configs/config-rules.ts';
 import type { ControllerContext } from './controller-context.ts';
 import type { ControllerApis } from '../metadata/channel/controller-apis.ts';
 import { type ApiError, type ControllerResult, apiError } from './controller-request.ts';

@@ -1,9 +1,9 @@
 import { BrokerError } from '../base/broker-error.ts';
 import type { Logger } from '../base/logger.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { formatAddress } from '../config/listeners.ts';
+import { formatAddress } from '../config/endpoints.ts';
 import { KillablePorts } from '../io/killable-ports.ts';
-import type { ProcessKeepAlive } from '../io/node/loop-hold.ts';
+import type { ProcessKeepAlive } from '../io/process/keep-alive.ts';
 import { createPorts } from '../io/node/ports.ts';
 import { Broker as Node } from '../node/broker.ts';
 import { closePorts } from './node-ports.ts';

@@ -2,30 +2,30 @@ import { BrokerError } from '../base/broker-error.ts';
 import { Random } from '../base/random.ts';
 import { configureForHost } from '../config/advertised-host.ts';
 import { BrokerConfig } from '../config/broker-config.ts';
-import { developmentSettings } from '../config/development.ts';
-import { formatAddress } from '../config/listeners.ts';
+import { developmentSettings } from '../config/sources/development-profile.ts';
+import { formatAddress } from '../config/endpoints.ts';
 import {
   developmentClusterSettings,
   freePortCount,
   localNodeSettings,
   MAX_LOCAL_NODES,
-} from '../config/local-cluster.ts';
-import { resolveVariables } from '../config/providers.ts';
+} from '../config/sources/local-cluster.ts';
+import { resolveVariables } from '../config/sources/providers.ts';
 import { overlay, type Settings, settingsFrom } from '../config/settings.ts';
 import type { DiskLock } from '../io/disk.ts';
 import { canonicalHostName } from '../io/node/canonical-host.ts';
 import { entropy } from '../io/node/entropy.ts';
 import { freePorts } from '../io/node/free-ports.ts';
-import { ProcessKeepAlive } from '../io/node/loop-hold.ts';
+import { ProcessKeepAlive } from '../io/process/keep-alive.ts';
 import { createPorts, type Ports } from '../io/node/ports.ts';
-import { hostName, workingDirectory } from '../io/node/process.ts';
-import { registerExitHooks } from '../io/node/process-end.ts';
-import { providerSources } from '../io/node/provider-sources.ts';
+import { hostName, workingDirectory } from '../io/process/process.ts';
+import { registerExitHooks } from '../io/process/exit-hooks.ts';
+import { providerSources } from '../io/process/provider-sources.ts';
 import { prepareLocalCluster } from '../node/local-cluster.ts';
-import { adaptLogger } from './any-logger.ts';
+import { adaptLogger } from './logger-adapter.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { closePorts, removeTree, temporaryDirectory } from './node-ports.ts';
-import { EmbeddedClient } from './own-client.ts';
+import { EmbeddedClient } from './embedded-client.ts';
 import type { ProducedRecord, Producible, RecordsOptions, TopicRecord } from './records.ts';
 import { toNewTopics, toSettingStrings, START_OPTIONS, type StartOptions } from './start-options.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';

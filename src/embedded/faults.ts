@@ -1,12 +1,12 @@
 /** Fault injection API for tests. */
 import { BrokerError } from '../base/broker-error.ts';
 import { ErrorCode } from '../base/errors.ts';
-import { nearestName } from '../config/nearest.ts';
+import { nearestName } from '../config/validation/nearest-name.ts';
 import type { Broker as Node } from '../node/broker.ts';
 import { API_KEYS } from '../protocol/api-keys.ts';
-import { mentionsTopic } from '../server/faults/error-answer.ts';
-import type { Fault } from '../server/faults/faults.ts';
-import { EMBEDDED_CLIENT_ID } from './own-client.ts';
+import { mentionsTopic } from '../server/faults/error-response.ts';
+import type { Fault } from '../server/faults/fault-injector.ts';
+import { EMBEDDED_CLIENT_ID } from './embedded-client.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** A Kafka error name, such as `NOT_LEADER_OR_FOLLOWER`. */

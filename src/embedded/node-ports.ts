@@ -3,7 +3,7 @@ import type { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
 import type { Disk } from '../io/disk.ts';
 import type { Network } from '../io/network.ts';
-import { environment } from '../io/node/process.ts';
+import { environment } from '../io/process/process.ts';
 
 /** Returns a unique temporary path without creating the directory. */
 export function temporaryDirectory(random: Random): string {

@@ -1,6 +1,6 @@
 /** Record types of the public `produce` and `records` APIs. */
 import { BrokerError } from '../base/broker-error.ts';
-import type { ProducerRecord } from '../client/producer.ts';
+import type { ProducerRecord } from '../client/producer/producer.ts';
 import type { RecordHeader } from '../records/reader.ts';
 
 /** A string, which is encoded as UTF-8, or raw bytes. */

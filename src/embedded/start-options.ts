@@ -1,11 +1,11 @@
 /** Options of `Broker.start` and their conversion to Kafka configs. */
 import type { BrokerError } from '../base/broker-error.ts';
-import { nearestName } from '../config/nearest.ts';
-import { unknownSettingMessages } from '../config/read-settings.ts';
+import { nearestName } from '../config/validation/nearest-name.ts';
+import { unknownSettingMessages } from '../config/validation/parse-settings.ts';
 import { configError, settingsFrom } from '../config/settings.ts';
 import { topicConfigs } from '../config/tables/topic.ts';
-import type { NewTopic } from '../client/admin.ts';
-import type { LoggerLike } from './any-logger.ts';
+import type { NewTopic } from '../client/admin/admin.ts';
+import type { LoggerLike } from './logger-adapter.ts';
 import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
 
 /** A config value. Numbers and booleans are converted to strings. */

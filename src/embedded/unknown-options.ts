@@ -1,6 +1,6 @@
 /** Detects unknown options passed by JavaScript callers. */
-import { nearestName } from '../config/nearest.ts';
-import { emitWarning } from '../io/node/process.ts';
+import { nearestName } from '../config/validation/nearest-name.ts';
+import { emitWarning } from '../io/process/process.ts';
 
 /** Lists a type's option names at run time. The compiler checks that the list is complete. */
 export type OptionNames<Options> = Readonly<Record<keyof Options, true>>;

@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { FrameBatch } from './frame-batch.ts';
-import { type FrameAllocator, UNPOOLED_ALLOCATOR } from './frame-memory.ts';
+import { type FrameAllocator, UNPOOLED_ALLOCATOR } from './frame-pool.ts';
 import { type ConnectionId, SMALL_FRAME_BYTES } from './network.ts';
 
 const PREFIX_BYTES = 4;

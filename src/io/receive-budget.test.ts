@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import fc from 'fast-check';
-import { ManualClock } from '../../test/broker/manual-clock.ts';
+import { ManualClock } from '../../test/broker/helpers/manual-clock.ts';
 import { BudgetGate, type BudgetUser } from './receive-budget.ts';
 
 const FRAME_BYTES = 100;

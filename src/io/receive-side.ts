@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import type { Clock } from './clock.ts';
 import type { FrameBatch } from './frame-batch.ts';
-import type { FrameAllocator } from './frame-memory.ts';
+import type { FrameAllocator } from './frame-pool.ts';
 import { FrameReceiver } from './frame-receiver.ts';
 import type { CloseReason, ConnectionId, ConnectionLimits, NetworkHandler } from './network.ts';
 import type { BudgetGate, BudgetUser } from './receive-budget.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 import { errorName } from '../base/errors.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './cleaner/log-cleaner.ts';
-import { LogHarness } from './log-harness.test.ts';
+import { LogHarness } from './testing/log-harness.ts';
 
 expectErrors(/ENOSPC/);
 

@@ -1,8 +1,8 @@
 import { type DiskCallback, DiskError } from '../io/disk.ts';
-import type { AppendPipeline } from './append-lane.ts';
+import type { AppendPipeline } from './append/append-pipeline.ts';
 import type { LogCore } from './log-core.ts';
-import type { LogFlusher } from './log-flushing.ts';
-import type { SegmentDeleter } from './segment-deleter.ts';
+import type { LogFlusher } from './flush/log-flusher.ts';
+import type { SegmentDeleter } from './segment/segment-deleter.ts';
 
 /** Takes a log out of service: on a clean close, on deletion, or when the log or its directory fails. */
 export class LogLifecycle {

@@ -3,9 +3,9 @@ import { suite, test } from 'node:test';
 import type { BrokerError } from '../base/broker-error.ts';
 import { nullLogger } from '../base/logger.ts';
 import { ZERO_UUID } from '../base/uuid.ts';
-import { LogHarness, TOPIC_ID } from './log-harness.test.ts';
-import type { LogDirectory } from './log-directory.ts';
-import { openLogDirectories, type OpenDirectoriesOptions } from './open-directories.ts';
+import { LogHarness, TOPIC_ID } from './testing/log-harness.ts';
+import type { LogDirectory } from './directory/log-directory.ts';
+import { openLogDirectories, type OpenDirectoriesOptions } from './directory/open-directories.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const TWO_DIRECTORIES = { paths: ['/a', '/b'] };

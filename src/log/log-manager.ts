@@ -3,22 +3,22 @@ import type { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
 import { type CleanerSettings, LogCleaner } from './cleaner/log-cleaner.ts';
-import { deletedDirectoryName, partitionDirectoryName, strayDirectoryName } from './file-names.ts';
-import type { CorruptionListener } from './found-damage.ts';
-import { FutureLogs } from './future-logs.ts';
-import type { IndexMemory } from './index-memory.ts';
-import { LogCloser } from './log-closer.ts';
+import { deletedDirectoryName, partitionDirectoryName, strayDirectoryName } from './directory/file-names.ts';
+import type { CorruptionListener } from './repair/corruption-report.ts';
+import { FutureLogs } from './directory/future-logs.ts';
+import type { IndexMemory } from './index/index-memory.ts';
+import { LogCloser } from './manager/log-closer.ts';
 import type { LogConfig } from './log-config.ts';
-import type { LogDirectory } from './log-directory.ts';
+import type { LogDirectory } from './directory/log-directory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
-import { LogMaintenance, type LogMaintenanceOptions } from './log-maintenance.ts';
-import { LogFactory } from './log-maker.ts';
-import { LogRegistry } from './log-registry.ts';
+import { LogMaintenance, type LogMaintenanceOptions } from './manager/log-maintenance.ts';
+import { LogFactory } from './manager/log-factory.ts';
+import { LogRegistry } from './manager/log-registry.ts';
 import { type LogResources, createLogResources } from './log-resources.ts';
-import { LogStartup, type LogStartupOptions } from './log-startup.ts';
+import { LogStartup, type LogStartupOptions } from './manager/log-startup.ts';
 import type { PartitionLog } from './partition-log.ts';
-import { DirectoryDeleter } from './tree-remover.ts';
+import { DirectoryDeleter } from './directory/directory-deleter.ts';
 
 export interface LogManagerOptions extends LogStartupOptions, LogMaintenanceOptions {
   /**

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BATCH_SIZE_THRESHOLDS, drawLargeValueBytes } from '../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS, drawLargeValueBytes } from '../../sim/core/batch-sizes.ts';
 import { rounds } from '../../test/harness/rounds.ts';
 import { SSD_LATENCY, type VirtualDiskOptions } from '../../sim/virtual/disk.ts';
 import { ErrorCode, errorName } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { BATCH_HEADER_BYTES } from '../records/batch.ts';
-import type { AppendResult } from './append-request.ts';
-import { LogHarness, type ReadRecord, readAll, valuesOf } from './log-harness.test.ts';
+import type { AppendResult } from './append/append-request.ts';
+import { LogHarness, type ReadRecord, readAll, valuesOf } from './testing/log-harness.ts';
 import type { PartitionLog } from './partition-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 

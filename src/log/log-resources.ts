@@ -1,15 +1,15 @@
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import { BlockBudget, BLOCK_BUDGET_BYTES } from '../records/block-budget.ts';
 import type { ValidationResources } from '../records/validate.ts';
-import { AppendGate } from './append-gate.ts';
-import { BatchPositionCache } from './batch-places.ts';
-import { BatchScanner } from './batch-scanner.ts';
-import { FlushTimer } from './flush-timer.ts';
-import type { CorruptionListener } from './found-damage.ts';
-import { IndexMemory, MAX_INDEX_BYTES } from './index-memory.ts';
+import { AppendGate } from './append/append-gate.ts';
+import { BatchPositionCache } from './read/batch-position-cache.ts';
+import { BatchScanner } from './segment/batch-scanner.ts';
+import { FlushTimer } from './flush/flush-timer.ts';
+import type { CorruptionListener } from './repair/corruption-report.ts';
+import { IndexMemory, MAX_INDEX_BYTES } from './index/index-memory.ts';
 import type { LogEnvironment } from './log-environment.ts';
 import type { LogFailureListener } from './log-failure.ts';
-import type { ProducerExpiration } from './producer-state.ts';
+import type { ProducerExpiration } from './producer/producer-state-manager.ts';
 import { VerificationQueue } from './repair/verification-queue.ts';
 
 /** The ports, buffers, caches and timers that all logs of a `LogManager` share. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../base/errors.ts';
-import { LogHarness, readAll, valuesOf } from './log-harness.test.ts';
+import { LogHarness, readAll, valuesOf } from './testing/log-harness.ts';
 
 test('appended records can be read before and after a clean restart', () => {
   const harness = new LogHarness({ config: { segmentBytes: 2000, indexIntervalBytes: 300 } }).open();

@@ -2,14 +2,14 @@ import { assert, unreachable } from '../base/assert.ts';
 import { BrokerError } from '../base/broker-error.ts';
 import { finishSteps, type Steps } from '../base/steps.ts';
 import { AclsDelta } from './acls/acls-image.ts';
-import { clearElrEpochBump } from './clear-elr.ts';
-import { ClusterDelta } from './cluster-image.ts';
-import { ConfigurationsDelta } from './configurations-image.ts';
-import { FeaturesDelta } from './features-image.ts';
+import { clearElrEpochBump } from './topics/clear-elr.ts';
+import { ClusterDelta } from './cluster/cluster-image.ts';
+import { ConfigurationsDelta } from './configs/configurations-image.ts';
+import { FeaturesDelta } from './features/features-image.ts';
 import { MetadataImage, type MetadataProvenance, type ProducerIdsImage } from './metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';
 import { RecordTableDelta, type TableRecord, clientQuotaKey, scramKey } from './record-table.ts';
-import { TopicsDelta } from './topics-delta.ts';
+import { TopicsDelta } from './topics/topics-delta.ts';
 
 /** Number of records to process before yielding to the event loop. */
 const RECORDS_PER_STEP = 128;

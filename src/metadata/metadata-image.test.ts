@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
-import { recordsBetween } from './image-difference.ts';
+import { recordsBetween } from './image-diff.ts';
 import { MetadataDelta } from './metadata-delta.ts';
 import { MetadataImage } from './metadata-image.ts';
 import { MetadataLoader } from './metadata-loader.ts';
 import { type MetadataRecord, decodeRecord, encodeRecord, metadataRecord } from './metadata-record.ts';
-import { NO_PARTITION_CHANGE } from './partition-registration.ts';
+import { NO_PARTITION_CHANGE } from './topics/partition-registration.ts';
 
 function feature(name: string, featureLevel: number): MetadataRecord {
   return metadataRecord('FeatureLevelRecord', { name, featureLevel });

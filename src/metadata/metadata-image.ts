@@ -1,11 +1,11 @@
 import type { ProducerIdsRecord } from '../protocol/records/producer-ids-record.ts';
 import { AclsImage } from './acls/acls-image.ts';
-import { ClusterImage } from './cluster-image.ts';
-import { ConfigurationsImage } from './configurations-image.ts';
-import { FeaturesImage } from './features-image.ts';
+import { ClusterImage } from './cluster/cluster-image.ts';
+import { ConfigurationsImage } from './configs/configurations-image.ts';
+import { FeaturesImage } from './features/features-image.ts';
 import { type MetadataRecord, metadataRecord } from './metadata-record.ts';
 import { RecordTable } from './record-table.ts';
-import { TopicsImage } from './topics-image.ts';
+import { TopicsImage } from './topics/topics-image.ts';
 
 /** Identifies the last log record that an image includes. */
 export interface MetadataProvenance {

@@ -1,6 +1,6 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { finishSteps, type Steps } from '../base/steps.ts';
-import { recordsBetween } from './image-difference.ts';
+import { recordsBetween } from './image-diff.ts';
 import { MetadataDelta } from './metadata-delta.ts';
 import { MetadataImage, type MetadataProvenance } from './metadata-image.ts';
 import type { MetadataRecord } from './metadata-record.ts';

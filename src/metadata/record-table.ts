@@ -1,4 +1,4 @@
-import { type MutableMap, PersistentMap } from '../base/timeline-map.ts';
+import { type MutableMap, PersistentMap } from '../base/timeline/persistent-map.ts';
 import type { MetadataRecord, MetadataRecordType } from './metadata-record.ts';
 
 /**

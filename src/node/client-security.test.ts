@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ProviderSources } from '../config/providers.ts';
+import type { ProviderSources } from '../config/sources/providers.ts';
 import { nodeSecurityPorts } from '../io/node/security-ports.ts';
 import { clientSecurity } from './client-security.ts';
 

@@ -1,8 +1,11 @@
 import type { Logger } from '../base/logger.ts';
 import { limitRepeats } from '../base/repeat-limiter.ts';
 import type { ControllerLanes } from '../broker/cluster/controller-link.ts';
-import { type ControllerLocation, ControllerRequestSender } from '../broker/cluster/leader-requests.ts';
-import type { PeerConnections } from '../client/peer-links.ts';
+import {
+  type ControllerLocation,
+  ControllerRequestSender,
+} from '../broker/cluster/controller-request-sender.ts';
+import type { PeerConnections } from '../client/connection/peer-connections.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Clock } from '../io/clock.ts';
 

@@ -1,16 +1,16 @@
 import type { Uuid } from '../base/uuid.ts';
-import { DynamicBrokerConfigs } from '../config/dynamic-broker-configs.ts';
-import { SECURITY_PROTOCOLS } from '../config/listeners.ts';
+import { DynamicBrokerConfigs } from '../config/dynamic/dynamic-broker-configs.ts';
+import { SECURITY_PROTOCOLS } from '../config/endpoints.ts';
 import { addControllerApis } from '../controller-server/controller-apis.ts';
 import { ControllerRegistrar } from '../controller-server/controller-registrar.ts';
 import { LocalForwarding } from '../controller-server/local-forwarding.ts';
 import { type RaftReceiver, raftApis } from '../controller-server/raft-apis.ts';
 import type { QuorumController } from '../controller-server/quorum-controller.ts';
 import type { Clock } from '../io/clock.ts';
-import type { NodeEndpoint } from '../metadata/broker-registration.ts';
+import type { NodeEndpoint } from '../metadata/cluster/broker-registration.ts';
 import type { ControllerChannel } from '../metadata/channel/controller-channel.ts';
 import type { MetadataImage } from '../metadata/metadata-image.ts';
-import { createAuthorizer } from '../security/acl/configured-authorizer.ts';
+import { createAuthorizer } from '../security/acl/create-authorizer.ts';
 import { type BoundListener, RequestServer, type RequestServerOptions } from '../server/request-server.ts';
 
 export interface ServeOptions {

@@ -6,11 +6,15 @@ import { BrokerError } from '../base/broker-error.ts';
 import { runSteps, type Steps } from '../base/steps.ts';
 import { randomUuid } from '../base/uuid.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import { formatProperties, parseProperties } from '../config/properties.ts';
+import { formatProperties, parseProperties } from '../config/sources/properties.ts';
 import { type Disk, DiskError, type DiskLock } from '../io/disk.ts';
 import { awaitDisk } from '../io/disk-steps.ts';
-import { lockDirectory, createDirectoryDurably, unreadableDirectoryError } from '../log/directory-owner.ts';
-import { META_PROPERTIES_FILE } from '../log/file-names.ts';
+import {
+  lockDirectory,
+  createDirectoryDurably,
+  unreadableDirectoryError,
+} from '../log/directory/directory-ownership.ts';
+import { META_PROPERTIES_FILE } from '../log/directory/file-names.ts';
 import type { BrokerPorts } from './broker-ports.ts';
 import { formatNode } from './format/format-node.ts';
 

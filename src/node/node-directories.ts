@@ -1,8 +1,8 @@
 import type { BrokerConfig } from '../config/broker-config.ts';
 import type { Disk } from '../io/disk.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import { openLogDirectories } from '../log/open-directories.ts';
+import { openLogDirectories } from '../log/directory/open-directories.ts';
 import { rejectLocalCluster } from './local-cluster.ts';
 
 /**

@@ -3,7 +3,7 @@ import type { Partitions } from '../broker/replicas/partitions.ts';
 import type { ReplicaMoves } from '../broker/replicas/replica-moves.ts';
 import type { Replication } from '../broker/replicas/replication.ts';
 import type { HttpListener } from '../io/http.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogManager } from '../log/log-manager.ts';
 import type { BoundListener, RequestServer } from '../server/request-server.ts';
 import type { QuorumMember } from './quorum-member.ts';

@@ -1,6 +1,6 @@
 /** Dry run of startup: builds the components that read settings or files, without starting any of them. */
 import { BrokerError } from '../base/broker-error.ts';
-import { authorizerConfig } from '../config/authorizers.ts';
+import { authorizerConfig } from '../config/authorizer-config.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
 import type { SecurityPorts } from '../io/secrets.ts';
@@ -10,10 +10,10 @@ import {
   containsLogs,
   missingMetaPropertiesError,
   readMetaProperties,
-} from '../log/directory-owner.ts';
-import type { MetaProperties } from '../log/meta-properties.ts';
+} from '../log/directory/directory-ownership.ts';
+import type { MetaProperties } from '../log/directory/meta-properties.ts';
 import { MetadataImage } from '../metadata/metadata-image.ts';
-import { createPeerSecurity } from '../security/configured-peer-security.ts';
+import { createPeerSecurity } from '../security/create-peer-security.ts';
 import { createListenerSasl } from '../security/sasl/listener-sasl.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
 import { createPrincipalMapper } from '../security/tls/principals.ts';

@@ -4,7 +4,7 @@ import { VirtualClock } from '../../sim/virtual/clock.ts';
 import { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { Random } from '../base/random.ts';
 import { randomUuid } from '../base/uuid.ts';
-import { LogDirectory } from '../log/log-directory.ts';
+import { LogDirectory } from '../log/directory/log-directory.ts';
 import { StorageWatch } from './storage-watch.ts';
 
 const FAILURE_TIMEOUT_MS = 30_000;

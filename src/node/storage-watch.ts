@@ -2,8 +2,8 @@ import { BrokerError } from '../base/broker-error.ts';
 import type { Uuid } from '../base/uuid.ts';
 import type { Clock, TimerHandle } from '../io/clock.ts';
 import { type Disk, DiskError } from '../io/disk.ts';
-import { META_PROPERTIES_FILE } from '../log/file-names.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import { META_PROPERTIES_FILE } from '../log/directory/file-names.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 
 /** Interval of the check that detects the failure of idle directories. */
 const CHECK_INTERVAL_MS = 2000;

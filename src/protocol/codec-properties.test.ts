@@ -9,7 +9,7 @@ import {
   messageArbitrary,
   type MessageVector,
   readVectors,
-} from '../../test/harness/schemas.ts';
+} from '../../test/harness/data/schemas.ts';
 import { codecOf } from './codec.ts';
 import { ProtocolError } from './protocol-error.ts';
 import type { MessageSpec } from './schema.ts';

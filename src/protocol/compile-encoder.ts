@@ -3,7 +3,7 @@ import { unsignedVarintSize, writeUnsignedVarint } from '../base/varint.ts';
 import { sizerSource } from './compile-sizer.ts';
 import { writerSource } from './compile-writer.ts';
 import { EMPTY_BYTES } from './decoding.ts';
-import { isNonDefault } from './default-test.ts';
+import { isNonDefault } from './default-check.ts';
 import * as encoding from './encoding.ts';
 import { evaluate } from './generated-code.ts';
 import type { MessageLayout, StructLayout } from './layout.ts';

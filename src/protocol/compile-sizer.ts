@@ -1,5 +1,5 @@
 import { unsignedVarintSize } from '../base/varint.ts';
-import { isNonDefault } from './default-test.ts';
+import { isNonDefault } from './default-check.ts';
 import { defaultExpression, type FieldLayout, fixedSize, type StructLayout } from './layout.ts';
 import type { PathTable } from './path-table.ts';
 import type { PrimitiveName } from './schema.ts';

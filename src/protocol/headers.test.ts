@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { firstDifference, readVectors } from '../../test/harness/schemas.ts';
+import { firstDifference, readVectors } from '../../test/harness/data/schemas.ts';
 import { ApiKey, apiByKey } from './api-keys.ts';
 import { codecOf } from './codec.ts';
 import {

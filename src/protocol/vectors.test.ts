@@ -8,7 +8,7 @@ import {
   type MessageVector,
   readVectors,
   valueOfJson,
-} from '../../test/harness/schemas.ts';
+} from '../../test/harness/data/schemas.ts';
 import { type Codec, codecOf } from './codec.ts';
 import type { MessageSpec } from './schema.ts';
 

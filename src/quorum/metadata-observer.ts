@@ -5,18 +5,18 @@ import { runSteps, type Steps } from '../base/steps.ts';
 import { DiskError } from '../io/disk.ts';
 import { openMetadataLog } from './open-metadata-log.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
-import { isResourceExhausted } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/disk-errors.ts';
 import type { MetadataSource } from '../metadata/channel/controller-channel.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import type { MetadataPublisher } from '../metadata/metadata-publisher.ts';
-import { joinQuorum, snapshotContent } from './joining.ts';
+import { joinQuorum, snapshotContent } from './join-quorum.ts';
 import { MetadataFeed } from './metadata-feed.ts';
-import { MetadataFollower } from './metadata-following.ts';
+import { MetadataFollower } from './metadata-follower.ts';
 import { MetadataReplica } from './metadata-replica.ts';
-import { MetadataSnapshots, snapshotLimits } from './metadata-snapshots.ts';
+import { MetadataSnapshots, snapshotLimits } from './snapshots/metadata-snapshots.ts';
 import { QuorumAccess } from './quorum-access.ts';
 import type { RaftClient, RaftClientListener } from './raft-client.ts';
-import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from './raft-start.ts';
+import { metadataLogConfig, metadataLogFailure, type QuorumOptions } from './raft-startup.ts';
 
 /**
  * Maintains the metadata log on a broker-only node. It fetches records and snapshots from the leader and

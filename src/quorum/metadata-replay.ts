@@ -7,7 +7,7 @@ import type { MetadataProvenance } from '../metadata/metadata-image.ts';
 import type { MetadataPublication } from '../metadata/metadata-loader.ts';
 import { decodeRecord, type MetadataRecord } from '../metadata/metadata-record.ts';
 import { MAX_KRAFT_VERSION } from '../raft/quorum.ts';
-import type { MetadataSnapshots } from './metadata-snapshots.ts';
+import type { MetadataSnapshots } from './snapshots/metadata-snapshots.ts';
 import { BATCH_HEADER_BYTES, BatchView } from '../records/batch.ts';
 import { decodeControlRecord } from '../records/control-records.ts';
 import { readRecords, RecordFormatError, iterateRecords } from '../records/reader.ts';

@@ -2,7 +2,7 @@ import { ErrorCode } from '../base/errors.ts';
 import { API_VERSIONS, defineCall, FETCH } from '../client/apis.ts';
 import type { Call } from '../client/call.ts';
 import { ClientError } from '../client/client-error.ts';
-import type { PeerConnections } from '../client/peer-links.ts';
+import type { PeerConnections } from '../client/connection/peer-connections.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { AddRaftVoterRequest, AddRaftVoterResponse } from '../protocol/messages/add-raft-voter.ts';
 import {
@@ -15,7 +15,7 @@ import { RemoveRaftVoterRequest, RemoveRaftVoterResponse } from '../protocol/mes
 import { UpdateRaftVoterRequest, UpdateRaftVoterResponse } from '../protocol/messages/update-raft-voter.ts';
 import { VoteRequest, VoteResponse } from '../protocol/messages/vote.ts';
 import type { RaftApis, OutboundRequest } from '../raft/raft-api.ts';
-import type { PeerMonitor } from './peer-watch.ts';
+import type { PeerMonitor } from './peer-monitor.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
 
 /** The APIs that quorum members send to each other. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { nullLogger } from '../base/logger.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { DEFAULT_LOG_CONFIG } from '../log/log-config.ts';
-import { LogHarness, readAll } from '../log/log-harness.test.ts';
+import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { openMetadataLog } from './open-metadata-log.ts';
 

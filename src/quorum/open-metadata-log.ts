@@ -1,12 +1,12 @@
 import { BrokerError } from '../base/broker-error.ts';
 import { METADATA_TOPIC_ID } from '../base/uuid.ts';
 import { DiskError } from '../io/disk.ts';
-import { formatCleanShutdown } from '../log/clean-shutdown.ts';
-import { CLEAN_SHUTDOWN_FILE, METADATA_LOG_DIRECTORY, METADATA_TOPIC } from '../log/file-names.ts';
+import { formatCleanShutdown } from '../log/directory/clean-shutdown.ts';
+import { CLEAN_SHUTDOWN_FILE, METADATA_LOG_DIRECTORY, METADATA_TOPIC } from '../log/directory/file-names.ts';
 import type { LogConfig } from '../log/log-config.ts';
-import type { LogDirectory } from '../log/log-directory.ts';
+import type { LogDirectory } from '../log/directory/log-directory.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
-import { loadLog } from '../log/log-loader.ts';
+import { loadLog } from '../log/recovery/log-loader.ts';
 import { createLogResources, newScanner } from '../log/log-resources.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { runSteps } from '../base/steps.ts';

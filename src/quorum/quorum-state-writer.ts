@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../io/clock.ts';
 import type { Disk, DiskError } from '../io/disk.ts';
-import { isResourceExhausted } from '../log/shortage.ts';
+import { isResourceExhausted } from '../log/disk-errors.ts';
 import type { ElectionState } from '../raft/election-state.ts';
 import { formatQuorumState } from './quorum-state-file.ts';
 

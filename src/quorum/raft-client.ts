@@ -7,7 +7,7 @@ import type { TimerHandle } from '../io/clock.ts';
 import { DiskError } from '../io/disk.ts';
 import type { LogEnvironment } from '../log/log-environment.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
+import type { MetadataSnapshotStore } from './snapshots/snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type {
   OutboundResponse,
@@ -23,12 +23,12 @@ import type {
 import { RaftMachine } from '../raft/raft-machine.ts';
 import { buildControlBatch } from '../records/control-records.ts';
 import { QuorumStateWriter } from './quorum-state-writer.ts';
-import { SnapshotDownloader } from './snapshot-downloads.ts';
+import { SnapshotDownloader } from './snapshots/snapshot-downloader.ts';
 import { RaftLog } from './raft-log.ts';
 import { parseBatches, buildResponse, sliceBatches } from './raft-records.ts';
-import { quorumStatePath } from './raft-start.ts';
+import { quorumStatePath } from './raft-startup.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult, RaftTransport } from './raft-transport.ts';
-import type { QuorumFile, WriteOutageMonitor } from './write-outage.ts';
+import type { QuorumFile, WriteOutageMonitor } from './write-outage-monitor.ts';
 
 /** The offset range, epoch and timestamp assigned to a batch. */
 export interface BatchPosition {

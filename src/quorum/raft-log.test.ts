@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DiskLatency, SSD_LATENCY } from '../../sim/virtual/disk.ts';
-import { LogHarness, readAll } from '../log/log-harness.test.ts';
+import { LogHarness, readAll } from '../log/testing/log-harness.ts';
 import { RaftLog } from './raft-log.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 

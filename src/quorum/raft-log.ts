@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Clock } from '../io/clock.ts';
 import type { DiskError } from '../io/disk.ts';
-import type { AppendResult } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { LogSummary, SnapshotInfo } from '../raft/log-state.ts';
 

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Compute } from '../io/compute.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import type { MetadataSnapshotStore } from './metadata-snapshot-store.ts';
+import type { MetadataSnapshotStore } from './snapshots/snapshot-store.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { Steps } from '../base/steps.ts';
 import type {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Random } from '../base/random.ts';
 import { INITIAL_ELECTION_STATE } from './election-state.ts';
 import { optionsOf, voterOf } from '../../sim/raft/fixtures.ts';
-import { emptyDisk, initialStateOf } from './raft-harness.test.ts';
+import { emptyDisk, initialStateOf } from './testing/raft-harness.ts';
 import { RaftMachine } from './raft-machine.ts';
 
 test('a former single-node leader does not start an election after losing the controller role', () => {

@@ -17,10 +17,10 @@ import type {
   RaftInitialState,
   OutboundRequest,
 } from './raft-api.ts';
-import { RequestManager } from './requests.ts';
+import { RequestManager } from './request-manager.ts';
 import type { LeaderState, RoleState } from './role-states.ts';
 import { randomElectionTimeoutMs, refetchBackoffMs } from './timeouts.ts';
-import { VoteTally } from './vote-count.ts';
+import { VoteTally } from './vote-tally.ts';
 import { VoterHistory } from './voter-history.ts';
 import { type Endpoint, type ReplicaKey, type Voter, VoterSet } from './voter-set.ts';
 

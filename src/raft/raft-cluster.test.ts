@@ -14,7 +14,7 @@ import {
   versionOf,
   voterOf,
 } from '../../sim/raft/fixtures.ts';
-import { emptyDisk, HarnessNode, type HarnessBatch, type HarnessDisk } from './raft-harness.test.ts';
+import { emptyDisk, HarnessNode, type HarnessBatch, type HarnessDisk } from './testing/raft-harness.ts';
 
 /** Snapshot bytes per FetchSnapshot response. */
 const CHUNK_BYTES = 16;

@@ -1,11 +1,11 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { handleDescribeQuorum } from './describing.ts';
-import { handleFetch, failDelayedFetches, completeDelayedFetches } from './fetch-serving.ts';
-import { handleFetchResponse } from './fetching.ts';
+import { handleDescribeQuorum } from './rpc/describe-quorum.ts';
+import { handleFetch, failDelayedFetches, completeDelayedFetches } from './rpc/fetch-handler.ts';
+import { handleFetchResponse } from './rpc/fetcher.ts';
 import type { SnapshotInfo } from './log-state.ts';
-import { handleBeginQuorumEpoch, handleEndQuorumEpoch, handleEpochResponse } from './quorum-epochs.ts';
+import { handleBeginQuorumEpoch, handleEndQuorumEpoch, handleEpochResponse } from './rpc/quorum-epochs.ts';
 import { Quorum } from './quorum.ts';
 import type {
   FetchedBatch,
@@ -17,17 +17,17 @@ import type {
   RaftInitialState,
   UpgradeOutcome,
 } from './raft-api.ts';
-import type { SentRequest } from './requests.ts';
+import type { SentRequest } from './request-manager.ts';
 import { pollCandidate } from './roles/candidate.ts';
 import { pollFollower } from './roles/follower.ts';
 import { pollLeader, upgradeKraftVersion } from './roles/leader.ts';
 import { pollProspective } from './roles/prospective.ts';
 import { pollResigned } from './roles/resigned.ts';
 import { pollUnattached } from './roles/unattached.ts';
-import { leaderNodeEndpoints, type CommonResponseResult } from './checks.ts';
+import { leaderNodeEndpoints, type CommonResponseResult } from './rpc/message-validation.ts';
 import type { RoleName } from './role-states.ts';
-import { handleFetchSnapshotResponse, handleSnapshotFrozen } from './snapshot-fetching.ts';
-import { handleFetchSnapshot } from './snapshot-serving.ts';
+import { handleFetchSnapshotResponse, handleSnapshotFrozen } from './rpc/snapshot-fetcher.ts';
+import { handleFetchSnapshot } from './rpc/fetch-snapshot-handler.ts';
 import {
   handleAddVoter,
   handleRemoveVoter,
@@ -35,11 +35,11 @@ import {
   handleApiVersionsResponse,
   failPendingVoterChange,
   maybeCompleteVoterChange,
-} from './voter-changes.ts';
+} from './rpc/voter-change-handlers.ts';
 import type { QuorumInfo } from './voter-history.ts';
 import type { VoterSet } from './voter-set.ts';
-import { handleAutoJoinResponse, handleUpdateVoterResponse } from './voter-requests.ts';
-import { handleVote, handleVoteResponse } from './votes.ts';
+import { handleAutoJoinResponse, handleUpdateVoterResponse } from './rpc/voter-change-requests.ts';
+import { handleVote, handleVoteResponse } from './rpc/votes.ts';
 
 /** Upper bound on the role transitions that a single event can trigger. */
 const MAX_TRANSITIONS_PER_EVENT = 8;

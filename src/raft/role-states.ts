@@ -1,6 +1,6 @@
 import type { SnapshotId } from './log-state.ts';
 import type { Endpoint, ReplicaKey, VoterSet } from './voter-set.ts';
-import type { VoteTally } from './vote-count.ts';
+import type { VoteTally } from './vote-tally.ts';
 
 /**
  * The state of each role. A node is in exactly one role at a time, and each role's behavior is in `roles/`.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { runTranscript } from './transcript-runner.test.ts';
+import { runTranscript } from './testing/transcript-runner.ts';
 
 const TRANSCRIPTS_DIR = new URL('../../testdata/raft/', import.meta.url);
 

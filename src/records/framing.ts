@@ -38,7 +38,7 @@ function framingError(code: ErrorCode, message: string): FramingError {
 /**
  * Returns null if `[start, end)` holds exactly one complete batch with magic 2. A trailing partial batch is
  * allowed, because log readers ignore one too. The error codes and their precedence match Apache Kafka 4.2.1
- * (see `test/interop/kafka-differences.test.ts`).
+ * (see `test/interop/protocol/produce-differences.test.ts`).
  */
 export function checkFraming(buffer: Buffer, start: number, end: number): FramingError | null {
   const available = end - start;

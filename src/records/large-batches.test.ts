@@ -13,7 +13,7 @@ import {
 } from './batch.ts';
 import { BlockBudget, BLOCK_BUDGET_BYTES } from './block-budget.ts';
 import { buildBatch, replaceBlock } from './builder.ts';
-import { PausableCompute } from './held-compute.test.ts';
+import { PausableCompute } from './testing/pausable-compute.ts';
 import { openRecords, type RecordView } from './reader.ts';
 import { MAX_PRODUCED_BLOCK_BYTES, type ProduceRules, ProduceValidator } from './validate.ts';
 

@@ -5,7 +5,7 @@ import { ErrorCode, errorName } from '../base/errors.ts';
 import { BatchField, BatchView, computeBatchCrc, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type BatchInput, type RecordInput } from './builder.ts';
 import { BlockBudget, BLOCK_BUDGET_BYTES } from './block-budget.ts';
-import { PausableCompute } from './held-compute.test.ts';
+import { PausableCompute } from './testing/pausable-compute.ts';
 import { openRecords, type RecordView } from './reader.ts';
 import { ProduceValidator, type ProduceRules } from './validate.ts';
 

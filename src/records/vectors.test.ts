@@ -5,7 +5,7 @@ import { BatchView, isCrcValid } from './batch.ts';
 import { buildBatch, buildCompressedBatch, type RecordInput } from './builder.ts';
 import { buildControlBatch, decodeControlRecord, type ControlRecord } from './control-records.ts';
 import { isLegacyCrcValid, readLegacyEntry } from './legacy.ts';
-import { PausableCompute } from './held-compute.test.ts';
+import { PausableCompute } from './testing/pausable-compute.ts';
 import { openRecords, type RecordView } from './reader.ts';
 
 interface VectorRecord {

@@ -1,5 +1,5 @@
 import type { ErrorCode } from '../base/errors.ts';
-import type { EpochEnd } from '../log/log-read.ts';
+import type { EpochEnd } from '../log/read/read-types.ts';
 
 /** The position that a follower reports in a Fetch request. */
 export interface FollowerPosition {

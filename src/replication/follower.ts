@@ -1,7 +1,7 @@
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendResult } from '../log/append-request.ts';
-import type { EpochEnd } from '../log/log-read.ts';
+import type { AppendResult } from '../log/append/append-request.ts';
+import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { BatchField } from '../records/batch.ts';
 import { readInt64 } from '../records/int64.ts';

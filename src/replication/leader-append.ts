@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts';
-import type { AppendResult } from '../log/append-request.ts';
-import type { VerificationGuard } from '../log/verification-guard.ts';
+import type { AppendResult } from '../log/append/append-request.ts';
+import type { VerificationGuard } from '../log/producer/verification-guard.ts';
 
 /** An append to the leader by a producer or a coordinator. */
 export interface LeaderAppend {

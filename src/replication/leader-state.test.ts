@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { type Assignment, LeaderState } from './leader-state.ts';
-import { FakeReplicaHost } from './replica-harness.test.ts';
+import { FakeReplicaHost } from './testing/fake-replica-host.ts';
 
 function assignment(isr: number[], replicas = isr, leaderEpoch = 3): Assignment {
   return { leaderId: 1, leaderEpoch, partitionEpoch: 0, replicas, isr };

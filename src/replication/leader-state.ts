@@ -16,8 +16,8 @@
  */
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
-import { sameList } from '../metadata/shared-lists.ts';
-import type { ReadReplica } from './read-replica.ts';
+import { sameList } from '../metadata/topics/interned-lists.ts';
+import type { ReadReplica } from './replica-selector.ts';
 
 /** Backoff before proposing to expand the ISR after the controller rejected a proposal. */
 const EXPAND_BACKOFF_MS = 100;

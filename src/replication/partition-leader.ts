@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendResult } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { type AcknowledgementWaiter, CallbackWaiter, WaiterQueue } from './acknowledgement.ts';
 import { type LeaderAppend, rejectedAppend } from './leader-append.ts';

@@ -1,6 +1,6 @@
 import type { ErrorCode } from '../base/errors.ts';
 import type { ColdRead, FileRange } from '../io/disk.ts';
-import type { EpochEnd } from '../log/log-read.ts';
+import type { EpochEnd } from '../log/read/read-types.ts';
 import type { FollowerFetch } from './leader-state.ts';
 
 /**

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../base/errors.ts';
-import type { AppendCallback, AppendRequest } from '../log/append-request.ts';
-import type { EpochEnd } from '../log/log-read.ts';
+import type { AppendCallback, AppendRequest } from '../log/append/append-request.ts';
+import type { EpochEnd } from '../log/read/read-types.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import { AcknowledgementWaiter } from './acknowledgement.ts';
 import type { PartitionRead } from './partition-read.ts';
 import { Partition } from './partition.ts';
-import { ProgressLink } from './progress.ts';
-import { FakeReplicaHost } from './replica-harness.test.ts';
+import { ProgressLink } from './progress-watcher.ts';
+import { FakeReplicaHost } from './testing/fake-replica-host.ts';
 
 /** A log stub whose appends stay pending until the test calls `publish`. */
 class FakeLog {

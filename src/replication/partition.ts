@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { ErrorCode } from '../base/errors.ts';
 import type { Uuid } from '../base/uuid.ts';
-import type { AppendResult } from '../log/append-request.ts';
+import type { AppendResult } from '../log/append/append-request.ts';
 import type { PartitionLog } from '../log/partition-log.ts';
 import type { AcknowledgementWaiter } from './acknowledgement.ts';
 import { FetchReader } from './fetch-reader.ts';
@@ -16,8 +16,8 @@ import {
   type ReadIsolation,
 } from './partition-read.ts';
 import type { LeaderAppend } from './leader-append.ts';
-import { type ProgressLink, ProgressList } from './progress.ts';
-import type { ReadReplica } from './read-replica.ts';
+import { type ProgressLink, ProgressList } from './progress-watcher.ts';
+import type { ReadReplica } from './replica-selector.ts';
 import type { ReplicaHost } from './replica-host.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { ReceiveBudget } from '../io/network.ts';
-import type { Connection } from './connection.ts';
+import type { Connection } from './connections/connection.ts';
 
 export interface RequestMemoryOptions {
   /**

@@ -12,9 +12,9 @@
  */
 import type { Logger } from '../base/logger.ts';
 import { type ConnectionId, type FrameTable, type SendPart, SMALL_FRAME_BYTES } from '../io/network.ts';
-import { logHandlerFailure, logMalformed } from './connection-log.ts';
-import { ConnectionScheduler } from './connection-turns.ts';
-import { type Connection, releaseParts } from './connection.ts';
+import { logHandlerFailure, logMalformed } from './connections/connection-log.ts';
+import { ConnectionScheduler } from './connections/connection-scheduler.ts';
+import { type Connection, releaseParts } from './connections/connection.ts';
 import type { Counters } from './counters.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { type Frame, OwnedFrame, TableFrame } from './frame.ts';

@@ -2,19 +2,19 @@ import type { Logger } from '../base/logger.ts';
 import { limitRepeats, type RepeatLimiter } from '../base/repeat-limiter.ts';
 import type { TimerWheel } from '../base/timer-wheel.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
-import type { ListenerEndpoint } from '../config/listeners.ts';
+import type { ListenerEndpoint } from '../config/endpoints.ts';
 import type { ConnectionLimits, Listener, Network, ReceiveBudget } from '../io/network.ts';
 import type { SecurityPorts } from '../io/secrets.ts';
 import { listenerTls } from '../security/tls/listener-tls.ts';
-import { ConfigurationsImage } from '../metadata/configurations-image.ts';
+import { ConfigurationsImage } from '../metadata/configs/configurations-image.ts';
 import { saslApis } from './api/sasl.ts';
-import { ConnectionAuthenticator } from './authentication/authentication.ts';
-import { ConnectionConfigs } from './connection-configs.ts';
-import { ConnectionQuotas } from './connection-quotas.ts';
-import { ConnectionManager } from './connections.ts';
+import { ConnectionAuthenticator } from './authentication/connection-authenticator.ts';
+import { ConnectionConfigs } from './connections/connection-configs.ts';
+import { ConnectionQuotas } from './connections/connection-quotas.ts';
+import { ConnectionManager } from './connections/connection-manager.ts';
 import type { Counters } from './counters.ts';
-import { DispatchTable } from './dispatch.ts';
-import { FaultInjector } from './faults/faults.ts';
+import { DispatchTable } from './dispatch-table.ts';
+import { FaultInjector } from './faults/fault-injector.ts';
 
 /**
  * Default limit across all connections, applied separately to frames being received and to frames retained by

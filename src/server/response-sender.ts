@@ -1,7 +1,7 @@
 import { CallbackTimer, type TimerWheel } from '../base/timer-wheel.ts';
 import type { ConnectionLimits, Network } from '../io/network.ts';
 import { isBytes } from '../io/send-queue.ts';
-import { type Connection, releaseParts } from './connection.ts';
+import { type Connection, releaseParts } from './connections/connection.ts';
 import type { Counters } from './counters.ts';
 
 /** Above this many unsent bytes, a connection starts no new request until all of them have been sent. */

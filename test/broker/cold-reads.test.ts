@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { Fetch, ListOffsets } from './apis.ts';
-import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
-import { virtualWorld } from './worlds.ts';
+import { Fetch, ListOffsets } from './helpers/apis.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
+import { virtualWorld } from './helpers/worlds.ts';
 
 /** Runs a test against a topic with several segments, none of which is in the page cache. */
 async function withColdTopic(

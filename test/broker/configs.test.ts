@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
-import { DescribeConfigs, IncrementalAlterConfigs } from './apis.ts';
-import { BrokerHarness } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import { DescribeConfigs, IncrementalAlterConfigs } from './helpers/apis.ts';
+import { BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const BROKER = 4;
 const TOPIC = 2;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Broker } from '../../src/node/broker.ts';
-import { ApiVersions, IncrementalAlterConfigs } from './apis.ts';
-import type { TestClient } from './test-client.ts';
-import { type TestWorld, testInWorlds } from './worlds.ts';
+import { ApiVersions, IncrementalAlterConfigs } from './helpers/apis.ts';
+import type { TestClient } from './helpers/test-client.ts';
+import { type TestWorld, testInWorlds } from './helpers/worlds.ts';
 
 const API_VERSIONS_REQUEST = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 

@@ -2,18 +2,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LogFields, Logger } from '../../src/base/logger.ts';
 import { TimerWheel } from '../../src/base/timer-wheel.ts';
-import { ConnectionQuotas } from '../../src/server/connection-quotas.ts';
-import { ConnectionManager } from '../../src/server/connections.ts';
+import { ConnectionQuotas } from '../../src/server/connections/connection-quotas.ts';
+import { ConnectionManager } from '../../src/server/connections/connection-manager.ts';
 import { Counters } from '../../src/server/counters.ts';
-import { type ApiHandler, api, DispatchTable } from '../../src/server/dispatch.ts';
+import { type ApiHandler, api, DispatchTable } from '../../src/server/dispatch-table.ts';
 import type { RequestContext } from '../../src/server/request-context.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/heartbeat.ts';
 import { ProduceRequest, ProduceResponse } from '../../src/protocol/messages/produce.ts';
 import { expectErrors, reportLog } from '../harness/error-guard.ts';
-import { FakeNetwork } from './fake-network.ts';
-import { ManualClock } from './manual-clock.ts';
+import { FakeNetwork } from './helpers/fake-network.ts';
+import { ManualClock } from './helpers/manual-clock.ts';
 
 /** Heartbeat serves as the serial API and Produce as the overlapping one. Tests respond to both manually. */
 function recordingLogger() {

@@ -23,9 +23,9 @@ import {
   FindCoordinator as FIND,
   OffsetCommit as COMMIT,
   OffsetFetch as FETCH,
-} from './apis.ts';
-import type { TestClient } from './test-client.ts';
-import { type TestWorld, testInWorlds } from './worlds.ts';
+} from './helpers/apis.ts';
+import type { TestClient } from './helpers/test-client.ts';
+import { type TestWorld, testInWorlds } from './helpers/worlds.ts';
 
 const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
 const DESCRIBE = { request: ConsumerGroupDescribeRequest, response: ConsumerGroupDescribeResponse };

@@ -4,8 +4,15 @@ import { defineCall } from '../../src/client/apis.ts';
 import { ApiKey } from '../../src/protocol/api-keys.ts';
 import { FetchSnapshotRequest, FetchSnapshotResponse } from '../../src/protocol/messages/fetch-snapshot.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
-import { ApiVersions, CreateTopics, DescribeCluster, Envelope, Metadata, UpdateFeatures } from './apis.ts';
-import { testInWorlds } from './worlds.ts';
+import {
+  ApiVersions,
+  CreateTopics,
+  DescribeCluster,
+  Envelope,
+  Metadata,
+  UpdateFeatures,
+} from './helpers/apis.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
 const FETCH_SNAPSHOT = { request: FetchSnapshotRequest, response: FetchSnapshotResponse };

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { DeleteRecords, ListOffsets } from './apis.ts';
-import { batchOf, BrokerHarness } from './records.ts';
-import { testInWorlds, virtualWorld } from './worlds.ts';
+import { DeleteRecords, ListOffsets } from './helpers/apis.ts';
+import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 /** Sends DeleteRecords for one partition and returns its error code and low watermark. */
 async function deleteBelow(

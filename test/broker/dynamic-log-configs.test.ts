@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
-import { DescribeProducers, IncrementalAlterConfigs } from './apis.ts';
-import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './records.ts';
+import { DescribeProducers, IncrementalAlterConfigs } from './helpers/apis.ts';
+import { batchOf, BrokerHarness, compute, recordsIn, valuesOf } from './helpers/broker-harness.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { testInWorlds } from './worlds.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const BROKER_RESOURCE = 4;
 

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SSD_LATENCY } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { InitProducerId } from './apis.ts';
-import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
-import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+import { InitProducerId } from './helpers/apis.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
+import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 function testWithDisk(title: string, run: (world: VirtualTestWorld) => Promise<void>): void {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
-import { DeleteTopics, Fetch } from './apis.ts';
-import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
-import { testInWorlds, virtualWorld } from './worlds.ts';
+import { DeleteTopics, Fetch } from './helpers/apis.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
+import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 test('a response has records for at most 512 partitions, and the session serves the rest next', async () => {
   const world = virtualWorld();

@@ -6,8 +6,8 @@ import { nullLogger } from '../../src/base/logger.ts';
 import { TimerWheel } from '../../src/base/timer-wheel.ts';
 import type { ControllerChannel } from '../../src/metadata/channel/controller-channel.ts';
 import { BrokerLifecycle } from '../../src/broker/cluster/broker-lifecycle.ts';
-import { ProducerIdManager } from '../../src/broker/cluster/producer-ids.ts';
-import { ManualClock } from './manual-clock.ts';
+import { ProducerIdManager } from '../../src/broker/cluster/producer-id-manager.ts';
+import { ManualClock } from './helpers/manual-clock.ts';
 
 type HeartbeatRequest = Parameters<ControllerChannel['heartbeat']>[0];
 type HeartbeatCallback = Parameters<ControllerChannel['heartbeat']>[1];

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { isEvent } from '../harness/logged-events.ts';
-import { DeleteTopics, DescribeLogDirs } from './apis.ts';
-import { batchOf, BrokerHarness } from './records.ts';
-import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+import { DeleteTopics, DescribeLogDirs } from './helpers/apis.ts';
+import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
+import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 const DIRECTORIES = ['/data/a', '/data/b', '/data/c'];

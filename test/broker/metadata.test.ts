@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
 import type { DescribeTopicPartitionsResponse } from '../../src/protocol/messages/describe-topic-partitions.ts';
-import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './apis.ts';
-import { batchOf, BrokerHarness } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import { CreateTopics, DeleteTopics, DescribeTopicPartitions, Metadata } from './helpers/apis.ts';
+import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAAg';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { batchOf, BrokerHarness, recordsIn, valuesOf } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import { batchOf, BrokerHarness, recordsIn, valuesOf } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 testInWorlds(
   'a topic with preallocated segments can be written, rolled and read across restarts',

@@ -18,8 +18,8 @@ import {
 import { BLOCK_BUDGET_BYTES } from '../../src/records/block-budget.ts';
 import { buildCompressedBatch } from '../../src/records/builder.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
-import { BrokerHarness, compute } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import { BrokerHarness, compute } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const SEED = Number(process.env['ODRADEK_SEED'] ?? 20_261_125);
 const BATCHES = rounds(6_000);

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce } from './apis.ts';
-import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './records.ts';
-import { testInWorlds, virtualWorld } from './worlds.ts';
+import { EndTxn, FindCoordinator, InitProducerId, ListOffsets, Metadata, Produce } from './helpers/apis.ts';
+import { batchOf, BrokerHarness, compute, valuesOf, recordsIn } from './helpers/broker-harness.ts';
+import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 const NOW = 1_767_225_600_000;
 

@@ -1,16 +1,16 @@
 // Transactions through the built-in producer, under both transaction protocol versions.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import type { ClientError } from '../../src/client/client-error.ts';
-import { Consumer } from '../../src/client/consumer.ts';
-import { updateFeatures } from '../../src/client/features-admin.ts';
-import { GroupAdmin } from '../../src/client/group-admin.ts';
-import { GroupMember } from '../../src/client/group-member.ts';
-import { Producer, type ProducerOptions } from '../../src/client/producer.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { updateFeatures } from '../../src/client/admin/update-features.ts';
+import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { GroupMember } from '../../src/client/consumer/group-member.ts';
+import { Producer, type ProducerOptions } from '../../src/client/producer/producer.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import type { Broker } from '../../src/node/broker.ts';
-import { type TestWorld, testInWorlds, virtualWorld } from './worlds.ts';
+import { type TestWorld, testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 /** The finalized `transaction.version` level that selects each protocol. */
 const LEVELS = { 'transaction V1': 1, 'transaction V2': 2 };

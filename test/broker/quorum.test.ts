@@ -1,9 +1,15 @@
 // Quorum and feature APIs, called through a broker.
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { AddRaftVoter, ApiVersions, DescribeQuorum, RemoveRaftVoter, UpdateFeatures } from './apis.ts';
-import { BrokerHarness } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import {
+  AddRaftVoter,
+  ApiVersions,
+  DescribeQuorum,
+  RemoveRaftVoter,
+  UpdateFeatures,
+} from './helpers/apis.ts';
+import { BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const OTHER_DIRECTORY = 'AAAAAAAAAAAAAAAAAAAAZw';
 const METADATA = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];

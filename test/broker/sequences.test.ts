@@ -1,8 +1,8 @@
 /** Sequence number validation for idempotent, non-transactional producers. */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import { BrokerHarness, batchOf } from './records.ts';
-import { testInWorlds } from './worlds.ts';
+import { BrokerHarness, batchOf } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
 
 const { NONE, INVALID_PRODUCER_EPOCH, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode;
 const MAX_SEQUENCE = 0x7fffffff;

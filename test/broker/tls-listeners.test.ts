@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { type KeyPair, createCa, issueCertificate } from '../../src/io/node/tls/authority.ts';
+import { type KeyPair, createCa, issueCertificate } from '../../src/io/node/tls/certificate-generator.ts';
 import type { Broker } from '../../src/node/broker.ts';
 import { isEvent } from '../harness/logged-events.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { testCa, certificateFor } from '../harness/tls.ts';
+import { testCa, certificateFor } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
-import { IncrementalAlterConfigs } from './apis.ts';
-import { realWorld } from './worlds.ts';
+import { IncrementalAlterConfigs } from './helpers/apis.ts';
+import { realWorld } from './helpers/worlds.ts';
 
 const HOST = '127.0.0.1';
 const POLLING = { timeoutMs: 30_000, intervalMs: 10 };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import { CreateTopics, DeleteTopics } from './apis.ts';
-import { batchOf, BrokerHarness } from './records.ts';
-import { testInWorlds, virtualWorld } from './worlds.ts';
+import { CreateTopics, DeleteTopics } from './helpers/apis.ts';
+import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 const WRITERS = 4;
 const ROUNDS = 40;

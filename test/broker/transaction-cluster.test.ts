@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { ClusterMachines } from '../../sim/cluster/cluster-machines.ts';
 import { BROKER_PORT, hostOf } from '../../sim/cluster/cluster-node.ts';
 import type { ClusterFaults } from '../../sim/cluster/cluster-scenario.ts';
-import { World } from '../../sim/world.ts';
+import { World } from '../../sim/core/world.ts';
 import { errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
-import { CreateTopics, OffsetCommit, OffsetFetch } from './apis.ts';
-import { TestClient } from './test-client.ts';
+import { CreateTopics, OffsetCommit, OffsetFetch } from './helpers/apis.ts';
+import { TestClient } from './helpers/test-client.ts';
 import {
   addPartitions,
   endTxn,
@@ -17,7 +17,7 @@ import {
   type Producer,
   produce,
   stateOf,
-} from './transaction-requests.ts';
+} from './helpers/transaction-requests.ts';
 
 const CONTROLLER = 9;
 const STATE_TOPIC = '__transaction_state';

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
-import { DescribeProducers, DescribeTransactions, ListOffsets, ListTransactions } from './apis.ts';
-import { BrokerHarness } from './records.ts';
-import { TRANSACTION_V1, TRANSACTION_V2, TransactionalProducer } from './transactional-producer.ts';
-import { testInWorlds, virtualWorld } from './worlds.ts';
+import { DescribeProducers, DescribeTransactions, ListOffsets, ListTransactions } from './helpers/apis.ts';
+import { BrokerHarness } from './helpers/broker-harness.ts';
+import { TRANSACTION_V1, TRANSACTION_V2, TransactionalProducer } from './helpers/transactional-producer.ts';
+import { testInWorlds, virtualWorld } from './helpers/worlds.ts';
 
 async function describe({ world, client }: BrokerHarness, ...transactionalIds: string[]) {
   const response = await world.wait(client.call(DescribeTransactions, 0, { transactionalIds }));

@@ -13,9 +13,9 @@ import {
   IncrementalAlterConfigs,
   InitProducerId,
   OffsetCommit,
-} from './apis.ts';
-import { BrokerHarness } from './records.ts';
-import type { TestApi, TestClient } from './test-client.ts';
+} from './helpers/apis.ts';
+import { BrokerHarness } from './helpers/broker-harness.ts';
+import type { TestApi, TestClient } from './helpers/test-client.ts';
 import {
   writeAbortMarker,
   addPartitions,
@@ -26,8 +26,8 @@ import {
   type Producer,
   produce,
   stateOf,
-} from './transaction-requests.ts';
-import { type VirtualTestWorld, virtualWorld } from './worlds.ts';
+} from './helpers/transaction-requests.ts';
+import { type VirtualTestWorld, virtualWorld } from './helpers/worlds.ts';
 
 const OFFSETS = '__consumer_offsets';
 const LONG_NAME = 'z'.repeat(20_000);

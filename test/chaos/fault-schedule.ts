@@ -1,10 +1,10 @@
 import type { Random } from '../../src/base/random.ts';
-import { electLeaders } from '../../src/client/elections.ts';
-import { describeQuorum } from '../../src/client/quorum-admin.ts';
+import { electLeaders } from '../../src/client/admin/elections.ts';
+import { describeQuorum } from '../../src/client/admin/quorum-admin.ts';
 import { eventually, sleep } from '../harness/wait.ts';
-import type { Testbed } from './arena.ts';
+import type { Testbed } from './testbed.ts';
 import { allowedOutageMs, availabilityViolations } from './checks/availability.ts';
-import { fencedSince } from './checks/fencings.ts';
+import { fencedSince } from './checks/fenced-brokers.ts';
 import type { NodeLogs } from './checks/node-logs.ts';
 import type { WriteProbes } from './checks/write-probes.ts';
 import type { Fault } from './faults/fault.ts';

@@ -1,18 +1,18 @@
-import { AcknowledgedRecordsChecker } from '../../sim/checkers/acknowledged-is-kept.ts';
+import { AcknowledgedRecordsChecker } from '../../sim/checkers/records/acknowledged-records.ts';
 import { type Checker, Violation } from '../../sim/checkers/checker.ts';
-import { CommittedOffsetsChecker } from '../../sim/checkers/committed-offsets-are-kept.ts';
-import { IdempotenceChecker } from '../../sim/checkers/no-duplicates.ts';
-import { ConsumedRecordsChecker } from '../../sim/checkers/observed-is-kept.ts';
-import { OffsetConsistencyChecker } from '../../sim/checkers/one-value-per-offset.ts';
-import { ProducerOrderChecker } from '../../sim/checkers/producer-order.ts';
-import { ValidReadsChecker } from '../../sim/checkers/sound-reads.ts';
-import { PartitionIsolationChecker } from '../../sim/checkers/stays-in-its-topic.ts';
+import { CommittedOffsetsChecker } from '../../sim/checkers/groups/committed-offsets.ts';
+import { IdempotenceChecker } from '../../sim/checkers/records/idempotence.ts';
+import { ConsumedRecordsChecker } from '../../sim/checkers/records/consumed-records.ts';
+import { OffsetConsistencyChecker } from '../../sim/checkers/records/offset-consistency.ts';
+import { ProducerOrderChecker } from '../../sim/checkers/records/producer-order.ts';
+import { ValidReadsChecker } from '../../sim/checkers/records/valid-reads.ts';
+import { PartitionIsolationChecker } from '../../sim/checkers/records/partition-isolation.ts';
 import {
   type PartitionName,
   type RecordIdentity,
   recordKey,
   type SimulationEvent,
-} from '../../sim/events.ts';
+} from '../../sim/core/events.ts';
 
 /** One violation fails the run; a few more help to find the common cause. */
 const MAX_VIOLATIONS = 20;

@@ -1,10 +1,10 @@
 import type { Random } from '../../src/base/random.ts';
-import { realPorts } from '../harness/own-client.ts';
-import { MIXED } from '../harness/sized-records.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
+import { MIXED } from '../harness/data/sized-records.ts';
 import { eventually, TIMEOUT_FACTOR } from '../harness/wait.ts';
-import type { Testbed } from './arena.ts';
-import { type ThirdPartyClient, ThirdPartyProducer } from './foreign-producers.ts';
-import { GroupReaders } from './group.ts';
+import type { Testbed } from './testbed.ts';
+import { type ThirdPartyClient, ThirdPartyProducer } from './third-party-producers.ts';
+import { GroupReaders } from './group-readers.ts';
 import type { History } from './history.ts';
 import { BuiltInProducer, type ProducerPlan, AckTimer } from './producers.ts';
 import { audit, TailingReader, type LoadedPartition, type ReaderContext, Rereader } from './readers.ts';

@@ -9,11 +9,11 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { Random } from '../../src/base/random.ts';
-import { buildCommit } from '../../tools/built-commit.ts';
+import { buildCommit } from '../../tools/build-commit.ts';
 import { ODRADEK_NODE, odradekProgram } from '../harness/cluster/node-program.ts';
 import { IN_CI } from '../harness/environment.ts';
-import { KafkaTools } from '../harness/kafka-tools.ts';
-import { Testbed } from './arena.ts';
+import { KafkaTools } from '../harness/brokers/kafka-tools.ts';
+import { Testbed } from './testbed.ts';
 import { NodeLogs } from './checks/node-logs.ts';
 import { WriteProbes } from './checks/write-probes.ts';
 import { FaultSchedule, type ScheduleContext } from './fault-schedule.ts';

@@ -1,8 +1,8 @@
-import { recordKey } from '../../sim/events.ts';
+import { recordKey } from '../../sim/core/events.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { MIXED, sizedValue } from '../harness/sized-records.ts';
+import { MIXED, sizedValue } from '../harness/data/sized-records.ts';
 import type { History } from './history.ts';
 
 /** Configures a producer that uses the built-in client. */

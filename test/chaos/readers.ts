@@ -1,12 +1,12 @@
-import { parseRecordKey, type RecordIdentity } from '../../sim/events.ts';
+import { parseRecordKey, type RecordIdentity } from '../../sim/core/events.ts';
 import type { Random } from '../../src/base/random.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { FetchError } from '../../src/client/fetch-error.ts';
+import { FetchError } from '../../src/client/consumer/fetch-error.ts';
 import { ClientError } from '../../src/client/client-error.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer.ts';
+import { type Assignment, Consumer, type FetchedRecords } from '../../src/client/consumer/consumer.ts';
 import type { RecordView } from '../../src/records/reader.ts';
-import { parseSizedValue, type SizeMix } from '../harness/sized-records.ts';
+import { parseSizedValue, type SizeMix } from '../harness/data/sized-records.ts';
 import { sleep } from '../harness/wait.ts';
 import type { History } from './history.ts';
 
@@ -116,7 +116,7 @@ export class PartitionReader {
       const expected = this.#expectedOffsets.get(name) ?? 0;
       if (view.offset !== expected)
         history.emit({
-          kind: 'unsound',
+          kind: 'invalid-read',
           partition: name,
           detail: `expected offset ${expected}, got ${view.offset}`,
         });
@@ -124,7 +124,7 @@ export class PartitionReader {
       const record = identityOf(view, loaded.mix);
       if (record === null) {
         const detail = `the record at offset ${view.offset} is corrupt`;
-        history.emit({ kind: 'unsound', partition: name, detail });
+        history.emit({ kind: 'invalid-read', partition: name, detail });
       } else if (this.#onRecord !== null) this.#onRecord(name, view.offset, record);
       else history.emit({ kind: 'observed', partition: name, offset: view.offset, record, durable: true });
     }

@@ -1,6 +1,6 @@
 import type { NodeProgram } from '../harness/cluster/node-program.ts';
 import { sleep } from '../harness/wait.ts';
-import type { Testbed } from './arena.ts';
+import type { Testbed } from './testbed.ts';
 import type { History } from './history.ts';
 
 const IN_SYNC_TIMEOUT_MS = 60_000;

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
-import { Cli } from '../harness/cli.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { freePort } from '../harness/temporary.ts';
 
 const AUTHORIZER_SETTINGS = {

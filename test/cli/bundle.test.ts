@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
-import { ConsumerGroupHeartbeat as BEAT, FindCoordinator as FIND } from '../broker/apis.ts';
-import { TestClient } from '../broker/test-client.ts';
-import { prepareOdradek } from '../harness/odradek-broker.ts';
+import { ConsumerGroupHeartbeat as BEAT, FindCoordinator as FIND } from '../broker/helpers/apis.ts';
+import { TestClient } from '../broker/helpers/test-client.ts';
+import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 test('the regex engine is loaded on demand when a member subscribes to a pattern', async (t) => {

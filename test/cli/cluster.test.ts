@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Cli, controllerCli } from '../harness/cli.ts';
-import { prepareOdradek } from '../harness/odradek-broker.ts';
-import { startTarget } from '../harness/target.ts';
+import { Cli, controllerCli } from '../harness/clients/cli.ts';
+import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { clusterCases } from './cluster-cases.ts';
+import { clusterCases } from './cases/cluster-cases.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 
 test('odradek cluster and log-dirs', async (t) => {

@@ -16,7 +16,7 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { beforeEach, test } from 'node:test';
 import { crc32 } from 'node:zlib';
-import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/odradek-broker.ts';
+import { ODRADEK_PROGRAM, prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 

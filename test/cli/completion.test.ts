@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
-import { Cli } from '../harness/cli.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { toolOrSkip } from '../harness/environment.ts';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { type RunOptions, run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 
 /** Starts a broker with topics and a group, and puts an `odradek` executable on the PATH. */
 async function prepare(t: TestContext): Promise<{ readonly cli: Cli; readonly options: RunOptions }> {

@@ -1,8 +1,8 @@
 // Runs the `odradek configs` cases against Odradek. test/interop runs the same cases against Apache Kafka.
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { startTarget } from '../harness/target.ts';
-import { configsCases, quotasCases } from './configs-cases.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
+import { configsCases, quotasCases } from './cases/configs-cases.ts';
 
 test('odradek configs', async (t) => {
   const target = await startTarget(t);

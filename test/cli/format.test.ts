@@ -4,9 +4,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
-import { BrokerProcess } from '../harness/broker-process.ts';
-import { Cli } from '../harness/cli.ts';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { BrokerProcess } from '../harness/brokers/broker-process.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 

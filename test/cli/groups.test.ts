@@ -1,8 +1,8 @@
 // Runs the `odradek groups` cases against Odradek. test/interop runs the same cases against Apache Kafka.
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { startTarget } from '../harness/target.ts';
-import { groupsCases } from './groups-cases.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
+import { groupsCases } from './cases/groups-cases.ts';
 
 test('odradek groups', async (t) => {
   const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });

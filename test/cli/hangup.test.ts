@@ -7,8 +7,8 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { test, type TestContext } from 'node:test';
 import { toolOrSkip } from '../harness/environment.ts';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
-import { isResponsive } from '../harness/raw-connection.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
+import { isResponsive } from '../harness/clients/raw-connection.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { eventually, sleep } from '../harness/wait.ts';
 

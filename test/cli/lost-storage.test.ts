@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '../../src/index.ts';
 import { expectErrors } from '../harness/error-guard.ts';
-import { prepareOdradek } from '../harness/odradek-broker.ts';
+import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 
 const END_TIMEOUT_MS = 20_000;

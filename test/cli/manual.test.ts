@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { COMMANDS } from '../../src/cli/commands.ts';
-import { splitCommandLine } from '../../src/cli/completion/typed-line.ts';
+import { splitCommandLine } from '../../src/cli/completion/split-command-line.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 
 const PAGE = readFileSync(join(ROOT_DIRECTORY, 'docs', 'command-line.md'), 'utf8');
 

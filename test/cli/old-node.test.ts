@@ -5,7 +5,7 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 
 const RUN_OPTIONS = { timeoutMs: 60_000, expectCodes: 'any' } as const;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
 import process from 'node:process';
 import { test } from 'node:test';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
 
 /** Returns the stderr lines of `odradek start --check`. */

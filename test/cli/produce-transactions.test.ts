@@ -1,8 +1,8 @@
 // Runs the `odradek produce --transactional-id` cases against Odradek.
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { startTarget } from '../harness/target.ts';
-import { produceTransactionsCases } from './produce-transactions-cases.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
+import { produceTransactionsCases } from './cases/produce-transactions-cases.ts';
 
 test('odradek produce --transactional-id', async (t) => {
   const target = await startTarget(t);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Broker, type Cluster } from '../../src/index.ts';
-import { Cli } from '../harness/cli.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { untilHolds } from '../harness/wait.ts';
 
 const LEADER_RATE = 'leader.replication.throttled.rate';

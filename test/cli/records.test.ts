@@ -1,9 +1,9 @@
 // Runs the `odradek produce` and `odradek consume` cases against Odradek. test/interop runs the same cases
 // against Apache Kafka.
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { startTarget } from '../harness/target.ts';
-import { recordsCases } from './records-cases.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
+import { recordsCases } from './cases/records-cases.ts';
 
 test('odradek produce and odradek consume', async (t) => {
   const target = await startTarget(t, { 'group.initial.rebalance.delay.ms': '0' });

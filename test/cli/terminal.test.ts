@@ -3,10 +3,10 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test, type TestContext } from 'node:test';
-import { Cli } from '../harness/cli.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { toolOrSkip } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 
 test('deleting a topic on a terminal proceeds only if the user confirms', async (t) => {
   const script = toolOrSkip(t, 'script');

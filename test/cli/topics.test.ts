@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { ODRADEK_PROGRAM } from '../harness/odradek-broker.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { ODRADEK_PROGRAM } from '../harness/brokers/odradek-broker.ts';
 import { run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 import { freePort } from '../harness/temporary.ts';
-import { topicsCases } from './topics-cases.ts';
-import { trimCases } from './trim-cases.ts';
+import { topicsCases } from './cases/topics-cases.ts';
+import { trimCases } from './cases/trim-cases.ts';
 
 test('odradek topics', async (t) => {
   const target = await startTarget(t);

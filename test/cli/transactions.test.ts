@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { BrokerHarness } from '../broker/records.ts';
-import { TRANSACTION_V2, TransactionalProducer } from '../broker/transactional-producer.ts';
-import { realWorld } from '../broker/worlds.ts';
-import { Cli } from '../harness/cli.ts';
+import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
+import { TRANSACTION_V2, TransactionalProducer } from '../broker/helpers/transactional-producer.ts';
+import { realWorld } from '../broker/helpers/worlds.ts';
+import { Cli } from '../harness/clients/cli.ts';
 
 /**
  * A Produce version for which the leader only verifies the partition instead of adding it to the transaction.

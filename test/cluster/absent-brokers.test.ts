@@ -1,10 +1,10 @@
 // Tests commands and consumer groups while some brokers have not started yet or are down.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { MemberProcess } from '../harness/member-process.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { MemberProcess } from '../harness/clients/member-process.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './own-cluster.ts';
+import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './odradek-cluster.ts';
 
 /** The default --timeout of the commands. */
 const TIMEOUT_MS = 30_000;

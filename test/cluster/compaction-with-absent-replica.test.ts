@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readAll } from '../../src/log/log-harness.test.ts';
+import { readAll } from '../../src/log/testing/log-harness.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 test('every replica keeps a tombstone until all assigned replicas have it', async () => {

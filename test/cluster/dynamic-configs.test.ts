@@ -1,8 +1,8 @@
 // Tests dynamic configs in a running cluster, in virtual time.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { alterConfigs } from '../../src/client/configs.ts';
-import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
+import { alterConfigs } from '../../src/client/admin/configs.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 
 const PARTITIONS = [0, 1, 2, 3];

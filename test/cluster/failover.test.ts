@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { killControllers } from '../harness/cluster/controller-kills.ts';
-import { prepareCluster } from './own-cluster.ts';
+import { prepareCluster } from './odradek-cluster.ts';
 
 test('no acknowledged topic is lost when the active controller is killed', async (t) => {
   const cluster = await prepareCluster(t, ['controller', 'controller', 'controller', 'broker']);

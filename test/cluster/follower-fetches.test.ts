@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { FetchResponse } from '../../src/protocol/messages/fetch.ts';
-import { Fetch, ListOffsets } from '../broker/apis.ts';
-import { recordsIn } from '../broker/records.ts';
-import { TestClient } from '../broker/test-client.ts';
+import { Fetch, ListOffsets } from '../broker/helpers/apis.ts';
+import { recordsIn } from '../broker/helpers/broker-harness.ts';
+import { TestClient } from '../broker/helpers/test-client.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { eventually } from '../harness/wait.ts';
-import { waitForIsr, cliOf, partitionsOf, CLUSTER_WAIT, startInRacks } from './own-cluster.ts';
+import { waitForIsr, cliOf, partitionsOf, CLUSTER_WAIT, startInRacks } from './odradek-cluster.ts';
 
 const TOPIC = 'orders';
 /** Longer than the tests wait, so a response that is not immediate fails the test. */

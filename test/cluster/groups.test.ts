@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
-import { MemberProcess } from '../harness/member-process.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { MemberProcess } from '../harness/clients/member-process.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { rounds } from '../harness/rounds.ts';
 import { eventually } from '../harness/wait.ts';
-import { waitForIsr, cliOf, prepareCluster, REPLICATED } from './own-cluster.ts';
+import { waitForIsr, cliOf, prepareCluster, REPLICATED } from './odradek-cluster.ts';
 
 const PARTITIONS = 6;
 const RECORDS_PER_ROUND = 1_200;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isEvent } from '../harness/logged-events.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './own-cluster.ts';
+import { cliOf, partitionsOf, prepareCluster, REPLICATED, CLUSTER_WAIT } from './odradek-cluster.ts';
 
 const OFFSETS_TOPIC = '__consumer_offsets';
 const EXPECTED_WARNING = `${OFFSETS_TOPIC} has 1 replica, but offsets.topic.replication.factor is 3.`;

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
 import { eventually, untilHolds } from '../harness/wait.ts';
-import { cliOf, metricsOf, prepareCluster } from './own-cluster.ts';
+import { cliOf, metricsOf, prepareCluster } from './odradek-cluster.ts';
 
 interface ClusterDescription {
   readonly controllerId: number;

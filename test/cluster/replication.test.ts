@@ -11,7 +11,7 @@ import {
   prepareCluster,
   REPLICATED,
   CLUSTER_WAIT,
-} from './own-cluster.ts';
+} from './odradek-cluster.ts';
 
 test('a killed node, even the active controller, is failed over before its session expires', async (t) => {
   const cluster = await prepareCluster(t, ['broker,controller', 'broker,controller', 'broker,controller'], {

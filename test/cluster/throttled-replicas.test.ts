@@ -2,10 +2,10 @@
 // else.
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import type { Cli } from '../harness/cli.ts';
+import type { Cli } from '../harness/clients/cli.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually, sleep } from '../harness/wait.ts';
-import { cliOf, metricsOf, partitionsOf, prepareCluster } from './own-cluster.ts';
+import { cliOf, metricsOf, partitionsOf, prepareCluster } from './odradek-cluster.ts';
 
 const WAIT = { timeoutMs: 120_000, intervalMs: 100 };
 const MB = 1_000_000;

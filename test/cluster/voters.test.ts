@@ -4,13 +4,13 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cli } from '../harness/cli.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { untilRegistered } from '../harness/cluster/elections.ts';
 import { eventOf, isEvent } from '../harness/logged-events.ts';
-import { prepareOdradek } from '../harness/odradek-broker.ts';
+import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import type { NodeCluster } from '../harness/cluster/node-cluster.ts';
 import { eventually } from '../harness/wait.ts';
-import { cliOf, prepareCluster } from './own-cluster.ts';
+import { cliOf, prepareCluster } from './odradek-cluster.ts';
 
 const THREE_COMBINED_NODES = ['broker,controller', 'broker,controller', 'broker,controller'] as const;
 

@@ -1,8 +1,8 @@
 import { AddonCompute } from '../../src/io/node/addon/compute.ts';
-import { withAddon } from './addon-world.ts';
-import { computeSuite } from './compute.ts';
-import { realWorld } from './real-world.ts';
-import { recordWalkSuite } from './record-walk.ts';
+import { withAddon } from './support/addon-world.ts';
+import { computeSuite } from './suites/compute.ts';
+import { realWorld } from './support/real-world.ts';
+import { recordWalkSuite } from './suites/record-walk.ts';
 
 withAddon('compute', (binding) => {
   const makeWorld = () => ({ ...realWorld(), compute: new AddonCompute(binding) });

@@ -1,9 +1,9 @@
 import { AddonFileOperations } from '../../src/io/node/addon/file-operations.ts';
-import { withAddon } from './addon-world.ts';
-import { diskDirectoriesSuite } from './disk-directories.ts';
-import { diskFilesSuite } from './disk-files.ts';
-import { diskLeasesSuite } from './disk-leases.ts';
-import { nodeDiskFactory } from './node-disk-world.ts';
+import { withAddon } from './support/addon-world.ts';
+import { diskDirectoriesSuite } from './suites/disk-directories.ts';
+import { diskFilesSuite } from './suites/disk-files.ts';
+import { diskLeasesSuite } from './suites/disk-leases.ts';
+import { nodeDiskFactory } from './support/node-disk-world.ts';
 
 withAddon('disk', (binding) => {
   const factory = nodeDiskFactory(() => new AddonFileOperations(binding));

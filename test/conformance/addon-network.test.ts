@@ -1,11 +1,11 @@
 import { AddonFileOperations } from '../../src/io/node/addon/file-operations.ts';
 import { AddonNetwork } from '../../src/io/node/addon/network.ts';
-import { withAddon } from './addon-world.ts';
-import { networkFlowSuite } from './network-flow.ts';
-import { networkFramesSuite } from './network-frames.ts';
-import { networkLifecycleSuite } from './network-life.ts';
-import { networkSendSuite } from './network-send.ts';
-import { nodeNetworkFactory } from './node-network-world.ts';
+import { withAddon } from './support/addon-world.ts';
+import { networkFlowSuite } from './suites/network-flow-control.ts';
+import { networkFramesSuite } from './suites/network-frames.ts';
+import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
+import { networkSendSuite } from './suites/network-send.ts';
+import { nodeNetworkFactory } from './support/node-network-world.ts';
 
 withAddon('network', (binding) => {
   const factory = nodeNetworkFactory({

@@ -30,7 +30,7 @@ for (const holder of IMPLEMENTATIONS) {
       { skip },
       (context) =>
         withLockPath(context, async (path) => {
-          const script = join(import.meta.dirname, 'hold-lock.ts');
+          const script = join(import.meta.dirname, 'support/hold-lock.ts');
           const child = await waitForLock(context, spawn(process.execPath, [script, holder, path]));
           const { disk } = createPorts({ prefer: contender });
           assert.throws(() => disk.lock(path), lockedBy(child));

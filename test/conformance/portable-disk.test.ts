@@ -1,10 +1,10 @@
 import { PortableFileOperations } from '../../src/io/node/portable/file-operations.ts';
-import { clockSuite } from './clock.ts';
-import { diskDirectoriesSuite } from './disk-directories.ts';
-import { diskFilesSuite } from './disk-files.ts';
-import { diskLeasesSuite } from './disk-leases.ts';
-import { nodeDiskFactory } from './node-disk-world.ts';
-import { realWorld } from './real-world.ts';
+import { clockSuite } from './suites/clock.ts';
+import { diskDirectoriesSuite } from './suites/disk-directories.ts';
+import { diskFilesSuite } from './suites/disk-files.ts';
+import { diskLeasesSuite } from './suites/disk-leases.ts';
+import { nodeDiskFactory } from './support/node-disk-world.ts';
+import { realWorld } from './support/real-world.ts';
 
 const factory = nodeDiskFactory(() => new PortableFileOperations());
 clockSuite('node', realWorld);

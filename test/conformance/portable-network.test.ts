@@ -1,10 +1,10 @@
 import { PortableFileOperations } from '../../src/io/node/portable/file-operations.ts';
 import { PortableNetwork } from '../../src/io/node/portable/network.ts';
-import { networkFlowSuite } from './network-flow.ts';
-import { networkFramesSuite } from './network-frames.ts';
-import { networkLifecycleSuite } from './network-life.ts';
-import { networkSendSuite } from './network-send.ts';
-import { nodeNetworkFactory } from './node-network-world.ts';
+import { networkFlowSuite } from './suites/network-flow-control.ts';
+import { networkFramesSuite } from './suites/network-frames.ts';
+import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
+import { networkSendSuite } from './suites/network-send.ts';
+import { nodeNetworkFactory } from './support/node-network-world.ts';
 
 const factory = nodeNetworkFactory({
   makeNetwork: (clock) => new PortableNetwork({ clock, debugPoison: true }),

@@ -1,7 +1,7 @@
 import { VirtualCompute } from '../../sim/virtual/compute.ts';
-import { computeSuite } from './compute.ts';
-import { recordWalkSuite } from './record-walk.ts';
-import { virtualWorld } from './virtual-world.ts';
+import { computeSuite } from './suites/compute.ts';
+import { recordWalkSuite } from './suites/record-walk.ts';
+import { virtualWorld } from './support/virtual-world.ts';
 
 const makeWorld = () => {
   const world = virtualWorld();

@@ -1,9 +1,9 @@
-import { clockSuite } from './clock.ts';
-import { diskDirectoriesSuite } from './disk-directories.ts';
-import { diskFilesSuite } from './disk-files.ts';
-import { diskLeasesSuite } from './disk-leases.ts';
-import { virtualDiskFactory } from './virtual-disk-world.ts';
-import { virtualWorld } from './virtual-world.ts';
+import { clockSuite } from './suites/clock.ts';
+import { diskDirectoriesSuite } from './suites/disk-directories.ts';
+import { diskFilesSuite } from './suites/disk-files.ts';
+import { diskLeasesSuite } from './suites/disk-leases.ts';
+import { virtualDiskFactory } from './support/virtual-disk-world.ts';
+import { virtualWorld } from './support/virtual-world.ts';
 
 clockSuite('virtual', virtualWorld);
 for (const latency of ['inline', 'ssd'] as const) {

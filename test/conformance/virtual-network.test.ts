@@ -1,8 +1,8 @@
-import { networkFlowSuite } from './network-flow.ts';
-import { networkFramesSuite } from './network-frames.ts';
-import { networkLifecycleSuite } from './network-life.ts';
-import { networkSendSuite } from './network-send.ts';
-import { virtualNetworkFactory } from './virtual-network-world.ts';
+import { networkFlowSuite } from './suites/network-flow-control.ts';
+import { networkFramesSuite } from './suites/network-frames.ts';
+import { networkLifecycleSuite } from './suites/network-lifecycle.ts';
+import { networkSendSuite } from './suites/network-send.ts';
+import { virtualNetworkFactory } from './support/virtual-network-world.ts';
 
 for (const seed of [1, 2]) {
   const name = `virtual (seed ${seed})`;

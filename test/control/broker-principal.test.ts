@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../src/security/authorizer.ts';
-import { CreateTopics, DescribeQuorum, FindCoordinator } from '../broker/apis.ts';
+import { CreateTopics, DescribeQuorum, FindCoordinator } from '../broker/helpers/apis.ts';
 import { BROKER_NODE, CONTROLLER_NODE, NODES, VirtualCluster } from '../requests/virtual-cluster.ts';
 import { DESCRIBE_QUORUM_REQUEST, createTopicsRequest } from './virtual-nodes.ts';
 

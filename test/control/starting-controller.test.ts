@@ -7,7 +7,7 @@ import {
   BrokerHeartbeatRequest,
   BrokerHeartbeatResponse,
 } from '../../src/protocol/messages/broker-heartbeat.ts';
-import { CreateTopics, Envelope } from '../broker/apis.ts';
+import { CreateTopics, Envelope } from '../broker/helpers/apis.ts';
 import { createTopicsRequest, VirtualNodes } from './virtual-nodes.ts';
 
 const BrokerHeartbeat = { request: BrokerHeartbeatRequest, response: BrokerHeartbeatResponse };

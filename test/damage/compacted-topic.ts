@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../src/records/builder.ts';
-import { type BrokerHarness, compute, recordsIn } from '../broker/records.ts';
-import { readTopic } from './reading.ts';
-import { type Dataset, type Outcome, START_MS } from './content.ts';
+import { type BrokerHarness, compute, recordsIn } from '../broker/helpers/broker-harness.ts';
+import { readTopic } from './topic-checks.ts';
+import { type Dataset, type Outcome, START_MS } from './dataset.ts';
 
 const KEYS = 3;
 /** Batches per half, and records per batch. */

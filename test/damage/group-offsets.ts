@@ -5,9 +5,9 @@ import {
   FindCoordinator as FIND,
   OffsetCommit as COMMIT,
   OffsetFetch as FETCH,
-} from '../broker/apis.ts';
-import type { BrokerHarness } from '../broker/records.ts';
-import type { Dataset, Outcome } from './content.ts';
+} from '../broker/helpers/apis.ts';
+import type { BrokerHarness } from '../broker/helpers/broker-harness.ts';
+import type { Dataset, Outcome } from './dataset.ts';
 
 const GROUPS = ['one', 'two'] as const;
 /** Commits per group in each half. */

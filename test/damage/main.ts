@@ -5,9 +5,9 @@ import { fork } from 'node:child_process';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { Random } from '../../src/base/random.ts';
-import { formatCorruption, allCorruptions, parseCorruption } from './damages.ts';
+import { formatCorruption, allCorruptions, parseCorruption } from './corruptions.ts';
 import { SHUTDOWN_MODES, type ShutdownMode, makeSample } from './sample.ts';
-import { verifyStartup } from './start.ts';
+import { verifyStartup } from './verify-startup.ts';
 
 const HELP = `npm run damage -- [options]
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { BATCH_SIZE_THRESHOLDS } from '../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS } from '../../sim/core/batch-sizes.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
 import { BatchView } from '../../src/records/batch.ts';
 import { buildCompressedBatch } from '../../src/records/builder.ts';
-import { ListOffsets } from '../broker/apis.ts';
-import { batchOf, type BrokerHarness, compute } from '../broker/records.ts';
-import { readTopic } from './reading.ts';
-import { type Dataset, type Outcome, START_MS } from './content.ts';
+import { ListOffsets } from '../broker/helpers/apis.ts';
+import { batchOf, type BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
+import { readTopic } from './topic-checks.ts';
+import { type Dataset, type Outcome, START_MS } from './dataset.ts';
 
 /** Position in a batch of the first byte covered by the CRC. */
 const CRC_COVERAGE_START = 21;

@@ -1,11 +1,11 @@
 /** Creates a sample data directory by running a complete broker on a virtual disk. */
 import assert from 'node:assert/strict';
 import type { VirtualDisk } from '../../sim/virtual/disk.ts';
-import { BrokerHarness } from '../broker/records.ts';
-import { virtualWorld } from '../broker/worlds.ts';
+import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
+import { virtualWorld } from '../broker/helpers/worlds.ts';
 import { CompactedTopic } from './compacted-topic.ts';
-import type { Dataset } from './content.ts';
-import type { DirectoryImage } from './damages.ts';
+import type { Dataset } from './dataset.ts';
+import type { DirectoryImage } from './corruptions.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { PlainTopic } from './plain-topic.ts';
 import { Transactions } from './transactions.ts';

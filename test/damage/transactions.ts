@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
 import { ErrorCode } from '../../src/base/errors.ts';
-import { AbortedTransactionFilter } from '../../src/client/aborted-filter.ts';
+import { AbortedTransactionFilter } from '../../src/client/consumer/aborted-transaction-filter.ts';
 import { buildControlBatch } from '../../src/records/control-records.ts';
-import { batchOf, type BrokerHarness, compute, recordsIn, valuesOf } from '../broker/records.ts';
-import { readTopic } from './reading.ts';
-import { type Dataset, type Outcome, START_MS } from './content.ts';
+import {
+  batchOf,
+  type BrokerHarness,
+  compute,
+  recordsIn,
+  valuesOf,
+} from '../broker/helpers/broker-harness.ts';
+import { readTopic } from './topic-checks.ts';
+import { type Dataset, type Outcome, START_MS } from './dataset.ts';
 
 const READ_COMMITTED = 1;
 /** Transactions per half. */

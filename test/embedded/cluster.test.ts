@@ -16,7 +16,7 @@ import {
 } from '../../src/index.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { run } from '../harness/run.ts';
-import { MIXED, sizedValue } from '../harness/sized-records.ts';
+import { MIXED, sizedValue } from '../harness/data/sized-records.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { eventually } from '../harness/wait.ts';
 

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, afterEach, before, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { Consumer } from '../../src/client/consumer.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { Broker, type FaultOptions } from '../../src/index.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 
 const TOPIC = 'orders';
 

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
 import { findTool, ROOT_DIRECTORY } from '../harness/environment.ts';
-import { GroupMonitor } from '../harness/group-watch.ts';
-import { MemberProcess } from '../harness/member-process.ts';
+import { GroupMonitor } from '../harness/clients/group-monitor.ts';
+import { MemberProcess } from '../harness/clients/member-process.ts';
 import { run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 
 const VERSION = '2.16.1';
 const STEP_TIMEOUT_MS = 90_000;

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Admin } from '../../src/client/admin.ts';
-import { provideNodeRdkafka } from '../harness/node-rdkafka.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
+import { provideNodeRdkafka } from '../harness/clients/node-rdkafka.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { run } from '../harness/run.ts';
-import { startTarget } from '../harness/target.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 
 /** Applies to each test and each hook. */
 const TEST_TIMEOUT_MS = 30_000;

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Cli } from '../harness/cli.ts';
-import { KafkaTools } from '../harness/kafka-tools.ts';
-import { MemberProcess } from '../harness/member-process.ts';
-import { startTarget } from '../harness/target.ts';
+import { Cli } from '../harness/clients/cli.ts';
+import { KafkaTools } from '../harness/brokers/kafka-tools.ts';
+import { MemberProcess } from '../harness/clients/member-process.ts';
+import { startTarget } from '../harness/brokers/interop-target.ts';
 import { eventually } from '../harness/wait.ts';
 
 const PROGRAM = 'org.apache.kafka.streams.tests.StreamsSmokeTest';

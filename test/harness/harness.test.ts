@@ -4,7 +4,7 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { BrokerProcess } from './broker-process.ts';
+import { BrokerProcess } from './brokers/broker-process.ts';
 import { findTool } from './environment.ts';
 import {
   compareFiles,
@@ -12,11 +12,11 @@ import {
   NUMBERED_RECORD_BYTES,
   numberedValue,
   writeNumberedFile,
-} from './numbered-records.ts';
-import { reservePorts } from './ports.ts';
-import { isResponsive, apiVersionsRequest, frame, RawConnection } from './raw-connection.ts';
+} from './data/numbered-records.ts';
+import { reservePorts } from './system/port-reservation.ts';
+import { isResponsive, apiVersionsRequest, frame, RawConnection } from './clients/raw-connection.ts';
 import { run } from './run.ts';
-import { parseTrace } from './strace.ts';
+import { parseTrace } from './system/strace.ts';
 import { freePort, temporaryDirectory } from './temporary.ts';
 
 const NODE = process.execPath;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { killBrokersIn } from './broker-process.ts';
-import { reservePorts } from './ports.ts';
+import { killBrokersIn } from './brokers/broker-process.ts';
+import { reservePorts } from './system/port-reservation.ts';
 
 /** Creates a unique temporary directory. With `ODRADEK_KEEP=1`, `remove` keeps it for inspection. */
 export function temporaryDirectory(name: string): { readonly path: string; readonly remove: () => void } {

@@ -3,19 +3,19 @@
  * can read.
  */
 import { createHash } from 'node:crypto';
-import { type AclBinding, describeAcls } from '../../src/client/acls.ts';
-import { Admin, type AdminOptions } from '../../src/client/admin.ts';
-import { type ClientQuotas, describeClientQuotas } from '../../src/client/client-quotas.ts';
+import { type AclBinding, describeAcls } from '../../src/client/admin/acls.ts';
+import { Admin, type AdminOptions } from '../../src/client/admin/admin.ts';
+import { type ClientQuotas, describeClientQuotas } from '../../src/client/admin/client-quotas.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { describeFeatures } from '../../src/client/cluster-description.ts';
-import { Consumer } from '../../src/client/consumer.ts';
-import { GroupAdmin } from '../../src/client/group-admin.ts';
-import { describeScramUsers, type ScramUserInfo } from '../../src/client/scram-users.ts';
-import { TransactionAdmin } from '../../src/client/transaction-admin.ts';
+import { describeFeatures } from '../../src/client/admin/cluster-description.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { describeScramUsers, type ScramUserInfo } from '../../src/client/admin/scram-users.ts';
+import { TransactionAdmin } from '../../src/client/admin/transaction-admin.ts';
 import { type ClusterOwner, NodeCluster } from '../harness/cluster/node-cluster.ts';
 import type { NodeProgram } from '../harness/cluster/node-program.ts';
 import { addSaslListeners, type ScramCredentials } from '../harness/cluster/sasl-listeners.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { eventually } from '../harness/wait.ts';
 
 /** The topic that transactions write to. */

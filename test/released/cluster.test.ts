@@ -1,7 +1,7 @@
 // Tests that a cluster starts on a released version's data and keeps its transactions, credentials and ACLs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { ODRADEK_NODE } from '../harness/cluster/node-program.ts';
 import { type ScramCredentials, scramSecurity } from '../harness/cluster/sasl-listeners.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';

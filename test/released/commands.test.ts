@@ -5,16 +5,16 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { DescribeConfigs } from '../broker/apis.ts';
-import { BrokerProcess } from '../harness/broker-process.ts';
+import { DescribeConfigs } from '../broker/helpers/apis.ts';
+import { BrokerProcess } from '../harness/brokers/broker-process.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import { withClient } from '../harness/node-content.ts';
+import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
 import { FORMATS, readFixture } from './fixtures.ts';
-import { findIncompatibilities } from './missing.ts';
-import { type StepResult, STEP_BROKER_SETTINGS, runSteps } from './steps.ts';
+import { findIncompatibilities } from './incompatibilities.ts';
+import { type StepResult, STEP_BROKER_SETTINGS, runSteps } from './command-steps.ts';
 import type { Surface } from './surface.ts';
-import { prepareBroker } from './writing.ts';
+import { prepareBroker } from './write-directories.ts';
 
 /** Set ODRADEK_CHECKOUT to validate this test against a released build. */
 const CHECKOUT = process.env['ODRADEK_CHECKOUT'] ?? ROOT_DIRECTORY;

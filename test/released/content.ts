@@ -5,15 +5,20 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { basename } from 'node:path';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import type { ClientPorts } from '../../src/client/cluster.ts';
-import { Consumer } from '../../src/client/consumer.ts';
-import { type CommittedOffset, GroupAdmin } from '../../src/client/group-admin.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { type CommittedOffset, GroupAdmin } from '../../src/client/admin/group-admin.ts';
 import type { RecordView } from '../../src/records/reader.ts';
-import { DescribeConfigs, DescribeLogDirs, DescribeProducers, OffsetForLeaderEpoch } from '../broker/apis.ts';
-import type { TestClient } from '../broker/test-client.ts';
-import { withClient } from '../harness/node-content.ts';
-import { realPorts } from '../harness/own-client.ts';
+import {
+  DescribeConfigs,
+  DescribeLogDirs,
+  DescribeProducers,
+  OffsetForLeaderEpoch,
+} from '../broker/helpers/apis.ts';
+import type { TestClient } from '../broker/helpers/test-client.ts';
+import { withClient } from '../harness/brokers/metadata-fixtures.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { TIMEOUT_FACTOR } from '../harness/wait.ts';
 
 /** Number of records hashed together in one span. */

@@ -2,21 +2,21 @@
 // testdata/released/ has the directories of a stopped broker and of a killed broker.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GroupAdmin } from '../../src/client/group-admin.ts';
-import { Producer } from '../../src/client/producer.ts';
+import { GroupAdmin } from '../../src/client/admin/group-admin.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import { buildBatch } from '../../src/records/builder.ts';
-import { Produce } from '../broker/apis.ts';
-import { compute } from '../broker/records.ts';
-import type { BrokerProcess } from '../harness/broker-process.ts';
-import { Cli } from '../harness/cli.ts';
+import { Produce } from '../broker/helpers/apis.ts';
+import { compute } from '../broker/helpers/broker-harness.ts';
+import type { BrokerProcess } from '../harness/brokers/broker-process.ts';
+import { Cli } from '../harness/clients/cli.ts';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import { withClient } from '../harness/node-content.ts';
-import { realPorts } from '../harness/own-client.ts';
+import { withClient } from '../harness/brokers/metadata-fixtures.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
 import { type ClusterContent, hashOf, readCluster, type TopicContent } from './content.ts';
 import { FORMATS, unpackDirectories } from './fixtures.ts';
 import { FAR_FUTURE_MS } from './topics.ts';
-import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './writing.ts';
+import { prepareBroker, CONFIG_RESOURCES, type ExitMode } from './write-directories.ts';
 
 /** Prevents the committed offsets of empty groups from expiring as the fixtures age. */
 const SETTINGS = { 'offsets.retention.minutes': '2147483647' };

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
-import type { ExitMode } from './writing.ts';
+import type { ExitMode } from './write-directories.ts';
 
 const DIRECTORY = join(ROOT_DIRECTORY, 'testdata/released');
 const MAX_UNPACKED_BYTES = 256 * 1024 * 1024;

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ROOT_DIRECTORY } from '../harness/environment.ts';
 import { FORMATS, readFixture } from './fixtures.ts';
-import { findIncompatibilities } from './missing.ts';
+import { findIncompatibilities } from './incompatibilities.ts';
 import { readSurface, type Surface } from './surface.ts';
 
 const THROTTLE_REASON = 'Apache Kafka describes a replication throttle rate only if it is set';

@@ -5,12 +5,17 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { apiByKey } from '../../src/protocol/api-keys.ts';
-import { ApiVersions, CreateTopics, DescribeConfigs, IncrementalAlterConfigs } from '../broker/apis.ts';
-import type { TestClient } from '../broker/test-client.ts';
-import { withClient } from '../harness/node-content.ts';
+import {
+  ApiVersions,
+  CreateTopics,
+  DescribeConfigs,
+  IncrementalAlterConfigs,
+} from '../broker/helpers/apis.ts';
+import type { TestClient } from '../broker/helpers/test-client.ts';
+import { withClient } from '../harness/brokers/metadata-fixtures.ts';
 import { run } from '../harness/run.ts';
 import { freePort, temporaryDirectory } from '../harness/temporary.ts';
-import { prepareBroker } from './writing.ts';
+import { prepareBroker } from './write-directories.ts';
 
 type Table<T> = Readonly<Record<string, T>>;
 

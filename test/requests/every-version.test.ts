@@ -7,7 +7,7 @@ import type { ApiDescription } from '../../src/protocol/api-keys.ts';
 import type { FieldSpec, UntypedMessage } from '../../src/protocol/schema.ts';
 import { SEED } from '../harness/rounds.ts';
 import { exampleValues } from './examples.ts';
-import { ClusterFixture, type AdvertisedApi } from './scene.ts';
+import { ClusterFixture, type AdvertisedApi } from './cluster-fixture.ts';
 import {
   errorsIn,
   type Fields,

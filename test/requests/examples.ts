@@ -4,13 +4,13 @@
  * that is not enough.
  */
 import { ZERO_UUID } from '../../src/base/uuid.ts';
-import { ADVERTISED_FEATURES } from '../../src/metadata/supported-features.ts';
+import { ADVERTISED_FEATURES } from '../../src/metadata/features/supported-features.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { encodeAddress, encodePrincipal } from '../../src/protocol/principal-bytes.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
-import { DeleteTopics } from '../broker/apis.ts';
-import { batchOf } from '../broker/records.ts';
-import type { ClusterFixture } from './scene.ts';
+import { DeleteTopics } from '../broker/helpers/apis.ts';
+import { batchOf } from '../broker/helpers/broker-harness.ts';
+import type { ClusterFixture } from './cluster-fixture.ts';
 import { type Values, valuesIn } from './schema-values.ts';
 import { BROKER_NODE, CLUSTER_ID, CONTROLLER_NODE, LOG_DIRECTORIES } from './virtual-cluster.ts';
 

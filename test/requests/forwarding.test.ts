@@ -8,7 +8,7 @@ import {
 } from '../../src/protocol/messages/create-delegation-token.ts';
 import { encodeRequest } from '../../src/protocol/headers.ts';
 import { AclOperation, ResourceType } from '../../src/security/authorizer.ts';
-import { DeleteTopics, SaslHandshake } from '../broker/apis.ts';
+import { DeleteTopics, SaslHandshake } from '../broker/helpers/apis.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { envelope } from './examples.ts';
 import {

@@ -4,11 +4,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../src/base/random.ts';
-import type { TestClient } from '../broker/test-client.ts';
+import type { TestClient } from '../broker/helpers/test-client.ts';
 import { rounds, SEED } from '../harness/rounds.ts';
 import { exampleValues } from './examples.ts';
 import { Mutator } from './mutator.ts';
-import { ClusterFixture, type AdvertisedApi } from './scene.ts';
+import { ClusterFixture, type AdvertisedApi } from './cluster-fixture.ts';
 import { toJson } from './schema-values.ts';
 import { CONTROLLER_NODE, type ListenerName, NODES, type User } from './virtual-cluster.ts';
 

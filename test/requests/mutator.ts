@@ -1,7 +1,7 @@
 import type { Random } from '../../src/base/random.ts';
 import { ZERO_UUID } from '../../src/base/uuid.ts';
 import type { FieldSpec, PrimitiveName, UntypedMessage } from '../../src/protocol/schema.ts';
-import { batchOf } from '../broker/records.ts';
+import { batchOf } from '../broker/helpers/broker-harness.ts';
 import {
   type Fields,
   fieldsIn,

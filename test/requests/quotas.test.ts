@@ -5,9 +5,9 @@ import {
   AlterClientQuotasRequest,
   AlterClientQuotasResponse,
 } from '../../src/protocol/messages/alter-client-quotas.ts';
-import { Fetch } from '../broker/apis.ts';
-import { batchOf, BrokerHarness } from '../broker/records.ts';
-import { virtualWorld } from '../broker/worlds.ts';
+import { Fetch } from '../broker/helpers/apis.ts';
+import { batchOf, BrokerHarness } from '../broker/helpers/broker-harness.ts';
+import { virtualWorld } from '../broker/helpers/worlds.ts';
 import { NODES, VirtualCluster } from './virtual-cluster.ts';
 
 const AlterClientQuotas = { request: AlterClientQuotasRequest, response: AlterClientQuotasResponse };

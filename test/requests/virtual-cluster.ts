@@ -11,15 +11,15 @@ import { VirtualInternet } from '../../sim/virtual/network.ts';
 import { virtualSecurityPorts } from '../../sim/virtual/secrets.ts';
 import { createLogger } from '../../src/base/logger.ts';
 import { Random } from '../../src/base/random.ts';
-import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
-import { developmentConfig } from '../../src/config/development.ts';
-import { initialFeatureLevels } from '../../src/metadata/initial-features.ts';
+import { STANDARD_AUTHORIZER } from '../../src/config/authorizer-config.ts';
+import { developmentConfig } from '../../src/config/sources/development-profile.ts';
+import { initialFeatureLevels } from '../../src/metadata/features/initial-features.ts';
 import { MetadataImage } from '../../src/metadata/metadata-image.ts';
 import { Broker } from '../../src/node/broker.ts';
 import { formatNode } from '../../src/node/format/format-node.ts';
 import { API_KEYS, type ApiDescription } from '../../src/protocol/api-keys.ts';
 import type { UntypedMessage } from '../../src/protocol/schema.ts';
-import { TestClient } from '../broker/test-client.ts';
+import { TestClient } from '../broker/helpers/test-client.ts';
 import { reportOutputLine } from '../harness/error-guard.ts';
 
 /** The combined broker and controller node. */

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import tls from 'node:tls';
 import { BrokerError } from '../../src/base/broker-error.ts';
 import { createPorts } from '../../src/io/node/ports.ts';
-import { limits, Recorder } from '../conformance/network.ts';
-import { tlsServer } from '../harness/tls.ts';
+import { limits, Recorder } from '../conformance/support/network-helpers.ts';
+import { tlsServer } from '../harness/security/tls.ts';
 import { eventually } from '../harness/wait.ts';
 
 for (const prefer of ['addon', 'portable'] as const)

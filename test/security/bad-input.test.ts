@@ -1,7 +1,7 @@
 // Regression tests derived from published broker vulnerabilities.
 //
 // Tests for individual components live with those components:
-// - compressed data: test/conformance/compute-hostile.ts and src/records/large-batches.test.ts
+// - compressed data: test/conformance/suites/compute-edge-cases.ts and src/records/large-batches.test.ts
 // - nonces and authorization IDs: src/security/sasl/
 // - certificates and handshakes: src/io/node/tls/handshakes.test.ts
 // - unauthorized requests: src/broker/api/authorization.test.ts
@@ -12,8 +12,8 @@ import { ErrorCode } from '../../src/base/errors.ts';
 import { defineCall } from '../../src/client/apis.ts';
 import type { Secrets } from '../../src/io/secrets.ts';
 import { SCRAM_MECHANISMS } from '../../src/security/sasl/scram.ts';
-import { STANDARD_AUTHORIZER } from '../../src/config/authorizers.ts';
-import { CONSUMER_GROUP_CURRENT_ASSIGNMENT } from '../../src/coordinator/group/consumer/consumer-records.ts';
+import { STANDARD_AUTHORIZER } from '../../src/config/authorizer-config.ts';
+import { CONSUMER_GROUP_CURRENT_ASSIGNMENT } from '../../src/coordinator/group/consumer/records/consumer-records.ts';
 import {
   coordinatorRecord,
   encodeCoordinatorRecord,
@@ -41,10 +41,10 @@ import {
   Produce,
   SaslAuthenticate,
   SaslHandshake,
-} from '../broker/apis.ts';
-import { batchOf, BrokerHarness, compute } from '../broker/records.ts';
-import { TestClient } from '../broker/test-client.ts';
-import { virtualWorld } from '../broker/worlds.ts';
+} from '../broker/helpers/apis.ts';
+import { batchOf, BrokerHarness, compute } from '../broker/helpers/broker-harness.ts';
+import { TestClient } from '../broker/helpers/test-client.ts';
+import { virtualWorld } from '../broker/helpers/worlds.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { isEvent } from '../harness/logged-events.ts';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Admin } from '../../src/client/admin.ts';
+import { Admin } from '../../src/client/admin/admin.ts';
 import { defineCall } from '../../src/client/apis.ts';
-import { unregisterBroker } from '../../src/client/quorum-admin.ts';
-import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
-import { directoryOf, NO_LEADER } from '../../src/metadata/partition-registration.ts';
-import { PRODUCT_MARKER } from '../../src/metadata/supported-features.ts';
+import { unregisterBroker } from '../../src/client/admin/quorum-admin.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
+import { directoryOf, NO_LEADER } from '../../src/metadata/topics/partition-registration.ts';
+import { PRODUCT_MARKER } from '../../src/metadata/features/supported-features.ts';
 import {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
@@ -79,7 +79,7 @@ test('a sole replica whose log went offline becomes leader again after a restart
   const { cluster, send } = await withTopic([1], 1);
   const clearFault = cluster
     .disk(1)
-    .faults.add({ operation: ['append', 'cut'], pathPrefix: `${LOG_DIR}/t-0` });
+    .faults.add({ operation: ['append', 'rollback'], pathPrefix: `${LOG_DIR}/t-0` });
   const sending = send();
   await cluster.until('the partition is offline', () => cluster.partition('t').leader === NO_LEADER, 2000);
   clearFault();

@@ -5,7 +5,7 @@ import type { VirtualDisk } from '../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { Random } from '../../src/base/random.ts';
 import { randomUuid } from '../../src/base/uuid.ts';
-import { ConfigResourceType } from '../../src/metadata/configurations-image.ts';
+import { ConfigResourceType } from '../../src/metadata/configs/configurations-image.ts';
 import { encodeRecord, type MetadataRecord, metadataRecord } from '../../src/metadata/metadata-record.ts';
 import { parseBatches } from '../../src/quorum/raft-records.ts';
 import { buildBatch } from '../../src/records/builder.ts';

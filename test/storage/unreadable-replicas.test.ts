@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { FIND_COORDINATOR, OFFSET_FETCH } from '../../src/client/group-apis.ts';
-import { LOST_DIRECTORY } from '../../src/metadata/directory-id.ts';
+import { LOST_DIRECTORY } from '../../src/metadata/cluster/directory-id.ts';
 import { expectErrors } from '../harness/error-guard.ts';
 import { LOG_DIR, VirtualBrokers } from '../harness/cluster/virtual-brokers.ts';
 import { isEvent } from '../harness/logged-events.ts';

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
-import { type SizeMix, sizedValue } from '../harness/sized-records.ts';
+import { type SizeMix, sizedValue } from '../harness/data/sized-records.ts';
 
 /** Approximate size of each write to the program's stdin. */
 const CHUNK_BYTES = 256 * 1024;

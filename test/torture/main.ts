@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { Random } from '../../src/base/random.ts';
-import { prepareOdradek } from '../harness/odradek-broker.ts';
+import { prepareOdradek } from '../harness/brokers/odradek-broker.ts';
 import { temporaryDirectory } from '../harness/temporary.ts';
-import { killUnderJava, killUnderKcat } from './foreign.ts';
-import { killUnderBuiltInClient } from './own.ts';
-import { CrashingBroker } from './victim.ts';
+import { killUnderJava, killUnderKcat } from './third-party-clients.ts';
+import { killUnderBuiltInClient } from './built-in-client.ts';
+import { CrashingBroker } from './crashing-broker.ts';
 
 /** Frequent snapshots and checkpoints, and unlimited retention so that every record can be verified. */
 const BROKER_SETTINGS = {

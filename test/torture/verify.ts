@@ -1,6 +1,6 @@
-import { Consumer } from '../../src/client/consumer.ts';
-import { realPorts } from '../harness/own-client.ts';
-import { parseSizedValue, type SizeMix } from '../harness/sized-records.ts';
+import { Consumer } from '../../src/client/consumer/consumer.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
+import { parseSizedValue, type SizeMix } from '../harness/data/sized-records.ts';
 import { TIMEOUT_FACTOR } from '../harness/wait.ts';
 
 /** Maximum time without progress. */

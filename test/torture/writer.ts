@@ -1,7 +1,7 @@
-import { Producer } from '../../src/client/producer.ts';
+import { Producer } from '../../src/client/producer/producer.ts';
 import type { CompressionCodec } from '../../src/io/compute.ts';
-import { realPorts } from '../harness/own-client.ts';
-import { MIXED, sizedValue } from '../harness/sized-records.ts';
+import { realPorts } from '../harness/clients/real-ports.ts';
+import { MIXED, sizedValue } from '../harness/data/sized-records.ts';
 import { verify } from './verify.ts';
 
 /** Settings of a producer that is the only writer of its partition. */

@@ -10,7 +10,7 @@ import {
   readCode,
   readPages,
 } from './docs.ts';
-import { MODULES } from './rooms.ts';
+import { MODULES } from './modules.ts';
 
 const pages = readPages();
 

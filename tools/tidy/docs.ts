@@ -1,7 +1,7 @@
 /** Documentation rules: ADR and line lengths, links, paths, and code references to docs/formats.md. */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import { MODULES } from './rooms.ts';
+import { MODULES } from './modules.ts';
 import { listFiles, ROOT } from './source.ts';
 
 /** A documentation page or source file. */

@@ -11,9 +11,15 @@ import {
   COMPOSITION_ROOTS,
   PURE_MODULES,
   MODULES,
-  SYSTEM_FOLDER,
-} from './rooms.ts';
+  SYSTEM_FOLDERS,
+} from './modules.ts';
 import { isNode, isTestPath, type Node, ROOT, resolveImport, type Source, walk } from './source.ts';
+
+const SYSTEM_ONLY = `which is allowed only in ${SYSTEM_FOLDERS.join(' and ')}`;
+
+function isSystemPath(path: string): boolean {
+  return SYSTEM_FOLDERS.some((folder) => path.startsWith(folder));
+}
 
 /** Returns the module of a path under `src/`, or null for the package entry point and any other path. */
 function moduleOf(path: string): string | null {
@@ -25,14 +31,14 @@ function moduleOf(path: string): string | null {
  * but not their tests.
  */
 function isDeterministic(source: Source): boolean {
-  if (source.isTest || source.path.startsWith(SYSTEM_FOLDER)) return false;
+  if (source.isTest || isSystemPath(source.path)) return false;
   if (source.path === 'sim/main.ts' || source.path.startsWith('sim/cli/')) return false;
   return source.path.startsWith('src/') || source.path.startsWith('sim/');
 }
 
 /**
  * Checks that a module imports only what `MODULES` allows, that nothing in `src/` imports from outside it,
- * and that only the composition roots import `io/node`.
+ * and that only the composition roots import `SYSTEM_FOLDERS`.
  */
 export function moduleViolations(sources: readonly Source[]): string[] {
   const violations: string[] = [];
@@ -55,11 +61,7 @@ export function moduleViolations(sources: readonly Source[]): string[] {
           `${source.path} imports ${target}: module ${moduleName} may import only ` +
             `${['base', ...allowed].join(', ')}`,
         );
-      } else if (
-        target.startsWith(SYSTEM_FOLDER) &&
-        !source.path.startsWith(SYSTEM_FOLDER) &&
-        !COMPOSITION_ROOTS.has(moduleName)
-      ) {
+      } else if (isSystemPath(target) && !isSystemPath(source.path) && !COMPOSITION_ROOTS.has(moduleName)) {
         violations.push(
           `${source.path} imports ${target}: only ${[...COMPOSITION_ROOTS].join(' and ')} may import port ` +
             'implementations',
@@ -126,25 +128,24 @@ export function importCycles(sources: readonly Source[]): string[] {
   return violations;
 }
 
-/** Reports clocks, randomness, timers and I/O outside `io/node`, and `async` in pure modules. */
+/** Reports clocks, randomness, timers and I/O outside `SYSTEM_FOLDERS`, and `async` in pure modules. */
 export function determinismViolations(sources: readonly Source[]): string[] {
   const violations: string[] = [];
   for (const source of sources.filter(isDeterministic)) {
     for (const name of source.imports)
-      if (BANNED_NODE_MODULES.has(name))
-        violations.push(`${source.path} imports ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
+      if (BANNED_NODE_MODULES.has(name)) violations.push(`${source.path} imports ${name}, ${SYSTEM_ONLY}`);
     const pure = PURE_MODULES.includes(moduleOf(source.path) ?? '');
     walk(source.program, (node, parent) => {
       const name = globalName(node, parent);
       const location = `${source.path}:${source.lineOf(node.start)}`;
       if (name !== null && BANNED_GLOBALS.has(name))
-        violations.push(`${location} uses ${name}, which is allowed only in ${SYSTEM_FOLDER}`);
+        violations.push(`${location} uses ${name}, ${SYSTEM_ONLY}`);
       if (
         node.type === 'NewExpression' &&
         identifier(node['callee']) === 'Date' &&
         (node['arguments'] as Node[]).length === 0
       ) {
-        violations.push(`${location} uses new Date(), which is allowed only in ${SYSTEM_FOLDER}`);
+        violations.push(`${location} uses new Date(), ${SYSTEM_ONLY}`);
       }
       if (pure && (node['async'] === true || node.type === 'AwaitExpression'))
         violations.push(`${location} is async, but module ${moduleOf(source.path)} must be pure`);

@@ -1,6 +1,6 @@
 import type { Uuid } from '../../../src/base/uuid.ts';
 import { Violation } from '../../checkers/checker.ts';
-import type { CommittedLog } from '../committed.ts';
+import type { CommittedLog } from '../committed-log.ts';
 import type { Disk } from '../disk.ts';
 import type { Hooks, SimNode } from '../node.ts';
 

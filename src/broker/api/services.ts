@@ -6,7 +6,7 @@ import type { SecurityPorts } from '../../io/secrets.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { FetchSessionCache } from './records/fetch-session.ts';
-import type { ReadReplicaSelector } from './records/read-replicas.ts';
+import type { ReadReplicaSelector } from './records/read-replica-selector.ts';
 import type { ReplicationQuota } from '../../replication/replication-quota.ts';
 import type { Quotas } from '../../security/quotas.ts';
 import type { Authorizer } from '../../security/authorizer.ts';

@@ -12,12 +12,12 @@ import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { CallbackTimer, type TimerWheel } from '../../base/timer-wheel.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { NodeEndpoint } from '../../metadata/broker-registration.ts';
+import type { NodeEndpoint } from '../../metadata/cluster/broker-registration.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { hasDirectoryAssignment } from '../../metadata/metadata-version.ts';
-import { ADVERTISED_FEATURES } from '../../metadata/supported-features.ts';
+import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
+import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
 
 /** Backoff after a retriable failure. */

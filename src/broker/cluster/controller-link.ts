@@ -75,8 +75,8 @@ import {
   UnregisterBrokerResponse,
 } from '../../protocol/messages/unregister-broker.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
-import { wrapInEnvelope } from './enveloped.ts';
-import type { ControllerLocation, ControllerRequestSender } from './leader-requests.ts';
+import { wrapInEnvelope } from './envelope.ts';
+import type { ControllerLocation, ControllerRequestSender } from './controller-request-sender.ts';
 import { forwardLocally, type LocalHandlers } from './local-envelope.ts';
 
 /** Request and response codecs for each controller API. */

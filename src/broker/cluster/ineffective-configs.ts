@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
-import { brokerConfigDefinition } from '../../config/config-synonyms.ts';
-import { RESTART_REQUIRED_CONFIGS, ignoredReason } from '../../config/effects.ts';
-import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { brokerConfigDefinition } from '../../config/dynamic/config-synonyms.ts';
+import { RESTART_REQUIRED_CONFIGS, ignoredReason } from '../../config/validation/ignored-configs.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

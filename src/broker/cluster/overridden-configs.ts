@@ -1,10 +1,10 @@
 import type { Logger } from '../../base/logger.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { brokerConfigDefinition, synonymsOf } from '../../config/config-synonyms.ts';
+import { brokerConfigDefinition, synonymsOf } from '../../config/dynamic/config-synonyms.ts';
 import { parseConfigValue } from '../../config/definition.ts';
 import { topicConfigValue } from '../../config/topic-config.ts';
-import { ConfigResourceType } from '../../metadata/configurations-image.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

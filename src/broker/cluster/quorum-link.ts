@@ -14,8 +14,8 @@ import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
-import { wrapInEnvelope } from './enveloped.ts';
-import type { ControllerRequestSender } from './leader-requests.ts';
+import { wrapInEnvelope } from './envelope.ts';
+import type { ControllerRequestSender } from './controller-request-sender.ts';
 
 const CALLS: Readonly<Record<ClientQuorumApiKey, Call<object, object>>> = {
   [ApiKey.DESCRIBE_QUORUM]: defineCall(DescribeQuorumRequest, DescribeQuorumResponse),

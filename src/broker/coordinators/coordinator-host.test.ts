@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
-import type { TimelineMap } from '../../base/timeline.ts';
+import type { TimelineMap } from '../../base/timeline/timeline.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
 import { GROUP_RECORD_TYPES, offsetCommitRecord } from '../../coordinator/group/group-records.ts';
 import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
@@ -12,11 +12,11 @@ import {
   encodeCoordinatorRecord,
 } from '../../coordinator/runtime/coordinator-record.ts';
 import { writeResult } from '../../coordinator/runtime/coordinator-result.ts';
-import { TOPIC_ID } from '../../log/log-harness.test.ts';
-import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
+import { TOPIC_ID } from '../../log/testing/log-harness.ts';
+import { GROUP_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
 import { CoordinatorHost } from './coordinator-host.ts';
-import { InternalPartition } from './internal-partition.test.ts';
+import { InternalPartition } from './testing/internal-partition.ts';
 
 /** A minimal coordinator that stores one offset per topic. */
 class Offsets implements Coordinator {

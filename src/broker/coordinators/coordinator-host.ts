@@ -5,7 +5,7 @@ import { FixedPartitionCount } from '../../coordinator/runtime/partition-for.ts'
 import type { OperationCallback } from '../../coordinator/runtime/shard.ts';
 import type { TransactionMarker } from '../../coordinator/runtime/shard-batch.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { ProgressLink, type ProgressWatcher } from '../../replication/progress.ts';
+import { ProgressLink, type ProgressWatcher } from '../../replication/progress-watcher.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import type { Partitions } from '../replicas/partitions.ts';
 import { HostedShard, type ShardHostOptions } from './hosted-shard.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errorName } from '../../base/errors.ts';
 import { BrokerConfig } from '../../config/broker-config.ts';
-import { developmentSettings } from '../../config/development.ts';
+import { developmentSettings } from '../../config/sources/development-profile.ts';
 import { GroupCoordinator } from './group-coordinator.ts';
-import { InternalPartition } from './internal-partition.test.ts';
+import { InternalPartition } from './testing/internal-partition.ts';
 
 test('without a recent heartbeat, a coordinator confirms its leadership by replicating a record', () => {
   const fixture = new InternalPartition();

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
-import { SERVER_ASSIGNORS } from '../../config/assignors.ts';
+import { SERVER_ASSIGNORS } from '../../config/validation/assignors.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { ConsumerGroupConfig, GroupConfig } from '../../coordinator/group/group-config.ts';
 import { GROUP_RECORD_TYPES } from '../../coordinator/group/group-records.ts';
@@ -13,7 +13,7 @@ import type { CompressionCodec, Compute } from '../../io/compute.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
 

@@ -9,12 +9,12 @@ import { type Now, Shard } from '../../coordinator/runtime/shard.ts';
 import type { ShardBatch } from '../../coordinator/runtime/shard-batch.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { CompressionCodec, Compute } from '../../io/compute.ts';
-import type { AppendResult } from '../../log/append-request.ts';
+import type { AppendResult } from '../../log/append/append-request.ts';
 import { runSteps } from '../../base/steps.ts';
 import { buildCompressedBatch } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import type { Partition } from '../../replication/partition.ts';
-import { ProgressLink, type ProgressWatcher } from '../../replication/progress.ts';
+import { ProgressLink, type ProgressWatcher } from '../../replication/progress-watcher.ts';
 import type { DelayedOperation, WakeQueue } from '../replicas/wake-queue.ts';
 import { type LoadProgress, loadShard } from './shard-loader.ts';
 

@@ -4,11 +4,11 @@ import { VirtualClock } from '../../../sim/virtual/clock.ts';
 import { VirtualInternet } from '../../../sim/virtual/network.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
-import { PeerConnections } from '../../client/peer-links.ts';
+import { PeerConnections } from '../../client/connection/peer-connections.ts';
 import { UNSECURED } from '../../security/peer-security.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
-import { GROUP_METADATA_TOPIC } from '../../metadata/internal-topics.ts';
-import { InternalPartition } from './internal-partition.test.ts';
+import { GROUP_METADATA_TOPIC } from '../../metadata/topics/internal-topics.ts';
+import { InternalPartition } from './testing/internal-partition.ts';
 import { MarkerSender } from './marker-sender.ts';
 
 function endedTransaction(producerId: number): EndedTransaction {

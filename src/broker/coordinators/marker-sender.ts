@@ -1,7 +1,11 @@
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import type { Logger } from '../../base/logger.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { isSameAddress, type PeerAddress, type PeerConnections } from '../../client/peer-links.ts';
+import {
+  isSameAddress,
+  type PeerAddress,
+  type PeerConnections,
+} from '../../client/connection/peer-connections.ts';
 import { WRITE_TXN_MARKERS } from '../../client/transaction-apis.ts';
 import type { EndedTransaction } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';

@@ -1,6 +1,10 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
-import { continuesTransaction, isVerified, type VerificationGuard } from '../../log/verification-guard.ts';
+import {
+  continuesTransaction,
+  isVerified,
+  type VerificationGuard,
+} from '../../log/producer/verification-guard.ts';
 import { NONE } from '../../records/batch.ts';
 import type { Partition } from '../../replication/partition.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '../../base/steps.ts';
-import { LogHarness } from '../../log/log-harness.test.ts';
+import { LogHarness } from '../../log/testing/log-harness.ts';
 import { ShardLogReader } from './shard-log-reader.ts';
 
 test('a log whose last records were removed by compaction is read to its end', () => {

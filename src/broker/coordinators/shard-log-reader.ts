@@ -3,7 +3,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import type { Compute } from '../../io/compute.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import type { Segment } from '../../log/segment.ts';
+import type { Segment } from '../../log/segment/segment.ts';
 import { BATCH_HEADER_BYTES, BatchView, isCrcValid } from '../../records/batch.ts';
 
 /**

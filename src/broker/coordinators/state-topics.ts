@@ -1,6 +1,6 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { NewTopicSettings } from '../cluster/topic-creation.ts';
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 
 /** Returns the settings for creating `__consumer_offsets`. */
 export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
-import type { PeerAddress, PeerConnections } from '../../client/peer-links.ts';
+import type { PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { appendErrorToResponseError } from '../../coordinator/runtime/append-error.ts';
 import type { CoordinatorResult } from '../../coordinator/runtime/coordinator-result.ts';
@@ -16,11 +16,11 @@ import {
 } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Compute } from '../../io/compute.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
-import type { ProducerIdManager } from '../cluster/producer-ids.ts';
+import type { ProducerIdManager } from '../cluster/producer-id-manager.ts';
 import { CoordinatorHost, type CoordinatorHostOptions } from './coordinator-host.ts';
-import { TransactionCompletionWaiters } from './ending-transactions.ts';
+import { TransactionCompletionWaiters } from './transaction-completion-waiters.ts';
 import { MarkerSender } from './marker-sender.ts';
 
 /** Backoff before retrying the write that completes a transaction. */

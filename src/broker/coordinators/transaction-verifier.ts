@@ -1,10 +1,14 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { isSameAddress, type PeerAddress, type PeerConnections } from '../../client/peer-links.ts';
+import {
+  isSameAddress,
+  type PeerAddress,
+  type PeerConnections,
+} from '../../client/connection/peer-connections.ts';
 import { ADD_PARTITIONS_TO_TXN } from '../../client/transaction-apis.ts';
 import type { ProducerIdentity } from '../../coordinator/transaction/transaction-shard.ts';
 import type { Clock } from '../../io/clock.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../metadata/internal-topics.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 import type { AddPartitionsToTxnResponse } from '../../protocol/messages/add-partitions-to-txn.ts';
 import type { MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';

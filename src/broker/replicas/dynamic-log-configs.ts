@@ -1,9 +1,9 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import type { CleanerSettings } from '../../log/cleaner/log-cleaner.ts';
 import type { LogManager } from '../../log/log-manager.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
-import type { ConfigurationsImage } from '../../metadata/configurations-image.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
+import type { ConfigurationsImage } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

@@ -1,5 +1,5 @@
 import type { Uuid } from '../../base/uuid.ts';
-import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { ReplicaLogSpec } from './replica-logs.ts';
 

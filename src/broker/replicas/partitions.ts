@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { finishSteps } from '../../base/steps.ts';
 import type { Uuid } from '../../base/uuid.ts';
-import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LogHarness } from '../../log/log-harness.test.ts';
-import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
+import { LogHarness } from '../../log/testing/log-harness.ts';
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import { placementOrder } from './replica-logs.ts';
 
 test('with multiple log directories, the logs of led partitions are created first', () => {

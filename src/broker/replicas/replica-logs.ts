@@ -4,10 +4,14 @@ import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { LogConfig } from '../../log/log-config.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
-import { isOnlineDirectory, LOST_DIRECTORY, UNASSIGNED_DIRECTORY } from '../../metadata/directory-id.ts';
+import {
+  isOnlineDirectory,
+  LOST_DIRECTORY,
+  UNASSIGNED_DIRECTORY,
+} from '../../metadata/cluster/directory-id.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { ChangedPartitions } from '../../metadata/topics-delta.ts';
-import { directoryOf, type PartitionRegistration } from '../../metadata/partition-registration.ts';
+import type { ChangedPartitions } from '../../metadata/topics/topics-delta.ts';
+import { directoryOf, type PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 
 /** Identifies the log that a replica needs, with the registration that assigns its directory. */
 export interface ReplicaLogSpec {

@@ -4,13 +4,13 @@ import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { nullLogger } from '../../base/logger.ts';
 import { Random } from '../../base/random.ts';
-import { LogHarness, readAll, type ReadRecord } from '../../log/log-harness.test.ts';
+import { LogHarness, readAll, type ReadRecord } from '../../log/testing/log-harness.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { FollowerCallback } from '../../replication/fetched-records.ts';
 import type { Follower } from '../../replication/follower.ts';
 import { Partition } from '../../replication/partition.ts';
 import { ReplicationQuota } from '../../replication/replication-quota.ts';
-import { FakeReplicaHost } from '../../replication/replica-harness.test.ts';
+import { FakeReplicaHost } from '../../replication/testing/fake-replica-host.ts';
 import { ReplicaMoves } from './replica-moves.ts';
 
 /** An empty fetch response. */

@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger.ts';
 import type { Uuid } from '../../base/uuid.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import { DiskError, type FileRange } from '../../io/disk.ts';
-import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { PartitionLog } from '../../log/partition-log.ts';
 import type { Partition } from '../../replication/partition.ts';

@@ -1,12 +1,12 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { BrokerConfigName } from '../../config/broker-configs.ts';
-import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
+import type { BrokerConfigName } from '../../config/tables/broker.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import {
   ConfigResourceType,
   type ConfigurationsImage,
   parseConfigResourceKey,
-} from '../../metadata/configurations-image.ts';
+} from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

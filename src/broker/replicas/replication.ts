@@ -1,24 +1,24 @@
 import type { Logger } from '../../base/logger.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import type { Clock, TimerHandle } from '../../io/clock.ts';
 import type { Network } from '../../io/network.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { ControllerChannel } from '../../metadata/channel/controller-channel.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { hasDirectoryAssignment } from '../../metadata/metadata-version.ts';
+import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { IsrProposal, ReplicaHost } from '../../replication/replica-host.ts';
 import type { Counters } from '../../server/counters.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 import { DirectoryAssignments } from './directory-assignments.ts';
 import { ReplicaFetchers } from './fetching/replica-fetchers.ts';
-import { AlterPartitionSender } from './isr-changes.ts';
-import { ReplicaHealth } from './replica-health.ts';
+import { AlterPartitionSender } from './alter-partition-sender.ts';
+import { ReplicaHealth } from './health/replica-health.ts';
 import { ReplicationQuotas } from './replication-quotas.ts';
 
 export interface ReplicationOptions {

@@ -1,9 +1,9 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import { resolveTopicConfig, topicConfigValue } from '../../config/topic-config.ts';
 import type { LogConfig } from '../../log/log-config.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
-import { type ConfigEntries, ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
+import { type ConfigEntries, ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 /** The parts of a topic's configuration that apply to its partitions. */

@@ -1,7 +1,7 @@
-import { type AclBinding, AclPattern, createAcls } from '../../client/acls.ts';
+import { type AclBinding, AclPattern, createAcls } from '../../client/admin/acls.ts';
 import { UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
-import { pluralize } from '../table.ts';
+import { pluralize } from '../output/table.ts';
 import {
   type AclFlags,
   toAclOutput,
@@ -9,8 +9,8 @@ import {
   toPrincipal,
   parseAclResources,
   formatAclTable,
-} from './access.ts';
-import { aclWarnings } from './unmatchable.ts';
+} from './acl-helpers.ts';
+import { aclWarnings } from './warnings.ts';
 
 /** Implements `odradek acls add`. */
 export async function addAcls(kind: string, names: readonly string[], flags: AclFlags): Promise<void> {

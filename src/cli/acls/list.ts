@@ -1,5 +1,5 @@
 import { withSession } from '../session.ts';
-import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './access.ts';
+import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './acl-helpers.ts';
 
 /** Implements `odradek acls list`. */
 export async function listAcls(

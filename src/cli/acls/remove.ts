@@ -1,8 +1,8 @@
-import { type AclBinding, deleteAcls } from '../../client/acls.ts';
+import { type AclBinding, deleteAcls } from '../../client/admin/acls.ts';
 import type { ConfirmationFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
-import { pluralize } from '../table.ts';
-import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './access.ts';
+import { pluralize } from '../output/table.ts';
+import { type AclFlags, toAclOutput, buildAclFilters, findAcls, formatAclTable } from './acl-helpers.ts';
 
 /** Implements `odradek acls remove`. */
 export async function removeAcls(

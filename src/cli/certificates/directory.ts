@@ -1,16 +1,16 @@
 import { join, resolve } from 'node:path';
 import { BrokerError } from '../../base/broker-error.ts';
-import { isAddress } from '../../config/open-listeners.ts';
-import { formatProperties, parseProperties } from '../../config/properties.ts';
-import { workingDirectory } from '../../io/node/process.ts';
+import { isAddress } from '../../config/validation/unauthenticated-listeners.ts';
+import { formatProperties, parseProperties } from '../../config/sources/properties.ts';
+import { workingDirectory } from '../../io/process/process.ts';
 import {
   type CertificateRequest,
   type KeyPair,
   createCa,
   issueCertificate,
-} from '../../io/node/tls/authority.ts';
-import { readTrusted } from '../../io/node/tls/key-stores.ts';
-import { listUserFiles, readUserFile, writeUserFile } from '../../io/node/user-files.ts';
+} from '../../io/node/tls/certificate-generator.ts';
+import { readTrusted } from '../../io/node/tls/keystores.ts';
+import { listUserFiles, readUserFile, writeUserFile } from '../../io/process/user-files.ts';
 import { UsageError } from '../command-options.ts';
 
 const CA_FILE_NAME = 'ca';

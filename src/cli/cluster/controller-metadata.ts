@@ -1,5 +1,5 @@
 import { ClientError } from '../../client/client-error.ts';
-import { readMetadataBatches } from '../../client/metadata-log.ts';
+import { readMetadataBatches } from '../../client/admin/metadata-log.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MetadataLoader } from '../../metadata/metadata-loader.ts';
 import { decodeRecord } from '../../metadata/metadata-record.ts';

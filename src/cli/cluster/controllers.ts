@@ -1,7 +1,11 @@
-import { Admin } from '../../client/admin.ts';
+import { Admin } from '../../client/admin/admin.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { describeConfigs, ResourceType } from '../../client/configs.ts';
-import { type ControllerEndpoint, parseEndpoint, type QuorumDescription } from '../../client/quorum-admin.ts';
+import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
+import {
+  type ControllerEndpoint,
+  parseEndpoint,
+  type QuorumDescription,
+} from '../../client/admin/quorum-admin.ts';
 import { CLIENT_ID, type Session } from '../session.ts';
 
 /** Makes a running controller add itself as a voter (KIP-853). */

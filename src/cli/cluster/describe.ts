@@ -1,18 +1,18 @@
-import type { ClusterInfo } from '../../client/admin.ts';
+import type { ClusterInfo } from '../../client/admin/admin.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
   type BrokerDescription,
   describeBrokers,
   describeFeatures,
   type FeatureDescription,
-} from '../../client/cluster-description.ts';
-import { describeQuorum, type QuorumDescription } from '../../client/quorum-admin.ts';
-import { METADATA_VERSION_FEATURE } from '../../metadata/metadata-version.ts';
-import { releaseOf } from '../../metadata/releases.ts';
+} from '../../client/admin/cluster-description.ts';
+import { describeQuorum, type QuorumDescription } from '../../client/admin/quorum-admin.ts';
+import { METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-version.ts';
+import { releaseOf } from '../../metadata/features/releases.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
 import { type UndersizedInternalTopic, findUndersizedInternalTopics } from '../topics/internal-replicas.ts';
-import { pluralize, formatTable } from '../table.ts';
+import { pluralize, formatTable } from '../output/table.ts';
 import { type ControllerEndpointMap, tryFindControllers } from './controllers.ts';
 import { type NodeDescription, mergeNodeDescriptions } from './nodes.ts';
 

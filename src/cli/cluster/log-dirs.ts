@@ -1,16 +1,16 @@
 /** Defines `odradek log-dirs`, which shows disk usage by log directory and partition. */
 import { Command } from 'commander';
-import type { Admin } from '../../client/admin.ts';
+import type { Admin } from '../../client/admin/admin.ts';
 import {
   describeLogDirs,
   type LogDirDescription,
   type LogDirReplica,
-} from '../../client/cluster-description.ts';
+} from '../../client/admin/cluster-description.ts';
 import { checkBrokersExist, parseConfigResources } from '../configs/resources.ts';
-import { ResourceType } from '../../client/configs.ts';
+import { ResourceType } from '../../client/admin/configs.ts';
 import { collectValues, type ConnectionFlags, withConnectionOptions } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { pluralize, formatBytes, formatTable } from '../table.ts';
+import { pluralize, formatBytes, formatTable } from '../output/table.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [

@@ -1,6 +1,10 @@
-import type { BrokerDescription } from '../../client/cluster-description.ts';
-import type { BrokerAddress } from '../../client/metadata.ts';
-import { parseEndpoint, type QuorumDescription, type QuorumReplica } from '../../client/quorum-admin.ts';
+import type { BrokerDescription } from '../../client/admin/cluster-description.ts';
+import type { BrokerAddress } from '../../client/metadata-cache.ts';
+import {
+  parseEndpoint,
+  type QuorumDescription,
+  type QuorumReplica,
+} from '../../client/admin/quorum-admin.ts';
 import type { ControllerEndpointMap } from './controllers.ts';
 
 /**

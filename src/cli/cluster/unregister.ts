@@ -1,11 +1,11 @@
 import { isOperatingError } from '../../base/printable.ts';
-import { type BrokerDescription, describeBrokers } from '../../client/cluster-description.ts';
-import { describeQuorum, unregisterBroker } from '../../client/quorum-admin.ts';
+import { type BrokerDescription, describeBrokers } from '../../client/admin/cluster-description.ts';
+import { describeQuorum, unregisterBroker } from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, parseInteger } from '../command-options.ts';
 import { formatPartitions } from '../groups/topic-argument.ts';
 import { withSession, type Session } from '../session.ts';
 import { isSilent } from './nodes.ts';
-import { PreconditionError } from './refusal.ts';
+import { PreconditionError } from './precondition-error.ts';
 
 export interface UnregisterFlags extends ConnectionFlags {
   readonly force?: boolean;

@@ -1,6 +1,6 @@
-import { updateFeatures } from '../../client/features-admin.ts';
-import { METADATA_VERSION_FEATURE } from '../../metadata/metadata-version.ts';
-import { levelOfRelease, supportedReleases } from '../../metadata/releases.ts';
+import { updateFeatures } from '../../client/admin/update-features.ts';
+import { METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-version.ts';
+import { levelOfRelease, supportedReleases } from '../../metadata/features/releases.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
 

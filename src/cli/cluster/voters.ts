@@ -9,13 +9,13 @@ import {
   type QuorumReplica,
   removeVoter,
   type VoterKey,
-} from '../../client/quorum-admin.ts';
+} from '../../client/admin/quorum-admin.ts';
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { pluralize } from '../table.ts';
+import { pluralize } from '../output/table.ts';
 import { findControllers, hasAutoJoinEnabled } from './controllers.ts';
 import { isSilent } from './nodes.ts';
-import { PreconditionError } from './refusal.ts';
+import { PreconditionError } from './precondition-error.ts';
 
 export interface AddControllerFlags extends ConnectionFlags {
   readonly directoryId?: string;

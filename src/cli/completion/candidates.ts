@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import { splitCommandLine } from './typed-line.ts';
+import { splitCommandLine } from './split-command-line.ts';
 
 /** A possible completion of the word at the cursor. */
 export interface Candidate {

@@ -1,9 +1,9 @@
 /** Defines `odradek completion`, which prints shell completion scripts and serves their `--line` queries. */
 import { Command, Option } from 'commander';
-import { exit, lineSink } from '../../io/node/process.ts';
+import { exit, lineSink } from '../../io/process/process.ts';
 import { UsageError } from '../command-options.ts';
 import type { LazyCommand } from '../lazy-command.ts';
-import { startCommand } from '../start-command.ts';
+import { startCommand } from '../start/command.ts';
 import { completeLine, type CommandTree } from './candidates.ts';
 import { completionScript, FILES_MARKER, SHELLS } from './scripts.ts';
 import { completeValue } from './values.ts';

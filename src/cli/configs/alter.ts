@@ -1,7 +1,7 @@
-import { alterConfigs, formatResource, ResourceType } from '../../client/configs.ts';
+import { alterConfigs, formatResource, ResourceType } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { withSession } from '../session.ts';
-import { withTopicSuggestion } from '../suggestion.ts';
+import { withTopicSuggestion } from '../output/suggestion.ts';
 import {
   type ConfigChangeFlags,
   parseConfigChanges,

@@ -1,7 +1,7 @@
 /** Options for changing configs, shared by `configs alter` and `topics alter`. */
 import type { Command } from 'commander';
 import { ErrorCode } from '../../base/errors.ts';
-import type { Admin } from '../../client/admin.ts';
+import type { Admin } from '../../client/admin/admin.ts';
 import { ClientError } from '../../client/client-error.ts';
 import {
   type ConfigChange,
@@ -10,13 +10,13 @@ import {
   describeConfigs,
   formatResource,
   ResourceType,
-} from '../../client/configs.ts';
-import { brokerConfigNames } from '../../config/broker-configs.ts';
+} from '../../client/admin/configs.ts';
+import { brokerConfigNames } from '../../config/tables/broker.ts';
 import { clientMetricsConfigs } from '../../config/tables/client-metrics.ts';
 import { dynamicGroupConfigs } from '../../config/tables/group.ts';
 import { topicConfigs } from '../../config/tables/topic.ts';
 import { collectValues, parseKeyValuePairs, UsageError } from '../command-options.ts';
-import { withSuggestion } from '../suggestion.ts';
+import { withSuggestion } from '../output/suggestion.ts';
 
 export interface ConfigChangeFlags {
   readonly config?: readonly string[];

@@ -5,12 +5,12 @@ import {
   describeConfigs,
   type ResourceConfigs,
   formatResource,
-} from '../../client/configs.ts';
-import { ConfigSource } from '../../config/config-synonyms.ts';
+} from '../../client/admin/configs.ts';
+import { ConfigSource } from '../../config/dynamic/config-synonyms.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { withSuggestion, withTopicSuggestion } from '../suggestion.ts';
-import { formatTable } from '../table.ts';
+import { withSuggestion, withTopicSuggestion } from '../output/suggestion.ts';
+import { formatTable } from '../output/table.ts';
 import { configNames } from './changes.ts';
 import { describeQuotas } from './quotas.ts';
 import {

@@ -1,13 +1,17 @@
 /** Client quota operations, shared by `odradek configs` and `odradek quotas`. */
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import { alterClientQuotas, describeClientQuotas, type QuotaEntity } from '../../client/client-quotas.ts';
-import { type ConfigChange, ConfigOperation } from '../../client/configs.ts';
-import { nearestName } from '../../config/nearest.ts';
+import {
+  alterClientQuotas,
+  describeClientQuotas,
+  type QuotaEntity,
+} from '../../client/admin/client-quotas.ts';
+import { type ConfigChange, ConfigOperation } from '../../client/admin/configs.ts';
+import { nearestName } from '../../config/validation/nearest-name.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../../config/tables/client-quota.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 
 const ENTITY_TYPES = ['user', 'client-id', 'ip'];
 const QUOTA_NAMES = Object.keys({ ...clientQuotaConfigs, ...ipQuotaConfigs });

@@ -1,27 +1,21 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { responseError } from '../../client/client-error.ts';
-import { Consumer } from '../../client/consumer.ts';
+import { Consumer } from '../../client/consumer/consumer.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import { byteSink } from '../../io/node/streams.ts';
+import { byteSink } from '../../io/process/streams.ts';
 import { type ConnectionFlags, parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
-import { ShutdownSignal } from '../end-request.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
 import { compileFormat, formatJsonLine } from './format.ts';
-import { consumeInGroup } from './group-reading.ts';
+import { consumeInGroup } from './consume-in-group.ts';
 import {
   resolveStartOffsets,
   parseStartPosition,
   resolveOffsetRanges,
   type StartPositionFlags,
-} from './places.ts';
+} from './offset-ranges.ts';
 import { RecordPrinter } from './printer.ts';
-import {
-  assignRanges,
-  hasReachedEnd,
-  POLL_TIMEOUT_MS,
-  type ConsumeContext,
-  pollAndPrint,
-} from './reading.ts';
+import { assignRanges, hasReachedEnd, POLL_TIMEOUT_MS, type ConsumeContext, pollAndPrint } from './poll.ts';
 
 export interface ConsumeFlags extends ConnectionFlags, StartPositionFlags {
   readonly partition?: string;

@@ -1,6 +1,6 @@
-import type { FetchedRecords } from '../../client/consumer.ts';
-import type { OffsetToCommit } from '../../client/group-member.ts';
-import type { ByteSink } from '../../io/node/streams.ts';
+import type { FetchedRecords } from '../../client/consumer/consumer.ts';
+import type { OffsetToCommit } from '../../client/consumer/group-member.ts';
+import type { ByteSink } from '../../io/process/streams.ts';
 import type { ConsumedRecord } from './format.ts';
 
 /** Prints records up to an optional limit and tracks the next offset to commit for each partition. */

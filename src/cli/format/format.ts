@@ -1,17 +1,17 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
 import { createPorts } from '../../io/node/ports.ts';
-import { exit, lineSink } from '../../io/node/process.ts';
-import type { FeatureLevels } from '../../metadata/initial-features.ts';
-import { hasScramCredentials, METADATA_VERSION_FEATURE } from '../../metadata/metadata-version.ts';
-import { releaseOf } from '../../metadata/releases.ts';
-import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
+import { exit, lineSink } from '../../io/process/process.ts';
+import type { FeatureLevels } from '../../metadata/features/initial-features.ts';
+import { hasScramCredentials, METADATA_VERSION_FEATURE } from '../../metadata/features/metadata-version.ts';
+import { releaseOf } from '../../metadata/features/releases.ts';
+import { KRAFT_VERSION_FEATURE } from '../../metadata/features/supported-features.ts';
 import { type FormatResult, formatNode } from '../../node/format/format-node.ts';
 import { type InitialVoter, formatVoter } from '../../node/format/initial-voters.ts';
 import { UsageError } from '../command-options.ts';
-import { formatError } from '../failure.ts';
-import { readNodeConfig } from '../node-config.ts';
+import { formatError } from '../output/format-error.ts';
+import { readNodeConfig } from '../start/node-config.ts';
 import type { FormatFlags } from './flags.ts';
-import { resolveFeatureLevels, resolveInitialVoters } from './choices.ts';
+import { resolveFeatureLevels, resolveInitialVoters } from './bootstrap-options.ts';
 import { parseScramCredential } from './scram.ts';
 
 /** Formats the node's storage directories and exits. */

@@ -1,6 +1,6 @@
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
 import { confirm } from '../session.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { withGroupSession } from './group-session.ts';
 import { resolveTopicArguments } from './topic-argument.ts';
 

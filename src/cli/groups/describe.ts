@@ -1,11 +1,11 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { GroupDescription, MemberDescription } from '../../client/group-description.ts';
+import type { GroupDescription, MemberDescription } from '../../client/admin/group-description.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { pluralize, formatTable } from '../table.ts';
+import { pluralize, formatTable } from '../output/table.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';
 
 export interface DescribeGroupsFlags extends ConnectionFlags {

@@ -1,4 +1,4 @@
-import { GroupAdmin } from '../../client/group-admin.ts';
+import { GroupAdmin } from '../../client/admin/group-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
 

@@ -1,5 +1,5 @@
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { withGroupSession } from './group-session.ts';
 
 export interface ListGroupsFlags extends ConnectionFlags {

@@ -2,7 +2,7 @@ import { BrokerError } from '../../base/broker-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
 import { type ConnectionFlags, UsageError } from '../command-options.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
 import { checkGroupInactive } from './describe.ts';
 import { type GroupSession, withGroupSession } from './group-session.ts';

@@ -3,7 +3,7 @@ import { responseError } from '../../client/client-error.ts';
 import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
 import { UsageError, parseInteger } from '../command-options.ts';
 import type { Session } from '../session.ts';
-import { withTopicSuggestion } from '../suggestion.ts';
+import { withTopicSuggestion } from '../output/suggestion.ts';
 
 /**
  * Resolves arguments of the form `topic` (all partitions) or `topic:0,2` to distinct partitions.

@@ -1,10 +1,10 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { isOperatingError } from '../../base/printable.ts';
-import { type InputSource, inputSource } from '../../io/node/streams.ts';
-import { showProgress } from '../progress.ts';
-import { InvalidLineError } from './line-problem.ts';
+import { type InputSource, inputSource } from '../../io/process/streams.ts';
+import { showProgress } from '../output/progress.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
 import { type InputFormat, type InputRecord, RecordReader } from './record-reader.ts';
-import { minBatchBytes, type RecordTemplate } from './record-source.ts';
+import { minBatchBytes, type RecordTemplate } from './record-template.ts';
 
 /** Invalid input. The message includes the location and the reason. */
 export class InputError extends Error {

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { formatJsonLine } from '../consume/format.ts';
 import { parseJsonRecord } from './json-record.ts';
-import { InvalidLineError } from './line-problem.ts';
-import type { RecordTemplate } from './record-source.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
+import type { RecordTemplate } from './record-template.ts';
 
 const TEMPLATE: RecordTemplate = {
   topic: 'to',

@@ -3,12 +3,12 @@
  * misinterpreted.
  */
 import { isUtf8 } from 'node:buffer';
-import type { ProducerRecord } from '../../client/producer.ts';
-import { nearestName } from '../../config/nearest.ts';
+import type { ProducerRecord } from '../../client/producer/producer.ts';
+import { nearestName } from '../../config/validation/nearest-name.ts';
 import { printable } from '../../base/printable.ts';
-import { InvalidLineError } from './line-problem.ts';
-import type { RecordTemplate } from './record-source.ts';
-import { findDuplicateKey } from './repeated-field.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
+import type { RecordTemplate } from './record-template.ts';
+import { findDuplicateKey } from './duplicate-key.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,5 +1,5 @@
-import { Producer } from '../../client/producer.ts';
-import { exit } from '../../io/node/process.ts';
+import { Producer } from '../../client/producer/producer.ts';
+import { exit } from '../../io/process/process.ts';
 import {
   type ConnectionFlags,
   parseDurationMs,
@@ -7,14 +7,14 @@ import {
   UsageError,
   parseInteger,
 } from '../command-options.ts';
-import { ShutdownSignal } from '../end-request.ts';
-import { showProgress } from '../progress.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
+import { showProgress } from '../output/progress.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
 import { Input, InputError } from './input.ts';
-import { TransactionBatcher } from './input-transactions.ts';
+import { TransactionBatcher } from './transaction-batcher.ts';
 import type { InputFormat } from './record-reader.ts';
-import { minBatchBytes, type RecordTemplate } from './record-source.ts';
-import { DeliveryTracker } from './tally.ts';
+import { minBatchBytes, type RecordTemplate } from './record-template.ts';
+import { DeliveryTracker } from './delivery-tracker.ts';
 import { parseEncoding } from './text-encoding.ts';
 
 export interface ProduceFlags extends ConnectionFlags {

@@ -1,10 +1,10 @@
 /** Converts input bytes to records, tracking the line number of each. */
 import { isUtf8 } from 'node:buffer';
-import type { ProducerRecord } from '../../client/producer.ts';
+import type { ProducerRecord } from '../../client/producer/producer.ts';
 import { parseJsonRecord } from './json-record.ts';
-import { InvalidLineError } from './line-problem.ts';
-import { LineSplitter } from './lines.ts';
-import { type RecordTemplate, parseTextRecord } from './record-source.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
+import { LineSplitter } from './line-splitter.ts';
+import { type RecordTemplate, parseTextRecord } from './record-template.ts';
 import { Utf8Converter } from './text-encoding.ts';
 
 /** Maximum input size with `--whole`. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { InvalidLineError } from './line-problem.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
 import { parseEncoding, Utf8Converter } from './text-encoding.ts';
 
 const LINES = 'größe;€ 5\r\n\n“日本”;😀 followed by some plain ASCII text\n';

@@ -1,6 +1,6 @@
 /** Streaming conversion of the input to UTF-8. */
 import { UsageError } from '../command-options.ts';
-import { InvalidLineError } from './line-problem.ts';
+import { InvalidLineError } from './invalid-line-error.ts';
 
 const BYTE_ORDER_MARKS: readonly (readonly [string, Buffer])[] = [
   ['utf-8', Buffer.from([0xef, 0xbb, 0xbf])],

@@ -2,9 +2,9 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import type { PeerSecurity } from '../../security/peer-security.ts';
-import { decodePropertiesFile, parseProperties } from '../../config/properties.ts';
-import { lineSink, readSmallFile } from '../../io/node/process.ts';
-import { providerSources } from '../../io/node/provider-sources.ts';
+import { decodePropertiesFile, parseProperties } from '../../config/sources/properties.ts';
+import { lineSink, readSmallFile } from '../../io/process/process.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
 import type { TlsReport } from '../../io/tls.ts';
 import { clientSecurity } from '../../node/client-security.ts';
 import { UsageError } from '../command-options.ts';

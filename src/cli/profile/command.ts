@@ -1,10 +1,10 @@
 /** Defines `odradek profile`, which manages named sets of connection settings. */
 import { Command } from 'commander';
-import { lineSink } from '../../io/node/process.ts';
+import { lineSink } from '../../io/process/process.ts';
 import { collectValues, parseAddresses, parseKeyValuePairs, UsageError } from '../command-options.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { BOOTSTRAP_SERVERS, readClientProperties, createSecurity, redactValue } from './client-properties.ts';
-import { ProfileStore } from './profiles.ts';
+import { ProfileStore } from './profile-store.ts';
 import { type Example, withExamples } from '../help-examples.ts';
 
 const EXAMPLES: readonly Example[] = [

@@ -1,7 +1,7 @@
 import { type PeerSecurity, UNSECURED } from '../../security/peer-security.ts';
-import { resolveProperties } from '../../config/providers.ts';
-import { environment } from '../../io/node/process.ts';
-import { providerSources } from '../../io/node/provider-sources.ts';
+import { resolveProperties } from '../../config/sources/providers.ts';
+import { environment } from '../../io/process/process.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
 import {
   type ConnectionFlags,
   DEFAULT_ADDRESS,
@@ -15,7 +15,7 @@ import {
   readClientProperties,
   createSecurity,
 } from './client-properties.ts';
-import { ProfileStore } from './profiles.ts';
+import { ProfileStore } from './profile-store.ts';
 
 const BOOTSTRAP_ENV_VAR = 'ODRADEK_BOOTSTRAP_SERVERS';
 

@@ -1,6 +1,6 @@
 /** Defines `odradek quotas` and its subcommands. */
 import { Command } from 'commander';
-import { ConfigOperation } from '../../client/configs.ts';
+import { ConfigOperation } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, UsageError, withConnectionOptions } from '../command-options.ts';
 import { alterQuotas, describeQuotas, isQuotaArgument, removeAllQuotas } from '../configs/quotas.ts';
 

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ClientError } from '../../client/client-error.ts';
-import { alterConfigs, ResourceType } from '../../client/configs.ts';
+import { alterConfigs, ResourceType } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
 import {
   type ConfigChangeFlags,
@@ -9,7 +9,7 @@ import {
   withConfigSuggestion,
 } from '../configs/changes.ts';
 import { withSession } from '../session.ts';
-import { withTopicSuggestion } from '../suggestion.ts';
+import { withTopicSuggestion } from '../output/suggestion.ts';
 import { type RegexFlags, selectTopics } from './matching.ts';
 
 export interface AlterTopicsFlags extends ConnectionFlags, ConfigChangeFlags, RegexFlags {

@@ -1,5 +1,5 @@
 import { ErrorCode } from '../../base/errors.ts';
-import { ResourceType } from '../../client/configs.ts';
+import { ResourceType } from '../../client/admin/configs.ts';
 import { type ConnectionFlags, parseKeyValuePairs, parseInteger } from '../command-options.ts';
 import { withConfigSuggestion } from '../configs/changes.ts';
 import { withSession } from '../session.ts';

@@ -1,7 +1,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConfirmationFlags, ConnectionFlags } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
-import { withTopicSuggestion } from '../suggestion.ts';
+import { withTopicSuggestion } from '../output/suggestion.ts';
 import { type RegexFlags, selectTopics } from './matching.ts';
 
 export interface DeleteTopicsFlags extends ConnectionFlags, ConfirmationFlags, RegexFlags {

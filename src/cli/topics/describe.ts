@@ -1,13 +1,13 @@
 import { ErrorCode } from '../../base/errors.ts';
-import type { TopicConfigs } from '../../client/admin.ts';
+import type { TopicConfigs } from '../../client/admin/admin.ts';
 import { responseError } from '../../client/client-error.ts';
 import { OffsetSpec } from '../../client/list-offsets.ts';
-import type { TopicInfo } from '../../client/metadata.ts';
-import type { EligibleReplicas } from '../../client/replica-states.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import type { EligibleReplicas } from '../../client/admin/replica-states.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession, type Session } from '../session.ts';
-import { withTopicSuggestion } from '../suggestion.ts';
-import { pluralize } from '../table.ts';
+import { withTopicSuggestion } from '../output/suggestion.ts';
+import { pluralize } from '../output/table.ts';
 import { fetchEligibleReplicas, formatTableWithElr } from './eligible-replicas.ts';
 import { topicSummary } from './list.ts';
 import { type RegexFlags, selectTopics, visibleTopics } from './matching.ts';

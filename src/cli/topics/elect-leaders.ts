@@ -1,4 +1,4 @@
-import { electLeaders, type ElectionType } from '../../client/elections.ts';
+import { electLeaders, type ElectionType } from '../../client/admin/elections.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
 import { resolveTopicArguments, formatPartitions } from '../groups/topic-argument.ts';
 import { confirm, withSession } from '../session.ts';

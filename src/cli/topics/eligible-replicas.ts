@@ -1,7 +1,7 @@
-import type { TopicInfo } from '../../client/metadata.ts';
-import { describeEligibleReplicas, type EligibleReplicas } from '../../client/replica-states.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
+import { describeEligibleReplicas, type EligibleReplicas } from '../../client/admin/replica-states.ts';
 import type { Session } from '../session.ts';
-import { type Cell, formatTable } from '../table.ts';
+import { type Cell, formatTable } from '../output/table.ts';
 
 /**
  * Returns a lookup function for the eligible leader replicas (ELR) of each partition. Fully in-sync topics

@@ -1,7 +1,7 @@
-import type { Admin } from '../../client/admin.ts';
-import { describeConfigs, ResourceType } from '../../client/configs.ts';
-import type { PartitionPlacement } from '../../client/placement-plan.ts';
-import { INTERNAL_REPLICATION_FACTORS } from '../../metadata/internal-topics.ts';
+import type { Admin } from '../../client/admin/admin.ts';
+import { describeConfigs, ResourceType } from '../../client/admin/configs.ts';
+import type { PartitionPlacement } from '../../client/admin/placement-plan.ts';
+import { INTERNAL_REPLICATION_FACTORS } from '../../metadata/topics/internal-topics.ts';
 
 /** An internal topic whose replication factor is lower than the brokers' config requires. */
 export interface UndersizedInternalTopic {

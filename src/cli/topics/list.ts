@@ -1,7 +1,7 @@
-import type { TopicInfo } from '../../client/metadata.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { withSession } from '../session.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { createTopicMatcher, visibleTopics } from './matching.ts';
 
 export interface ListTopicsFlags extends ConnectionFlags {

@@ -1,5 +1,5 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import type { TopicInfo } from '../../client/metadata.ts';
+import type { TopicInfo } from '../../client/metadata-cache.ts';
 import { UsageError } from '../command-options.ts';
 import type { Session } from '../session.ts';
 

@@ -3,7 +3,7 @@ import type { ConnectionFlags } from '../command-options.ts';
 import { parsePointInTime, toEpochMs } from '../groups/reset-target.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import { withSession } from '../session.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 
 export interface TopicOffsetsFlags extends ConnectionFlags {
   readonly at?: string;

@@ -1,20 +1,24 @@
 import { BrokerError } from '../../base/broker-error.ts';
-import { describeBrokers } from '../../client/cluster-description.ts';
+import { describeBrokers } from '../../client/admin/cluster-description.ts';
 import { compareTopicPartitions, type TopicPartition } from '../../client/consumer-protocol.ts';
-import { type PartitionPlacement, type EligibleBroker, planPlacement } from '../../client/placement-plan.ts';
+import {
+  type PartitionPlacement,
+  type EligibleBroker,
+  planPlacement,
+} from '../../client/admin/placement-plan.ts';
 import {
   alterReassignments,
   movesUnderWay,
   type OngoingReassignment,
   type PartitionReassignment,
-} from '../../client/reassignments.ts';
-import { isInternalTopic } from '../../metadata/internal-topics.ts';
+} from '../../client/admin/reassignments.ts';
+import { isInternalTopic } from '../../metadata/topics/internal-topics.ts';
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
-import { ShutdownSignal } from '../end-request.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
 import { resolveTopicArguments, formatPartitions } from '../groups/topic-argument.ts';
-import { showProgress } from '../progress.ts';
+import { showProgress } from '../output/progress.ts';
 import { withSession, type Session } from '../session.ts';
-import { pluralize, formatTable } from '../table.ts';
+import { pluralize, formatTable } from '../output/table.ts';
 import { findUndersizedInternalTopics } from './internal-replicas.ts';
 import { revertThrottleIfIdle, removeThrottle, startThrottle } from './reassignment-throttle.ts';
 

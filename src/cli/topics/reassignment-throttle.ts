@@ -1,6 +1,6 @@
 /** Sets and removes the replication throttle of `topics reassign`. */
-import type { PartitionPlacement } from '../../client/placement-plan.ts';
-import { movesUnderWay } from '../../client/reassignments.ts';
+import type { PartitionPlacement } from '../../client/admin/placement-plan.ts';
+import { movesUnderWay } from '../../client/admin/reassignments.ts';
 import {
   applyThrottle,
   listReplicaMoves,
@@ -8,7 +8,7 @@ import {
   removeAllThrottles,
   revertThrottle,
   throttledBrokers,
-} from '../../client/throttles.ts';
+} from '../../client/admin/replication-throttles.ts';
 import type { Session } from '../session.ts';
 import { ThrottleJournal } from './throttle-journal.ts';
 

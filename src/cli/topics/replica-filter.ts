@@ -1,6 +1,6 @@
-import type { TopicConfigs } from '../../client/admin.ts';
-import type { PartitionInfo, TopicInfo } from '../../client/metadata.ts';
-import { countAddingReplicas } from '../../client/replica-states.ts';
+import type { TopicConfigs } from '../../client/admin/admin.ts';
+import type { PartitionInfo, TopicInfo } from '../../client/metadata-cache.ts';
+import { countAddingReplicas } from '../../client/admin/replica-states.ts';
 import type { Session } from '../session.ts';
 import { fetchEligibleReplicas, formatTableWithElr } from './eligible-replicas.ts';
 

@@ -2,8 +2,8 @@
  * Records the throttle configs set by `topics reassign --throttle` in a per-cluster file, so that a later
  * command can revert exactly those. The cluster does not track who set a config.
  */
-import type { ThrottleConfig } from '../../client/throttles.ts';
-import { deleteUserFile, readUserFile, userDirectory, writeUserFile } from '../../io/node/user-files.ts';
+import type { ThrottleConfig } from '../../client/admin/replication-throttles.ts';
+import { deleteUserFile, readUserFile, userDirectory, writeUserFile } from '../../io/process/user-files.ts';
 import type { Session } from '../session.ts';
 
 /** If the file cannot be read or written, the journal is kept in memory for the current command only. */

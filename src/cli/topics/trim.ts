@@ -1,13 +1,13 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
 import type { TopicPartition } from '../../client/consumer-protocol.ts';
-import type { DeleteRecordsResult } from '../../client/delete-records.ts';
-import { exit } from '../../io/node/process.ts';
+import type { DeleteRecordsResult } from '../../client/admin/delete-records.ts';
+import { exit } from '../../io/process/process.ts';
 import { type ConfirmationFlags, type ConnectionFlags, UsageError } from '../command-options.ts';
-import { ShutdownSignal } from '../end-request.ts';
-import { showProgress } from '../progress.ts';
+import { ShutdownSignal } from '../shutdown-signal.ts';
+import { showProgress } from '../output/progress.ts';
 import { confirm, withSession, type Session } from '../session.ts';
-import { pluralize, formatTable } from '../table.ts';
+import { pluralize, formatTable } from '../output/table.ts';
 import { parseTrimTarget, type PlannedTrim, planTrim, type TrimTargetFlags } from './trim-target.ts';
 
 export interface TrimFlags extends ConnectionFlags, ConfirmationFlags, TrimTargetFlags {

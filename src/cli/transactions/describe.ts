@@ -1,9 +1,9 @@
 import { ClientError } from '../../client/client-error.ts';
-import type { TransactionDescription } from '../../client/transaction-admin.ts';
+import type { TransactionDescription } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
-import { pluralize, formatTable } from '../table.ts';
+import { pluralize, formatTable } from '../output/table.ts';
 import { formatPartitions } from '../groups/topic-argument.ts';
-import { formatDuration, formatTimestamp } from './texts.ts';
+import { formatDuration, formatTimestamp } from './time-format.ts';
 import { withTransactionSession } from './transaction-session.ts';
 
 /** Implements `odradek transactions describe`. */

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ClientError } from '../../client/client-error.ts';
-import type { PartitionProducer, TransactionAdmin } from '../../client/transaction-admin.ts';
+import type { PartitionProducer, TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { parseAnyDurationMs } from '../groups/reset-target.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';

@@ -1,6 +1,6 @@
 import { type ConnectionFlags, UsageError, parseInteger } from '../command-options.ts';
 import { parseAnyDurationMs } from '../groups/reset-target.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { withTransactionSession } from './transaction-session.ts';
 
 export interface ListTransactionsFlags extends ConnectionFlags {

@@ -1,9 +1,9 @@
-import type { PartitionProducer } from '../../client/transaction-admin.ts';
+import type { PartitionProducer } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { resolveTopicArguments } from '../groups/topic-argument.ts';
 import type { Session } from '../session.ts';
-import { formatTable } from '../table.ts';
-import { formatTimestamp } from './texts.ts';
+import { formatTable } from '../output/table.ts';
+import { formatTimestamp } from './time-format.ts';
 import { withTransactionSession } from './transaction-session.ts';
 
 /** Implements `odradek transactions producers`. */

@@ -1,4 +1,4 @@
-import { TransactionAdmin } from '../../client/transaction-admin.ts';
+import { TransactionAdmin } from '../../client/admin/transaction-admin.ts';
 import type { ConnectionFlags } from '../command-options.ts';
 import { CLIENT_ID, withSession, type Session } from '../session.ts';
 

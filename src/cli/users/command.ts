@@ -5,7 +5,7 @@ import {
   removeScramPassword,
   type ScramUserInfo,
   setScramPassword,
-} from '../../client/scram-users.ts';
+} from '../../client/admin/scram-users.ts';
 import {
   MAX_ITERATIONS,
   MIN_ITERATIONS,
@@ -22,7 +22,7 @@ import {
   withConnectionOptions,
 } from '../command-options.ts';
 import { confirm, withSession } from '../session.ts';
-import { formatTable } from '../table.ts';
+import { formatTable } from '../output/table.ts';
 import { readTextFile } from '../text-file.ts';
 
 const DEFAULT_MECHANISM = 'SCRAM-SHA-512';

@@ -1,5 +1,5 @@
 import { double, int, LONG_MAX, long } from '../definition.ts';
-import { atLeast } from '../rules.ts';
+import { atLeast } from '../validation/value-rules.ts';
 
 /** Quotas for a user, a client id, or a combination of both. */
 export const clientQuotaConfigs = {

@@ -1,6 +1,6 @@
-import type { BrokerConfigName } from '../broker-configs.ts';
+import type { BrokerConfigName } from './broker.ts';
 import { type ConfigDefinition, int, string } from '../definition.ts';
-import { atLeast, oneOf, shareOffsetReset } from '../rules.ts';
+import { atLeast, oneOf, shareOffsetReset } from '../validation/value-rules.ts';
 import type { ConfigValue } from '../values.ts';
 
 export interface GroupConfigDefinition<V extends ConfigValue | null = ConfigValue | null>

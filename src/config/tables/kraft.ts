@@ -1,5 +1,5 @@
 import { LONG_MAX, boolean, int, list, long, string } from '../definition.ts';
-import { atLeast, nonEmptyList, oneOf } from '../rules.ts';
+import { atLeast, nonEmptyList, oneOf } from '../validation/value-rules.ts';
 
 /** Configs for process roles, the controller quorum and the metadata log. */
 export const kraftConfigs = {

@@ -1,5 +1,5 @@
 import { LONG_MAX, boolean, double, int, javaClass, list, long, string } from '../definition.ts';
-import { atLeast, between, oneOf } from '../rules.ts';
+import { atLeast, between, oneOf } from '../validation/value-rules.ts';
 
 /** Configs for partition logs and the log cleaner. Topics can override many of them. */
 export const logConfigs = {

@@ -1,5 +1,5 @@
 import { int, list, long, string } from '../definition.ts';
-import { atLeast } from '../rules.ts';
+import { atLeast } from '../validation/value-rules.ts';
 
 /** Configs for listeners, sockets and connections. */
 export const networkConfigs = {

@@ -1,5 +1,5 @@
 import { boolean, int, list, string } from '../definition.ts';
-import { between, nonEmptyString, oneOf, orExactly } from '../rules.ts';
+import { between, nonEmptyString, oneOf, orExactly } from '../validation/value-rules.ts';
 
 /** Odradek-specific configs. All names start with `odradek.`. */
 export const odradekConfigs = {

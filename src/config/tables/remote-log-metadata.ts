@@ -1,5 +1,5 @@
 import { int, long, short } from '../definition.ts';
-import { atLeast } from '../rules.ts';
+import { atLeast } from '../validation/value-rules.ts';
 
 /**
  * Configs for the remote log metadata manager. In a properties file they are prefixed with `rlmm.config.`.

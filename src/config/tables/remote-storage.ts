@@ -1,5 +1,5 @@
 import { LONG_MAX, boolean, double, int, long, string } from '../definition.ts';
-import { atLeast, between, nonEmptyString } from '../rules.ts';
+import { atLeast, between, nonEmptyString } from '../validation/value-rules.ts';
 
 /** Tiered storage configs. */
 export const remoteStorageConfigs = {

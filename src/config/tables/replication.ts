@@ -1,5 +1,5 @@
 import { LONG_MAX, boolean, int, javaClass, long, string } from '../definition.ts';
-import { atLeast, oneOf } from '../rules.ts';
+import { atLeast, oneOf } from '../validation/value-rules.ts';
 
 /** Configs for replication, leadership and quotas. */
 export const replicationConfigs = {

@@ -1,5 +1,5 @@
 import { boolean, double, int, javaClass, list, long, password, short, string } from '../definition.ts';
-import { atLeast, between, oneOf, oneOfIgnoringCase } from '../rules.ts';
+import { atLeast, between, oneOf, oneOfIgnoringCase } from '../validation/value-rules.ts';
 
 /** Configs for TLS, SASL, principals and delegation tokens. */
 export const securityConfigs = {

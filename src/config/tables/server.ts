@@ -1,5 +1,5 @@
 import { boolean, int, list, long, string } from '../definition.ts';
-import { atLeast, between, nonNullString, oneOf, orExactly } from '../rules.ts';
+import { atLeast, between, nonNullString, oneOf, orExactly } from '../validation/value-rules.ts';
 
 /** Node-wide configs: threads, requests, compression and metrics. */
 export const serverConfigs = {

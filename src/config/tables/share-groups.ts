@@ -1,5 +1,5 @@
 import { boolean, int, list, short, string } from '../definition.ts';
-import { atLeast, between } from '../rules.ts';
+import { atLeast, between } from '../validation/value-rules.ts';
 
 /** Configs for share groups and the share coordinator. */
 export const shareGroupConfigs = {

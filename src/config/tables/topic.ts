@@ -1,6 +1,6 @@
-import type { BrokerConfigName } from '../broker-configs.ts';
+import type { BrokerConfigName } from './broker.ts';
 import { type ConfigDefinition, LONG_MAX, boolean, double, int, list, long, string } from '../definition.ts';
-import { atLeast, between, oneOf, orExactly, throttledReplicas } from '../rules.ts';
+import { atLeast, between, oneOf, orExactly, throttledReplicas } from '../validation/value-rules.ts';
 import type { ConfigValue } from '../values.ts';
 
 export interface TopicConfigDefinition<V extends ConfigValue | null = ConfigValue | null>

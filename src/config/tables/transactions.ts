@@ -1,5 +1,5 @@
 import { boolean, int, short } from '../definition.ts';
-import { atLeast } from '../rules.ts';
+import { atLeast } from '../validation/value-rules.ts';
 
 /** Configs for transactions and idempotent producers. */
 export const transactionConfigs = {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ControllerHarness } from '../controller-harness.test.ts';
+import { ControllerHarness } from '../testing/controller-harness.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
 type EntityNames = Readonly<Record<string, string | null>>;

@@ -3,7 +3,7 @@ import type { ConfigTable } from '../../config/definition.ts';
 import { clientQuotaConfigs, ipQuotaConfigs } from '../../config/tables/client-quota.ts';
 import type { ConfigType } from '../../config/values.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { isHost } from '../../metadata/host-names.ts';
+import { isHost } from '../../metadata/cluster/host-names.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
 import { clientQuotaKey } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
-import { ControllerHarness } from '../controller-harness.test.ts';
+import { ControllerHarness } from '../testing/controller-harness.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { hasScramCredentials } from '../../metadata/metadata-version.ts';
+import { hasScramCredentials } from '../../metadata/features/metadata-version.ts';
 import { scramKey } from '../../metadata/record-table.ts';
 import type { ControllerContext } from '../controller-context.ts';
 import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';

@@ -5,7 +5,7 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ClassicGroup } from './classic/classic-group.ts';
-import { type AppendMode, GroupHarness } from './group-harness.test.ts';
+import { type AppendMode, GroupHarness } from './testing/group-harness.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ClassicScript } from './classic-script.test.ts';
+import { ClassicScript } from './testing/classic-script.ts';
 
 const TRANSCRIPT_DIR = join(import.meta.dirname, '../../../testdata/groups');
 /** Overwrites the transcripts with the actual output, so that the diff can be reviewed. */

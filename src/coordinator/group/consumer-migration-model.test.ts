@@ -8,8 +8,8 @@ import { ConsumerProtocolAssignment } from '../../protocol/messages/consumer-pro
 import { ConsumerProtocolSubscription } from '../../protocol/messages/consumer-protocol-subscription.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import { metadataOf, topicIdOf } from './consumer-metadata.test.ts';
-import { type AppendMode, GroupHarness, TEST_CONFIG } from './group-harness.test.ts';
+import { metadataOf, topicIdOf } from './testing/metadata-fixtures.ts';
+import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harness.ts';
 
 const GROUP = 'g';
 const PARTITIONS = [0, 1, 2, 3, 4, 5];

@@ -5,10 +5,10 @@ import { rounds } from '../../../test/harness/rounds.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { ConsumerGroupHeartbeatRequest } from '../../protocol/messages/consumer-group-heartbeat.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
-import type { ConsumerHeartbeatResponseData } from './consumer/consumer-heartbeat.ts';
+import type { ConsumerHeartbeatResponseData } from './consumer/requests/consumer-heartbeat.ts';
 import { topicPartitionsOf } from './consumer/partitions.ts';
-import { metadataOf, topicIdOf, topicNameOf } from './consumer-metadata.test.ts';
-import { type AppendMode, GroupHarness, TEST_CONFIG } from './group-harness.test.ts';
+import { metadataOf, topicIdOf, topicNameOf } from './testing/metadata-fixtures.ts';
+import { type AppendMode, GroupHarness, TEST_CONFIG } from './testing/group-harness.ts';
 
 const GROUP = 'g';
 const CLIENTS = 5;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { ConsumerScript } from './consumer-script.test.ts';
+import { ConsumerScript } from './testing/consumer-script.ts';
 
 const TRANSCRIPT_DIR = join(import.meta.dirname, '../../../testdata/consumer-groups');
 /** Overwrites the transcripts with the actual output, so that the diff can be reviewed. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
-import { GroupHarness } from './group-harness.test.ts';
+import { GroupHarness } from './testing/group-harness.ts';
 
 function commit(harness: GroupHarness, groupId: string, partitions: readonly number[]): ErrorCode {
   const committed = partitions.map((partitionIndex) => ({

@@ -11,7 +11,7 @@ import {
   RecordTypes,
   recordType,
 } from '../runtime/coordinator-record.ts';
-import { CONSUMER_RECORD_TYPES } from './consumer/consumer-records.ts';
+import { CONSUMER_RECORD_TYPES } from './consumer/records/consumer-records.ts';
 import type { OffsetAndMetadata } from './offsets/offset-and-metadata.ts';
 
 /** Type 0: a legacy offset commit, which is read but never written. */

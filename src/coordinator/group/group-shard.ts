@@ -28,10 +28,13 @@ import { type HeartbeatResponseData, handleHeartbeat } from './classic/classic-h
 import type { LeaveGroupResponseData } from './classic/classic-leave.ts';
 import type { JoinGroupResponseData, SyncGroupResponseData } from './classic/classic-member.ts';
 import { type ClassicResult, joinErrorResponse } from './classic/classic-rebalance.ts';
-import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/consumer-describe.ts';
+import { type DescribedConsumerGroup, describeConsumerGroup } from './consumer/requests/consumer-describe.ts';
 import { ConsumerGroup } from './consumer/consumer-group.ts';
 import { ConsumerGroups } from './consumer/consumer-groups.ts';
-import type { HeartbeatClientInfo, ConsumerHeartbeatResponseData } from './consumer/consumer-heartbeat.ts';
+import type {
+  HeartbeatClientInfo,
+  ConsumerHeartbeatResponseData,
+} from './consumer/requests/consumer-heartbeat.ts';
 import { type DescribedGroup, describeGroup, type ListedGroup, listGroups } from './group-administration.ts';
 import type { GroupConfig } from './group-config.ts';
 import { type DeletionProgress, GroupDeletion } from './group-deletion.ts';
@@ -44,7 +47,7 @@ import {
 } from './group-records.ts';
 import { type GroupState, newGroupState } from './group-state.ts';
 import { commitOffsets, type OffsetCommitResponseData } from './offsets/offset-commit.ts';
-import { DeletedTopicCleaner } from './offsets/deleted-topics.ts';
+import { DeletedTopicCleaner } from './offsets/deleted-topic-cleaner.ts';
 import { deleteOffsets, type OffsetDeleteResponseData } from './offsets/offset-delete.ts';
 import { OffsetExpiry } from './offsets/offset-expiry.ts';
 import {

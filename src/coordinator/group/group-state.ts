@@ -1,4 +1,4 @@
-import type { TimelineMap } from '../../base/timeline.ts';
+import type { TimelineMap } from '../../base/timeline/timeline.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { ShardContext } from '../runtime/coordinator.ts';
 import type { GroupConfig } from './group-config.ts';

@@ -1,7 +1,7 @@
 import type { Random } from '../../base/random.ts';
-import type { PersistentMap } from '../../base/timeline-map.ts';
-import type { TimelineKey } from '../../base/timeline-hash.ts';
-import type { Timeline, TimelineMap } from '../../base/timeline.ts';
+import type { PersistentMap } from '../../base/timeline/persistent-map.ts';
+import type { TimelineKey } from '../../base/timeline/key-hash.ts';
+import type { Timeline, TimelineMap } from '../../base/timeline/timeline.ts';
 import type { Timer } from '../../base/timer-wheel.ts';
 import type { CoordinatorRecord } from './coordinator-record.ts';
 import type { CoordinatorResult } from './coordinator-result.ts';

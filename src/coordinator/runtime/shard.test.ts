@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode } from '../../base/errors.ts';
-import { readVectors } from '../../../test/harness/schemas.ts';
+import { readVectors } from '../../../test/harness/data/schemas.ts';
 import { Random } from '../../base/random.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
-import type { TimelineMap } from '../../base/timeline.ts';
+import type { TimelineMap } from '../../base/timeline/timeline.ts';
 import type { OffsetCommitKey, OffsetCommitValue } from '../../protocol/records/offset-commit.ts';
 import { offsetCommitRecord } from '../group/group-records.ts';
 import type { CoordinatorRecord } from './coordinator-record.ts';

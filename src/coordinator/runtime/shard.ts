@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import type { Random } from '../../base/random.ts';
-import type { TimelineKey } from '../../base/timeline-hash.ts';
-import type { PersistentMap } from '../../base/timeline-map.ts';
-import { Timeline, type TimelineMap } from '../../base/timeline.ts';
+import type { TimelineKey } from '../../base/timeline/key-hash.ts';
+import type { PersistentMap } from '../../base/timeline/persistent-map.ts';
+import { Timeline, type TimelineMap } from '../../base/timeline/timeline.ts';
 import type { Timer } from '../../base/timer-wheel.ts';
 import { ProtocolError } from '../../protocol/protocol-error.ts';
 import { rollbackError } from './append-error.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { writeResult } from '../runtime/coordinator-result.ts';
-import { TIMEOUT_MS, TransactionHarness } from './transaction-harness.test.ts';
+import { TIMEOUT_MS, TransactionHarness } from './testing/transaction-harness.ts';
 import { transactionRecord } from './transaction-records.ts';
 
 const P0 = { producerId: 100, producerEpoch: 0 };

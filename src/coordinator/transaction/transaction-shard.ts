@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { ErrorCode } from '../../base/errors.ts';
 import { CallbackTimer } from '../../base/timer-wheel.ts';
-import type { TimelineMap } from '../../base/timeline.ts';
+import type { TimelineMap } from '../../base/timeline/timeline.ts';
 import type { TransactionLogValue } from '../../protocol/records/transaction-log.ts';
 import type { CoordinatorRecord } from '../runtime/coordinator-record.ts';
 import {
@@ -17,7 +17,7 @@ import {
   writeResult,
 } from '../runtime/coordinator-result.ts';
 import type { Coordinator, ShardContext } from '../runtime/coordinator.ts';
-import { validateEndTxn, validateEndTxnWithEpochBump } from './end-verdict.ts';
+import { validateEndTxn, validateEndTxnWithEpochBump } from './end-txn-validation.ts';
 import {
   fromValue,
   containsAll,

@@ -1,6 +1,6 @@
 import { runStep } from '../../base/steps.ts';
 import { type CompressionCodec, ComputeError, type ComputeCallback } from '../compute.ts';
-import { ConcurrencyLimiter, MAX_LARGE_JOBS } from './codecs/large-jobs.ts';
+import { ConcurrencyLimiter, MAX_LARGE_JOBS } from './codecs/concurrency-limiter.ts';
 import { compressLz4, decompressLz4 } from './codecs/lz4-frame.ts';
 import { compressSnappy, decompressRaw, decompressSnappy, isRaw } from './codecs/snappy-xerial.ts';
 import {

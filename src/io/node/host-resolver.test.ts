@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import net from 'node:net';
 import { suite, type TestContext, test } from 'node:test';
-import { overTls, tlsClient, tlsServer } from '../../../test/harness/tls.ts';
+import { overTls, tlsClient, tlsServer } from '../../../test/harness/security/tls.ts';
 import type { Network } from '../network.ts';
-import { addonOrSkip, limits, Recorder, waitUntil } from './addon/network-fixture.ts';
+import { addonOrSkip, limits, Recorder, waitUntil } from '../testing/network-fixture.ts';
 import { AddonNetwork } from './addon/network.ts';
 import { NodeClock } from './clock.ts';
 import { HostResolver, type ResolveCallback } from './host-resolver.ts';

@@ -8,11 +8,11 @@ import {
   type NetworkFactory,
   sizePrefix,
   withNetwork,
-} from '../../../test/conformance/network.ts';
-import { nodeNetworkFactory } from '../../../test/conformance/node-network-world.ts';
-import { virtualNetworkFactory } from '../../../test/conformance/virtual-network-world.ts';
-import { pattern } from '../../../test/conformance/world.ts';
-import { overTls, tlsClient, tlsServer } from '../../../test/harness/tls.ts';
+} from '../../../test/conformance/support/network-helpers.ts';
+import { nodeNetworkFactory } from '../../../test/conformance/support/node-network-world.ts';
+import { virtualNetworkFactory } from '../../../test/conformance/support/virtual-network-world.ts';
+import { pattern } from '../../../test/conformance/support/world.ts';
+import { overTls, tlsClient, tlsServer } from '../../../test/harness/security/tls.ts';
 import type { Network } from '../network.ts';
 import { createPorts } from './ports.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';

@@ -14,7 +14,7 @@ import { NodeClock } from './clock.ts';
 import { entropy } from './entropy.ts';
 import { HostResolver } from './host-resolver.ts';
 import { NodeHttpServer } from './http-server.ts';
-import { NodeDisk } from './node-disk.ts';
+import { NodeDisk } from './disk/node-disk.ts';
 import { nodeSecrets } from './node-secrets.ts';
 import { PortableCompute } from './portable/compute.ts';
 import { PortableFileOperations } from './portable/file-operations.ts';

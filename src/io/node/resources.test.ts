@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { certificateFor, tlsClient } from '../../../test/harness/tls.ts';
+import { certificateFor, tlsClient } from '../../../test/harness/security/tls.ts';
 import { TlsConnector } from './tls/connector.ts';
 import { nodeResources } from './resources.ts';
 

@@ -6,14 +6,14 @@ import {
   offsetFileName,
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
-} from '../file-names.ts';
+} from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
-import { OffsetIndex } from '../offset-index.ts';
-import { Segment } from '../segment.ts';
+import { OffsetIndex } from '../index/offset-index.ts';
+import { Segment } from '../segment/segment.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
-import { TimeIndex } from '../time-index.ts';
-import { TransactionIndex } from '../transaction-index.ts';
+import { TimeIndex } from '../index/time-index.ts';
+import { TransactionIndex } from '../index/transaction-index.ts';
 
 /** The output segment for one group of source segments, written to files with the `.cleaned` suffix. */
 export class CleanedSegment {

@@ -1,6 +1,6 @@
 import type { BatchView } from '../../records/batch.ts';
 import { readTransactionMarker } from '../../records/transaction-marker.ts';
-import type { AbortedTransaction } from '../transaction-index.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
 
 interface OngoingAbortedTransaction {
   readonly aborted: AbortedTransaction;

@@ -9,7 +9,7 @@ import { BatchView } from '../../records/batch.ts';
 import { buildCompressedBatch, type RecordInput } from '../../records/builder.ts';
 import { buildControlBatch } from '../../records/control-records.ts';
 import { openRecords } from '../../records/reader.ts';
-import { LogHarness, readBatches } from '../log-harness.test.ts';
+import { LogHarness, readBatches } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';
 

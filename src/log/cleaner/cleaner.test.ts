@@ -5,7 +5,7 @@ import { BATCH_HEADER_BYTES, BatchField, BatchView, computeBatchCrc } from '../.
 import { buildControlBatch } from '../../records/control-records.ts';
 import { openRecords, readRecords } from '../../records/reader.ts';
 import type { LogConfig } from '../log-config.ts';
-import { LogHarness, readBatches } from '../log-harness.test.ts';
+import { LogHarness, readBatches } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
 import { deleteHorizonOf } from './batch-filter.ts';
 import { type CleanerSettings, DEFAULT_CLEANER_SETTINGS } from './log-cleaner.ts';

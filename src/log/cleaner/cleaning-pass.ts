@@ -3,11 +3,11 @@ import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
 
 import { RecordCursor } from '../../records/record-cursor.ts';
 import type { LogCore } from '../log-core.ts';
-import { findOffset } from '../offset-lookup.ts';
-import type { Segment } from '../segment.ts';
-import type { SegmentDeleter } from '../segment-deleter.ts';
+import { findOffset } from '../read/offset-lookup.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { SegmentDeleter } from '../segment/segment-deleter.ts';
 import type { Steps } from '../../base/steps.ts';
-import type { AbortedTransaction } from '../transaction-index.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
 import {
   type BatchRetention,
   deleteHorizonOf,

@@ -1,5 +1,5 @@
 import type { LogCore } from '../log-core.ts';
-import type { Segment } from '../segment.ts';
+import type { Segment } from '../segment/segment.ts';
 
 /** The cleanable section of a log, and the figures that decide whether it needs cleaning. */
 export interface CleaningRange {

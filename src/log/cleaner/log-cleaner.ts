@@ -1,10 +1,10 @@
 import { BrokerError } from '../../base/broker-error.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { TimerHandle } from '../../io/clock.ts';
-import { partitionDirectoryName } from '../file-names.ts';
+import { partitionDirectoryName } from '../directory/file-names.ts';
 import type { LogEnvironment } from '../log-environment.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import { isResourceExhausted } from '../shortage.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
 import { runSteps, type Steps } from '../../base/steps.ts';
 import { CleaningAbortedError, UncleanableLogError } from './cleaning-error.ts';
 import { type CleaningRange, dirtyRatio, needsCleaning } from './cleaning-range.ts';

@@ -1,7 +1,7 @@
-import { OFFSET_ENTRY_BYTES } from '../offset-index.ts';
-import { MAX_RELATIVE } from '../roll.ts';
-import type { Segment } from '../segment.ts';
-import { TIME_ENTRY_BYTES } from '../time-index.ts';
+import { OFFSET_ENTRY_BYTES } from '../index/offset-index.ts';
+import { MAX_RELATIVE } from '../segment/roll-policy.ts';
+import type { Segment } from '../segment/segment.ts';
+import { TIME_ENTRY_BYTES } from '../index/time-index.ts';
 
 /** Size limits for the segment that a group is merged into. */
 export interface GroupLimits {

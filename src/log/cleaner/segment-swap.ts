@@ -1,9 +1,9 @@
 import { DiskError } from '../../io/disk.ts';
-import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../file-names.ts';
+import { CLEANED_SUFFIX, SWAP_SUFFIX } from '../directory/file-names.ts';
 import type { LogCore } from '../log-core.ts';
-import type { Segment } from '../segment.ts';
-import type { SegmentDeleter } from '../segment-deleter.ts';
-import { isResourceExhausted } from '../shortage.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { SegmentDeleter } from '../segment/segment-deleter.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
 import { awaitDisk } from '../../io/disk-steps.ts';
 import { type Steps } from '../../base/steps.ts';
 

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BATCH_SIZE_THRESHOLDS } from '../../../sim/batch-sizes.ts';
+import { BATCH_SIZE_THRESHOLDS } from '../../../sim/core/batch-sizes.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
 import { expectErrors } from '../../../test/harness/error-guard.ts';
 import { rounds } from '../../../test/harness/rounds.ts';
 import { BatchField } from '../../records/batch.ts';
-import { LogHarness } from '../log-harness.test.ts';
+import { LogHarness } from '../testing/log-harness.ts';
 import type { PartitionLog } from '../partition-log.ts';
-import type { CorruptionReport } from '../found-damage.ts';
+import type { CorruptionReport } from './corruption-report.ts';
 import type { UnrecoverableRanges, LogRepair } from './log-repair.ts';
 
 /** A leader and a follower log with the same records but different segment boundaries. */

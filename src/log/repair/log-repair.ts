@@ -9,17 +9,17 @@ import { CleaningAbortedError, UncleanableLogError } from '../cleaner/cleaning-e
 import { swapSegments } from '../cleaner/segment-swap.ts';
 import type { LogCore } from '../log-core.ts';
 import { newScanner } from '../log-resources.ts';
-import { detectLostTail } from '../offset-gaps.ts';
-import type { Segment } from '../segment.ts';
-import type { SegmentDeleter } from '../segment-deleter.ts';
-import { isResourceExhausted } from '../shortage.ts';
+import { detectLostTail } from '../segment/offset-gaps.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { SegmentDeleter } from '../segment/segment-deleter.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
 import {
   findNextValidBatch,
   fitsAfterGap,
   isValidBatch,
   type OffsetBounds,
   type ResumePoint,
-} from './sound-batches.ts';
+} from './valid-batches.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 /** How often to check whether the cleaner has finished with the log. */

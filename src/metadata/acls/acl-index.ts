@@ -1,4 +1,4 @@
-import { PersistentMap } from '../../base/timeline-map.ts';
+import { PersistentMap } from '../../base/timeline/persistent-map.ts';
 import type { TableRecord } from '../record-table.ts';
 import { NameTree } from './name-tree.ts';
 

@@ -1,4 +1,4 @@
-import { PersistentMap } from '../../base/timeline-map.ts';
+import { PersistentMap } from '../../base/timeline/persistent-map.ts';
 import { RecordTable, RecordTableDelta, type TableRecord } from '../record-table.ts';
 import { AclIndex } from './acl-index.ts';
 

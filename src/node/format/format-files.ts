@@ -7,13 +7,17 @@
  */
 import type { Compute } from '../../io/compute.ts';
 import { formatBootstrap } from '../../controller-server/metadata-bootstrap.ts';
-import { BOOTSTRAP_FILE, META_PROPERTIES_FILE, METADATA_LOG_DIRECTORY } from '../../log/file-names.ts';
-import { formatMetaProperties } from '../../log/meta-properties.ts';
-import { snapshotFileName } from '../../quorum/metadata-snapshot-store.ts';
-import { featureLevelRecords, type FeatureLevels } from '../../metadata/initial-features.ts';
+import {
+  BOOTSTRAP_FILE,
+  META_PROPERTIES_FILE,
+  METADATA_LOG_DIRECTORY,
+} from '../../log/directory/file-names.ts';
+import { formatMetaProperties } from '../../log/directory/meta-properties.ts';
+import { snapshotFileName } from '../../quorum/snapshots/snapshot-store.ts';
+import { featureLevelRecords, type FeatureLevels } from '../../metadata/features/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
-import { KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
-import { encodeSnapshotBatches } from '../../quorum/snapshot-format.ts';
+import { KRAFT_VERSION_FEATURE } from '../../metadata/features/supported-features.ts';
+import { encodeSnapshotBatches } from '../../quorum/snapshots/snapshot-format.ts';
 import type { VoterEntry } from '../../records/control-records.ts';
 
 /** The initial metadata of a cluster. */

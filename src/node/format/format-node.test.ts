@@ -7,10 +7,10 @@ import { finishSteps } from '../../base/steps.ts';
 import { bootstrapRecords } from '../../controller/activation.ts';
 import { parseBootstrap } from '../../controller-server/metadata-bootstrap.ts';
 import { PortableCompute } from '../../io/node/portable/compute.ts';
-import { readMetaProperties } from '../../log/directory-owner.ts';
-import { initialFeatureLevels } from '../../metadata/initial-features.ts';
+import { readMetaProperties } from '../../log/directory/directory-ownership.ts';
+import { initialFeatureLevels } from '../../metadata/features/initial-features.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';
-import { readSnapshot } from '../../quorum/snapshot-format.ts';
+import { readSnapshot } from '../../quorum/snapshots/snapshot-format.ts';
 import { type FormatOptions, formatNode, type FormatResult } from './format-node.ts';
 import type { InitialVoter } from './initial-voters.ts';
 

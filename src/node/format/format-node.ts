@@ -15,10 +15,10 @@ import {
   createDirectoryDurably,
   readMetaProperties,
   unreadableDirectoryError,
-} from '../../log/directory-owner.ts';
-import { LOCK_FILE, METADATA_LOG_DIRECTORY } from '../../log/file-names.ts';
-import type { MetaProperties } from '../../log/meta-properties.ts';
-import { type FeatureLevels, initialFeatureLevels } from '../../metadata/initial-features.ts';
+} from '../../log/directory/directory-ownership.ts';
+import { LOCK_FILE, METADATA_LOG_DIRECTORY } from '../../log/directory/file-names.ts';
+import type { MetaProperties } from '../../log/directory/meta-properties.ts';
+import { type FeatureLevels, initialFeatureLevels } from '../../metadata/features/initial-features.ts';
 import type { MetadataRecord } from '../../metadata/metadata-record.ts';
 import { directoryFiles, type NewFile } from './format-files.ts';
 import { type InitialVoter, voterEntries } from './initial-voters.ts';

@@ -3,7 +3,7 @@ import type { Partitions } from '../../broker/replicas/partitions.ts';
 import type { Replication } from '../../broker/replicas/replication.ts';
 import type { TopicSettingsCache } from '../../broker/replicas/topic-settings.ts';
 import { DISABLED_CLEANER_GAUGES } from '../../log/cleaner/log-cleaner.ts';
-import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import type { RequestServer } from '../../server/request-server.ts';
 import type { RequestHandling } from '../startup/request-handling.ts';

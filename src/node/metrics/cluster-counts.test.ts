@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { type MetadataRecord, metadataRecord } from '../../metadata/metadata-record.ts';
-import { NO_PARTITION_CHANGE, RECOVERED, RECOVERING } from '../../metadata/partition-registration.ts';
+import { NO_PARTITION_CHANGE, RECOVERED, RECOVERING } from '../../metadata/topics/partition-registration.ts';
 import { ClusterCounts } from './cluster-counts.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAZw';

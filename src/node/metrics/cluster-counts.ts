@@ -1,8 +1,8 @@
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
-import { type PartitionRegistration, RECOVERING } from '../../metadata/partition-registration.ts';
-import type { TopicImage } from '../../metadata/topics-image.ts';
+import { type PartitionRegistration, RECOVERING } from '../../metadata/topics/partition-registration.ts';
+import type { TopicImage } from '../../metadata/topics/topics-image.ts';
 
 /**
  * Cluster-wide topic, partition and broker counts. Partition counts are updated incrementally from deltas.

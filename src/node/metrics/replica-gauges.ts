@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../base/errors.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import type { PartitionRegistration } from '../../metadata/partition-registration.ts';
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
 import type { Partition } from '../../replication/partition.ts';
 
 /** Replica health of one broker. Partition counts include only the partitions that it leads. */

@@ -1,9 +1,9 @@
 import { metadataWarnings } from '../../broker/cluster/metadata-warnings.ts';
 import { DynamicLogConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
-import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import type { LogManager } from '../../log/log-manager.ts';
 import { RequestServer } from '../../server/request-server.ts';
-import { unlessAborted } from '../given-up.ts';
+import { unlessAborted } from './startup-abort.ts';
 import type { NodeContext } from '../node-context.ts';
 import type { NodeParts } from '../node-parts.ts';
 import type { QuorumMember } from '../quorum-member.ts';

@@ -1,13 +1,13 @@
 import type { Random } from '../../base/random.ts';
 import type { ProduceVerification } from '../../broker/api/records/produce-verification.ts';
 import type { Services } from '../../broker/api/services.ts';
-import { ProducerIdManager } from '../../broker/cluster/producer-ids.ts';
+import { ProducerIdManager } from '../../broker/cluster/producer-id-manager.ts';
 import { GroupCoordinator } from '../../broker/coordinators/group-coordinator.ts';
 import { TransactionCoordinator } from '../../broker/coordinators/transaction-coordinator.ts';
 import { TransactionVerifier } from '../../broker/coordinators/transaction-verifier.ts';
-import { type PeerAddress, PeerConnections } from '../../client/peer-links.ts';
-import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
+import { type PeerAddress, PeerConnections } from '../../client/connection/peer-connections.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
 import type { NodeContext } from '../node-context.ts';
 
 export interface CoordinatorsOptions {

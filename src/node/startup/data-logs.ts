@@ -1,5 +1,5 @@
 import { logManagerConfigs } from '../../broker/replicas/dynamic-log-configs.ts';
-import type { LogDirectory } from '../../log/log-directory.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
 import { LogManager } from '../../log/log-manager.ts';
 import type { NodeContext } from '../node-context.ts';
 

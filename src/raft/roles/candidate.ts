@@ -1,5 +1,5 @@
 import type { Quorum } from '../quorum.ts';
-import { sendVoteRequests } from '../votes.ts';
+import { sendVoteRequests } from '../rpc/votes.ts';
 import { transitionToLeader } from './leader.ts';
 
 /**

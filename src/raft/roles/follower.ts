@@ -1,8 +1,8 @@
-import { fetchFromBootstrap, fetchFromLeader } from '../fetching.ts';
+import { fetchFromBootstrap, fetchFromLeader } from '../rpc/fetcher.ts';
 import type { Quorum } from '../quorum.ts';
 import type { FollowerState } from '../role-states.ts';
-import { nodeDestination } from '../sending.ts';
-import { sendAddVoter, sendRemoveVoter, sendUpdateVoter } from '../voter-requests.ts';
+import { nodeDestination } from '../rpc/send-request.ts';
+import { sendAddVoter, sendRemoveVoter, sendUpdateVoter } from '../rpc/voter-change-requests.ts';
 
 /**
  * A follower fetches from the leader, falling back to the bootstrap servers while the leader is unresponsive.

@@ -2,7 +2,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { assert } from '../../base/assert.ts';
 import { ZERO_UUID } from '../../base/uuid.ts';
 import { MAX_KRAFT_VERSION, MIN_KRAFT_VERSION, type Quorum } from '../quorum.ts';
-import { sendBeginQuorumEpoch } from '../quorum-epochs.ts';
+import { sendBeginQuorumEpoch } from '../rpc/quorum-epochs.ts';
 import type { LeaderRecord } from '../raft-api.ts';
 import type { LeaderState, ReplicaProgress } from '../role-states.ts';
 import { checkQuorumTimeoutMs, OBSERVER_SESSION_MS } from '../timeouts.ts';

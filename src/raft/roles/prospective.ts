@@ -1,5 +1,5 @@
 import type { Quorum } from '../quorum.ts';
-import { sendVoteRequests } from '../votes.ts';
+import { sendVoteRequests } from '../rpc/votes.ts';
 
 /**
  * A prospective node requests pre-votes and becomes a candidate with a majority. Otherwise it returns to

@@ -1,5 +1,5 @@
 import type { Quorum } from '../quorum.ts';
-import { sendEndQuorumEpoch } from '../quorum-epochs.ts';
+import { sendEndQuorumEpoch } from '../rpc/quorum-epochs.ts';
 
 /**
  * A resigned leader sends EndQuorumEpoch to every voter, and moves to the next epoch after the election

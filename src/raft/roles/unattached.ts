@@ -1,4 +1,4 @@
-import { fetchFromBootstrap } from '../fetching.ts';
+import { fetchFromBootstrap } from '../rpc/fetcher.ts';
 import type { Quorum } from '../quorum.ts';
 
 /**

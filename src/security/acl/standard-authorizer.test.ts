@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../base/random.ts';
 import { randomUuid } from '../../base/uuid.ts';
-import type { AuthorizerConfig } from '../../config/authorizers.ts';
+import type { AuthorizerConfig } from '../../config/authorizer-config.ts';
 import { type Acl, PatternType } from '../../metadata/acls/acl-index.ts';
 import { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';

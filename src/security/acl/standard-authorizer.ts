@@ -1,7 +1,7 @@
-import type { AuthorizerConfig } from '../../config/authorizers.ts';
+import type { AuthorizerConfig } from '../../config/authorizer-config.ts';
 import { type Acl, type AclIndex, PatternType, WILDCARD } from '../../metadata/acls/acl-index.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
-import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topic-names.ts';
+import { MAX_TOPIC_NAME_LENGTH } from '../../metadata/topics/topic-names.ts';
 import { AclOperation, type Authorizer, operationBits, type Requester, ResourceType } from '../authorizer.ts';
 import type { AuditLog } from './audit-log.ts';
 import { isSameHost } from './hosts.ts';

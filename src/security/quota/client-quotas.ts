@@ -5,11 +5,11 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { Requester } from '../authorizer.ts';
 import { MAX_THROTTLE_MS, type MeteredRequest, type Quotas, type MutationQuota } from '../quotas.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
-import { cachedQuota } from './client-limits.ts';
-import type { ResolvedQuota, QuotaName, QuotaTable } from './find-quota.ts';
+import { cachedQuota } from './connection-quota-cache.ts';
+import type { ResolvedQuota, QuotaName, QuotaTable } from './resolve-quota.ts';
 import { QuotaMeters } from './quota-meters.ts';
 import { TokenBucket } from './token-bucket.ts';
-import { TokenBucketMutationQuota } from './topic-changes.ts';
+import { TokenBucketMutationQuota } from './mutation-quota.ts';
 
 /** CPU milliseconds per second that correspond to a `request_percentage` of 1. */
 const MS_PER_PERCENT = 10;

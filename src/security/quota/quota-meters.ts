@@ -1,4 +1,4 @@
-import type { ResolvedQuota } from './find-quota.ts';
+import type { ResolvedQuota } from './resolve-quota.ts';
 import { RecentMap } from './recent-map.ts';
 
 /** Maximum number of recently used meters per quota type. The least recently used are evicted first. */

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { developmentConfig } from '../../config/development.ts';
-import { jaasFileOf } from '../../config/jaas-file.ts';
-import type { ProviderSources } from '../../config/providers.ts';
+import { developmentConfig } from '../../config/sources/development-profile.ts';
+import { jaasFileOf } from '../../config/sources/jaas-file.ts';
+import type { ProviderSources } from '../../config/sources/providers.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';

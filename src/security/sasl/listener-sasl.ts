@@ -1,17 +1,17 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { ListenerEndpoint } from '../../config/listeners.ts';
+import type { ListenerEndpoint } from '../../config/endpoints.ts';
 import type { SecurityPorts } from '../../io/secrets.ts';
 import { SCRAM_MECHANISMS } from './scram.ts';
 import { configError } from '../../config/settings.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { MechanismSettings } from './mechanism-settings.ts';
-import { createListenerValidator } from './oauth/listener-tokens.ts';
+import { createListenerValidator } from './oauth/listener-validator.ts';
 import { OAuthServer } from './oauth/oauth-server.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
-import { CLIENT_MECHANISMS } from './jaas-login.ts';
+import { CLIENT_MECHANISMS } from './client-factory.ts';
 import { createAccountLookup } from './scram-accounts.ts';
 import { type AccountLookup, ScramServer } from './scram-server.ts';
-import { DelegationTokenKeys } from './token-keys.ts';
+import { DelegationTokenKeys } from './delegation-token-keys.ts';
 import type { ServerMechanism } from './server-mechanism.ts';
 
 /** A SASL mechanism that is enabled on a listener. */

@@ -1,7 +1,7 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { BrokerConfigName, BrokerConfigValue } from '../../config/broker-configs.ts';
-import { type JaasEntry, parseJaasEntry } from '../../config/jaas.ts';
-import { clientEntryFor, entryForMechanism } from '../../config/jaas-file.ts';
+import type { BrokerConfigName, BrokerConfigValue } from '../../config/tables/broker.ts';
+import { type JaasEntry, parseJaasEntry } from '../../config/sources/jaas-parser.ts';
+import { clientEntryFor, entryForMechanism } from '../../config/sources/jaas-file.ts';
 import { configError } from '../../config/settings.ts';
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
-import { PlainClient } from './plain-login.ts';
+import { PlainClient } from './plain-client.ts';
 import { PlainServer, plainUsers } from './plain-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
 

@@ -4,7 +4,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { scramKey } from '../../metadata/record-table.ts';
 import type { AlterUserScramCredentialsRequest } from '../../protocol/messages/alter-user-scram-credentials.ts';
 import type { AccountLookup, ScramAccount, ScramCredential, ScramSalting } from './scram-server.ts';
-import type { DelegationTokenKeys } from './token-keys.ts';
+import type { DelegationTokenKeys } from './delegation-token-keys.ts';
 
 /** Maximum number of cached delegation token credentials. */
 const MAX_CACHED_CREDENTIALS = 1000;

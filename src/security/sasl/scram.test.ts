@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { SaslClient } from '../peer-security.ts';
 import { SCRAM_MECHANISMS, saltPassword, type ScramMechanism, deriveScramKeys } from './scram.ts';
 import { nodeSecrets } from '../../io/node/node-secrets.ts';
-import { ScramClient } from './scram-login.ts';
+import { ScramClient } from './scram-client.ts';
 import { type AccountLookup, ScramServer } from './scram-server.ts';
 import type { ServerStep } from './server-mechanism.ts';
 

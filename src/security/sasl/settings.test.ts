@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { saslConfig } from '../../../test/harness/sasl-config.ts';
+import { saslConfig } from '../../../test/harness/security/sasl-config.ts';
 import { BrokerError } from '../../base/broker-error.ts';
 import { nodeSecurityPorts } from '../../io/node/security-ports.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
-import { saslClientFromProperties } from './client-login.ts';
+import { saslClientFromProperties } from './client-from-properties.ts';
 import { createListenerSasl } from './listener-sasl.ts';
-import { peerSaslClientFactory } from './peer-login.ts';
+import { peerSaslClientFactory } from './peer-client.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = 'listener.name.sasl_plaintext.plain.sasl.jaas.config';

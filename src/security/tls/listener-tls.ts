@@ -1,5 +1,5 @@
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import type { ListenerEndpoint } from '../../config/listeners.ts';
+import type { ListenerEndpoint } from '../../config/endpoints.ts';
 import type { TlsServer } from '../../io/tls.ts';
 import { isEncrypted, nodeTls } from './node-tls.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { developmentConfig } from '../../config/development.ts';
-import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+import { developmentConfig } from '../../config/sources/development-profile.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import { MetadataImage } from '../../metadata/metadata-image.ts';
 import { metadataRecord } from '../../metadata/metadata-record.ts';

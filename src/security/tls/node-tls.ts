@@ -2,9 +2,9 @@
 import type { Logger } from '../../base/logger.ts';
 import { limitRepeats } from '../../base/repeat-limiter.ts';
 import type { BrokerConfig } from '../../config/broker-config.ts';
-import { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
-import type { SecurityProtocol } from '../../config/listeners.ts';
-import { isAllowedStorePath, isStoreLocationConfig } from '../../config/store-files.ts';
+import { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
+import type { SecurityProtocol } from '../../config/endpoints.ts';
+import { isAllowedStorePath, isStoreLocationConfig } from '../../config/dynamic/keystore-paths.ts';
 import { Password } from '../../config/values.ts';
 import type {
   TlsClient,
@@ -14,8 +14,8 @@ import type {
   TlsSettings,
   TlsEndpoint,
 } from '../../io/tls.ts';
-import { effectiveBrokerConfig } from '../../metadata/config-in-force.ts';
-import { ConfigurationsImage } from '../../metadata/configurations-image.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
+import { ConfigurationsImage } from '../../metadata/configs/configurations-image.ts';
 import type { MetadataDelta } from '../../metadata/metadata-delta.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';

@@ -11,9 +11,9 @@ import { DeleteAclsRequest, DeleteAclsResponse } from '../../protocol/messages/d
 import { DescribeAclsRequest, DescribeAclsResponse } from '../../protocol/messages/describe-acls.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardClusterRequest } from './forwarded.ts';
+import { forwardClusterRequest } from './admin-forwarding.ts';
 
 type Resource = InputOf<typeof DescribeAclsResponse>['resources'][number];
 

@@ -6,27 +6,27 @@
  */
 import { ErrorCode } from '../../base/errors.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import type { DynamicBrokerConfigs } from '../../config/dynamic-broker-configs.ts';
+import type { DynamicBrokerConfigs } from '../../config/dynamic/dynamic-broker-configs.ts';
 import {
   validateAlterations,
   applyOperations,
   type ConfigAlteration,
   type ConfigAlterationError,
   replacementOperations,
-} from '../../metadata/config-alterations.ts';
-import { ConfigResourceType } from '../../metadata/configurations-image.ts';
+} from '../../metadata/configs/config-alterations.ts';
+import { ConfigResourceType } from '../../metadata/configs/configurations-image.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/messages/alter-configs.ts';
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
 } from '../../protocol/messages/incremental-alter-configs.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import { nodeTls } from '../../security/tls/node-tls.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardAdminRequest } from './forwarded.ts';
+import { forwardAdminRequest } from './admin-forwarding.ts';
 
 type ResourceResults = ControllerApis[typeof ApiKey.INCREMENTAL_ALTER_CONFIGS]['response']['responses'];
 /** The error for a resource that this node rejects, or null if the resource is accepted. */

@@ -6,8 +6,8 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../protocol/messages/api-versions.ts';
-import { ADVERTISED_FEATURES, KRAFT_VERSION_FEATURE } from '../../metadata/supported-features.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { ADVERTISED_FEATURES, KRAFT_VERSION_FEATURE } from '../../metadata/features/supported-features.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 const MAX_VERSION = 4;

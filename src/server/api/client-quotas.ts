@@ -3,7 +3,7 @@
  * local metadata; changes are forwarded to the active controller.
  */
 import { ErrorCode } from '../../base/errors.ts';
-import { isHost } from '../../metadata/host-names.ts';
+import { isHost } from '../../metadata/cluster/host-names.ts';
 import type { MetadataImage } from '../../metadata/metadata-image.ts';
 import { clientQuotaKey } from '../../metadata/record-table.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
@@ -17,10 +17,10 @@ import {
 } from '../../protocol/messages/describe-client-quotas.ts';
 import type { InputOf } from '../../protocol/schema.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardAdminRequest } from './forwarded.ts';
+import { forwardAdminRequest } from './admin-forwarding.ts';
 
 const MatchType = { EXACT: 0, DEFAULT: 1, ANY: 2 } as const;
 

@@ -11,7 +11,7 @@ import {
 } from '../../protocol/messages/create-partitions.ts';
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/messages/create-topics.ts';
 import { AclOperation, type Authorizer, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import {

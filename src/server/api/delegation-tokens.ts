@@ -26,11 +26,11 @@ import {
   RenewDelegationTokenResponse,
 } from '../../protocol/messages/renew-delegation-token.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
-import { DelegationTokenKeys } from '../../security/sasl/token-keys.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { DelegationTokenKeys } from '../../security/sasl/delegation-token-keys.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardAdminRequest } from './forwarded.ts';
+import { forwardAdminRequest } from './admin-forwarding.ts';
 import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 
 const FIRST_VERSION_WITH_REQUESTER = 3;

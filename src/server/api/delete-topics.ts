@@ -6,11 +6,15 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
 import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
-import { deletionKey, validateTopicDeletion, type TopicDeletion } from '../../metadata/topic-deletions.ts';
+import {
+  deletionKey,
+  validateTopicDeletion,
+  type TopicDeletion,
+} from '../../metadata/topics/topic-deletions.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/messages/delete-topics.ts';
 import { AclOperation, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 import { forwardTopicRequest } from './topic-requests.ts';

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/messages/describe-cluster.ts';
 import { AclOperation, type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { RequestContext } from '../request-context.ts';
 
 export const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;

@@ -6,9 +6,9 @@ import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/messages/elect-leaders.ts';
 import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardClusterRequest } from './forwarded.ts';
+import { forwardClusterRequest } from './admin-forwarding.ts';
 
 /** Election types are 0 (preferred) and 1 (unclean). */
 const MAX_ELECTION_TYPE = 1;

@@ -12,9 +12,9 @@ import {
   ListPartitionReassignmentsResponse,
 } from '../../protocol/messages/list-partition-reassignments.ts';
 import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardClusterRequest } from './forwarded.ts';
+import { forwardClusterRequest } from './admin-forwarding.ts';
 
 export function reassignmentApis(services: AdminServices): ApiHandler[] {
   return [alterApi(services), listApi(services)];

@@ -12,7 +12,7 @@ import {
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
 } from '../../protocol/messages/remove-raft-voter.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import { forwardContextOf } from '../forward.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type {

@@ -10,7 +10,7 @@ import {
   SaslAuthenticateResponse,
 } from '../../protocol/messages/sasl-authenticate.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 
 export function saslApis(): ApiHandler[] {
   return [

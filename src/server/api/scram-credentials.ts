@@ -17,9 +17,9 @@ import {
 import type { InputOf } from '../../protocol/schema.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import { withScramKeys } from '../../security/sasl/scram-accounts.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardClusterRequest } from './forwarded.ts';
+import { forwardClusterRequest } from './admin-forwarding.ts';
 
 type UserResult = InputOf<typeof DescribeUserScramCredentialsResponse>['results'][number];
 

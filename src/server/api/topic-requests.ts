@@ -8,7 +8,7 @@ import { type Authorizer, CLUSTER_RESOURCE, ResourceType } from '../../security/
 import type { RequestContext } from '../request-context.ts';
 import type { ApiKey } from '../../protocol/api-keys.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardAdminRequest } from './forwarded.ts';
+import { forwardAdminRequest } from './admin-forwarding.ts';
 
 /** An ACL operation on topics. */
 export interface TopicAccess {

@@ -5,9 +5,9 @@ import {
   UnregisterBrokerResponse,
 } from '../../protocol/messages/unregister-broker.ts';
 import { AclOperation } from '../../security/authorizer.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import type { AdminServices } from './admin-services.ts';
-import { forwardClusterRequest } from './forwarded.ts';
+import { forwardClusterRequest } from './admin-forwarding.ts';
 
 export function unregisterBrokerApi(services: AdminServices): ApiHandler {
   return api({

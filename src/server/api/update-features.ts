@@ -5,7 +5,7 @@
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/messages/update-features.ts';
-import { type ApiHandler, api } from '../dispatch.ts';
+import { type ApiHandler, api } from '../dispatch-table.ts';
 import { forward } from '../forward.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../security/authorizer.ts';
 import type { AdminServices } from './admin-services.ts';

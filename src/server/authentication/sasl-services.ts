@@ -1,7 +1,7 @@
 import type { Logger } from '../../base/logger.ts';
 import type { TimerWheel } from '../../base/timer-wheel.ts';
 import type { ListenerSasl } from '../../security/sasl/listener-sasl.ts';
-import type { DispatchTable } from '../dispatch.ts';
+import type { DispatchTable } from '../dispatch-table.ts';
 
 /** Dependencies of the SASL sessions on one listener. */
 export interface SaslServices {

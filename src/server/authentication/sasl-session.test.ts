@@ -15,14 +15,14 @@ import {
 } from '../../protocol/messages/sasl-authenticate.ts';
 import { SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/messages/sasl-handshake.ts';
 import { OAuthServer } from '../../security/sasl/oauth/oauth-server.ts';
-import { invalidToken } from '../../security/sasl/oauth/token-check.ts';
+import { invalidToken } from '../../security/sasl/oauth/token-validator.ts';
 import { PlainServer } from '../../security/sasl/plain-server.ts';
 import type { ServerMechanism } from '../../security/sasl/server-mechanism.ts';
 import { apiVersionsApi } from '../api/api-versions.ts';
 import { saslApis } from '../api/sasl.ts';
-import { Connection } from '../connection.ts';
+import { Connection } from '../connections/connection.ts';
 import { Counters } from '../counters.ts';
-import { api, DispatchTable } from '../dispatch.ts';
+import { api, DispatchTable } from '../dispatch-table.ts';
 import { OwnedFrame } from '../frame.ts';
 import type { RequestContext } from '../request-context.ts';
 import { SaslSession } from './sasl-session.ts';

@@ -24,9 +24,9 @@ import type { SaslHandshakeResponse } from '../../protocol/messages/sasl-handsha
 import type { InputOf } from '../../protocol/schema.ts';
 import type { EnabledMechanism } from '../../security/sasl/listener-sasl.ts';
 import type { Identity, ServerMechanism, ServerStep } from '../../security/sasl/server-mechanism.ts';
-import type { Connection } from '../connection.ts';
+import type { Connection } from '../connections/connection.ts';
 import type { Dispatcher, ParsedRequest } from '../dispatcher.ts';
-import { buildErrorResponse } from '../faults/error-answer.ts';
+import { buildErrorResponse } from '../faults/error-response.ts';
 import type { Frame } from '../frame.ts';
 import { type ResponseSink, RequestContext, type SaslExchange } from '../request-context.ts';
 import type { SaslServices } from './sasl-services.ts';

@@ -1,7 +1,7 @@
 /** Scans the output of Odradek nodes for failed assertions and for errors that no injected fault explains. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { eventOf, isEvent } from '../../harness/logged-events.ts';
-import type { Testbed } from '../arena.ts';
+import type { Testbed } from '../testbed.ts';
 import type { History } from '../history.ts';
 
 /** The logger adds a stack to errors that are bugs; Node prints one when the process crashes. */

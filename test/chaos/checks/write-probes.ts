@@ -5,10 +5,10 @@
 import { FastCompute } from '../../../sim/virtual/compute.ts';
 import type { Network } from '../../../src/io/network.ts';
 import { buildBatch } from '../../../src/records/builder.ts';
-import { Metadata, Produce } from '../../broker/apis.ts';
-import { TestClient } from '../../broker/test-client.ts';
-import { realPorts } from '../../harness/own-client.ts';
-import type { Testbed } from '../arena.ts';
+import { Metadata, Produce } from '../../broker/helpers/apis.ts';
+import { TestClient } from '../../broker/helpers/test-client.ts';
+import { realPorts } from '../../harness/clients/real-ports.ts';
+import type { Testbed } from '../testbed.ts';
 
 const TICK_MS = 200;
 /** A request that has no response after this time is retried on a new connection. */

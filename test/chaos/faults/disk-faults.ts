@@ -1,8 +1,8 @@
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findTool } from '../../harness/environment.ts';
-import { FaultInjection } from '../../harness/fault-injection.ts';
-import type { Testbed } from '../arena.ts';
+import { FaultInjection } from '../../harness/faults/fault-injection.ts';
+import type { Testbed } from '../testbed.ts';
 import type { Fault } from './fault.ts';
 
 const SYNCS = 'fdatasync,fsync';

@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/base/random.ts';
-import type { Testbed } from '../arena.ts';
+import type { Testbed } from '../testbed.ts';
 import type { Recovery } from '../timeouts.ts';
 
 /** Ends a fault. The caller restarts the node if it is not running afterwards. */

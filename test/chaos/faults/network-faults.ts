@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/base/random.ts';
 import { findTool } from '../../harness/environment.ts';
-import type { Testbed } from '../arena.ts';
+import type { Testbed } from '../testbed.ts';
 import type { DropRules, NodeNetwork } from '../node-network.ts';
 import type { Fault } from './fault.ts';
 

@@ -2,16 +2,16 @@
 import { ErrorCode } from '../../../src/base/errors.ts';
 import { nodeSecrets } from '../../../src/io/node/node-secrets.ts';
 import { operationByName } from '../../../src/security/acl/acl-names.ts';
-import { AclPattern, createAcls } from '../../../src/client/acls.ts';
-import { Admin } from '../../../src/client/admin.ts';
+import { AclPattern, createAcls } from '../../../src/client/admin/acls.ts';
+import { Admin } from '../../../src/client/admin/admin.ts';
 import { METADATA } from '../../../src/client/apis.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import type { ClientPorts } from '../../../src/client/cluster.ts';
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../../../src/security/sasl/scram.ts';
-import { setScramPassword } from '../../../src/client/scram-users.ts';
+import { setScramPassword } from '../../../src/client/admin/scram-users.ts';
 import { PLAIN_USER, type ScramCredentials, scramSecurity } from '../../harness/cluster/sasl-listeners.ts';
 import { sleep, untilHolds } from '../../harness/wait.ts';
-import type { Testbed } from '../arena.ts';
+import type { Testbed } from '../testbed.ts';
 import type { History } from '../history.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 

@@ -3,22 +3,22 @@
  * 32,766 transactions, so the ids are written directly to `__transaction_state`. Each id is used only after
  * its coordinator has reloaded the partition.
  */
-import { recordKey } from '../../../sim/events.ts';
+import { recordKey } from '../../../sim/core/events.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import type { ClientPorts } from '../../../src/client/cluster.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { TransactionAdmin } from '../../../src/client/transaction-admin.ts';
+import { Producer } from '../../../src/client/producer/producer.ts';
+import { TransactionAdmin } from '../../../src/client/admin/transaction-admin.ts';
 import {
   coordinatorRecord,
   encodeCoordinatorRecord,
 } from '../../../src/coordinator/runtime/coordinator-record.ts';
 import { partitionFor } from '../../../src/coordinator/runtime/partition-for.ts';
 import { TRANSACTION_LOG } from '../../../src/coordinator/transaction/transaction-records.ts';
-import { TRANSACTION_STATE_TOPIC } from '../../../src/metadata/internal-topics.ts';
-import { MIXED, sizedValue } from '../../harness/sized-records.ts';
+import { TRANSACTION_STATE_TOPIC } from '../../../src/metadata/topics/internal-topics.ts';
+import { MIXED, sizedValue } from '../../harness/data/sized-records.ts';
 import { sleep } from '../../harness/wait.ts';
-import { TRANSACTIONS, type TransactionLoad } from '../../migration/transactions.ts';
-import type { Testbed } from '../arena.ts';
+import { TRANSACTIONS, type TransactionLoad } from '../../migration/transaction-load.ts';
+import type { Testbed } from '../testbed.ts';
 import { JAVA_CLIENT_ID } from './third-party-transactions.ts';
 
 const LAST_EPOCH = 32_766;

@@ -3,15 +3,15 @@ import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
-import { parseRecordKey, recordKey } from '../../../sim/events.ts';
+import { parseRecordKey, recordKey } from '../../../sim/core/events.ts';
 import type { Random } from '../../../src/base/random.ts';
 import { scramProperties } from '../../harness/cluster/sasl-listeners.ts';
 import { findTool, ROOT_DIRECTORY } from '../../harness/environment.ts';
-import type { KafkaTools } from '../../harness/kafka-tools.ts';
-import { MIXED, sizedValue } from '../../harness/sized-records.ts';
+import type { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import { MIXED, sizedValue } from '../../harness/data/sized-records.ts';
 import { eventually, sleep } from '../../harness/wait.ts';
-import { TRANSACTIONS } from '../../migration/transactions.ts';
-import { librdkafkaSasl, type SaslAccess } from '../foreign-producers.ts';
+import { TRANSACTIONS } from '../../migration/transaction-load.ts';
+import { librdkafkaSasl, type SaslAccess } from '../third-party-producers.ts';
 import type { History } from '../history.ts';
 
 /** The transactional id and group id of the Java clients. */
@@ -121,7 +121,8 @@ export class ThirdPartyTransactions {
     const partition = `${TRANSACTIONS.name}-${index}`;
     const record = parseRecordKey(key);
     read.add(`${partition} ${key}`);
-    if (record === null) this.#history.emit({ kind: 'unsound', partition, detail: `unknown record ${line}` });
+    if (record === null)
+      this.#history.emit({ kind: 'invalid-read', partition, detail: `unknown record ${line}` });
     else this.#history.emit({ kind: 'observed', partition, offset: Number(offset), record, durable: true });
   }
 

@@ -1,7 +1,7 @@
 import type { Random } from '../../../src/base/random.ts';
 import { ClientError } from '../../../src/client/client-error.ts';
 import { sleep } from '../../harness/wait.ts';
-import type { Testbed } from '../arena.ts';
+import type { Testbed } from '../testbed.ts';
 
 /** Long pauses let the connections to the controller go idle. */
 const PAUSE_MS = { min: 500, max: 8_000 };

@@ -1,11 +1,11 @@
 import type { Random } from '../../../src/base/random.ts';
-import { KafkaTools } from '../../harness/kafka-tools.ts';
-import { realPorts } from '../../harness/own-client.ts';
-import { ACCOUNTS, AccountLoad } from '../../migration/accounts.ts';
+import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
+import { realPorts } from '../../harness/clients/real-ports.ts';
+import { ACCOUNTS, AccountLoad } from '../../migration/account-load.ts';
 import { compareCompacted } from '../../migration/compacted-replicas.ts';
-import { TRANSACTIONS, TransactionLoad } from '../../migration/transactions.ts';
-import type { Testbed } from '../arena.ts';
-import { thirdPartyClients } from '../foreign-producers.ts';
+import { TRANSACTIONS, TransactionLoad } from '../../migration/transaction-load.ts';
+import type { Testbed } from '../testbed.ts';
+import { thirdPartyClients } from '../third-party-producers.ts';
 import type { History } from '../history.ts';
 import { Load } from '../load.ts';
 import { compareReplicas } from '../replica-logs.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { Consumer } from '../../../src/client/consumer.ts';
-import { Producer } from '../../../src/client/producer.ts';
-import { realPorts } from '../own-client.ts';
-import { MIXED, parseSizedValue, sizedValue } from '../sized-records.ts';
+import { Consumer } from '../../../src/client/consumer/consumer.ts';
+import { Producer } from '../../../src/client/producer/producer.ts';
+import { realPorts } from '../clients/real-ports.ts';
+import { MIXED, parseSizedValue, sizedValue } from '../data/sized-records.ts';
 import { eventually, TIMEOUT_FACTOR } from '../wait.ts';
 
 /** Maximum number of unacknowledged records. */

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseMetaProperties } from '../../../src/log/meta-properties.ts';
-import { BrokerProcess } from '../broker-process.ts';
+import { parseMetaProperties } from '../../../src/log/directory/meta-properties.ts';
+import { BrokerProcess } from '../brokers/broker-process.ts';
 import type { FormatOptions, NodeProgram } from './node-program.ts';
 
 /** The value of `process.roles`. */

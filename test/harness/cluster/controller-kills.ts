@@ -7,8 +7,8 @@ import {
   DescribeQuorumResponse,
 } from '../../../src/protocol/messages/describe-quorum.ts';
 import { MetadataRequest, MetadataResponse } from '../../../src/protocol/messages/metadata.ts';
-import type { TestClient } from '../../broker/test-client.ts';
-import { callLatest, withClient } from '../node-content.ts';
+import type { TestClient } from '../../broker/helpers/test-client.ts';
+import { callLatest, withClient } from '../brokers/metadata-fixtures.ts';
 import { eventually } from '../wait.ts';
 import type { NodeCluster } from './node-cluster.ts';
 

@@ -1,4 +1,4 @@
-import { type Cli, controllerCli } from '../cli.ts';
+import { type Cli, controllerCli } from '../clients/cli.ts';
 import { eventually } from '../wait.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { NodeCluster } from './node-cluster.ts';

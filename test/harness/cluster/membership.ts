@@ -1,6 +1,6 @@
-import { Metadata } from '../../broker/apis.ts';
-import { TestClient } from '../../broker/test-client.ts';
-import { realPorts } from '../own-client.ts';
+import { Metadata } from '../../broker/helpers/apis.ts';
+import { TestClient } from '../../broker/helpers/test-client.ts';
+import { realPorts } from '../clients/real-ports.ts';
 import { eventually } from '../wait.ts';
 import type { ClusterNode } from './cluster-node.ts';
 

@@ -1,6 +1,6 @@
 import process from 'node:process';
-import type { KafkaTools } from '../kafka-tools.ts';
-import { ODRADEK_PROGRAM } from '../odradek-broker.ts';
+import type { KafkaTools } from '../brokers/kafka-tools.ts';
+import { ODRADEK_PROGRAM } from '../brokers/odradek-broker.ts';
 import { run } from '../run.ts';
 
 /** How the initial voters are specified when a node is formatted. */

@@ -1,7 +1,7 @@
 /** SASL and ACLs for the nodes of a `NodeCluster`. */
 import { nodeSecurityPorts } from '../../../src/io/node/security-ports.ts';
 import type { PeerSecurity } from '../../../src/security/peer-security.ts';
-import { saslClientFromProperties } from '../../../src/security/sasl/client-login.ts';
+import { saslClientFromProperties } from '../../../src/security/sasl/client-from-properties.ts';
 import { freePort } from '../temporary.ts';
 import type { NodeCluster } from './node-cluster.ts';
 

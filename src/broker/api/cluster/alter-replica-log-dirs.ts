@@ -7,7 +7,7 @@ import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
 } from '../../../protocol/messages/alter-replica-log-dirs.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { ReplicaMoves } from '../../replicas/replica-moves.ts';
 import type { Services } from '../services.ts';

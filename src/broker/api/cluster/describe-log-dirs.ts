@@ -4,7 +4,7 @@
  */
 import { ErrorCode } from '../../../base/errors.ts';
 import { DiskError } from '../../../io/disk.ts';
-import type { LogDirectory } from '../../../log/log-directory.ts';
+import type { LogDirectory } from '../../../log/directory/log-directory.ts';
 import type { LogManager } from '../../../log/log-manager.ts';
 import type { PartitionLog } from '../../../log/partition-log.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
@@ -13,7 +13,7 @@ import {
   DescribeLogDirsResponse,
 } from '../../../protocol/messages/describe-log-dirs.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 

@@ -4,7 +4,10 @@
  * Not supported: broker loggers (resource type 8).
  */
 import { ErrorCode } from '../../../base/errors.ts';
-import { ConfigResourceType, parseConfigResourceKey } from '../../../metadata/configurations-image.ts';
+import {
+  ConfigResourceType,
+  parseConfigResourceKey,
+} from '../../../metadata/configs/configurations-image.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -12,7 +15,7 @@ import {
   ListConfigResourcesResponse,
 } from '../../../protocol/messages/list-config-resources.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { Services } from '../services.ts';
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;

@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../base/errors.ts';
 import {
   type DescribedConsumerGroup,
   describeGroupError,
-} from '../../../coordinator/group/consumer/consumer-describe.ts';
+} from '../../../coordinator/group/consumer/requests/consumer-describe.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -11,7 +11,7 @@ import {
   ConsumerGroupDescribeResponse,
 } from '../../../protocol/messages/consumer-group-describe.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 

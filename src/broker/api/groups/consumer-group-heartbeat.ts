@@ -1,7 +1,7 @@
 /** ConsumerGroupHeartbeat, versions 0–1 (KIP-848). Version 1 adds regex subscriptions. */
 import { ErrorCode } from '../../../base/errors.ts';
-import type { ConsumerHeartbeatResponseData } from '../../../coordinator/group/consumer/consumer-heartbeat.ts';
-import { validateHeartbeat } from '../../../coordinator/group/consumer/heartbeat-check.ts';
+import type { ConsumerHeartbeatResponseData } from '../../../coordinator/group/consumer/requests/consumer-heartbeat.ts';
+import { validateHeartbeat } from '../../../coordinator/group/consumer/requests/heartbeat-validation.ts';
 import { appendErrorToResponseError } from '../../../coordinator/runtime/append-error.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
@@ -9,10 +9,10 @@ import {
   ConsumerGroupHeartbeatResponse,
 } from '../../../protocol/messages/consumer-group-heartbeat.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { replyOnce } from './group-reply.ts';
+import { replyOnce } from './handler-helpers.ts';
 
 export function consumerGroupHeartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({

@@ -7,11 +7,11 @@ import type { Steps } from '../../../base/steps.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../../protocol/messages/delete-groups.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { replyOnce } from './group-reply.ts';
+import { replyOnce } from './handler-helpers.ts';
 
 /** Number of groups to process before yielding. */
 const GROUPS_PER_STEP = 256;

@@ -17,9 +17,9 @@ import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import { offsetsTopicSettings, transactionTopicSettings } from '../../coordinators/state-topics.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import { type NewTopicSettings, createInternalTopic } from '../../cluster/topic-creation.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../../metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 

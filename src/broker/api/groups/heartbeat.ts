@@ -4,10 +4,10 @@ import { appendErrorToResponseError } from '../../../coordinator/runtime/append-
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { HeartbeatRequest, HeartbeatResponse } from '../../../protocol/messages/heartbeat.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { replyOnce } from './group-reply.ts';
+import { replyOnce } from './handler-helpers.ts';
 
 export function heartbeatApi(services: Services, groups: GroupCoordinator): ApiHandler {
   return api({

@@ -10,10 +10,10 @@ import { StepRunner } from '../../../base/step-runner.ts';
 import type { Steps } from '../../../base/steps.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { respondInSteps, SteppedEncoding } from '../../../server/large-answer.ts';
+import { respondInSteps, SteppedEncoding } from '../../../server/large-response.ts';
 
 type Response = InputOf<typeof ListGroupsResponse>;
 

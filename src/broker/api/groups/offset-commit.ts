@@ -5,11 +5,11 @@ import { ApiKey } from '../../../protocol/api-keys.ts';
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../../protocol/messages/offset-commit.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { splitByExistence, replyOnce } from './group-reply.ts';
+import { splitByExistence, replyOnce } from './handler-helpers.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
 

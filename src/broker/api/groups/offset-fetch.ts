@@ -16,12 +16,12 @@ import { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/messa
 import type { InputOf } from '../../../protocol/schema.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { replyOnce, whenAll } from './group-reply.ts';
-import { respondLarge, SteppedEncoding } from '../../../server/large-answer.ts';
+import { replyOnce, whenAll } from './handler-helpers.ts';
+import { respondLarge, SteppedEncoding } from '../../../server/large-response.ts';
 
 const FIRST_VERSION_WITH_GROUPS = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;

@@ -8,10 +8,10 @@ import { appendErrorToResponseError } from '../../../coordinator/runtime/append-
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { SyncGroupRequest, SyncGroupResponse } from '../../../protocol/messages/sync-group.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
-import { replyOnce } from './group-reply.ts';
+import { replyOnce } from './handler-helpers.ts';
 
 const FIRST_VERSION_WITH_PROTOCOL = 5;
 

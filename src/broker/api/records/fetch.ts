@@ -21,15 +21,15 @@ import { FetchRequest, FetchResponse } from '../../../protocol/messages/fetch.ts
 import type { FollowerFetch } from '../../../replication/leader-state.ts';
 import type { PartitionReadOptions, ReadIsolation } from '../../../replication/partition-read.ts';
 import type { Partition } from '../../../replication/partition.ts';
-import { ProgressLink, type ProgressWatcher } from '../../../replication/progress.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { ProgressLink, type ProgressWatcher } from '../../../replication/progress-watcher.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { FetchPartition, FetchPlan } from './fetch-session.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { DEFERRED_ERRORS, NO_TRANSACTIONS, type Response, buildTopicResponses } from './fetch-answer.ts';
-import type { DelayedFetches } from './fetch-waiters.ts';
+import { DEFERRED_ERRORS, NO_TRANSACTIONS, type Response, buildTopicResponses } from './fetch-response.ts';
+import type { DelayedFetches } from './delayed-fetches.ts';
 import { LeaderHints } from '../../cluster/leader-hints.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
-import type { ConsumerLocation } from './read-replicas.ts';
+import type { ConsumerLocation } from './read-replica-selector.ts';
 import type { Services } from '../services.ts';
 import type { DelayedOperation } from '../../replicas/wake-queue.ts';
 

@@ -7,12 +7,12 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import { runSteps, type Steps, type Wait } from '../../../base/steps.ts';
-import type { TimestampAndOffset } from '../../../log/log-read.ts';
+import type { TimestampAndOffset } from '../../../log/read/read-types.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/messages/list-offsets.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { Partition } from '../../../replication/partition.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';

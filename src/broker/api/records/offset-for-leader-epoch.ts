@@ -9,7 +9,7 @@ import {
   OffsetForLeaderEpochResponse,
 } from '../../../protocol/messages/offset-for-leader-epoch.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { Services } from '../services.ts';
 

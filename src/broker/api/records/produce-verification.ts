@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-shard.ts';
-import type { VerificationGuard } from '../../../log/verification-guard.ts';
+import type { VerificationGuard } from '../../../log/producer/verification-guard.ts';
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts';
 import { BATCH_HEADER_BYTES, BatchAttribute, BatchField } from '../../../records/batch.ts';
 import { readInt64 } from '../../../records/int64.ts';

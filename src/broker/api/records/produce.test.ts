@@ -4,7 +4,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { ErrorCode } from '../../../base/errors.ts';
-import type { AppendResult } from '../../../log/append-request.ts';
+import type { AppendResult } from '../../../log/append/append-request.ts';
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts';
 import type { AcknowledgementWaiter } from '../../../replication/acknowledgement.ts';
 import type { LeaderAppend } from '../../../replication/leader-append.ts';

@@ -10,10 +10,10 @@ import {
   DescribeTopicPartitionsResponse,
 } from '../../../protocol/messages/describe-topic-partitions.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
-import { isValidTopicName } from '../../../metadata/topic-names.ts';
-import { isInternalTopic } from '../../../metadata/internal-topics.ts';
+import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
+import { isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
 import { Reachability } from './topic-description.ts';

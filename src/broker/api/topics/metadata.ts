@@ -9,21 +9,21 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
-import type { PartitionRegistration } from '../../../metadata/partition-registration.ts';
-import { TopicImage } from '../../../metadata/topics-image.ts';
+import type { PartitionRegistration } from '../../../metadata/topics/partition-registration.ts';
+import { TopicImage } from '../../../metadata/topics/topics-image.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { MetadataRequest, MetadataResponse } from '../../../protocol/messages/metadata.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
 import { createMissingTopics, defaultTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import { StepRunner } from '../../../base/step-runner.ts';
 import { mayCreateTopic } from '../../../server/api/create-topics.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import { isValidTopicName } from '../../../metadata/topic-names.ts';
-import { isInternalTopic } from '../../../metadata/internal-topics.ts';
+import { isValidTopicName } from '../../../metadata/topics/topic-names.ts';
+import { isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { encodeInSteps, MAX_PARTITIONS_PER_STEP } from './metadata-pieces.ts';
+import { encodeInSteps, MAX_PARTITIONS_PER_STEP } from './metadata-encoding.ts';
 import { controllerIdFor, Reachability } from './topic-description.ts';
 
 /** Maximum wait for auto-created topics. Clients retry on LEADER_NOT_AVAILABLE. */

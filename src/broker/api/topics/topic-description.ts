@@ -1,8 +1,8 @@
 /** Partition and cluster descriptions shared by Metadata and DescribeTopicPartitions. */
 import { ErrorCode } from '../../../base/errors.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { isOnlineDirectory } from '../../../metadata/directory-id.ts';
-import { directoryOf, type PartitionRegistration } from '../../../metadata/partition-registration.ts';
+import { isOnlineDirectory } from '../../../metadata/cluster/directory-id.ts';
+import { directoryOf, type PartitionRegistration } from '../../../metadata/topics/partition-registration.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { Services } from '../services.ts';
 

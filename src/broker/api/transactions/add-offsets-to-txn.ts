@@ -5,14 +5,14 @@ import {
   AddOffsetsToTxnRequest,
   AddOffsetsToTxnResponse,
 } from '../../../protocol/messages/add-offsets-to-txn.ts';
-import { GROUP_METADATA_TOPIC } from '../../../metadata/internal-topics.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { GROUP_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import { createInternalTopic, type NewTopicSettings } from '../../cluster/topic-creation.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { downgradeFencedError } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-error.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 

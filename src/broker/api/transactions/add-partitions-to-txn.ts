@@ -12,14 +12,14 @@ import {
 import type { InputOf } from '../../../protocol/schema.ts';
 import type { TransactionPartitions } from '../../../coordinator/transaction/transaction.ts';
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-shard.ts';
-import { isInternalTopic } from '../../../metadata/internal-topics.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { isInternalTopic } from '../../../metadata/topics/internal-topics.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { MetadataCache } from '../../cluster/metadata-cache.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { downgradeFencedError } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-error.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 const FIRST_BROKER_VERSION = 4;

@@ -3,15 +3,15 @@
  * Any replica can serve it, not only the leader.
  */
 import { ErrorCode } from '../../../base/errors.ts';
-import { validateTopicName } from '../../../metadata/topic-names.ts';
-import type { ProducerEntry } from '../../../log/producer-entry.ts';
+import { validateTopicName } from '../../../metadata/topics/topic-names.ts';
+import type { ProducerEntry } from '../../../log/producer/producer-entry.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   DescribeProducersRequest,
   DescribeProducersResponse,
 } from '../../../protocol/messages/describe-producers.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';

@@ -5,11 +5,11 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import { EndTxnRequest, EndTxnResponse } from '../../../protocol/messages/end-txn.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';
-import { downgradeFencedError } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-error.ts';
 
 const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 2;

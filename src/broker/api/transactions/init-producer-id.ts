@@ -10,13 +10,13 @@ import {
   InitProducerIdResponse,
 } from '../../../protocol/messages/init-producer-id.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
-import type { ProducerIdManager } from '../../cluster/producer-ids.ts';
+import type { ProducerIdManager } from '../../cluster/producer-id-manager.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { Services } from '../services.ts';
-import { downgradeFencedError } from './fenced-code.ts';
+import { downgradeFencedError } from './fenced-error.ts';
 
 const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 4;

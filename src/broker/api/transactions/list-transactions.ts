@@ -13,7 +13,7 @@ import {
 import { compileBoundedPattern } from '../../../coordinator/runtime/bounded-pattern.ts';
 import { STATE_NAMES, type Transaction } from '../../../coordinator/transaction/transaction.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { TransactionCoordinator } from '../../coordinators/transaction-coordinator.ts';
 import type { Services } from '../services.ts';

@@ -12,9 +12,9 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../../protocol/messages/txn-offset-commit.ts';
-import { GROUP_METADATA_TOPIC } from '../../../metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import type { InputOf } from '../../../protocol/schema.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, ResourceType } from '../../../security/authorizer.ts';
 import type { RequestContext } from '../../../server/request-context.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';

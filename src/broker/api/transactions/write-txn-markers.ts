@@ -5,7 +5,7 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import type { TransactionMarker } from '../../../coordinator/runtime/shard-batch.ts';
 import type { Compute } from '../../../io/compute.ts';
-import { GROUP_METADATA_TOPIC } from '../../../metadata/internal-topics.ts';
+import { GROUP_METADATA_TOPIC } from '../../../metadata/topics/internal-topics.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import {
   WriteTxnMarkersRequest,
@@ -15,7 +15,7 @@ import type { InputOf } from '../../../protocol/schema.ts';
 import { buildControlBatch } from '../../../records/control-records.ts';
 import { CallbackWaiter } from '../../../replication/acknowledgement.ts';
 import type { Partition } from '../../../replication/partition.ts';
-import { type ApiHandler, api } from '../../../server/dispatch.ts';
+import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import { AclOperation, CLUSTER_RESOURCE, ResourceType } from '../../../security/authorizer.ts';
 import type { GroupCoordinator } from '../../coordinators/group-coordinator.ts';
 import type { Services } from '../services.ts';

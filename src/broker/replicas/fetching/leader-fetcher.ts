@@ -3,14 +3,14 @@ import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import { FETCH, LIST_OFFSETS } from '../../../client/apis.ts';
 import { ClientError } from '../../../client/client-error.ts';
-import type { PeerAddress, PeerConnections } from '../../../client/peer-links.ts';
+import type { PeerAddress, PeerConnections } from '../../../client/connection/peer-connections.ts';
 import type { Clock, TimerHandle } from '../../../io/clock.ts';
 import type { FetchResponse } from '../../../protocol/messages/fetch.ts';
 import type { Follower } from '../../../replication/follower.ts';
 import type { ReplicationQuota } from '../../../replication/replication-quota.ts';
 import type { Counters } from '../../../server/counters.ts';
 import { FollowerSession } from './follower-session.ts';
-import { FollowerThrottle } from './held-followers.ts';
+import { FollowerThrottle } from './follower-throttle.ts';
 
 /**
  * How long the next request waits for pending writes. After that it excludes the slow partitions and uses

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createClientFixture, MOCK_PORT } from '../../../../test/harness/client-world.ts';
+import { createClientFixture, MOCK_PORT } from '../../../../test/harness/mocks/client-fixture.ts';
 import { ErrorCode } from '../../../base/errors.ts';
 import { nullLogger } from '../../../base/logger.ts';
 import { UNSECURED } from '../../../security/peer-security.ts';
-import { LogHarness } from '../../../log/log-harness.test.ts';
+import { LogHarness } from '../../../log/testing/log-harness.ts';
 import { ApiKey } from '../../../protocol/api-keys.ts';
 import type { FetchRequest } from '../../../protocol/messages/fetch.ts';
 import { Follower } from '../../../replication/follower.ts';

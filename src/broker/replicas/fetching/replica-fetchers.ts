@@ -1,6 +1,6 @@
 import type { Logger } from '../../../base/logger.ts';
 import type { Uuid } from '../../../base/uuid.ts';
-import { PeerConnections, type PeerAddress } from '../../../client/peer-links.ts';
+import { PeerConnections, type PeerAddress } from '../../../client/connection/peer-connections.ts';
 import type { PeerSecurity } from '../../../security/peer-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Network } from '../../../io/network.ts';

@@ -1,8 +1,8 @@
-import type { PersistentMap } from '../../../base/timeline-map.ts';
+import type { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { ConsumerMember } from './consumer-member.ts';
 import type { PartitionEpochs } from './partition-epochs.ts';
 import type { Partitions } from './partitions.ts';
-import type { ResolvedRegex } from './resolved-regex.ts';
+import type { ResolvedRegex } from './subscription/resolved-regex.ts';
 
 /** How many members subscribe to a topic by name, and how many of the group's regexes match it. */
 export interface SubscriptionCount {

@@ -1,13 +1,13 @@
 import { assert } from '../../../base/assert.ts';
 import { ErrorCode } from '../../../base/errors.ts';
-import { PersistentMap } from '../../../base/timeline-map.ts';
+import { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import type { Committer, Group } from '../group.ts';
 import type { OffsetAndMetadata } from '../offsets/offset-and-metadata.ts';
 import { type ConsumerMember, isReconciledTo } from './consumer-member.ts';
 import type { ConsumerGroupData } from './consumer-group-data.ts';
-import { groupTombstones } from './group-tombstones.ts';
+import { groupTombstones } from './records/group-tombstones.ts';
 import { epochOf } from './partition-epochs.ts';
 
 /**

@@ -10,19 +10,19 @@ import {
   type HeartbeatClientInfo,
   ConsumerHeartbeat,
   type ConsumerHeartbeatResponseData,
-} from './consumer-heartbeat.ts';
-import { ClassicMembers, type RemoveMembers } from './classic-members.ts';
+} from './requests/consumer-heartbeat.ts';
+import { ClassicMembers, type RemoveMembers } from './migration/classic-members.ts';
 import type { ConsumerMember } from './consumer-member.ts';
-import { removeMembers } from './consumer-leave.ts';
-import { CONSUMER_RECORD_TYPES } from './consumer-records.ts';
+import { removeMembers } from './requests/consumer-leave.ts';
+import { CONSUMER_RECORD_TYPES } from './records/consumer-records.ts';
 import { ConsumerSessions, type FenceMember } from './consumer-sessions.ts';
-import { type DowngradeHandler, downgrade, mayDowngrade } from './downgrade.ts';
+import { type DowngradeHandler, downgrade, mayDowngrade } from './migration/downgrade.ts';
 import { GroupDraft } from './group-draft.ts';
 import { Membership } from './membership.ts';
-import { Rejection } from './refusal.ts';
-import { RegexResolver } from './regex-resolver.ts';
-import { applyConsumerRecord } from './replay-consumer-record.ts';
-import { upgrade } from './upgrade.ts';
+import { Rejection } from './rejection.ts';
+import { RegexResolver } from './subscription/regex-resolver.ts';
+import { applyConsumerRecord } from './records/apply-consumer-record.ts';
+import { upgrade } from './migration/upgrade.ts';
 
 const RECORD_TYPES: ReadonlySet<unknown> = new Set(CONSUMER_RECORD_TYPES);
 

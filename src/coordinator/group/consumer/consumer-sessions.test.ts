@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ConsumerScript } from '../consumer-script.test.ts';
+import { ConsumerScript } from '../testing/consumer-script.ts';
 
 /** Creates a group in which A has 10 s to revoke a partition. Returns a function that runs commands on it. */
 function revokingGroup(): (...commands: string[]) => string {

@@ -1,6 +1,6 @@
 import { ErrorCode } from '../../../base/errors.ts';
 import { CallbackTimer } from '../../../base/timer-wheel.ts';
-import { ConfigResourceType } from '../../../metadata/configurations-image.ts';
+import { ConfigResourceType } from '../../../metadata/configs/configurations-image.ts';
 import { type CoordinatorResult, EMPTY_RESULT } from '../../runtime/coordinator-result.ts';
 import type { GroupState } from '../group-state.ts';
 import { ConsumerGroup } from './consumer-group.ts';

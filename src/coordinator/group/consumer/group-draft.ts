@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { CoordinatorRecord } from '../../runtime/coordinator-record.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
-import { applyConsumerRecord } from './replay-consumer-record.ts';
+import { applyConsumerRecord } from './records/apply-consumer-record.ts';
 
 /**
  * Accumulates the records of one operation together with the group state they produce. The changes take

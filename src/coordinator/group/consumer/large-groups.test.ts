@@ -3,11 +3,11 @@ import { test } from 'node:test';
 import { ErrorCode } from '../../../base/errors.ts';
 import { Random } from '../../../base/random.ts';
 import type { MetadataImage } from '../../../metadata/metadata-image.ts';
-import { metadataOf } from '../consumer-metadata.test.ts';
-import { GroupHarness } from '../group-harness.test.ts';
+import { metadataOf } from '../testing/metadata-fixtures.ts';
+import { GroupHarness } from '../testing/group-harness.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import type { TopicPartitions } from './partitions.ts';
-import { groupHash, subscriptionHash } from './topic-hash.ts';
+import { groupHash, subscriptionHash } from './subscription/topic-hash.ts';
 
 const TOPICS = 2000;
 const MEMBERS = 100;

@@ -14,17 +14,17 @@ import {
   memberRecord,
   partitionMetadataTombstone,
   targetAssignmentRecord,
-} from './consumer-records.ts';
+} from './records/consumer-records.ts';
 import type { ConsumerSessions } from './consumer-sessions.ts';
 import type { GroupDraft } from './group-draft.ts';
-import { memberTombstones } from './group-tombstones.ts';
+import { memberTombstones } from './records/group-tombstones.ts';
 import { NO_PARTITIONS, type TopicPartitions } from './partitions.ts';
-import { reconcile } from './reconcile.ts';
-import { Rejection } from './refusal.ts';
-import type { RegexResolver, TopicFilter } from './regex-resolver.ts';
-import { TargetAssigner } from './target-assigner.ts';
-import { isSubscribedTo } from './target-assignment.ts';
-import { groupHash } from './topic-hash.ts';
+import { reconcile } from './assignment/reconcile.ts';
+import { Rejection } from './rejection.ts';
+import type { RegexResolver, TopicFilter } from './subscription/regex-resolver.ts';
+import { TargetAssigner } from './assignment/target-assigner.ts';
+import { isSubscribedTo } from './assignment/target-changes.ts';
+import { groupHash } from './subscription/topic-hash.ts';
 
 /** How a member's subscription has changed. */
 export interface SubscriptionChange {

@@ -1,4 +1,4 @@
-import type { PersistentMap } from '../../../base/timeline-map.ts';
+import type { PersistentMap } from '../../../base/timeline/persistent-map.ts';
 import type { Uuid } from '../../../base/uuid.ts';
 import type { Partitions } from './partitions.ts';
 

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { finishSteps } from '../../../base/steps.ts';
-import { Timeline } from '../../../base/timeline.ts';
+import { Timeline } from '../../../base/timeline/timeline.ts';
 import { offsetCommitRecord, offsetTombstone } from '../group-records.ts';
-import { GroupHarness } from '../group-harness.test.ts';
+import { GroupHarness } from '../testing/group-harness.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 import { OffsetStore } from './offset-store.ts';
 

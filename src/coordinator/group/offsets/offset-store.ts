@@ -1,7 +1,7 @@
 import { assert } from '../../../base/assert.ts';
-import { PersistentMap } from '../../../base/timeline-map.ts';
-import { PersistentSet } from '../../../base/timeline-set.ts';
-import type { Timeline, TimelineMap, TimelineValue } from '../../../base/timeline.ts';
+import { PersistentMap } from '../../../base/timeline/persistent-map.ts';
+import { PersistentSet } from '../../../base/timeline/persistent-set.ts';
+import type { Timeline, TimelineMap, TimelineValue } from '../../../base/timeline/timeline.ts';
 import type { OffsetKey } from '../group-records.ts';
 import type { OffsetAndMetadata } from './offset-and-metadata.ts';
 

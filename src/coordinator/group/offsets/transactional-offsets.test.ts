@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ErrorCode, errorName } from '../../../base/errors.ts';
 import { ZERO_UUID } from '../../../base/uuid.ts';
-import { GroupHarness } from '../group-harness.test.ts';
+import { GroupHarness } from '../testing/group-harness.ts';
 
 /** Commits an offset for partition 0, transactionally if `producerId` is set. */
 function commit(harness: GroupHarness, committedOffset: number, producerId: number | null): void {

@@ -5,7 +5,7 @@ import { Random } from '../../../base/random.ts';
 import { crc32c as portableCrc } from '../portable/crc32c.ts';
 import { RecordWalker } from '../portable/record-walk.ts';
 import { AddonCompute } from './compute.ts';
-import { addonOrSkip } from './network-fixture.ts';
+import { addonOrSkip } from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 

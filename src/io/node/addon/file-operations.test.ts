@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { SubdirectoryListing } from '../../disk.ts';
 import { AddonFileOperations } from './file-operations.ts';
-import { addonOrSkip, pattern, waitUntil } from './network-fixture.ts';
+import { addonOrSkip, pattern, waitUntil } from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -182,7 +182,7 @@ test('listing does not follow symlinks to directories, and survives a callback t
       console.log(error.message, operations.list(root).length);
       fs.rmSync(root, { recursive: true });
     });
-    operations.listInside(root, (found) => {
+    operations.listSubdirectories(root, (found) => {
       const kinds = found('').map(({ name, kind }) => name + ' ' + kind).sort();
       throw new Error([...kinds, found('directory')?.length, found('link')].join());
     });`;

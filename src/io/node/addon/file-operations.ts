@@ -1,9 +1,9 @@
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
-import type { FileLock, FileOperations } from '../file-operations.ts';
+import type { FileLock, FileOperations } from '../disk/file-operations.ts';
 import { monotonicMs } from '../monotonic.ts';
-import { JobQueue } from '../job-queue.ts';
+import { JobQueue } from '../disk/job-queue.ts';
 import type { FilesBinding, NativeHandle } from './binding.ts';
-import { parseSubdirectoryListing, parseDirectoryListing } from './directory-text.ts';
+import { parseSubdirectoryListing, parseDirectoryListing } from './directory-listing.ts';
 import { errorName, systemError } from './system-error.ts';
 
 /** Values of `enum file_mode`. */

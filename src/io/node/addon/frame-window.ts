@@ -1,6 +1,6 @@
 import type { ConnectionId, FrameTable } from '../../network.ts';
 import type { Connection } from './connection.ts';
-import type { FrameCopyPool } from './frame-copies.ts';
+import type { FrameCopyPool } from './frame-copy-pool.ts';
 import { FRAME_FIELDS, type SharedMemory } from './layout.ts';
 
 /**

@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { addonOrSkip } from './network-fixture.ts';
+import { addonOrSkip } from '../../testing/network-fixture.ts';
 
 const { skip } = addonOrSkip();
 

@@ -7,11 +7,18 @@ import { test } from 'node:test';
 import { Random } from '../../../base/random.ts';
 import type { ConnectionId, FrameTable, SendPart } from '../../network.ts';
 import { NodeClock } from '../clock.ts';
-import { NodeDisk } from '../node-disk.ts';
-import type { NodeFile } from '../node-file.ts';
+import { NodeDisk } from '../disk/node-disk.ts';
+import type { NodeFile } from '../disk/node-file.ts';
 import { AddonFileOperations } from './file-operations.ts';
 import type { AddonNetwork } from './network.ts';
-import { addonOrSkip, framed, startServer, pattern, type Recorder, waitUntil } from './network-fixture.ts';
+import {
+  addonOrSkip,
+  framed,
+  startServer,
+  pattern,
+  type Recorder,
+  waitUntil,
+} from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 

@@ -18,7 +18,7 @@ import {
   pattern,
   Recorder,
   waitUntil,
-} from './network-fixture.ts';
+} from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -243,7 +243,7 @@ test('a paused listener leaves connections in the backlog and accepts them when 
 test('accepting pauses without spinning when descriptors run out, and resumes when some are freed', {
   skip,
 }, async (t) => {
-  const script = join(import.meta.dirname, 'network-lifecycle.descriptors.ts');
+  const script = join(import.meta.dirname, '../../testing/network-lifecycle.descriptors.ts');
   const server = spawn('sh', ['-c', `ulimit -n 64 && exec "$0" "$1"`, process.execPath, script], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
@@ -291,7 +291,7 @@ test('a network can be shut down from a callback with I/O in flight', { skip }, 
 });
 
 test('a worker thread can exit with an open network without crashing the process', { skip }, async () => {
-  const script = join(import.meta.dirname, 'network-lifecycle.worker.ts');
+  const script = join(import.meta.dirname, '../../testing/network-lifecycle.worker.ts');
   for (const exitMode of ['terminate', 'exit']) {
     const worker = new Worker(script, { workerData: exitMode });
     const [port] = (await once(worker, 'message')) as [number];

@@ -14,7 +14,7 @@ import {
   pattern,
   Recorder,
   waitUntil,
-} from './network-fixture.ts';
+} from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -382,7 +382,7 @@ test('a large frame sent in many chunks takes few reads and does not delay the s
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const trace = runUnderStrace('network-pieces.strace.ts', '-e', 'trace=recvfrom,readv');
+  const trace = runUnderStrace('network-chunks.strace.ts', '-e', 'trace=recvfrom,readv');
   const calls = trace.split('\n').filter((line) => /(recvfrom|readv)\(.*= [1-9]/.test(line)).length;
   assert.ok(calls > 0 && calls <= 24, `${calls} reads returned data`);
 });

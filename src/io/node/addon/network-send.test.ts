@@ -16,7 +16,7 @@ import {
   startServer,
   pattern,
   waitUntil,
-} from './network-fixture.ts';
+} from '../../testing/network-fixture.ts';
 
 const { binding, skip } = addonOrSkip();
 
@@ -362,7 +362,7 @@ test('while other clients are active, a large range is sent in small chunks inte
   skip,
 }, (t) => {
   if (!hasStrace(t)) return;
-  const trace = runUnderStrace('network-others.strace.ts', '-e', 'trace=sendfile,sendto');
+  const trace = runUnderStrace('network-fairness.strace.ts', '-e', 'trace=sendfile,sendto');
   const calls = trace.split('\n');
   // Extracts `bytes` from `sendfile(to, from, [position] => [position], bytes) = sent`.
   const chunks = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);

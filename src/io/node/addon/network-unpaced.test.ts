@@ -12,7 +12,7 @@ import {
   limits,
   pattern,
   Recorder,
-} from './network-fixture.ts';
+} from '../../testing/network-fixture.ts';
 
 const { skip } = addonOrSkip();
 const RESPONSE_BYTES = 1 << 20;

@@ -14,12 +14,12 @@ import type { TlsClient, TlsServer } from '../../tls.ts';
 import { resolveHost } from '../host-address.ts';
 import { ADDRESS_ATTEMPT_MS, HostResolver } from '../host-resolver.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
-import { BudgetTable } from './budgets.ts';
+import { BudgetTable } from './budget-table.ts';
 import { releaseParts } from '../../send-queue.ts';
 import { Connection } from './connection.ts';
-import { FrameCopyPool } from './frame-copies.ts';
+import { FrameCopyPool } from './frame-copy-pool.ts';
 import { FrameWindow } from './frame-window.ts';
-import { DeferredQueue } from './later.ts';
+import { DeferredQueue } from './deferred-queue.ts';
 import {
   CLOSE_REASONS,
   CloseMode,

@@ -3,9 +3,9 @@ import type { SendPart } from '../../network.ts';
 import { isBytes, SendQueue, releaseParts } from '../../send-queue.ts';
 import type { NativeHandle, NetworkBinding } from './binding.ts';
 import { type Connection, isSendable } from './connection.ts';
-import type { DeferredQueue } from './later.ts';
+import type { DeferredQueue } from './deferred-queue.ts';
 import { CloseMode, EVENT_FIELDS, Operation, type SharedMemory } from './layout.ts';
-import { OperationBatch } from './operations.ts';
+import { OperationBatch } from './operation-batch.ts';
 
 /**
  * A connection that batches more than this is flushed immediately, so that `send` can report backpressure.

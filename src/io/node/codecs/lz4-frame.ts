@@ -2,7 +2,7 @@ import type * as lz4 from 'lz4-napi';
 import { ComputeError } from '../../compute.ts';
 import { loadPackage } from './load-package.ts';
 import { compressBlockHigh } from './lz4-high.ts';
-import { ChunkedOutput } from './pieces.ts';
+import { ChunkedOutput } from './chunked-output.ts';
 import { concatChunks, STEP_BYTES, type CodecSteps } from './steps.ts';
 import { xxhash32 } from './xxhash32.ts';
 

@@ -1,7 +1,7 @@
 import type * as snappy from 'snappy';
 import { ComputeError, type ComputeCallback } from '../../compute.ts';
 import { loadPackage } from './load-package.ts';
-import { ChunkedOutput } from './pieces.ts';
+import { ChunkedOutput } from './chunked-output.ts';
 import { asComputeError, concatChunks, STEP_BYTES, type CodecSteps, tooLarge } from './steps.ts';
 
 // The snappy-java ("xerial") stream format used by Kafka clients. Some send a single raw block instead.

@@ -2,7 +2,7 @@ import type * as zlibModule from 'node:zlib';
 import { finishSteps, type Steps } from '../../../base/steps.ts';
 import { type ComputeCallback, ComputeError } from '../../compute.ts';
 import { findDeflateData, GZIP_TRAILER_BYTES } from './gzip-members.ts';
-import { ChunkedOutput } from './pieces.ts';
+import { ChunkedOutput } from './chunked-output.ts';
 import { asComputeError, type CodecSteps, runIncrementally, tooLarge } from './steps.ts';
 
 /**

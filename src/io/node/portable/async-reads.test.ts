@@ -4,14 +4,14 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { isReleased } from '../../../../test/conformance/network.ts';
-import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
+import { isReleased } from '../../../../test/conformance/support/network-helpers.ts';
+import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import type { DiskFile } from '../../disk.ts';
 import type { ConnectionId, Network, SendPart } from '../../network.ts';
 import { READ_AHEAD_BYTES } from '../../read-ahead.ts';
-import { framed, limits, pattern, Recorder, waitUntil } from '../addon/network-fixture.ts';
+import { framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
-import { NodeDisk } from '../node-disk.ts';
+import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableFileOperations } from './file-operations.ts';
 import { PortableNetwork } from './network.ts';
 

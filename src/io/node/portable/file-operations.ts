@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
-import { type FileLock, type FileOperations, PRIORITY_LANE } from '../file-operations.ts';
-import { type JobCallback, JobQueue, type StartJob } from '../job-queue.ts';
+import { type FileLock, type FileOperations, PRIORITY_LANE } from '../disk/file-operations.ts';
+import { type JobCallback, JobQueue, type StartJob } from '../disk/job-queue.ts';
 import { systemCode } from '../system-code.ts';
 import { lockWithSqlite } from './sqlite-lock.ts';
 

@@ -1,7 +1,7 @@
 import type net from 'node:net';
 import type { Clock } from '../../clock.ts';
 import { FrameBatch } from '../../frame-batch.ts';
-import { FramePool } from '../../frame-memory.ts';
+import { FramePool } from '../../frame-pool.ts';
 import type {
   ConnectionId,
   ConnectionLimits,
@@ -19,7 +19,7 @@ import { HostResolver } from '../host-resolver.ts';
 import { TlsConnector } from '../tls/connector.ts';
 import { ChunkPool } from './chunk-pool.ts';
 import { type SharedConnectionState, PortableConnection } from './connection.ts';
-import { listenSync } from './server-handle.ts';
+import { listenSync } from './listen-sync.ts';
 import { TlsListener } from './tls-listener.ts';
 
 /** In tests, this byte overwrites recycled frames. */

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import type * as sqlite from 'node:sqlite';
-import type { FileLock } from '../file-operations.ts';
+import type { FileLock } from '../disk/file-operations.ts';
 
 /** SQLite's result code when another process holds the lock. */
 const SQLITE_BUSY = 5;

@@ -3,8 +3,8 @@ import type { Server, TLSSocket } from 'node:tls';
 import { BrokerError } from '../../../base/broker-error.ts';
 import type { TlsServer, TlsServerSettings } from '../../tls.ts';
 import { subjectOf } from './distinguished-name.ts';
-import { ReloadingContext, type LoadedContext } from './live-context.ts';
-import { describeHandshakeError } from './problems.ts';
+import { ReloadingContext, type LoadedContext } from './reloading-context.ts';
+import { describeHandshakeError } from './handshake-errors.ts';
 
 /** Limits on pending handshakes. */
 export interface HandshakeLimits {

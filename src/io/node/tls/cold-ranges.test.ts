@@ -3,11 +3,11 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
+import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
-import { addonOrSkip, framed, limits, pattern, Recorder, waitUntil } from '../addon/network-fixture.ts';
+import { addonOrSkip, framed, limits, pattern, Recorder, waitUntil } from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
-import { NodeDisk } from '../node-disk.ts';
+import { NodeDisk } from '../disk/node-disk.ts';
 import { PortableNetwork } from '../portable/network.ts';
 
 const { binding, skip } = addonOrSkip();

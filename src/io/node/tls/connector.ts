@@ -1,8 +1,8 @@
 import type net from 'node:net';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { TlsClient, TlsClientSettings } from '../../tls.ts';
-import { ReloadingContext } from './live-context.ts';
-import { describeHandshakeError } from './problems.ts';
+import { ReloadingContext } from './reloading-context.ts';
+import { describeHandshakeError } from './handshake-errors.ts';
 import type { TrustAnchors } from './trust-anchors.ts';
 
 /** Opens outgoing TLS connections using the current keys and settings. */

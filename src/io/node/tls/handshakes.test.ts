@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import net from 'node:net';
 import { type TestContext, test } from 'node:test';
 import tls from 'node:tls';
-import { limits, Recorder } from '../../../../test/conformance/network.ts';
-import { revocationList } from '../../../../test/harness/revocation.ts';
+import { limits, Recorder } from '../../../../test/conformance/support/network-helpers.ts';
+import { revocationList } from '../../../../test/harness/security/revocation.ts';
 import {
   testCa,
   certificateFor,
@@ -12,12 +12,12 @@ import {
   tlsClient,
   tlsServer,
   trustStore,
-} from '../../../../test/harness/tls.ts';
+} from '../../../../test/harness/security/tls.ts';
 import { eventually } from '../../../../test/harness/wait.ts';
 import type { TlsClientSettings, TlsServerSettings } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
 import { TlsAcceptor } from './acceptor.ts';
-import { createCa, issueCertificate } from './authority.ts';
+import { createCa, issueCertificate } from './certificate-generator.ts';
 
 const HOST = '127.0.0.1';
 

@@ -1,10 +1,10 @@
 // Runs the network conformance suites over TLS, on the same network as the addon's plaintext connections.
-import { networkFlowSuite } from '../../../../test/conformance/network-flow.ts';
-import { networkFramesSuite } from '../../../../test/conformance/network-frames.ts';
-import { networkLifecycleSuite } from '../../../../test/conformance/network-life.ts';
-import { networkSendSuite } from '../../../../test/conformance/network-send.ts';
-import { nodeNetworkFactory } from '../../../../test/conformance/node-network-world.ts';
-import { overTls, tlsClient, tlsServer } from '../../../../test/harness/tls.ts';
+import { networkFlowSuite } from '../../../../test/conformance/suites/network-flow-control.ts';
+import { networkFramesSuite } from '../../../../test/conformance/suites/network-frames.ts';
+import { networkLifecycleSuite } from '../../../../test/conformance/suites/network-lifecycle.ts';
+import { networkSendSuite } from '../../../../test/conformance/suites/network-send.ts';
+import { nodeNetworkFactory } from '../../../../test/conformance/support/node-network-world.ts';
+import { overTls, tlsClient, tlsServer } from '../../../../test/harness/security/tls.ts';
 import { createPorts } from '../ports.ts';
 import { PortableFileOperations } from '../portable/file-operations.ts';
 

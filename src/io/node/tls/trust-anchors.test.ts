@@ -2,13 +2,19 @@ import assert from 'node:assert/strict';
 import { generateKeyPairSync } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import forge from 'node-forge';
-import { limits, Recorder } from '../../../../test/conformance/network.ts';
-import { revocationList } from '../../../../test/harness/revocation.ts';
-import { testCa, keyStoreOf, tlsClient, tlsServer, trustStore } from '../../../../test/harness/tls.ts';
+import { limits, Recorder } from '../../../../test/conformance/support/network-helpers.ts';
+import { revocationList } from '../../../../test/harness/security/revocation.ts';
+import {
+  testCa,
+  keyStoreOf,
+  tlsClient,
+  tlsServer,
+  trustStore,
+} from '../../../../test/harness/security/tls.ts';
 import { eventually } from '../../../../test/harness/wait.ts';
 import type { TlsClientSettings, TlsServerSettings, TlsStore } from '../../tls.ts';
 import { createPorts } from '../ports.ts';
-import type { KeyPair } from './authority.ts';
+import type { KeyPair } from './certificate-generator.ts';
 import { hasStrongKey } from './trust-anchors.ts';
 
 const HOST = '127.0.0.1';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { saslConfig } from '../../../../test/harness/sasl-config.ts';
+import { saslConfig } from '../../../../test/harness/security/sasl-config.ts';
 import { pathToFileURL } from 'node:url';
 import { temporaryDirectory } from '../../../../test/harness/temporary.ts';
 import type { BrokerConfig } from '../../../config/broker-config.ts';

@@ -1,6 +1,6 @@
 import { rejected, type ServerMechanism, type ServerStep } from '../server-mechanism.ts';
 import { parseClientMessage } from './client-message.ts';
-import type { TokenRejection, TokenValidator, ValidToken } from './token-check.ts';
+import type { TokenRejection, TokenValidator, ValidToken } from './token-validator.ts';
 
 const EMPTY_TOKEN = Buffer.alloc(0);
 

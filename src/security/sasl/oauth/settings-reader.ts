@@ -1,5 +1,5 @@
-import type { BrokerConfigName, BrokerConfigValue } from '../../../config/broker-configs.ts';
-import { brokerConfigs } from '../../../config/broker-configs.ts';
+import type { BrokerConfigName, BrokerConfigValue } from '../../../config/tables/broker.ts';
+import { brokerConfigs } from '../../../config/tables/broker.ts';
 import { type ConfigDefinition, defaultOf, parseConfigValue } from '../../../config/definition.ts';
 import { configError } from '../../../config/settings.ts';
 import type { TlsClient } from '../../../io/tls.ts';

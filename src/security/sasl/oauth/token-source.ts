@@ -4,10 +4,10 @@
 import { configError } from '../../../config/settings.ts';
 import { readResource, type ResourceRequest, type Resources } from '../../../io/resources.ts';
 import type { SecurityPorts } from '../../../io/secrets.ts';
-import { AccessTokenCache } from './access-token.ts';
+import { AccessTokenCache } from './access-token-cache.ts';
 import { clientAssertionGrant } from './client-assertion.ts';
 import { providerRequest, type SettingsReader } from './settings-reader.ts';
-import { ownField, type JsonFields, parseJwt } from './token-parts.ts';
+import { ownField, type JsonFields, parseJwt } from './jwt.ts';
 
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url';
 const RETRIEVER = 'sasl.oauthbearer.jwt.retriever.class';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { parseJaasEntry } from '../../../config/jaas.ts';
+import { parseJaasEntry } from '../../../config/sources/jaas-parser.ts';
 import { nodeSecurityPorts } from '../../../io/node/security-ports.ts';
-import { createSaslClientFactory } from '../jaas-login.ts';
+import { createSaslClientFactory } from '../client-factory.ts';
 import type { ServerStep } from '../server-mechanism.ts';
 import { ClientSettings } from './settings-reader.ts';
 import { OAuthServer } from './oauth-server.ts';
-import { createUnsecuredValidator } from './unsecured-check.ts';
+import { createUnsecuredValidator } from './unsecured-validator.ts';
 
 const NOW_S = 1_700_000_000;
 const ports = { ...nodeSecurityPorts, clock: { wallMs: () => NOW_S * 1000 } };

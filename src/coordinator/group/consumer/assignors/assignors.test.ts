@@ -5,7 +5,7 @@ import { rounds } from '../../../../../test/harness/rounds.ts';
 import { finishSteps } from '../../../../base/steps.ts';
 import { NO_PARTITIONS, type Partitions } from '../partitions.ts';
 import type { Assignor, GroupSpec, MemberSpec } from './assignor.ts';
-import { WorkBudget } from './pace.ts';
+import { WorkBudget } from './work-budget.ts';
 import * as range from './range.ts';
 import * as uniform from './uniform.ts';
 

@@ -2,7 +2,7 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../partitions.ts';
 import type { GroupSpec, MemberSpec } from './assignor.ts';
-import type { WorkBudget } from './pace.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /** Assignment progress for one topic. */
 interface Range {

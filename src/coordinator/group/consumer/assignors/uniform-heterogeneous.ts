@@ -4,7 +4,7 @@ import type { Uuid } from '../../../../base/uuid.ts';
 import { type Partitions, partitionCountOf } from '../partitions.ts';
 import type { GroupSpec } from './assignor.ts';
 import { Balancer } from './balancer.ts';
-import type { WorkBudget } from './pace.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /** Maximum number of balancing passes over all topics. */
 const MAX_ROUNDS = 16;

@@ -3,7 +3,7 @@ import type { Steps } from '../../../../base/steps.ts';
 import type { Uuid } from '../../../../base/uuid.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupSpec, MemberSpec } from './assignor.ts';
-import type { WorkBudget } from './pace.ts';
+import type { WorkBudget } from './work-budget.ts';
 
 /** Partitions without an owner, in the order in which they are assigned. */
 interface UnassignedPartitions {

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { MetadataDelta } from '../../../src/metadata/metadata-delta.ts';
+import { MetadataImage } from '../../../src/metadata/metadata-image.ts';
+import { type MetadataRecord, metadataRecord } from '../../../src/metadata/metadata-record.ts';
+import type { MetadataChange } from '../../cluster/cluster-events.ts';
+import type { SimulationEvent } from '../../core/events.ts';
+import { type Checker, Violation } from '../checker.ts';
+import { MetadataVisibilityChecker } from './metadata-visibility.ts';
+import { FencedLeaderChecker } from './fenced-leader.ts';
+import { ImageConsistencyChecker } from './image-consistency.ts';
+import { MetadataFreshnessChecker } from './metadata-freshness.ts';
+import { MetadataDurabilityChecker } from './metadata-durability.ts';
+import { SingleControllerChecker } from './single-controller.ts';
+
+const TOPIC_ID = 'JEXY6aqzQY-32P5TStzaFg';
+const TOPIC = metadataRecord('TopicRecord', { name: 'a', topicId: TOPIC_ID });
+const CREATED: MetadataChange = { type: 'create', topicId: TOPIC_ID, name: 'a', partitions: 0 };
+const DELETED: MetadataChange = { type: 'delete', topicId: TOPIC_ID };
+
+function imageOf(offset: number, ...records: MetadataRecord[]): MetadataImage {
+  const delta = new MetadataDelta(MetadataImage.EMPTY);
+  for (const record of records) delta.replay(record);
+  return delta.apply({ offset, epoch: 1, timestampMs: 0 });
+}
+
+const brokerRecord = (brokerId: number, fenced: boolean): MetadataRecord =>
+  metadataRecord('RegisterBrokerRecord', {
+    brokerId,
+    isMigratingZkBroker: false,
+    incarnationId: TOPIC_ID,
+    brokerEpoch: 0,
+    endPoints: [],
+    features: [],
+    rack: null,
+    fenced,
+    inControlledShutdown: false,
+    logDirs: [],
+  });
+const partitionLedBy = (leader: number): MetadataRecord =>
+  metadataRecord('PartitionRecord', {
+    partitionId: 0,
+    topicId: TOPIC_ID,
+    replicas: [leader],
+    isr: [leader],
+    removingReplicas: [],
+    addingReplicas: [],
+    leader,
+    leaderRecoveryState: 0,
+    leaderEpoch: 0,
+    partitionEpoch: 0,
+    directories: [],
+    eligibleLeaderReplicas: null,
+    lastKnownElr: null,
+  });
+
+const published = (node: string, image: MetadataImage, atMs = 0): SimulationEvent => ({
+  kind: 'image',
+  node,
+  image,
+  atMs,
+});
+const nodeStarted = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starts', node, atMs });
+const requested = (change: MetadataChange): SimulationEvent => ({
+  kind: 'change-asked',
+  change,
+  broker: 'n1',
+});
+const acknowledged = (change: MetadataChange): SimulationEvent => ({
+  kind: 'change-acknowledged',
+  change,
+  broker: 'n1',
+});
+const activated = (node: string, epoch: number): SimulationEvent => ({
+  kind: 'controller-leads',
+  node,
+  epoch,
+});
+
+function assertHolds(checker: Checker, ...events: SimulationEvent[]): void {
+  for (const event of events) checker.on(event);
+}
+
+function assertViolated(checker: Checker, ...events: SimulationEvent[]): void {
+  const last = events.pop();
+  assertHolds(checker, ...events);
+  assert.throws(
+    () => last !== undefined && checker.on(last),
+    (error: Error) => error instanceof Violation && error.invariant === checker.invariant,
+  );
+}
+
+suite('cluster checkers', () => {
+  test('detect an acknowledged topic that is missing, and a deleted topic that reappears', () => {
+    const created = [published('n1', imageOf(1, TOPIC)), acknowledged(CREATED)];
+    assertHolds(
+      new MetadataDurabilityChecker(),
+      ...created,
+      published('n2', imageOf(0)),
+      published('n2', imageOf(2, TOPIC)),
+    );
+    assertViolated(new MetadataDurabilityChecker(), published('n1', imageOf(1)), acknowledged(CREATED));
+    assertViolated(new MetadataDurabilityChecker(), ...created, published('n2', imageOf(2)));
+    const deleted = [...created, requested(DELETED), published('n2', imageOf(2)), acknowledged(DELETED)];
+    assertHolds(new MetadataDurabilityChecker(), ...deleted, published('n2', imageOf(3)));
+    assertViolated(new MetadataDurabilityChecker(), ...deleted, published('n2', imageOf(3, TOPIC)));
+  });
+
+  test('detect a broker that acknowledges a change before applying it, once the cluster has healed', () => {
+    const events = [published('n2', imageOf(1, TOPIC)), published('n1', imageOf(0))];
+    assertHolds(new MetadataVisibilityChecker(), ...events, acknowledged(CREATED));
+    assertViolated(new MetadataVisibilityChecker(), ...events, { kind: 'healed' }, acknowledged(CREATED));
+    assertHolds(
+      new MetadataVisibilityChecker(),
+      ...events,
+      { kind: 'healed' },
+      published('n1', imageOf(1, TOPIC)),
+      acknowledged(CREATED),
+    );
+  });
+
+  test('detect a fenced partition leader, unless it is the only broker', () => {
+    const partitionRecords = [TOPIC, partitionLedBy(1)];
+    assertHolds(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, false), brokerRecord(2, true), ...partitionRecords)),
+    );
+    assertViolated(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, true), brokerRecord(2, false), ...partitionRecords)),
+    );
+    assertHolds(
+      new FencedLeaderChecker(),
+      published('n1', imageOf(1, brokerRecord(1, true), ...partitionRecords)),
+    );
+  });
+
+  test('detect different images at the same offset', () => {
+    assertHolds(
+      new ImageConsistencyChecker(),
+      published('n1', imageOf(1, TOPIC)),
+      published('n2', imageOf(1, TOPIC)),
+    );
+    assertViolated(
+      new ImageConsistencyChecker(),
+      published('n1', imageOf(1, TOPIC)),
+      published('n2', imageOf(1)),
+    );
+  });
+
+  test('detect a second active controller in an epoch', () => {
+    assertHolds(new SingleControllerChecker(), activated('n1', 1), activated('n2', 2));
+    assertViolated(new SingleControllerChecker(), activated('n1', 1), activated('n2', 1));
+  });
+
+  test('detect a node that reverts to older metadata or starts with stale metadata', () => {
+    const history = [nodeStarted('n1'), published('n1', imageOf(5), 100), nodeStarted('n2', 5_000)];
+    assertHolds(new MetadataFreshnessChecker(1_000), ...history, published('n2', imageOf(5)));
+    assertViolated(new MetadataFreshnessChecker(1_000), ...history, published('n2', imageOf(4)));
+    assertHolds(new MetadataFreshnessChecker(10_000), ...history, published('n2', imageOf(4)));
+    assertViolated(new MetadataFreshnessChecker(10_000), ...history, published('n1', imageOf(4)));
+  });
+});

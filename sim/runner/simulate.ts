@@ -1,0 +1,274 @@
+import { Random } from '../../src/base/random.ts';
+import { BrokerRun, type CrashPoint } from '../broker/broker-run.ts';
+import { CompactionRun } from '../broker/compaction-run.ts';
+import { clusterCheckers } from '../checkers/cluster/cluster-checkers.ts';
+import { ClusterRun } from '../cluster/cluster-run.ts';
+import {
+  type ClusterScenarioName,
+  DEFAULT_NODE_COUNT,
+  drawClusterScenario,
+  isClusterScenario,
+} from '../cluster/cluster-scenario.ts';
+import { withNodeFaults } from '../cluster/node-fault-plan.ts';
+import { SpuriousFencingChecker } from '../checkers/availability/spurious-fencing.ts';
+import { replicationCheckers } from '../checkers/replication/replication-checkers.ts';
+import { transactionCheckers } from '../checkers/transactions/transaction-checkers.ts';
+import { WriteAvailabilityChecker } from '../checkers/availability/write-availability.ts';
+import { FollowerRun } from '../broker/follower-run.ts';
+import { GroupRun } from '../groups/group-run.ts';
+import { drawGroupScenario, type GroupScenarioName, isGroupScenario } from '../groups/group-scenario.ts';
+import { guaranteesDurability, durableTopicsOf, topicOf } from '../replication/replication-scenario.ts';
+import { withVariants } from '../replication/cluster-variants.ts';
+import {
+  drawReplicatedScenario,
+  isReplicatedScenario,
+  LONG_SCENARIOS,
+  type ReplicatedScenarioName,
+} from '../replication/scenario-catalog.ts';
+import { ReplicationRun } from '../replication/replication-run.ts';
+import {
+  drawScenario,
+  OPT_IN_SCENARIOS,
+  CRASH_POINT_OVERRIDES,
+  type Scenario,
+  SCENARIOS,
+  type ScenarioName,
+} from '../broker/scenario.ts';
+import { TransactionRun } from '../transactions/transaction-run.ts';
+import { drawTransactionScenario, TRANSACTION_SCENARIO } from '../transactions/transaction-scenario.ts';
+import { PRODUCERS_PER_INCARNATION } from '../broker/simulated-topic.ts';
+import { World } from '../core/world.ts';
+
+export type AnyScenarioName =
+  | ScenarioName
+  | GroupScenarioName
+  | ClusterScenarioName
+  | ReplicatedScenarioName
+  | typeof TRANSACTION_SCENARIO;
+
+export interface SimulationOptions {
+  /** Fully determines the run; 0 to 2^32-1. */
+  readonly seed: number;
+  /** If omitted, the seed selects a scenario. */
+  readonly scenario?: AnyScenarioName | undefined;
+  /** Cluster size; 5 by default. */
+  readonly nodes?: number | undefined;
+  /**
+   * Number of events with fault injection, excluding healing and the audit. The default depends on the
+   * scenario.
+   */
+  readonly events?: number | undefined;
+  /**
+   * Whether to check the broker's internal invariants, caught assertions and error log; true by default. If
+   * false, only externally observable violations are detected.
+   */
+  readonly checkInternals?: boolean | undefined;
+  /**
+   * Crashes the machine at this disk operation and injects no other faults. Runs of the same seed are
+   * identical up to their crash points. Null disables the crash as well. If omitted, the scenario's own
+   * faults apply.
+   */
+  readonly crashAt?: CrashPoint | null | undefined;
+  /** Receives each trace line as it is produced. */
+  readonly print?: ((line: string) => void) | undefined;
+}
+
+export interface SimulationResult {
+  readonly seed: number;
+  readonly scenario: AnyScenarioName;
+  /** Null if every invariant held. */
+  readonly failure: Error | null;
+  /** Hash of the entire trace, which is identical for two runs of the same seed. */
+  readonly hash: string;
+  readonly events: number;
+  readonly virtualMs: number;
+  readonly acknowledged: number;
+  readonly observed: number;
+  /** The operations that modified the disk, in order; empty if the scenario does not track them. */
+  readonly operations: readonly string[];
+  /** The end of the trace, oldest line first. */
+  readonly lastLines: readonly string[];
+}
+
+const DEFAULT_EVENTS = 2_000;
+const DEFAULT_CLUSTER_EVENTS = 12_000;
+const DEFAULT_REPLICATION_EVENTS = 8_000;
+const DEFAULT_LONG_EVENTS = 25_000;
+const REPORTED_TRACE_LINES = 60;
+
+/** Runs one seed to completion. Failures of the simulated system are returned in `failure`, never thrown. */
+export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
+  const random = new Random(options.seed);
+  const drawn = random.pick(SCENARIOS.filter((candidate) => !OPT_IN_SCENARIOS.includes(candidate)));
+  const name = options.scenario ?? drawn;
+  if (isGroupScenario(name)) return simulateGroups(options, name, random);
+  if (isClusterScenario(name)) return simulateCluster(options, name, random);
+  if (isReplicatedScenario(name)) return simulateReplication(options, name, random);
+  if (name === TRANSACTION_SCENARIO) return simulateTransactions(options, random);
+  const scenario = scenarioOf(options, name, random.fork());
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: (producer) => scenario.producers[producer % PRODUCERS_PER_INCARNATION]?.idempotent ?? false,
+    hasRetention: (partition) => hasRetention(scenario, partition),
+    checkInternals: options.checkInternals ?? true,
+  });
+  const events = options.events ?? DEFAULT_EVENTS;
+  let operations: readonly string[] = [];
+  await world.run(async () => {
+    if (name === 'follower') await new FollowerRun(world).run(events);
+    else if (name === 'compaction') {
+      const run = new CompactionRun(world);
+      operations = run.operations;
+      await run.run(events);
+    } else {
+      const run = new BrokerRun(world, scenario, options.crashAt);
+      operations = run.operations;
+      await run.run(events);
+    }
+  });
+  return {
+    ...commonResult(world, options.seed, name),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('observed') ?? 0,
+    operations,
+  };
+}
+
+function commonResult(world: World, seed: number, scenario: SimulationResult['scenario']) {
+  return {
+    seed,
+    scenario,
+    failure: world.failure,
+    hash: world.trace.hash,
+    events: world.clock.eventsRun,
+    virtualMs: world.clock.monotonicMs(),
+    lastLines: world.trace.last(REPORTED_TRACE_LINES),
+  };
+}
+
+/** In the result, `observed` counts offset fetches and `acknowledged` counts all other accepted requests. */
+async function simulateGroups(
+  options: SimulationOptions,
+  name: GroupScenarioName,
+  random: Random,
+): Promise<SimulationResult> {
+  const scenario = drawGroupScenario(name, random.fork());
+  let acknowledged = 0;
+  let observed = 0;
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => false,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    groups: {
+      retentionMs: scenario.retentionMs,
+      onAccepted: (api) => {
+        if (api === 'fetch') observed++;
+        else acknowledged++;
+      },
+    },
+  });
+  await world.run(() => new GroupRun(world, scenario).run(options.events ?? DEFAULT_EVENTS));
+  return { ...commonResult(world, options.seed, scenario.name), acknowledged, observed, operations: [] };
+}
+
+/** In the result, `acknowledged` counts metadata changes and `observed` counts images. */
+async function simulateCluster(
+  options: SimulationOptions,
+  name: ClusterScenarioName,
+  random: Random,
+): Promise<SimulationResult> {
+  const scenario = drawClusterScenario(name, options.nodes ?? DEFAULT_NODE_COUNT, random.fork());
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => false,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: clusterCheckers(scenario),
+  });
+  await world.run(() => new ClusterRun(world, scenario).run(options.events ?? DEFAULT_CLUSTER_EVENTS));
+  return {
+    ...commonResult(world, options.seed, scenario.name),
+    acknowledged: world.counts.get('change-acknowledged') ?? 0,
+    observed: world.counts.get('image') ?? 0,
+    operations: [],
+  };
+}
+
+async function simulateReplication(
+  options: SimulationOptions,
+  name: ReplicatedScenarioName,
+  random: Random,
+): Promise<SimulationResult> {
+  const scenario = drawReplicatedScenario(name, options, random.fork());
+  const brokers = scenario.nodes.filter(({ isBroker }) => isBroker).map(({ id }) => id);
+  const losslessTopicNames = durableTopicsOf(scenario);
+  const isIdempotent = (producer: number): boolean => scenario.writers[producer]?.idempotent ?? false;
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: [
+      ...replicationCheckers({
+        isIdempotent,
+        isLossless: (partition) => losslessTopicNames.has(topicOf(partition)),
+        areOffsetsLossless: guaranteesDurability(scenario, { hasUncleanElections: false }),
+        hasElr: scenario.hasElr,
+      }),
+      ...(scenario.episodes !== undefined
+        ? [new SpuriousFencingChecker(brokers), new WriteAvailabilityChecker()]
+        : []),
+    ],
+  });
+  await world.run(async () => {
+    const events = LONG_SCENARIOS.some((long) => long === name)
+      ? DEFAULT_LONG_EVENTS
+      : DEFAULT_REPLICATION_EVENTS;
+    await new ReplicationRun(world, scenario).run(options.events ?? events);
+  });
+  return {
+    ...commonResult(world, options.seed, name),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('observed') ?? 0,
+    operations: [],
+  };
+}
+
+/** In the result, `acknowledged` counts the records of committed transactions. */
+async function simulateTransactions(options: SimulationOptions, random: Random): Promise<SimulationResult> {
+  const drawn = withNodeFaults(drawTransactionScenario(options.nodes, random.fork()), options.seed);
+  const scenario = withVariants(drawn, options.seed);
+  const world = new World(random, {
+    print: options.print ?? null,
+    isIdempotent: () => true,
+    hasRetention: () => false,
+    checkInternals: options.checkInternals ?? true,
+    checkers: transactionCheckers(),
+  });
+  await world.run(() =>
+    new TransactionRun(world, scenario).run(options.events ?? DEFAULT_REPLICATION_EVENTS),
+  );
+  return {
+    ...commonResult(world, options.seed, TRANSACTION_SCENARIO),
+    acknowledged: world.counts.get('acknowledged') ?? 0,
+    observed: world.counts.get('observed') ?? 0,
+    operations: [],
+  };
+}
+
+function scenarioOf(options: SimulationOptions, name: ScenarioName, random: Random): Scenario {
+  const scenario = drawScenario(name, random);
+  if (options.crashAt === undefined) return scenario;
+  return { ...scenario, faults: { ...scenario.faults, ...CRASH_POINT_OVERRIDES } };
+}
+
+/**
+ * Whether time or size retention applies to a partition. Events name partitions `topic-partition`, or
+ * `topic#incarnation-partition` for a recreated topic.
+ */
+function hasRetention({ topics }: Scenario, partition: string): boolean {
+  const name = partition.replace(/(#\d+)?-\d+$/, '');
+  const plan = topics.find((topic) => topic.name === name);
+  return plan !== undefined && (plan.retentionBytes >= 0 || plan.retentionMs >= 0);
+}

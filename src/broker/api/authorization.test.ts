@@ -1,0 +1,191 @@
+// Sends every supported request from clients with full, describe-only and no permissions.
+// test/interop/security/acl-table.test.ts compares the responses with Apache Kafka's.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { isEvent } from '../../../test/harness/logged-events.ts';
+import { STANDARD_AUTHORIZER } from '../../config/authorizer-config.ts';
+import { ApiKey, apiByKey } from '../../protocol/api-keys.ts';
+import { TestClient } from '../../../test/broker/helpers/test-client.ts';
+import { virtualWorld } from '../../../test/broker/helpers/worlds.ts';
+import {
+  ACL_CASES,
+  type AclRequest,
+  createAclsRequest,
+  type ResourceNames,
+  normalizeResponse,
+  PRE_AUTH_APIS,
+} from '../../../test/interop/security/acl-cases.ts';
+
+const SETTINGS = {
+  'authorizer.class.name': STANDARD_AUTHORIZER,
+  'allow.everyone.if.no.acl.found': 'true',
+  'auto.create.topics.enable': 'false',
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+};
+const MISSING: ResourceNames = {
+  topic: 'missing',
+  topicId: 'AAAAAAAAAAAAAAAAAAA7AA',
+  group: 'nobody',
+  transaction: 'nothing',
+};
+/** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
+const BY_ID = /by id$/;
+/** Cases that need no permission, filter their results, or do not fail with a plain authorization error. */
+const NO_AUTHORIZATION_ERROR: ReadonlySet<string> = new Set([
+  'DescribeCluster',
+  'ListGroups',
+  'ListTransactions',
+  'Metadata of the cluster',
+  'CreateAcls',
+  'AlterClientQuotas',
+  'AlterUserScramCredentials',
+  'CreateDelegationToken',
+  'RenewDelegationToken',
+  'ExpireDelegationToken',
+  'DescribeDelegationToken',
+]);
+
+/** Starts a broker with one topic and three clients whose permissions are set by host-based ACLs. */
+async function setUp() {
+  const world = virtualWorld();
+  const broker = await world.start(SETTINGS);
+  const port = portOf(broker);
+  const connectFrom = async (host: string): Promise<TestClient> => {
+    const client = new TestClient(world.internet.host(host), { host: 'broker', port });
+    await world.wait(client.open());
+    return client;
+  };
+  const send = async (client: TestClient, [apiKey, version, body]: AclRequest): Promise<object> => {
+    const api = apiByKey(apiKey);
+    assert.ok(api !== null);
+    return await world.wait(client.call(api, version, body));
+  };
+  const [allowed, viewer, unauthorized] = [
+    await connectFrom('office'),
+    await connectFrom('viewer'),
+    await connectFrom('street'),
+  ];
+  const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const created = (await send(allowed, [
+    ApiKey.CREATE_TOPICS,
+    7,
+    { topics: [{ name: 'topic-a', ...topicDefaults }], timeoutMs: 1_000 },
+  ])) as {
+    topics: { topicId: string }[];
+  };
+  for (const keyType of [0, 1])
+    await send(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
+  // The broker sends transaction requests to itself, so its own host needs ACLs too.
+  for (const host of ['office', 'broker']) await send(allowed, createAclsRequest(host, 'viewer'));
+  const topicId = created.topics[0]?.topicId ?? '';
+  const existing: ResourceNames = {
+    topic: 'topic-a',
+    topicId,
+    group: 'group-a',
+    transaction: 'transaction-a',
+  };
+  return { world, broker, ask: send, allowed, viewer, stranger: unauthorized, there: existing };
+}
+
+test('every API denies unauthorized clients without revealing which resources exist', async () => {
+  const { world, ask: send, allowed, viewer, stranger: unauthorized, there: existing } = await setUp();
+  const { apiKeys } = (await send(allowed, [
+    ApiKey.API_VERSIONS,
+    3,
+    { clientSoftwareName: 'x', clientSoftwareVersion: '1' },
+  ])) as {
+    apiKeys: { apiKey: number }[];
+  };
+  const served = new Set(apiKeys.map(({ apiKey }) => apiKey));
+  const cases = Object.entries(ACL_CASES).filter(([, request]) => served.has(request(existing)[0]));
+  const covered = new Set([...PRE_AUTH_APIS, ...cases.map(([, request]) => request(existing)[0])]);
+  assert.deepEqual(
+    [...served].filter((apiKey) => !covered.has(apiKey)),
+    [],
+    'APIs without a test case',
+  );
+  for (const [name, request] of cases) {
+    const unauthorizedResponse = normalizeResponse(await send(unauthorized, request(existing)), existing);
+    const missingResourceResponse = normalizeResponse(await send(unauthorized, request(MISSING)), MISSING);
+    if (!NO_AUTHORIZATION_ERROR.has(name)) assert.match(unauthorizedResponse, /AUTHORIZATION_FAILED/, name);
+    if (!BY_ID.test(name)) assert.equal(unauthorizedResponse, missingResourceResponse, name);
+    const viewerResponse = normalizeResponse(await send(viewer, request(existing)), existing);
+    if (
+      /^(Describe(?!Configs|Producers|ClientQuotas)|List(?!Config)|FindCoordinator|OffsetFetch|Metadata)/.test(
+        name,
+      )
+    )
+      assert.doesNotMatch(viewerResponse, /AUTHORIZATION_FAILED/, name);
+    // The other requests need the topic.
+    if (name.startsWith('DeleteTopics')) continue;
+    const allowedResponse = normalizeResponse(await send(allowed, request(existing)), existing);
+    assert.doesNotMatch(allowedResponse, /AUTHORIZATION_FAILED/, name);
+  }
+  await world.end();
+});
+
+test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
+  const { world, ask: send, stranger: unauthorized, allowed, there: existing } = await setUp();
+  const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
+  assert.match(response, /"errorCode":29/);
+  const init: AclRequest = [
+    ApiKey.INIT_PRODUCER_ID,
+    4,
+    { transactionalId: existing.transaction, transactionTimeoutMs: 60_000 },
+  ];
+  await send(allowed, init);
+  await send(unauthorized, request('Produce in a transaction', existing));
+  const described = JSON.stringify(await send(allowed, request('DescribeTransactions', existing)));
+  assert.match(described, /"topics":\[\]/);
+  await world.end();
+});
+
+test('a restarted broker loads its ACLs before serving the first client', async () => {
+  const { world, broker, stranger: unauthorized, ask: send, there: existing } = await setUp();
+  const deniedResponse = await send(unauthorized, request('ListOffsets', existing));
+  assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
+  await world.wait(broker.close());
+  const restarted = await world.start(SETTINGS);
+  const client = new TestClient(world.internet.host('alley'), { host: 'broker', port: portOf(restarted) });
+  await world.wait(client.open());
+  assert.deepEqual(await send(client, request('ListOffsets', existing)), deniedResponse);
+  await world.end();
+});
+
+test('the audit log records topic creation and deletion authorized at the cluster level', async () => {
+  const world = virtualWorld();
+  const broker = await world.start({ ...SETTINGS, 'super.users': 'User:ANONYMOUS' });
+  const client = await world.connect(broker);
+  const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
+  const send = async ([apiKey, version, body]: AclRequest): Promise<object> => {
+    const api = apiByKey(apiKey);
+    assert.ok(api !== null);
+    return await world.wait(client.call(api, version, body));
+  };
+  await send([ApiKey.CREATE_TOPICS, 7, { topics: [{ name: 'a', ...topicDefaults }], timeoutMs: 1_000 }]);
+  await send([
+    ApiKey.DELETE_TOPICS,
+    6,
+    { topics: [{ name: 'a', topicId: 'AAAAAAAAAAAAAAAAAAAAAA' }], timeoutMs: 1_000 },
+  ]);
+  const decisions = world.lines.filter(isEvent('acl.decision'));
+  assert.deepEqual(
+    decisions.map(({ fields }) => [fields['request'], fields['result'], fields['principal']]),
+    [
+      ['CreateTopics', 'allowed', 'User:ANONYMOUS'],
+      ['DeleteTopics', 'allowed', 'User:ANONYMOUS'],
+    ],
+  );
+  await world.end();
+});
+
+function portOf({ addresses }: { readonly addresses: readonly { readonly port: number }[] }): number {
+  return addresses[0]?.port ?? 0;
+}
+
+function request(name: string, names: ResourceNames): AclRequest {
+  const buildRequest = ACL_CASES[name];
+  assert.ok(buildRequest !== undefined, name);
+  return buildRequest(names);
+}

@@ -1,0 +1,38 @@
+import { LastFetchResponses } from './last-fetch-responses.ts';
+
+/** A fetch that is waiting for records. */
+export interface DelayedFetch {
+  /** Completes the fetch with the data available so far. */
+  onDeadline(): void;
+}
+
+/** Tracks the broker's delayed fetches. */
+export class DelayedFetches {
+  /** The most recent fetch responses sent to consumers. */
+  readonly lastResponses: LastFetchResponses = new LastFetchResponses();
+  readonly #fetches = new Set<DelayedFetch>();
+  #stopped = false;
+
+  get size(): number {
+    return this.#fetches.size;
+  }
+
+  /** Whether fetches must complete immediately because the broker is shutting down. */
+  get stopped(): boolean {
+    return this.#stopped;
+  }
+
+  add(fetch: DelayedFetch): void {
+    this.#fetches.add(fetch);
+  }
+
+  delete(fetch: DelayedFetch): void {
+    this.#fetches.delete(fetch);
+  }
+
+  /** Completes all delayed fetches with the data available, and prevents new fetches from waiting. */
+  stopWaiting(): void {
+    this.#stopped = true;
+    for (const fetch of this.#fetches) fetch.onDeadline();
+  }
+}

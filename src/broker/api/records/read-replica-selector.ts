@@ -1,0 +1,28 @@
+import type { Partition } from '../../../replication/partition.ts';
+import { selectReplicaInRack } from '../../../replication/replica-selector.ts';
+import type { MetadataCache } from '../../cluster/metadata-cache.ts';
+
+/** A consumer's rack and the listener it uses to connect to brokers. */
+export interface ConsumerLocation {
+  readonly rack: string;
+  readonly listener: string;
+}
+
+/** Selects a preferred read replica in the consumer's rack (KIP-392). */
+export class ReadReplicaSelector {
+  readonly #view: MetadataCache;
+
+  constructor(view: MetadataCache) {
+    this.#view = view;
+  }
+
+  /**
+   * Returns the id of the follower to read from at `fetchOffset`, or -1 if the consumer should use the leader
+   * or this broker is not the leader.
+   */
+  select(partition: Partition, fetchOffset: number, { rack, listener }: ConsumerLocation): number {
+    if (!partition.isLeader) return -1;
+    const rackOf = (brokerId: number): string | null => this.#view.node(brokerId, listener)?.rack ?? null;
+    return selectReplicaInRack(rack, partition.localId, partition.readReplicas(fetchOffset), rackOf);
+  }
+}

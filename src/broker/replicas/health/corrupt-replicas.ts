@@ -1,0 +1,220 @@
+import type { Logger } from '../../../base/logger.ts';
+import type { Uuid } from '../../../base/uuid.ts';
+import type { CorruptionReport } from '../../../log/repair/corruption-report.ts';
+import { LOST_DIRECTORY } from '../../../metadata/cluster/directory-id.ts';
+import type { PartitionLog } from '../../../log/partition-log.ts';
+import type { MetadataImage } from '../../../metadata/metadata-image.ts';
+import { hasDirectoryAssignment } from '../../../metadata/features/metadata-version.ts';
+import {
+  directoryOf,
+  NO_LEADER,
+  type PartitionRegistration,
+} from '../../../metadata/topics/partition-registration.ts';
+import { nextCorruptionStep, isLost } from '../../../replication/corrupt-replica.ts';
+import type { RepairTask } from '../../../replication/follower-repair.ts';
+import type { Partition } from '../../../replication/partition.ts';
+import type { Counters } from '../../../server/counters.ts';
+import type { DirectoryAssignment } from '../directory-assignments.ts';
+
+export interface CorruptReplicasOptions {
+  readonly brokerId: number;
+  readonly image: () => MetadataImage;
+  /** Reports a replica's log directory to the controller. */
+  readonly assign: (assignment: DirectoryAssignment) => void;
+  readonly counters: Counters;
+  readonly logger: Logger;
+}
+
+interface CorruptionState {
+  readonly task: RepairTask;
+  /** Offset at which corruption was first detected. */
+  readonly offset: number;
+  /** Whether the corruption marker has been persisted for the next startup. */
+  isPersisted: boolean;
+  /** Whether the replica has been logged as unrepairable. */
+  isUnrepairable: boolean;
+}
+
+/** Reports corrupt replicas to the controller, drives their repair, and returns them to service. */
+export class CorruptReplicas {
+  readonly #options: CorruptReplicasOptions;
+  readonly #corrupt = new Map<Partition, CorruptionState>();
+  /** Offset ranges that no replica can repair, by partition. */
+  readonly #unrepairableRanges = new WeakMap<Partition, RepairTask['unrecoverableRanges']>();
+
+  constructor(options: CorruptReplicasOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the number of corrupt replicas and how many of them cannot currently be repaired. */
+  counts(): { readonly corrupt: number; readonly unrepairable: number } {
+    let unrepairable = 0;
+    for (const [partition, { isUnrepairable }] of this.#corrupt) {
+      if (partition.stopped) this.#corrupt.delete(partition);
+      else if (isUnrepairable) unrepairable++;
+    }
+    return { corrupt: this.#corrupt.size, unrepairable };
+  }
+
+  /** Called when a corrupt batch is detected in the log of `partition`. */
+  onCorruption(partition: Partition | null, { offset, reason }: CorruptionReport): void {
+    if (partition === null) return;
+    const { brokerId, counters, image, logger } = this.#options;
+    const { log, topic, partition: index, topicId } = partition;
+    for (const [start, end] of this.#unrepairableRanges.get(partition) ?? [])
+      if (offset >= start && offset < end) return;
+    const existing = this.#corrupt.get(partition);
+    if (existing !== undefined) existing.task.verifiedOffset = Math.min(existing.task.verifiedOffset, offset);
+    if (log === null || existing !== undefined) return;
+    counters.corruptReplicas++;
+    logger.error('Replica has a corrupt batch; check the disk', {
+      event: 'replica.corrupt',
+      topic,
+      partition: index,
+      offset,
+      what: reason,
+      path: log.path,
+    });
+    const corrupt = this.#add(partition, offset, false);
+    const current = image().topics.byId(topicId)?.partition(index);
+    if (current !== undefined && nextCorruptionStep(corrupt.task, brokerId, current) === 'report')
+      partition.withhold(offset);
+    // Persist the marker before reporting the replica as lost, so that a restarted broker knows why it was
+    // reported.
+    log.corruption.writeMarker(offset, (error) => {
+      if (error !== null)
+        logger.warn('Failed to persist the corruption marker; it will not survive a restart', {
+          event: 'replica.corruption_marker_write_failed',
+          topic,
+          error,
+        });
+      corrupt.isPersisted = true;
+      const registration = image().topics.byId(topicId)?.partition(index);
+      if (registration !== undefined) this.#advance(partition, registration);
+    });
+  }
+
+  /** Returns true from the detection of corruption until the repaired replica is back in service. */
+  has(partition: Partition): boolean {
+    return this.#corrupt.has(partition);
+  }
+
+  /** Handles a change in a replica's metadata. Returns false if the replica is not corrupt. */
+  onAssignment(partition: Partition, registration: PartitionRegistration): boolean {
+    const { log } = partition;
+    const isKnown = this.#corrupt.has(partition);
+    if (log?.corruption.hasLostRecords === true && !isKnown) {
+      this.#onMissingTail(partition, log, registration);
+      return true;
+    }
+    const isSuspect = !isKnown && isLost(directoryOf(registration, this.#options.brokerId));
+    const offset = isSuspect ? (partition.log?.corruption.markedOffset ?? null) : null;
+    if (offset !== null) this.#add(partition, offset, true).isPersisted = true;
+    if (!isKnown && offset === null) return false;
+    this.#advance(partition, registration);
+    return true;
+  }
+
+  /**
+   * Handles a log that lost its tail while the broker was down. Other replicas may still have the records.
+   */
+  #onMissingTail(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
+    const canReport = hasDirectoryAssignment(this.#options.image().features.metadataVersion);
+    if (!canReport || registration.replicas.length === 1) {
+      log.corruption.acceptLogEnd();
+      return partition.retryRoleChange();
+    }
+    const { topic, partition: index } = partition;
+    const reason = 'records are missing from the end of the log';
+    this.onCorruption(partition, { topic, partition: index, offset: log.logEndOffset, reason });
+    const corrupt = this.#corrupt.get(partition);
+    if (corrupt !== undefined) corrupt.task.mayLackRecords = true;
+  }
+
+  #add(partition: Partition, offset: number, mayLackRecords: boolean): CorruptionState {
+    const unrepairableRanges = this.#unrepairableRanges.get(partition) ?? new Map<number, number>();
+    this.#unrepairableRanges.set(partition, unrepairableRanges);
+    const task: RepairTask = {
+      verifiedOffset: offset,
+      isComplete: false,
+      mayLackRecords,
+      replacedBatches: 0,
+      unrecoverableRanges: unrepairableRanges,
+      onComplete: () => this.#onRepaired(partition),
+    };
+    const corrupt = { task, offset, isPersisted: false, isUnrepairable: false };
+    this.#corrupt.set(partition, corrupt);
+    return corrupt;
+  }
+
+  #onRepaired(partition: Partition): void {
+    const { image, logger } = this.#options;
+    const { topic, topicId, partition: index } = partition;
+    const replaced = this.#corrupt.get(partition)?.task.replacedBatches ?? 0;
+    logger.info('Repaired corrupt replica', {
+      event: 'replica.repaired',
+      topic,
+      partition: index,
+      replacedBatches: replaced,
+    });
+    const registration = image().topics.byId(topicId)?.partition(index);
+    if (registration !== undefined) this.#advance(partition, registration);
+  }
+
+  #advance(partition: Partition, registration: PartitionRegistration): void {
+    const corrupt = this.#corrupt.get(partition);
+    if (corrupt?.isPersisted !== true || partition.stopped || partition.log?.offline === true) return;
+    const { brokerId, image } = this.#options;
+    const step = nextCorruptionStep(corrupt.task, brokerId, registration);
+    const canReport = hasDirectoryAssignment(image().features.metadataVersion);
+    if (step === 'report' && canReport) {
+      corrupt.isUnrepairable = false;
+      partition.withhold(corrupt.offset);
+      this.#assign(partition, LOST_DIRECTORY);
+    } else if (step === 'report' || step === 'alone')
+      this.#serveWithoutRepair(partition, corrupt, registration);
+    else if (step === 'repair') partition.repair(corrupt.task);
+    else if (step === 'return') {
+      partition.log?.corruption.acceptLogEnd();
+      this.#assign(partition, partition.log?.directoryId);
+    } else if (step === 'done') {
+      partition.withhold(null);
+      partition.log?.corruption.acceptLogEnd();
+      partition.log?.corruption.removeMarker();
+      this.#corrupt.delete(partition);
+    }
+  }
+
+  #assign({ topicId, partition }: Partition, directoryId: Uuid | undefined): void {
+    if (directoryId !== undefined) this.#options.assign({ topicId, partition, directoryId });
+  }
+
+  /** No other replica has all records, so keep serving the intact ones. */
+  #serveWithoutRepair(
+    partition: Partition,
+    corrupt: CorruptionState,
+    registration: PartitionRegistration,
+  ): void {
+    const isDirectoryAssigned =
+      directoryOf(registration, this.#options.brokerId) === partition.log?.directoryId;
+    partition.withhold(null);
+    if (partition.log?.corruption.hasLostRecords === true) {
+      partition.log.corruption.acceptLogEnd();
+      partition.retryRoleChange();
+    }
+    // Apache Kafka's controller elects a leader based on the previous directory assignment, so the assignment
+    // must be sent twice.
+    if (registration.leader === NO_LEADER || !isDirectoryAssigned)
+      this.#assign(partition, partition.log?.directoryId);
+    if (corrupt.isUnrepairable) return;
+    corrupt.isUnrepairable = true;
+    const { topic, partition: index, log } = partition;
+    this.#options.logger.error('Cannot repair corrupt batch: no other replica is in sync', {
+      event: 'replica.unrepairable',
+      topic,
+      partition: index,
+      offset: corrupt.offset,
+      path: log?.path,
+    });
+  }
+}

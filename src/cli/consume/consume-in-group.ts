@@ -1,0 +1,90 @@
+import type { Assignment } from '../../client/consumer/consumer.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { GroupAdmin } from '../../client/admin/group-admin.ts';
+import { GroupMember } from '../../client/consumer/group-member.ts';
+import { CLIENT_ID } from '../session.ts';
+import { resolveStartOffsets, resolveOffsetRanges, type StartPosition } from './offset-ranges.ts';
+import { assignRanges, hasReachedEnd, type ConsumeContext, pollAndPrint } from './poll.ts';
+
+const COMMIT_INTERVAL_MS = 1000;
+
+/** Metadata refresh interval, which bounds how long it takes to discover a newly created topic. */
+const TOPICS_MAX_AGE_MS = 5000;
+
+export interface GroupConsumeOptions {
+  readonly groupId: string;
+  readonly topics: readonly string[];
+  /** Start position for partitions without a committed offset. Null means the earliest offset. */
+  readonly start: StartPosition | null;
+  readonly sessionTimeoutMs: number;
+}
+
+/**
+ * Consumes as a group member, resuming from the committed offsets. Offsets of printed records are committed
+ * every second, before each rebalance and on exit.
+ */
+export async function consumeInGroup(
+  context: ConsumeContext,
+  { groupId, topics, start, sessionTimeoutMs }: GroupConsumeOptions,
+): Promise<void> {
+  const { session, consumer, printer, shouldStop } = context;
+  const { ports, bootstrap, security, timeoutMs } = session;
+  const options = { bootstrap, security, clientId: CLIENT_ID, requestTimeoutMs: timeoutMs, timeoutMs };
+  const member = new GroupMember(ports, {
+    ...options,
+    groupId,
+    topics,
+    sessionTimeoutMs,
+    metadataMaxAgeMs: TOPICS_MAX_AGE_MS,
+  });
+  const groups = new GroupAdmin(ports, options);
+  try {
+    for (let done = false; !done && !shouldStop(); ) {
+      const partitions = await member.join();
+      const assignments = await resolveGroupOffsets(context, groups, { groupId, partitions, start });
+      const ranges = await resolveOffsetRanges(session, assignments, context);
+      assignRanges(context, ranges);
+      let nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
+      while (!shouldStop() && !member.mustRejoin && !done) {
+        await pollAndPrint(context);
+        done = hasReachedEnd(context, ranges);
+        if (done || ports.clock.monotonicMs() < nextCommitMs) continue;
+        await member.commit(printer.takeOffsetsToCommit());
+        nextCommitMs = ports.clock.monotonicMs() + COMMIT_INTERVAL_MS;
+      }
+      await member.commit(printer.takeOffsetsToCommit());
+      consumer.assign([]);
+    }
+    await member.leave();
+  } finally {
+    groups.close();
+    member.close();
+  }
+}
+
+interface GroupAssignment {
+  readonly groupId: string;
+  readonly partitions: readonly TopicPartition[];
+  readonly start: StartPosition | null;
+}
+
+/** Returns the committed offset for each partition, falling back to the start position. */
+async function resolveGroupOffsets(
+  { session, follow }: ConsumeContext,
+  groups: GroupAdmin,
+  { groupId, partitions, start }: GroupAssignment,
+): Promise<Assignment[]> {
+  const committed = new Map(
+    (await groups.committedOffsets(groupId)).map((offset) => [partitionKey(offset), offset]),
+  );
+  const withOffsets = partitions.flatMap((partition) => committed.get(partitionKey(partition)) ?? []);
+  const withoutOffsets = partitions.filter((partition) => !committed.has(partitionKey(partition)));
+  return [
+    ...withOffsets,
+    ...(await resolveStartOffsets(session, withoutOffsets, start ?? { kind: 'earliest' }, follow)),
+  ];
+}
+
+function partitionKey({ topic, partition }: TopicPartition): string {
+  return `${topic}-${partition}`;
+}

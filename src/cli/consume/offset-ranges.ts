@@ -1,0 +1,149 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { responseError } from '../../client/client-error.ts';
+import type { Assignment } from '../../client/consumer/consumer.ts';
+import type { TopicPartition } from '../../client/consumer-protocol.ts';
+import { IsolationLevel, OffsetSpec } from '../../client/list-offsets.ts';
+import { parseDurationMs, UsageError, parseInteger } from '../command-options.ts';
+import { parseTimestampMs } from '../groups/reset-target.ts';
+import type { Session } from '../session.ts';
+
+/** Mutually exclusive options that select the start position. */
+export interface StartPositionFlags {
+  readonly offset?: string;
+  readonly newest?: string;
+  readonly since?: string;
+}
+
+export type StartPosition =
+  | { readonly kind: 'earliest' | 'latest' }
+  | { readonly kind: 'offset'; readonly offset: number }
+  /** `count` records before the end of the partition. */
+  | { readonly kind: 'newest'; readonly count: number }
+  /** An absolute time, in milliseconds since the Unix epoch. */
+  | { readonly kind: 'time'; readonly timeMs: number }
+  /** `ms` milliseconds before the current time. */
+  | { readonly kind: 'ago'; readonly ms: number };
+
+/** Returns null if no start option is set. @throws UsageError */
+export function parseStartPosition({ offset, newest, since }: StartPositionFlags): StartPosition | null {
+  const optionCount = [offset, newest, since].filter((text) => text !== undefined).length;
+  if (optionCount > 1)
+    throw new UsageError('--offset, --newest and --since are mutually exclusive; specify only one');
+  if (newest !== undefined) return { kind: 'newest', count: parseInteger('--newest', newest) };
+  if (since !== undefined) {
+    return /^\d+(\.\d+)?(ms|s|m|h|d)$/.test(since)
+      ? { kind: 'ago', ms: parseDurationMs('--since', since) }
+      : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
+  }
+  if (offset === undefined) return null;
+  if (offset === 'earliest' || offset === 'latest') return { kind: offset };
+  if (/^\d+$/.test(offset))
+    return { kind: 'offset', offset: parseInteger('--offset', offset, 0, Number.MAX_SAFE_INTEGER) };
+  throw new UsageError(`invalid --offset "${offset}": expected earliest, latest or a non-negative integer`);
+}
+
+/** The range of offsets to consume from a partition. */
+export interface OffsetRange extends Assignment {
+  /** Exclusive end offset, or null to consume indefinitely. */
+  readonly end: number | null;
+}
+
+export interface OffsetRangeOptions {
+  /** Keep consuming past the current end offset. */
+  readonly follow: boolean;
+  readonly readCommitted: boolean;
+}
+
+/**
+ * How long to wait for a partition to get a leader, for example after cluster startup, before skipping it.
+ */
+const LEADER_WAIT_MS = 2_000;
+
+/**
+ * Resolves the start offset of each partition. A leaderless partition is reported and skipped, unless
+ * `follow` is set and the consumer can resolve the position once there is a leader.
+ * @throws ClientError
+ */
+export async function resolveStartOffsets(
+  session: Session,
+  partitions: readonly TopicPartition[],
+  start: StartPosition,
+  follow: boolean,
+): Promise<Assignment[]> {
+  const offsets = await fetchStartOffsets(session, partitions, start);
+  return partitions.flatMap((partition, i): Assignment[] => {
+    const offset = offsets[i] ?? null;
+    if (offset !== null) return [{ ...partition, offset }];
+    if (follow && (start.kind === 'earliest' || start.kind === 'latest'))
+      return [{ ...partition, offset: start.kind }];
+    return skipLeaderless(session, partition);
+  });
+}
+
+/**
+ * Adds each partition's current end offset, or no end with `follow`. Leaderless partitions are reported and
+ * skipped.
+ * @throws ClientError
+ */
+export async function resolveOffsetRanges(
+  session: Session,
+  assignments: readonly Assignment[],
+  { follow, readCommitted }: OffsetRangeOptions,
+): Promise<OffsetRange[]> {
+  if (follow) return assignments.map((assignment) => ({ ...assignment, end: null }));
+  const ends = await fetchOffsets(session, assignments, OffsetSpec.LATEST, readCommitted);
+  return assignments.flatMap((assignment, i) => {
+    const end = ends[i] ?? null;
+    return end === null ? skipLeaderless(session, assignment) : [{ ...assignment, end }];
+  });
+}
+
+function skipLeaderless(session: Session, { topic, partition }: TopicPartition): [] {
+  session.fail(responseError(`skipping partition ${topic}-${partition}`, ErrorCode.LEADER_NOT_AVAILABLE));
+  return [];
+}
+
+/** An entry is null if the partition has no leader. */
+async function fetchStartOffsets(
+  session: Session,
+  partitions: readonly TopicPartition[],
+  start: StartPosition,
+): Promise<(number | null)[]> {
+  switch (start.kind) {
+    case 'offset':
+      return partitions.map(() => start.offset);
+    case 'earliest':
+      return await fetchOffsets(session, partitions, OffsetSpec.EARLIEST);
+    case 'latest':
+      return await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+    case 'newest': {
+      const earliest = await fetchOffsets(session, partitions, OffsetSpec.EARLIEST);
+      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+      return ends.map((end, i) => (end === null ? null : Math.max(earliest[i] ?? 0, end - start.count)));
+    }
+    case 'time':
+    case 'ago': {
+      const sinceMs = start.kind === 'time' ? start.timeMs : session.ports.clock.wallMs() - start.ms;
+      const results = await fetchOffsets(session, partitions, sinceMs);
+      // If no record is at or after the timestamp, start at the end of the partition.
+      const ends = await fetchOffsets(session, partitions, OffsetSpec.LATEST);
+      return results.map((offset, i) => (offset === -1 ? (ends[i] ?? null) : offset));
+    }
+  }
+}
+
+/** An entry is null if the partition has no leader, and -1 if no record is at or after the timestamp. */
+async function fetchOffsets(
+  session: Session,
+  partitions: readonly TopicPartition[],
+  timestampMs: number,
+  readCommitted = false,
+): Promise<(number | null)[]> {
+  if (partitions.length === 0) return [];
+  const results = await session.admin.listOffsets(
+    partitions.map(({ topic, partition }) => ({ topic, partition, timestampMs })),
+    readCommitted ? IsolationLevel.READ_COMMITTED : IsolationLevel.READ_UNCOMMITTED,
+    { allowLeaderless: true, leaderWaitMs: LEADER_WAIT_MS },
+  );
+  return results.map(({ offset, error }) => (error === null ? offset : null));
+}

@@ -1,0 +1,134 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { printable } from '../../base/printable.ts';
+import { ClientError } from '../../client/client-error.ts';
+import { UsageError } from '../command-options.ts';
+import type { Session } from '../session.ts';
+import { pluralize } from '../output/table.ts';
+import { type InputError, recordTooLargeMessage } from './input.ts';
+
+/** Maximum number of failed records that are reported individually. */
+const MAX_REPORTED_FAILURES = 5;
+
+/** Counts delivery results and prints the summary. */
+export class DeliveryTracker {
+  readonly #session: Session;
+  readonly #topic: string;
+  /** The topic's maximum batch size, or null if unknown. */
+  readonly #maxBatchBytes: number | null;
+  /** Number of records acknowledged by the broker. */
+  #acknowledged = 0;
+  /** Number of records in committed transactions, or null if not transactional. */
+  #committed: number | null = null;
+  #failed = 0;
+  #invalidUtf8Lines = 0;
+  #firstInvalidUtf8Line = 0;
+
+  /** @param isTransactional if true, records are counted as written only once they are committed */
+  constructor(session: Session, topic: string, maxBatchBytes: number | null, isTransactional: boolean) {
+    if (isTransactional) this.#committed = 0;
+    this.#session = session;
+    this.#topic = topic;
+    this.#maxBatchBytes = maxBatchBytes;
+  }
+
+  /** Number of acknowledged records or, if transactional, committed records. */
+  get written(): number {
+    return this.#committed ?? this.#acknowledged;
+  }
+
+  /** Marks all records acknowledged so far as committed. */
+  onCommitted(): void {
+    this.#committed = this.#acknowledged;
+  }
+
+  /** Records the result of a send. @param lineNumber null if the entire input is one record */
+  onDelivery(error: ClientError | null, lineNumber: number | null): void {
+    if (error === null) this.#acknowledged++;
+    else if (++this.#failed <= MAX_REPORTED_FAILURES)
+      this.#session.fail(this.withLocation(error, lineNumber));
+  }
+
+  /** Records that a line was sent although it is not valid UTF-8. */
+  onInvalidUtf8(lineNumber: number | null): void {
+    if (this.#invalidUtf8Lines++ === 0) this.#firstInvalidUtf8Line = lineNumber ?? 1;
+  }
+
+  /** Prints the summary after the entire input has been read. */
+  printSummary(): void {
+    const session = this.#session;
+    this.#warnInvalidUtf8();
+    if (session.json) this.#printJsonSummary({});
+    else if (this.#failed > 0)
+      session.note(
+        `odradek: failed to write ${this.#failed} of ${pluralize(this.#failed + this.written, 'record')}`,
+      );
+    else session.note(`Wrote ${pluralize(this.written, 'record')} to ${printable(this.#topic, 249)}.`);
+  }
+
+  /** Prints the summary after a signal. @param inFlight number of records sent but not yet acknowledged */
+  interrupted(inFlight: number): void {
+    const session = this.#session;
+    this.#warnInvalidUtf8();
+    if (session.json) this.#printJsonSummary({ interrupted: true });
+    const status = this.#committed === null ? 'acknowledged' : 'committed';
+    const written = `${pluralize(this.written, 'record')} written to ${printable(this.#topic, 249)} and ${status}`;
+    const failed = this.#failed === 0 ? '' : `, ${this.#failed} failed`;
+    const pending = inFlight === 0 ? '' : `, ${inFlight} still in flight`;
+    session.note(`odradek: interrupted; ${written}${failed}${pending}`);
+  }
+
+  /** Builds the error for invalid input, including how many records were written before it. */
+  toUsageError(inputError: InputError): UsageError {
+    if (inputError.beforeWriting) return new UsageError(`${inputError.message}; nothing was written`);
+    this.#warnInvalidUtf8();
+    if (this.#session.json) this.#printJsonSummary({});
+    const recordCount = pluralize(this.written, 'record');
+    return new UsageError(
+      this.#committed === null
+        ? `${inputError.message}; ${recordCount} written before the error`
+        : `${inputError.message}; the current transaction was aborted (${recordCount} committed before the error)`,
+    );
+  }
+
+  /** Builds the error for a failed transaction, including how many records were committed before it. */
+  toTransactionError(error: Error): BrokerError {
+    this.#warnInvalidUtf8();
+    if (this.#session.json) this.#printJsonSummary({});
+    const code =
+      error instanceof ClientError || error instanceof BrokerError ? error.code : 'TRANSACTION_FAILED';
+    return new BrokerError(
+      code,
+      `${error.message}; ${pluralize(this.written, 'record')} committed before the error`,
+    );
+  }
+
+  #printJsonSummary(extra: Readonly<Record<string, boolean>>): void {
+    const counts = { topic: this.#topic, written: this.written, failed: this.#failed };
+    this.#session.out(JSON.stringify({ ...counts, ...extra }));
+  }
+
+  #warnInvalidUtf8(): void {
+    if (this.#invalidUtf8Lines === 0) return;
+    this.#session.note(
+      `odradek: ${this.#describeInvalidUtf8Lines()} not valid UTF-8 and sent without conversion; specify the encoding ` +
+        '(for example --encoding windows-1252), or use --raw to suppress this warning',
+    );
+  }
+
+  #describeInvalidUtf8Lines(): string {
+    const others = this.#invalidUtf8Lines - 1;
+    return others === 0
+      ? `line ${this.#firstInvalidUtf8Line} of the input was`
+      : `line ${this.#firstInvalidUtf8Line} of the input and ${pluralize(others, 'other line')} were`;
+  }
+
+  /** Adds the input location to an error that the broker returned for a record. */
+  withLocation(error: ClientError, lineNumber: number | null): Error {
+    if (error.code !== 'BROKER_ANSWER') return error;
+    const location = lineNumber === null ? 'the input' : `line ${lineNumber} of the input`;
+    if (error.errorCode !== ErrorCode.MESSAGE_TOO_LARGE)
+      return new BrokerError(error.code, `${location} was not written: ${error.message}`);
+    return new BrokerError(error.code, `${location} ${recordTooLargeMessage(this.#maxBatchBytes)}`);
+  }
+}

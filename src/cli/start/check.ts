@@ -1,0 +1,67 @@
+/** Implements `odradek start --check`: runs the startup validation without binding ports or writing files. */
+import { BrokerError } from '../../base/broker-error.ts';
+import { printable } from '../../base/printable.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { formatEndpoint, isWildcard } from '../../config/endpoints.ts';
+import { isLocalHost } from '../../io/process/host-info.ts';
+import { createPorts } from '../../io/node/ports.ts';
+import { exit, lineSink } from '../../io/process/process.ts';
+import { ReloadingContext } from '../../io/node/tls/reloading-context.ts';
+import type { TlsSettings, TlsEndpoint } from '../../io/tls.ts';
+import { predictStartup } from '../../node/startup-prediction.ts';
+import { EXIT_USAGE } from '../exit-codes.ts';
+import { openListenerWarnings } from './open-listeners.ts';
+
+/**
+ * Prints the configured settings, or the problems that would prevent startup, and exits.
+ * @param options `createsCertificates` is true with `--secure`, where the keystores may not exist yet
+ */
+export async function checkConfig(
+  config: BrokerConfig,
+  options: { readonly warnings: readonly string[]; readonly createsCertificates: boolean },
+): Promise<never> {
+  const err = lineSink('stderr');
+  const warnings = new Set([
+    ...config.warnings,
+    ...options.warnings,
+    ...(await openListenerWarnings(config)),
+  ]);
+  const loadTls = (side: TlsEndpoint<TlsSettings>, isServer: boolean): void => {
+    if (options.createsCertificates) return;
+    const { identity } = new ReloadingContext({
+      settings: () => side.settings(),
+      report: (_level, message, details) => warnings.add(`${message} (${Object.values(details).join(', ')})`),
+    }).current;
+    if (isServer && identity === null)
+      throw new BrokerError('TLS_INVALID', 'ssl.keystore.location is not set');
+  };
+  const ports = createPorts({ background: true });
+  const prediction = predictStartup(config, { ...ports, loadTls });
+  for (const line of [
+    ...warnings,
+    ...prediction.warnings,
+    ...(await addressWarnings(config)),
+    ...prediction.problems,
+  ])
+    err(`odradek: ${line}`);
+  if (prediction.problems.length > 0) exit(EXIT_USAGE);
+  const out = lineSink('stdout');
+  for (const { name, text, origin } of config.explicitSettings)
+    out(`${name} = ${printable(text, 1000)} (${origin})`);
+  return exit(0);
+}
+
+/**
+ * These are only warnings because a config file is often checked on a different machine than it is deployed
+ * to.
+ */
+async function addressWarnings({ listeners }: BrokerConfig): Promise<string[]> {
+  const lines = await Promise.all(
+    [...listeners.broker, ...listeners.controller].map(async (endpoint) =>
+      isWildcard(endpoint.host) || (await isLocalHost(endpoint.host)) === true
+        ? []
+        : [`${formatEndpoint(endpoint)} is not an address of this machine, so startup would fail here`],
+    ),
+  );
+  return lines.flat();
+}

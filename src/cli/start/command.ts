@@ -1,0 +1,79 @@
+import { Command, Option } from 'commander';
+import { printable } from '../../base/printable.ts';
+import { lineSink } from '../../io/process/process.ts';
+import { UsageError } from '../command-options.ts';
+import type { StartFlags } from './flags.ts';
+import { type Example, withExamples } from '../help-examples.ts';
+
+const EXAMPLES: readonly Example[] = [
+  ['Start a development broker on 127.0.0.1:9092', 'odradek start'],
+  ['Start a three-node cluster with TLS and ACLs', 'odradek start --nodes 3 --secure'],
+  [
+    'Validate a Kafka properties file without starting the broker',
+    'odradek start --config server.properties --check',
+  ],
+];
+
+/** Defines `odradek start`, the default command. */
+export function startCommand(): Command {
+  const collect = (value: string, previous: string[] | undefined) => [...(previous ?? []), value];
+  const command = new Command('start')
+    .description('Start a broker (the default command).')
+    .helpOption('-h, --help', 'display help for command')
+    .option(
+      '-c, --config <file>',
+      'Kafka server properties file to use instead of the development defaults',
+      keepLastConfigFile,
+    )
+    .option('-p, --port <port>', 'client listener port, or 0 for any free port (default: 9092)')
+    .option('-d, --data-dir <directory>', 'data directory (default: ./odradek-data)')
+    .option(
+      '-s, --set <name=value>',
+      'override a broker config, e.g. log.retention.hours=24 (repeatable)',
+      collect,
+      [],
+    )
+    .option('--admin-port <port>', 'serve /metrics, /healthz and /readyz over HTTP on this port')
+    .option(
+      '--nodes <number>',
+      'start a development cluster with this many nodes, on consecutive ports from --port, with data ' +
+        'in ./odradek-cluster',
+    )
+    .option(
+      '--racks <names>',
+      'with --nodes, racks to assign to the nodes, e.g. a,b,c; enables fetching from followers',
+    )
+    .option(
+      '--secure',
+      'enable TLS, authentication and ACLs, with certificates generated in the data directory',
+    )
+    .option('--cluster-id <id>', 'cluster ID for a new data directory (default: random)')
+    .option('--format', 'with --config, format the data directories if they are empty')
+    .option('--check', 'validate the config, keystores and directories, print the config and exit')
+    .option(
+      '--log-format <format>',
+      'log format: human, json or auto (default: auto, which is human on a terminal)',
+    )
+    .option('--log-level <level>', 'log level: debug, info, warn or error (default: info)')
+    .addOption(new Option('--member').hideHelp())
+    .allowExcessArguments(false)
+    .action(async (flags: StartFlags) => {
+      if (flags.racks !== undefined && flags.nodes === undefined)
+        throw new UsageError('--racks requires --nodes; for a single node, use --set broker.rack=NAME');
+      if (flags.secure === true && flags.config !== undefined)
+        throw new UsageError(
+          '--secure cannot be combined with --config; configure TLS in the file instead, and use ' +
+            '"odradek certificates" to generate certificates',
+        );
+      if (flags.nodes === undefined) await (await import('./start.ts')).start(flags);
+      else await (await import('../local-cluster/start-nodes.ts')).startNodes(flags, flags.nodes);
+    });
+  return withExamples(command, EXAMPLES);
+}
+
+/** If `--config` is repeated, uses the last file and prints a warning. */
+function keepLastConfigFile(path: string, previous: string | undefined): string {
+  if (previous !== undefined && previous !== path)
+    lineSink('stderr')(`odradek: only the last --config is used; ignoring ${printable(previous, 500)}`);
+  return path;
+}

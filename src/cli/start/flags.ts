@@ -1,0 +1,17 @@
+import type { ConfigFlags } from '../../config/sources/load-settings.ts';
+
+/** Unparsed options of `odradek start`. */
+export interface StartFlags extends ConfigFlags {
+  /** Path of a properties file. */
+  readonly config?: string;
+  /** Validate and print the config, then exit. */
+  readonly check?: boolean;
+  /** Number of nodes in the local cluster. */
+  readonly nodes?: string;
+  /** Enable TLS, authentication and ACLs with generated certificates. */
+  readonly secure?: boolean;
+  /** Comma-separated rack names for the local cluster's nodes. */
+  readonly racks?: string;
+  /** Internal option that `--nodes` passes to its child processes. */
+  readonly member?: boolean;
+}

@@ -1,0 +1,62 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { configureForHost } from '../../config/advertised-host.ts';
+import { BrokerConfig } from '../../config/broker-config.ts';
+import { mountedConfigFile } from '../../config/sources/container-profile.ts';
+import { withoutSingleNodeDefaults } from '../../config/sources/development-profile.ts';
+import { jaasFileOf } from '../../config/sources/jaas-file.ts';
+import { isClusterMember } from '../../config/validation/quorum-rules.ts';
+import type { Settings } from '../../config/settings.ts';
+import { type ConfigFlags, loadSettings } from '../../config/sources/load-settings.ts';
+import { canonicalHostName } from '../../io/node/canonical-host.ts';
+import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
+import { environment, hostName, readSmallFile, workingDirectory } from '../../io/process/process.ts';
+import { providerSources } from '../../io/process/provider-sources.ts';
+
+/**
+ * Reads a node's settings. Flags override the environment, which overrides the config file or the development
+ * profile.
+ * @param configPath the value of `--config`. If absent, the container image looks for a file at the mount
+ * path used by Kafka's image.
+ * @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE`
+ */
+export function readNodeSettings(configPath: string | undefined, flags: ConfigFlags): Settings {
+  const providers = providerSources();
+  const path = configPath ?? mountedConfigFile(providers);
+  const file = path === undefined ? null : { name: path, content: readConfigFile(path) };
+  return loadSettings({ file, environment: environment(), flags, providers });
+}
+
+/**
+ * Builds the config, resolving host names and paths for this machine. @throws BrokerError `CONFIG_INVALID`
+ */
+export async function resolveConfig(settings: Settings): Promise<BrokerConfig> {
+  const providers = providerSources();
+  const host = { workingDirectory: workingDirectory(), providers, jaasFile: jaasFileOf(providers) };
+  const createConfig = (name: string) => new BrokerConfig(settings, { ...host, hostName: name });
+  return await configureForHost(createConfig, { local: hostName(), canonical: canonicalHostName });
+}
+
+/**
+ * Like `resolveConfig`, but omits the single-node defaults for a cluster member. @throws BrokerError
+ * `CONFIG_INVALID`
+ */
+export async function resolveStartupConfig(settings: Settings): Promise<BrokerConfig> {
+  const config = await resolveConfig(settings);
+  const clusterSettings = withoutSingleNodeDefaults(settings);
+  if (clusterSettings.size === settings.size) return config;
+  const isMember = await isClusterMember(config, { isFormatted, hasSoleVoter, isLocalHost });
+  return isMember ? await resolveConfig(clusterSettings) : config;
+}
+
+/** Reads the settings and resolves them. @throws BrokerError `CONFIG_INVALID`, `CONFIG_UNREADABLE` */
+export async function readNodeConfig(path: string | undefined, flags: ConfigFlags): Promise<BrokerConfig> {
+  return await resolveConfig(readNodeSettings(path, flags));
+}
+
+function readConfigFile(path: string): Buffer {
+  try {
+    return readSmallFile(path);
+  } catch (cause) {
+    throw new BrokerError('CONFIG_UNREADABLE', `Cannot read config file ${path} (--config)`, { cause });
+  }
+}

@@ -1,0 +1,25 @@
+import { createLogger, type Logger, type LogLevel } from '../../base/logger.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { Clock } from '../../io/clock.ts';
+import { isTerminal, lineSink, supportsColor } from '../../io/process/process.ts';
+
+/** A logger that writes to standard output. */
+export interface ProcessLogger {
+  readonly logger: Logger;
+  /** Whether the log format is human-readable rather than JSON. */
+  readonly human: boolean;
+}
+
+/** Creates the logger with the configured format and level. */
+export function createProcessLogger(config: BrokerConfig, clock: Clock): ProcessLogger {
+  const format = config.get('odradek.log.format');
+  const human = format === 'human' || (format === 'auto' && isTerminal('stdout'));
+  const logger = createLogger({
+    sink: lineSink('stdout'),
+    wallMs: () => clock.wallMs(),
+    format: human ? 'human' : 'json',
+    color: supportsColor('stdout'),
+    level: config.get('odradek.log.level') as LogLevel,
+  });
+  return { logger, human };
+}

@@ -1,0 +1,187 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BrokerError } from '../../base/broker-error.ts';
+import { createLogger } from '../../base/logger.ts';
+import { developmentConfig } from '../../config/sources/development-profile.ts';
+import type { TerminationSignal } from '../../io/process/process.ts';
+import { type RunningBroker, serve } from './serve.ts';
+
+/** Runs `serve` with a fake process and a fake broker. The test controls signals, startup and shutdown. */
+function setup(overrides: Record<string, string> = {}, human = true) {
+  const lines: string[] = [];
+  const errors: string[] = [];
+  const exits: number[] = [];
+  let onSignal: (signal: TerminationSignal) => void = () => assert.fail('no signal handler is registered');
+  let onError: (error: unknown) => void = () => assert.fail('no uncaught error handler is registered');
+  const started = Promise.withResolvers<RunningBroker>();
+  const closed = Promise.withResolvers<void>();
+  const storageFailure = Promise.withResolvers<Error>();
+  let closeCount = 0;
+  let ready = 0;
+  let uptimeMs = 123.4;
+  const broker: RunningBroker = {
+    addresses: [{ listenerName: 'PLAINTEXT', host: '127.0.0.1', port: 40000 }],
+    controllerAddresses: [],
+    adminAddress: overrides['odradek.admin.port'] === '0' ? { host: '127.0.0.1', port: 40001 } : null,
+    storageLost: storageFailure.promise,
+    leave: () => Promise.resolve(),
+    close: () => (closeCount++, closed.promise),
+  };
+  const served = serve(
+    {
+      config: developmentConfig(overrides, { hostName: 'h', workingDirectory: '/w' }),
+      logger: createLogger({ sink: (line) => lines.push(line.slice(25)), wallMs: () => 0, format: 'human' }),
+      human,
+      startBroker: () => started.promise,
+    },
+    {
+      out: (line) => lines.push(line),
+      err: (line) => errors.push(line),
+      onTerminationSignal: (handler) => (onSignal = handler),
+      onUncaught: (handler) => (onError = handler),
+      exit: (code) => exits.push(code),
+      uptimeMs: () => uptimeMs,
+      notifyReady: () => void ready++,
+    },
+  );
+  return {
+    lines,
+    errors,
+    exits,
+    served,
+    closeCount: () => closeCount,
+    ready: () => ready,
+    signal: (signal: TerminationSignal) => onSignal(signal),
+    advanceTime: (durationMs: number) => {
+      uptimeMs += durationMs;
+    },
+    uncaught: (error: unknown) => onError(error),
+    started: () => started.resolve(broker),
+    startFailed: (error: Error) => started.reject(error),
+    closed: () => closed.resolve(),
+    storageLost: (error: Error) => storageFailure.resolve(error),
+    closeFailed: (error: Error) => closed.reject(error),
+  };
+}
+
+const flushEventLoop = () => new Promise<void>((resolve) => setImmediate(resolve));
+
+test('logs the Ready line and prints two hints in human-readable mode', async () => {
+  const process = setup();
+  assert.equal(process.ready(), 0);
+  process.started();
+  await process.served;
+  assert.equal(process.ready(), 1);
+  assert.deepEqual(process.lines.slice(1), [
+    'INFO  Ready connectTo=127.0.0.1:9092 data=/w/odradek-data startMs=123 event=node.ready',
+    '  Connect Kafka clients to 127.0.0.1:9092, for example: echo hello | kcat -b 127.0.0.1:9092 -P -t greetings',
+    '  Data directory: /w/odradek-data. Press Ctrl-C to stop, or run "odradek --help" for options.',
+  ]);
+  assert.deepEqual(process.exits, []);
+});
+
+test('reports the bound ports for port 0 and prints no hints in JSON mode', async () => {
+  const process = setup({ listeners: 'PLAINTEXT://127.0.0.1:0', 'odradek.admin.port': '0' }, false);
+  process.started();
+  await process.served;
+  assert.deepEqual(process.lines.slice(1), [
+    'INFO  Ready connectTo=127.0.0.1:40000 admin=127.0.0.1:40001 data=/w/odradek-data startMs=123 event=node.ready',
+  ]);
+});
+
+test('warns about unknown settings before startup', async () => {
+  const process = setup({ 'num.partition': '1' }, false);
+  process.started();
+  await process.served;
+  assert.match(process.lines[1] ?? '', /^WARN  Unknown setting num.partition .*num.partitions/);
+});
+
+test('the first signal closes the broker and exits with code 0', async () => {
+  const process = setup();
+  process.started();
+  await process.served;
+  process.signal('SIGTERM');
+  await flushEventLoop();
+  assert.deepEqual([process.closeCount(), process.exits], [1, []]);
+  process.closed();
+  await flushEventLoop();
+  assert.deepEqual(process.exits, [0]);
+  assert.match(process.lines.at(-1) ?? '', /^INFO .* event=node\.stopped$/);
+});
+
+test('a second signal exits immediately with 128 plus the signal number', async () => {
+  for (const [signal, code] of [
+    ['SIGINT', 130],
+    ['SIGTERM', 143],
+  ] as const) {
+    const process = setup();
+    process.started();
+    await process.served;
+    process.signal('SIGTERM');
+    process.advanceTime(20);
+    process.signal('SIGTERM');
+    assert.deepEqual(
+      [process.closeCount(), process.exits],
+      [1, []],
+      'a duplicate signal sent to the process group must be ignored',
+    );
+    process.advanceTime(1000);
+    process.signal(signal);
+    assert.deepEqual([process.closeCount(), process.exits], [1, [code]]);
+  }
+});
+
+test('a signal during startup closes the broker once startup completes', async () => {
+  const process = setup();
+  process.signal('SIGINT');
+  process.started();
+  await flushEventLoop();
+  assert.equal(process.closeCount(), 1);
+  process.closed();
+  await process.served;
+  assert.deepEqual(process.exits, [0]);
+  assert.ok(!process.lines.some((line) => line.includes('Ready')));
+});
+
+test('a startup failure prints the error and exits with code 1', async () => {
+  const process = setup();
+  process.startFailed(new BrokerError('DIRECTORY_LOCKED', 'Directory /w is locked'));
+  await process.served;
+  assert.deepEqual(process.errors, [
+    'odradek: Directory /w is locked; use --data-dir to choose a different directory',
+  ]);
+  assert.deepEqual(process.exits, [1]);
+});
+
+test('a shutdown failure exits with code 1', async () => {
+  const process = setup();
+  process.started();
+  await process.served;
+  process.signal('SIGTERM');
+  process.closeFailed(new BrokerError('DISK', 'Disk full'));
+  await flushEventLoop();
+  assert.deepEqual(process.exits, [1]);
+  assert.match(process.lines.at(-1) ?? '', /^ERROR .* error="Disk full" event=node\.shutdown_failed$/);
+});
+
+test('an uncaught error is logged and exits with code 1 without closing the broker', async () => {
+  const process = setup();
+  process.started();
+  await process.served;
+  process.uncaught(new TypeError('x'));
+  assert.deepEqual([process.closeCount(), process.exits], [0, [1]]);
+  assert.match(process.lines.at(-1) ?? '', /^ERROR .*TypeError: x.* event=node\.uncaught_error$/);
+});
+
+test('a storage failure is logged and exits with code 1', async () => {
+  const process = setup();
+  process.started();
+  await process.served;
+  process.storageLost(new BrokerError('STORAGE_LOST', 'All log directories have failed (/w/a)'));
+  await flushEventLoop();
+  assert.deepEqual(process.exits, [1]);
+  assert.match(
+    process.lines.at(-1) ?? '',
+    /^ERROR .*All log directories have failed.* event=node\.storage_failed$/,
+  );
+});

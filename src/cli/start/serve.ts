@@ -1,0 +1,178 @@
+/** Broker process lifecycle: startup, readiness, signal handling and shutdown. */
+import { BrokerError } from '../../base/broker-error.ts';
+import type { Logger } from '../../base/logger.ts';
+import { VERSION } from '../../base/version.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { formatAddress, type ListenerEndpoint } from '../../config/endpoints.ts';
+import { type TerminationSignal, SIGNAL_NUMBERS } from '../../io/process/process.ts';
+import { START_ABANDONED } from '../../node/startup/startup-abort.ts';
+import { EXIT_FAILURE, EXIT_SIGNAL_BASE } from '../exit-codes.ts';
+import { formatError } from '../output/format-error.ts';
+import type { SecureMode } from './secure-mode.ts';
+
+/**
+ * Signals within this window are duplicates: `timeout` and similar tools signal both the process and its
+ * process group.
+ */
+export const DUPLICATE_SIGNAL_WINDOW_MS = 300;
+
+export interface RunningBroker {
+  /** Listener addresses with their bound ports. */
+  readonly addresses: readonly {
+    readonly listenerName: string;
+    readonly host: string;
+    readonly port: number;
+  }[];
+  /** Controller listener addresses. Empty on a broker-only node. */
+  readonly controllerAddresses: readonly { readonly host: string; readonly port: number }[];
+  /** Address of /metrics, /healthz and /readyz, or null if the admin server is disabled. */
+  readonly adminAddress: { readonly host: string; readonly port: number } | null;
+  /** Resolves when a storage failure prevents the broker from continuing. */
+  readonly storageLost: Promise<Error>;
+  /** See `Broker.leave`. */
+  leave(): Promise<void>;
+  /** Completes in-flight requests, flushes the logs and writes the clean shutdown marker. */
+  close(): Promise<void>;
+}
+
+/** Process-level operations that `serve` depends on. */
+export interface ServeSystem {
+  readonly out: (line: string) => void;
+  readonly err: (line: string) => void;
+  /** The signal is null if the parent process requested the shutdown. */
+  readonly onTerminationSignal: (handler: (signal: TerminationSignal | null) => void) => void;
+  readonly onUncaught: (handler: (error: unknown) => void) => void;
+  readonly exit: (code: number) => void;
+  /** Notifies the service manager or parent process that the broker is ready. */
+  readonly notifyReady: (onFailure: (error: Error) => void) => void;
+  /** Time since this process started. */
+  readonly uptimeMs: () => number;
+}
+
+/** The broker to run and its output settings. */
+export interface Service {
+  readonly config: BrokerConfig;
+  readonly logger: Logger;
+  /** Whether logs are human-readable. If so, connection hints are printed once the broker is ready. */
+  readonly human: boolean;
+  /** @param signal aborts a startup that is waiting for other nodes */
+  readonly startBroker: (signal: AbortSignal) => Promise<RunningBroker>;
+  /** Set only with `--secure`. */
+  readonly secureMode?: Pick<SecureMode, 'prepareClients'> | null;
+}
+
+/**
+ * Starts a broker and ties its lifetime to the process. Resolves when the broker is ready or the process is
+ * about to exit.
+ *
+ * The first SIGINT, SIGTERM or SIGHUP triggers a clean shutdown with exit code 0, even during startup; a
+ * second signal exits immediately. After an uncaught error the broker's state is unknown, so the process
+ * exits without a clean shutdown and relies on recovery at the next startup.
+ */
+export async function serve(service: Service, system: ServeSystem): Promise<void> {
+  const { config, logger } = service;
+  let broker: RunningBroker | null = null;
+  let stopping = false;
+  let firstSignalMs = 0;
+  const startupAbort = new AbortController();
+
+  const close = async (running: RunningBroker) => {
+    try {
+      await running.close();
+      logger.info('Stopped cleanly', { event: 'node.stopped' });
+      system.exit(0);
+    } catch (error) {
+      logger.error('Failed to shut down cleanly', { event: 'node.shutdown_failed', error });
+      system.exit(EXIT_FAILURE);
+    }
+  };
+  system.onTerminationSignal((signal) => {
+    if (stopping && (signal === null || system.uptimeMs() < firstSignalMs + DUPLICATE_SIGNAL_WINDOW_MS))
+      return;
+    if (stopping && signal !== null) {
+      logger.warn('Received a second signal; stopping immediately', { event: 'node.forced_stop', signal });
+      system.exit(EXIT_SIGNAL_BASE + SIGNAL_NUMBERS[signal]);
+      return;
+    }
+    stopping = true;
+    firstSignalMs = system.uptimeMs();
+    if (signal === null) logger.info('Shutting down', { event: 'node.stop_requested' });
+    else
+      logger.info('Shutting down; send the signal again to stop immediately', {
+        event: 'node.signal_received',
+        signal,
+      });
+    if (broker !== null) void close(broker);
+    else startupAbort.abort();
+  });
+  system.onUncaught((error) => {
+    logger.error('Stopping because of an unexpected error; please report it', {
+      event: 'node.uncaught_error',
+      error,
+    });
+    system.exit(EXIT_FAILURE);
+  });
+
+  logger.info('Starting Odradek', { event: 'node.starting', version: VERSION, nodeId: config.nodeId });
+  for (const warning of config.warnings) logger.warn(warning, { event: 'config.warning' });
+  try {
+    broker = await service.startBroker(startupAbort.signal);
+  } catch (error) {
+    if (stopping && error instanceof BrokerError && error.code === START_ABANDONED) {
+      logger.info('Stopped while waiting for the other controllers', { event: 'node.startup_aborted' });
+      system.exit(0);
+      return;
+    }
+    for (const line of formatError(error)) system.err(line);
+    system.exit(EXIT_FAILURE);
+    return;
+  }
+  void broker.storageLost.then((error) => {
+    // Exit with a failure code so that the service manager sees that the broker is down.
+    logger.error('Stopping because of a storage failure', {
+      event: 'node.storage_failed',
+      reason: error.message,
+      error: error.cause,
+    });
+    system.exit(EXIT_FAILURE);
+  });
+  if (stopping) await close(broker);
+  else announceReady(service, system, broker);
+}
+
+function announceReady(service: Service, system: ServeSystem, broker: RunningBroker): void {
+  const { config, logger } = service;
+  const listeners = boundAdvertisedListeners(config, broker);
+  const addresses = listeners.map(formatAddress);
+  const data = config.logDirs.join(',');
+  const instructions = service.secureMode?.prepareClients(listeners, logger);
+  logger.info('Ready', {
+    event: 'node.ready',
+    connectTo: addresses.length === 0 ? undefined : addresses.join(','),
+    controller: addresses.length === 0 ? broker.controllerAddresses.map(formatAddress).join(',') : undefined,
+    admin: broker.adminAddress === null ? undefined : formatAddress(broker.adminAddress),
+    data,
+    commandConfig: instructions?.commandConfig,
+    startMs: Math.round(system.uptimeMs()),
+  });
+  system.notifyReady((error) =>
+    logger.warn('Failed to notify the service manager of readiness', { event: 'node.notify_failed', error }),
+  );
+  if (!service.human) return;
+  const [address] = addresses;
+  if (address === undefined) return;
+  if (instructions !== undefined) instructions.lines.forEach(system.out);
+  else
+    system.out(
+      `  Connect Kafka clients to ${address}, for example: echo hello | kcat -b ${address} -P -t greetings`,
+    );
+  system.out(`  Data directory: ${data}. Press Ctrl-C to stop, or run "odradek --help" for options.`);
+}
+
+/** Returns the advertised listeners, with port 0 replaced by the bound port. */
+function boundAdvertisedListeners(config: BrokerConfig, broker: RunningBroker): ListenerEndpoint[] {
+  return config.listeners.advertised.map((endpoint) => {
+    const bound = broker.addresses.find((address) => address.listenerName === endpoint.listenerName);
+    return { ...endpoint, port: endpoint.port === 0 ? (bound?.port ?? 0) : endpoint.port };
+  });
+}

@@ -1,0 +1,109 @@
+/** Implements `odradek start` for a single node: wires up the config, the I/O ports and the broker. */
+import { Random } from '../../base/random.ts';
+import { Broker, type BrokerOptions } from '../../node/broker.ts';
+import { rejectLocalCluster } from '../../node/local-cluster.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { checkMembership } from '../../config/validation/quorum-rules.ts';
+import { saveCodeCache } from '../../io/process/code-cache.ts';
+import { entropy } from '../../io/node/entropy.ts';
+import { deprioritizeV8Threads } from '../../io/process/v8-threads.ts';
+import { trimMemoryWhenIdle } from '../../io/process/idle-memory.ts';
+import { hasSoleVoter, isFormatted, isLocalHost } from '../../io/process/host-info.ts';
+import { createPorts, type Ports } from '../../io/node/ports.ts';
+import {
+  exit,
+  lineSink,
+  setProcessTitle,
+  onTerminationSignal,
+  onUncaught,
+  uptimeMs,
+} from '../../io/process/process.ts';
+import { notifyReady } from '../../io/process/service-manager.ts';
+import { EXIT_USAGE } from '../exit-codes.ts';
+import { formatError } from '../output/format-error.ts';
+import { readNodeSettings, resolveStartupConfig } from './node-config.ts';
+import { ChildNode } from '../local-cluster/child-node.ts';
+import { openListenerWarnings } from './open-listeners.ts';
+import { createProcessLogger } from './process-logger.ts';
+import { loadSecureMode } from './load-secure-mode.ts';
+import type { SecureMode } from './secure-mode.ts';
+import type { StartFlags } from './flags.ts';
+import { type RunningBroker, serve } from './serve.ts';
+
+/** Starts a broker and resolves when it is ready. The broker then runs until the process is signaled. */
+export async function start(flags: StartFlags): Promise<void> {
+  setProcessTitle('odradek');
+  const out = lineSink('stdout');
+  const err = lineSink('stderr');
+  let config: BrokerConfig;
+  let warnings: readonly string[];
+  let secureMode: SecureMode | null;
+  try {
+    const settings = readNodeSettings(flags.config, flags);
+    secureMode = await loadSecureMode(flags, settings, '');
+    config = await resolveStartupConfig(secureMode?.settings ?? settings);
+    secureMode?.checkListeners(config);
+    warnings = await checkMembership(config, { isFormatted, hasSoleVoter, isLocalHost });
+  } catch (error) {
+    for (const line of formatError(error)) err(line);
+    exit(EXIT_USAGE);
+  }
+  if (flags.check === true)
+    await (await import('./check.ts')).checkConfig(config, {
+      warnings,
+      createsCertificates: secureMode !== null,
+    });
+  const ports = createPorts({
+    prefer: config.get('odradek.io') === 'portable' ? 'portable' : 'addon',
+  });
+  const output = createProcessLogger(config, ports.clock);
+  const childNode = flags.member === true ? ChildNode.connect(config.nodeId) : null;
+  const logger = childNode === null ? output.logger : output.logger.child({ nodeId: config.nodeId });
+  for (const warning of warnings) logger.warn(warning, { event: 'config.warning' });
+  // This may require DNS lookups, so do not block startup on it.
+  void openListenerWarnings(config).then((lines) =>
+    lines.forEach((line) => logger.warn(line, { event: 'config.open_listener' })),
+  );
+  const startBroker = async (signal: AbortSignal) => {
+    if (secureMode !== null) {
+      rejectLocalCluster(ports.disk, config);
+      secureMode.ensureCertificates([config], ports.clock.wallMs());
+    }
+    return await startWithPorts(ports, { config, logger, signal });
+  };
+  const system = { out, err, onTerminationSignal, onUncaught, exit, uptimeMs, notifyReady };
+  const { human } = output;
+  if (childNode === null) await serve({ config, logger, human, startBroker, secureMode }, system);
+  else await childNode.serve({ config, logger, startBroker }, system);
+}
+
+/** Starts a broker that owns `ports` and closes them when it shuts down. */
+async function startWithPorts(
+  ports: Ports,
+  { config, logger, signal }: Pick<BrokerOptions, 'config' | 'logger' | 'signal'>,
+): Promise<RunningBroker> {
+  if (ports.reason !== null)
+    logger.warn('Native addon is not in use; falling back to slower Node.js I/O', {
+      event: 'node.native_addon_unavailable',
+      reason: ports.reason,
+    });
+  deprioritizeV8Threads();
+  const random = new Random(...entropy(3));
+  const storageFailure = Promise.withResolvers<Error>();
+  const onStorageLost = storageFailure.resolve;
+  const broker = await Broker.start({ config, ports: { ...ports, random }, logger, onStorageLost, signal });
+  trimMemoryWhenIdle();
+  saveCodeCache();
+  return {
+    addresses: broker.addresses,
+    controllerAddresses: broker.controllerAddresses,
+    adminAddress: broker.adminAddress,
+    storageLost: storageFailure.promise,
+    leave: () => broker.prepareShutdown(),
+    async close() {
+      await broker.close();
+      await new Promise<void>((done) => ports.network.shutdown(done));
+      await new Promise<void>((done) => ports.disk.close(done));
+    },
+  };
+}

@@ -1,0 +1,110 @@
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  DescribeLogDirsRequest,
+  DescribeLogDirsResponse,
+} from '../../protocol/messages/describe-log-dirs.ts';
+import type { Admin } from './admin.ts';
+import { API_VERSIONS, defineCall, DESCRIBE_CLUSTER } from '../apis.ts';
+import { responseError, type ClientError } from '../client-error.ts';
+import type { BrokerAddress } from '../metadata-cache.ts';
+
+const DESCRIBE_LOG_DIRS = defineCall(DescribeLogDirsRequest, DescribeLogDirsResponse);
+
+export interface BrokerDescription extends BrokerAddress {
+  /** A fenced broker is starting, shutting down or offline, and cannot lead partitions. */
+  readonly isFenced: boolean;
+}
+
+export interface FeatureDescription {
+  readonly name: string;
+  /** The cluster's finalized level; 0 means disabled. */
+  readonly level: number;
+  /** The inclusive range of levels that the responding broker supports, or null if it lacks the feature. */
+  readonly supported: readonly [number, number] | null;
+}
+
+/**
+ * Returns the registered brokers sorted by ID, including fenced brokers if the API version allows.
+ * @throws ClientError
+ */
+export async function describeBrokers(admin: Admin): Promise<BrokerDescription[]> {
+  const buildRequest = (version: number) => ({
+    includeClusterAuthorizedOperations: false,
+    includeFencedBrokers: version >= 2,
+  });
+  const response = await admin.request(DESCRIBE_CLUSTER, buildRequest);
+  const { errorCode, errorMessage, brokers } = response;
+  if (errorCode !== ErrorCode.NONE) throw responseError('describe the cluster', errorCode, errorMessage);
+  return brokers
+    .map(({ brokerId, host, port, rack, isFenced }) => ({ nodeId: brokerId, host, port, rack, isFenced }))
+    .sort((a, b) => a.nodeId - b.nodeId);
+}
+
+/**
+ * Returns the features that are finalized or that the responding broker supports, sorted by name.
+ * @throws ClientError
+ */
+export async function describeFeatures(admin: Admin): Promise<FeatureDescription[]> {
+  const software = { clientSoftwareName: 'odradek', clientSoftwareVersion: '0' };
+  const response = await admin.request(API_VERSIONS, () => software);
+  const { supportedFeatures, finalizedFeatures } = response;
+  const supported = new Map(supportedFeatures.map((feature) => [feature.name, feature]));
+  const levels = new Map(finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]));
+  return [...new Set([...supported.keys(), ...levels.keys()])].sort().map((name) => {
+    const range = supported.get(name);
+    return {
+      name,
+      level: levels.get(name) ?? 0,
+      supported: range === undefined ? null : [range.minVersion, range.maxVersion],
+    };
+  });
+}
+
+export interface LogDirReplica {
+  readonly topic: string;
+  readonly partition: number;
+  readonly sizeBytes: number;
+  /** Lag in offsets behind the high watermark or, for a future replica, behind the current replica. */
+  readonly lag: number;
+  /** Whether this copy will replace the current replica, which is in another log directory of the broker. */
+  readonly isFuture: boolean;
+}
+
+export interface LogDirDescription {
+  readonly path: string;
+  /** The size of the volume, or null if the broker does not report it. */
+  readonly totalBytes: number | null;
+  readonly usableBytes: number | null;
+  readonly replicas: readonly LogDirReplica[];
+  /** Null if the directory is online. */
+  readonly error: ClientError | null;
+}
+
+/**
+ * Returns a broker's log directories sorted by path.
+ * @throws ClientError
+ */
+export async function describeLogDirs(admin: Admin, broker: number): Promise<LogDirDescription[]> {
+  const operation = `log directories of broker ${broker}`;
+  const response = await admin.request(DESCRIBE_LOG_DIRS, () => ({ topics: null }), broker);
+  if (response.errorCode !== ErrorCode.NONE) throw responseError(operation, response.errorCode);
+  // Brokers send an empty result to unauthorized clients.
+  if (response.results.length === 0) throw responseError(operation, ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+  return response.results
+    .map(({ errorCode, logDir, topics, totalBytes, usableBytes }) => ({
+      path: logDir,
+      totalBytes: totalBytes < 0 ? null : totalBytes,
+      usableBytes: usableBytes < 0 ? null : usableBytes,
+      replicas: topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
+          topic: name,
+          partition: partitionIndex,
+          sizeBytes: partitionSize,
+          lag: offsetLag,
+          isFuture: isFutureKey,
+        })),
+      ),
+      error: errorCode === ErrorCode.NONE ? null : responseError(logDir, errorCode),
+    }))
+    .sort((a, b) => (a.path < b.path ? -1 : 1));
+}

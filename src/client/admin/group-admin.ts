@@ -1,0 +1,268 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { responseError, ClientError } from '../client-error.ts';
+import type { AdminOptions } from './admin.ts';
+import { type ClientPorts, Cluster } from '../cluster.ts';
+import { compareTopicPartitions, type TopicPartition } from '../consumer-protocol.ts';
+import { CoordinatorClient, primaryErrorCode } from '../coordinator-client.ts';
+import {
+  DELETE_GROUPS,
+  DESCRIBE_GROUPS,
+  CONSUMER_GROUP_DESCRIBE,
+  LIST_GROUPS,
+  OFFSET_COMMIT,
+  OFFSET_DELETE,
+  OFFSET_FETCH,
+} from '../group-apis.ts';
+import {
+  fromClassicGroup,
+  fromConsumerGroup,
+  type GroupDescription,
+  unknownGroup,
+} from './group-description.ts';
+import type { BrokerAddress } from '../metadata-cache.ts';
+
+export interface GroupListing {
+  readonly groupId: string;
+  /** For example `classic` or `consumer`. Empty if the broker does not report it. */
+  readonly type: string;
+  /** `consumer` for consumer groups. */
+  readonly protocolType: string;
+  /** Empty if the broker does not report it. */
+  readonly state: string;
+  readonly coordinator: number;
+}
+
+/** Selects groups. An empty list matches all. */
+export interface GroupFilter {
+  readonly states?: readonly string[];
+  readonly types?: readonly string[];
+}
+
+export interface CommittedOffset extends TopicPartition {
+  readonly offset: number;
+  /** -1 if unknown. */
+  readonly leaderEpoch: number;
+  readonly metadata: string;
+}
+
+/** The result of committing or deleting one partition's offset. */
+export interface OffsetResult extends TopicPartition {
+  readonly error: ClientError | null;
+}
+
+/** The last versions that identify topics by name. Later versions require topic IDs. */
+const OFFSET_COMMIT_MAX_VERSION = 9;
+const OFFSET_FETCH_MAX_VERSION = 9;
+
+/**
+ * Admin client for consumer groups and their offsets. Methods retry on retriable errors until the timeout.
+ */
+export class GroupAdmin {
+  readonly #cluster: Cluster;
+  readonly #coordinators: CoordinatorClient;
+
+  constructor(ports: ClientPorts, options: AdminOptions) {
+    this.#cluster = new Cluster(ports, options);
+    this.#coordinators = new CoordinatorClient(this.#cluster, options.timeoutMs ?? 60_000);
+  }
+
+  /**
+   * Lists the groups of all brokers, sorted by group ID.
+   * @throws ClientError if any broker does not respond.
+   */
+  async listGroups(filter: GroupFilter = {}): Promise<GroupListing[]> {
+    const listings: GroupListing[] = [];
+    const request = { statesFilter: filter.states ?? [], typesFilter: filter.types ?? [] };
+    for (const [coordinator, { groups }] of await this.#coordinators.sendToAll(LIST_GROUPS, request)) {
+      for (const { groupId, groupType, groupState, protocolType } of groups)
+        listings.push({
+          groupId,
+          type: groupType.toLowerCase(),
+          protocolType,
+          state: groupState,
+          coordinator,
+        });
+    }
+    return listings.sort((a, b) => (a.groupId < b.groupId ? -1 : 1));
+  }
+
+  /**
+   * Describes classic and consumer groups, in input order. An unknown group is returned with
+   * GROUP_ID_NOT_FOUND.
+   * @throws ClientError
+   */
+  async describeGroups(groupIds: readonly string[]): Promise<GroupDescription[]> {
+    const descriptions: GroupDescription[] = [];
+    for (const groupId of groupIds) {
+      const consumer = await this.#describeConsumer(groupId);
+      descriptions.push(consumer ?? (await this.#describeClassic(groupId)));
+    }
+    return descriptions;
+  }
+
+  /**
+   * Returns the address of the group's coordinator.
+   * @throws ClientError if no coordinator is found within `waitMs`.
+   */
+  async coordinator(groupId: string, waitMs?: number): Promise<BrokerAddress | null> {
+    const node = await this.#coordinators.find(groupId, waitMs);
+    return this.#cluster.metadata.brokers.get(node) ?? null;
+  }
+
+  /**
+   * Returns the group's committed offsets sorted by topic and partition, or none if the group does not exist.
+   * @throws ClientError
+   */
+  async committedOffsets(groupId: string): Promise<CommittedOffset[]> {
+    const buildRequest = (version: number) =>
+      version >= 8 ? { groups: [{ groupId, topics: null }] } : { groupId, topics: null, groups: [] };
+    const response = await this.#coordinators.send(groupId, {
+      call: OFFSET_FETCH,
+      buildRequest,
+      errorCodeOf: ({ errorCode, groups }) => groups[0]?.errorCode ?? errorCode,
+      maxVersion: OFFSET_FETCH_MAX_VERSION,
+    });
+    const { errorCode, topics } = response.groups[0] ?? response;
+    if (errorCode !== ErrorCode.NONE) throw responseError(`fetch offsets of group ${groupId}`, errorCode);
+    const offsets: CommittedOffset[] = [];
+    for (const { name, partitions } of topics) {
+      for (const { partitionIndex, committedOffset, committedLeaderEpoch, metadata, ...rest } of partitions) {
+        if (rest.errorCode !== ErrorCode.NONE)
+          throw responseError(
+            `fetch offset of ${name}-${partitionIndex} in group ${groupId}`,
+            rest.errorCode,
+          );
+        if (committedOffset < 0) continue;
+        offsets.push({
+          topic: name,
+          partition: partitionIndex,
+          offset: committedOffset,
+          leaderEpoch: committedLeaderEpoch,
+          metadata: metadata ?? '',
+        });
+      }
+    }
+    return offsets.sort(compareTopicPartitions);
+  }
+
+  /**
+   * Commits offsets without joining the group, which must have no active members.
+   * @throws ClientError if the entire request fails.
+   */
+  async commitOffsets(
+    groupId: string,
+    offsets: readonly (TopicPartition & { readonly offset: number })[],
+  ): Promise<OffsetResult[]> {
+    const request = {
+      groupId,
+      memberId: '',
+      topics: groupByTopic(offsets, ({ partition, offset }) => ({
+        partitionIndex: partition,
+        committedOffset: offset,
+        committedMetadata: '',
+      })),
+    };
+    const response = await this.#coordinators.send(groupId, {
+      call: OFFSET_COMMIT,
+      buildRequest: () => request,
+      errorCodeOf: ({ topics }) => primaryErrorCode(topics),
+      maxVersion: OFFSET_COMMIT_MAX_VERSION,
+    });
+    return toOffsetResults('commit', groupId, offsets, response.topics);
+  }
+
+  /**
+   * Deletes the committed offsets of partitions that no member subscribes to.
+   * @throws ClientError if the entire request fails.
+   */
+  async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<OffsetResult[]> {
+    const topics = groupByTopic(partitions, ({ partition }) => ({ partitionIndex: partition }));
+    const response = await this.#coordinators.send(groupId, {
+      call: OFFSET_DELETE,
+      buildRequest: () => ({ groupId, topics }),
+      errorCodeOf: ({ errorCode }) => errorCode,
+    });
+    if (response.errorCode !== ErrorCode.NONE)
+      throw responseError(`delete offsets of group ${groupId}`, response.errorCode);
+    return toOffsetResults('delete', groupId, partitions, response.topics);
+  }
+
+  /**
+   * Deletes an empty group and its offsets.
+   * @throws ClientError
+   */
+  async deleteGroup(groupId: string): Promise<void> {
+    const response = await this.#coordinators.send(groupId, {
+      call: DELETE_GROUPS,
+      buildRequest: () => ({ groupsNames: [groupId] }),
+      errorCodeOf: ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
+    });
+    const errorCode = response.results[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR;
+    if (errorCode !== ErrorCode.NONE) throw responseError(`delete group ${groupId}`, errorCode);
+  }
+
+  /** Closes the client immediately. Requests in flight fail. */
+  close(): void {
+    this.#cluster.close();
+  }
+
+  /** Returns null if this is not a KIP-848 consumer group or the broker does not support such groups. */
+  async #describeConsumer(groupId: string): Promise<GroupDescription | null> {
+    try {
+      const { groups } = await this.#coordinators.send(groupId, {
+        call: CONSUMER_GROUP_DESCRIBE,
+        buildRequest: () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
+        errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
+      });
+      const [group] = groups;
+      if (group === undefined || group.errorCode === ErrorCode.GROUP_ID_NOT_FOUND) return null;
+      return group.errorCode === ErrorCode.UNSUPPORTED_VERSION ? null : fromConsumerGroup(group);
+    } catch (error) {
+      if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
+      throw error;
+    }
+  }
+
+  async #describeClassic(groupId: string): Promise<GroupDescription> {
+    const { groups } = await this.#coordinators.send(groupId, {
+      call: DESCRIBE_GROUPS,
+      buildRequest: () => ({ groups: [groupId], includeAuthorizedOperations: false }),
+      errorCodeOf: (response) => response.groups[0]?.errorCode ?? ErrorCode.NONE,
+    });
+    return groups[0] === undefined ? unknownGroup(groupId) : fromClassicGroup(groups[0]);
+  }
+}
+
+function groupByTopic<P extends TopicPartition, T>(partitions: readonly P[], toEntry: (partition: P) => T) {
+  return [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, topicPartitions]) => ({
+    name,
+    partitions: topicPartitions.map(toEntry),
+  }));
+}
+
+interface TopicResponse {
+  readonly name: string;
+  readonly partitions: readonly { readonly partitionIndex: number; readonly errorCode: ErrorCode }[];
+}
+
+function toOffsetResults(
+  verb: string,
+  groupId: string,
+  requested: readonly TopicPartition[],
+  topicResponses: readonly TopicResponse[],
+): OffsetResult[] {
+  return requested.map(({ topic, partition }) => {
+    const operation = `${verb} offset of ${topic}-${partition} in group ${groupId}`;
+    const response = topicResponses
+      .find(({ name }) => name === topic)
+      ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
+    if (response === undefined)
+      throw new ClientError('MALFORMED_RESPONSE', `${operation}: the partition is missing from the response`);
+    const { errorCode } = response;
+    return {
+      topic,
+      partition,
+      error: errorCode === ErrorCode.NONE ? null : responseError(operation, errorCode),
+    };
+  });
+}

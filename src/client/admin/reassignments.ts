@@ -1,0 +1,106 @@
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+} from '../../protocol/messages/alter-partition-reassignments.ts';
+import {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from '../../protocol/messages/list-partition-reassignments.ts';
+import type { Admin } from './admin.ts';
+import { defineCall } from '../apis.ts';
+import { responseError, type ClientError } from '../client-error.ts';
+import type { TopicPartition } from '../consumer-protocol.ts';
+
+const ALTER_REASSIGNMENTS = defineCall(
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+);
+const LIST_REASSIGNMENTS = defineCall(ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse);
+
+const TIMEOUT_MS = 30_000;
+/** The controller applies each request atomically, which limits its size. */
+const MAX_REQUEST_PARTITIONS = 1_000;
+
+export interface PartitionReassignment extends TopicPartition {
+  /** The target broker IDs, preferred leader first. Null cancels the reassignment in progress. */
+  readonly replicas: readonly number[] | null;
+}
+
+/** The result of starting or canceling one reassignment. */
+export interface ReassignmentResult extends TopicPartition {
+  readonly error: ClientError | null;
+}
+
+export interface OngoingReassignment extends TopicPartition {
+  /** The target replicas. */
+  readonly replicas: readonly number[];
+  readonly adding: readonly number[];
+  readonly removing: readonly number[];
+}
+
+/**
+ * Starts or cancels partition reassignments (KIP-455).
+ * @throws ClientError if an entire request is rejected.
+ */
+export async function alterReassignments(
+  admin: Admin,
+  reassignments: readonly PartitionReassignment[],
+): Promise<ReassignmentResult[]> {
+  const results: ReassignmentResult[] = [];
+  for (let start = 0; start < reassignments.length; start += MAX_REQUEST_PARTITIONS) {
+    const topics = [
+      ...Map.groupBy(reassignments.slice(start, start + MAX_REQUEST_PARTITIONS), ({ topic }) => topic),
+    ];
+    const request = {
+      timeoutMs: TIMEOUT_MS,
+      allowReplicationFactorChange: true,
+      topics: topics.map(([name, partitions]) => ({
+        name,
+        partitions: partitions.map(({ partition, replicas }) => ({
+          partitionIndex: partition,
+          replicas: replicas && [...replicas],
+        })),
+      })),
+    };
+    const { responses } = await admin.requestController(
+      ALTER_REASSIGNMENTS,
+      () => request,
+      ({ errorCode, errorMessage }) =>
+        errorCode === ErrorCode.NONE ? null : responseError('reassign partitions', errorCode, errorMessage),
+    );
+    for (const { name: topic, partitions } of responses)
+      for (const { partitionIndex: partition, errorCode, errorMessage } of partitions) {
+        const succeeded = errorCode === ErrorCode.NONE;
+        const error = succeeded
+          ? null
+          : responseError(`reassign ${topic}:${partition}`, errorCode, errorMessage);
+        results.push({ topic, partition, error });
+      }
+  }
+  return results;
+}
+
+/**
+ * Lists the reassignments in progress.
+ * @throws ClientError
+ */
+export async function movesUnderWay(admin: Admin): Promise<OngoingReassignment[]> {
+  const { topics } = await admin.requestController(
+    LIST_REASSIGNMENTS,
+    () => ({ timeoutMs: TIMEOUT_MS, topics: null }),
+    ({ errorCode, errorMessage }) =>
+      errorCode === ErrorCode.NONE
+        ? null
+        : responseError('list partition reassignments', errorCode, errorMessage),
+  );
+  return topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, replicas, addingReplicas, removingReplicas }) => ({
+      topic,
+      partition,
+      replicas: replicas.filter((id) => !removingReplicas.includes(id)),
+      adding: addingReplicas,
+      removing: removingReplicas,
+    })),
+  );
+}

@@ -1,0 +1,105 @@
+/**
+ * Admin calls for replica state that Metadata does not report: eligible leader replicas and adding replicas.
+ */
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  DescribeTopicPartitionsRequest,
+  DescribeTopicPartitionsResponse,
+} from '../../protocol/messages/describe-topic-partitions.ts';
+import {
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+} from '../../protocol/messages/list-partition-reassignments.ts';
+import type { Admin } from './admin.ts';
+import { defineCall } from '../apis.ts';
+import { ClientError } from '../client-error.ts';
+
+const DESCRIBE_TOPIC_PARTITIONS = defineCall(DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse);
+const LIST_PARTITION_REASSIGNMENTS = defineCall(
+  ListPartitionReassignmentsRequest,
+  ListPartitionReassignmentsResponse,
+);
+
+/** The topic and partition at which the next page starts, or null for the first page. */
+type Cursor = DescribeTopicPartitionsResponse['nextCursor'];
+
+const PARTITIONS_PER_PAGE = 2000;
+
+/** Replicas outside the ISR that may be elected leader (KIP-966). */
+export interface EligibleReplicas {
+  /** Replicas that have all acknowledged records. */
+  readonly elr: readonly number[];
+  /** The last known leader of a leaderless partition. */
+  readonly lastKnownElr: readonly number[];
+}
+
+/**
+ * Returns the eligible leader replicas of the topics' partitions, keyed by `topic:partition`, or null if the
+ * broker does not support the API (Apache Kafka before 3.8).
+ * @throws ClientError
+ */
+export async function describeEligibleReplicas(
+  admin: Admin,
+  topics: readonly string[],
+): Promise<ReadonlyMap<string, EligibleReplicas> | null> {
+  const result = new Map<string, EligibleReplicas>();
+  if (topics.length === 0) return result;
+  // The cursor requires the topics to be sorted by name.
+  const names = [...topics].sort().map((name) => ({ name }));
+  let cursor: Cursor = null;
+  do {
+    const pageStart: Cursor = cursor;
+    const response = await describePage(admin, names, pageStart);
+    if (response === null) return null;
+    for (const { name, partitions } of response.topics)
+      for (const { partitionIndex, eligibleLeaderReplicas, lastKnownElr } of partitions)
+        result.set(`${name}:${partitionIndex}`, {
+          elr: eligibleLeaderReplicas ?? [],
+          lastKnownElr: lastKnownElr ?? [],
+        });
+    cursor = response.nextCursor;
+    if (
+      cursor !== null &&
+      cursor.topicName === pageStart?.topicName &&
+      cursor.partitionIndex <= pageStart.partitionIndex
+    )
+      throw new ClientError('MALFORMED_RESPONSE', 'describe partitions: the response cursor did not advance');
+  } while (cursor !== null);
+  return result;
+}
+
+function describePage(
+  admin: Admin,
+  topics: readonly { readonly name: string }[],
+  cursor: Cursor,
+): Promise<DescribeTopicPartitionsResponse | null> {
+  const request = { topics, responsePartitionLimit: PARTITIONS_PER_PAGE, cursor };
+  return nullIfUnsupported(admin.request(DESCRIBE_TOPIC_PARTITIONS, () => request));
+}
+
+/**
+ * Returns the number of replicas being added to each partition, keyed by `topic:partition`. The map is empty
+ * if the cluster cannot list reassignments.
+ * @throws ClientError
+ */
+export async function countAddingReplicas(admin: Admin): Promise<ReadonlyMap<string, number>> {
+  const response = await nullIfUnsupported(
+    admin.request(LIST_PARTITION_REASSIGNMENTS, () => ({ topics: null })),
+  );
+  const counts = new Map<string, number>();
+  if (response === null || response.errorCode !== ErrorCode.NONE) return counts;
+  for (const { name, partitions } of response.topics)
+    for (const { partitionIndex, addingReplicas } of partitions)
+      counts.set(`${name}:${partitionIndex}`, addingReplicas.length);
+  return counts;
+}
+
+/** Resolves to null if the broker does not support the API. */
+async function nullIfUnsupported<T>(response: Promise<T>): Promise<T | null> {
+  try {
+    return await response;
+  } catch (error) {
+    if (error instanceof ClientError && error.reason === 'VERSION_UNSUPPORTED') return null;
+    throw error;
+  }
+}

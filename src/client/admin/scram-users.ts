@@ -1,0 +1,89 @@
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
+} from '../../protocol/messages/alter-user-scram-credentials.ts';
+import {
+  DescribeUserScramCredentialsRequest,
+  DescribeUserScramCredentialsResponse,
+} from '../../protocol/messages/describe-user-scram-credentials.ts';
+import type { Secrets } from '../../io/secrets.ts';
+import type { InputOf } from '../../protocol/schema.ts';
+import type { Admin } from './admin.ts';
+import { defineCall } from '../apis.ts';
+import { responseError } from '../client-error.ts';
+import {
+  randomSalt,
+  saltPassword,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+} from '../../security/sasl/scram.ts';
+
+const DESCRIBE = defineCall(DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse);
+const ALTER = defineCall(AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse);
+
+/** A user and the SCRAM mechanisms for which it has credentials. */
+export interface ScramUserInfo {
+  readonly user: string;
+  readonly credentials: readonly { readonly mechanism: string; readonly iterations: number }[];
+}
+
+export interface ScramPasswordOptions {
+  readonly mechanism: ScramMechanism;
+  readonly iterations: number;
+  readonly secrets: Secrets;
+}
+
+/**
+ * Describes the named users, or all users if `names` is empty.
+ * @throws ClientError including when a named user does not exist.
+ */
+export async function describeScramUsers(admin: Admin, names: readonly string[]): Promise<ScramUserInfo[]> {
+  const users = names.length === 0 ? null : names.map((name) => ({ name }));
+  const { errorCode, errorMessage, results } = await admin.request(DESCRIBE, () => ({ users }));
+  if (errorCode !== ErrorCode.NONE) throw responseError('describe users', errorCode, errorMessage);
+  return results.map((result) => {
+    if (result.errorCode !== ErrorCode.NONE)
+      throw responseError(`describe user ${result.user}`, result.errorCode, result.errorMessage);
+    const credentials = result.credentialInfos.map(({ mechanism, iterations }) => ({
+      mechanism: SCRAM_MECHANISMS.find(({ id }) => id === mechanism)?.name ?? String(mechanism),
+      iterations,
+    }));
+    return { user: result.user, credentials };
+  });
+}
+
+/**
+ * Creates or replaces a user's credential for one mechanism.
+ * @throws ClientError
+ */
+export async function setScramPassword(
+  admin: Admin,
+  user: string,
+  password: string,
+  { mechanism, iterations, secrets }: ScramPasswordOptions,
+): Promise<void> {
+  const salt = randomSalt(secrets);
+  const saltedPassword = await saltPassword(secrets, mechanism.hash, password, { salt, iterations });
+  const upsertion = { name: user, mechanism: mechanism.id, iterations, salt, saltedPassword };
+  await alter(admin, `set the password of ${user}`, { deletions: [], upsertions: [upsertion] });
+}
+
+/**
+ * Deletes a user's credential for one mechanism.
+ * @throws ClientError
+ */
+export async function removeScramPassword(admin: Admin, user: string, { id }: ScramMechanism): Promise<void> {
+  const request = { deletions: [{ name: user, mechanism: id }], upsertions: [] };
+  await alter(admin, `remove the password of ${user}`, request);
+}
+
+async function alter(
+  admin: Admin,
+  operation: string,
+  request: InputOf<typeof AlterUserScramCredentialsRequest>,
+): Promise<void> {
+  const { results } = await admin.request(ALTER, () => request);
+  for (const { errorCode, errorMessage } of results)
+    if (errorCode !== ErrorCode.NONE) throw responseError(operation, errorCode, errorMessage);
+}

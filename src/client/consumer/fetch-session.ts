@@ -1,0 +1,101 @@
+/**
+ * The client side of an incremental fetch session (KIP-227). The broker caches the partitions and their fetch
+ * offsets, so a request lists only what has changed.
+ *
+ * | request epoch | request contents                   | next epoch                                 |
+ * | ------------- | ---------------------------------- | ------------------------------------------ |
+ * | 0             | all partitions; asks for a session | 1 if the response has a session ID, else 0 |
+ * | n > 0         | changed and removed partitions     | n + 1, wrapping from 2147483647 to 1       |
+ *
+ * After a session error or a lost response, the next request uses epoch 0 with the old session ID, which
+ * closes the old session.
+ */
+import { ErrorCode } from '../../base/errors.ts';
+import type { Uuid } from '../../base/uuid.ts';
+
+/** The fetch parameters of one partition. */
+export interface FetchTarget {
+  readonly topic: string;
+  readonly topicId: Uuid;
+  readonly partition: number;
+  readonly fetchOffset: number;
+  readonly leaderEpoch: number;
+  /** The leader epoch of the record before `fetchOffset`, or -1 if unknown. */
+  readonly lastFetchedEpoch: number;
+  readonly maxBytes: number;
+}
+
+/** The session-related fields of a Fetch request. */
+export interface SessionRequest {
+  readonly sessionId: number;
+  readonly sessionEpoch: number;
+  /** Partitions to include in the request. */
+  readonly targets: readonly FetchTarget[];
+  /** Partitions to remove from the session. */
+  readonly forgotten: readonly FetchTarget[];
+}
+
+const MAX_EPOCH = 2_147_483_647;
+
+export class ClientFetchSession {
+  #sessionId = 0;
+  #epoch = 0;
+  /** The partitions cached by the broker, keyed by `topicId/topic-partition`. */
+  #sessionPartitions = new Map<string, FetchTarget>();
+
+  /** Builds the request that makes the session contain exactly `targets`. */
+  nextRequest(targets: readonly FetchTarget[]): SessionRequest {
+    const current = new Map(targets.map((target) => [keyOf(target), target]));
+    const previous = this.#sessionPartitions;
+    this.#sessionPartitions = current;
+    const ids = { sessionId: this.#sessionId, sessionEpoch: this.#epoch };
+    if (this.#epoch === 0) return { ...ids, targets, forgotten: [] };
+    return {
+      ...ids,
+      targets: targets.filter((target) => !isSame(target, previous.get(keyOf(target)))),
+      forgotten: [...previous].filter(([key]) => !current.has(key)).map(([, target]) => target),
+    };
+  }
+
+  /**
+   * Updates the session from a response.
+   * @returns whether the response's partition data should be processed.
+   */
+  onResponse(errorCode: ErrorCode, sessionId: number): boolean {
+    if (errorCode !== ErrorCode.NONE) {
+      // The broker has no such session, so there is nothing to close.
+      if (errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND) this.#sessionId = 0;
+      this.#epoch = 0;
+      return false;
+    }
+    if (sessionId === 0) {
+      this.#sessionId = 0;
+      this.#epoch = 0;
+    } else if (this.#epoch === 0 || sessionId !== this.#sessionId) {
+      this.#sessionId = sessionId;
+      this.#epoch = 1;
+    } else {
+      this.#epoch = this.#epoch === MAX_EPOCH ? 1 : this.#epoch + 1;
+    }
+    return true;
+  }
+
+  /** Called when a request fails without a response. The broker may or may not have processed it. */
+  onRequestFailed(): void {
+    this.#epoch = 0;
+  }
+}
+
+function keyOf({ topicId, topic, partition }: FetchTarget): string {
+  return `${topicId}/${topic}-${partition}`;
+}
+
+function isSame(a: FetchTarget, b: FetchTarget | undefined): boolean {
+  return (
+    b !== undefined &&
+    a.fetchOffset === b.fetchOffset &&
+    a.leaderEpoch === b.leaderEpoch &&
+    a.lastFetchedEpoch === b.lastFetchedEpoch &&
+    a.maxBytes === b.maxBytes
+  );
+}

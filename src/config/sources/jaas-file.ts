@@ -1,0 +1,65 @@
+/** The JAAS file named by `-Djava.security.auth.login.config` in `KAFKA_OPTS`. */
+import { type JaasEntry, parseJaasFile } from './jaas-parser.ts';
+import { decodePropertiesFile } from './properties.ts';
+import type { ProviderSources } from './providers.ts';
+import { configError } from '../settings.ts';
+
+const PROPERTY = 'java.security.auth.login.config';
+
+/** A JAAS file. As in Java, it is not read until a section is needed. */
+export interface JaasFile {
+  readonly path: string;
+  /**
+   * Returns the entries of the first named section that exists.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
+  section(...names: readonly string[]): readonly JaasEntry[];
+}
+
+/** Returns the JAAS file named in the environment, or null if there is none. */
+export function jaasFileOf({ environment, readFile }: ProviderSources): JaasFile | null {
+  const properties = new Map<string, string>();
+  for (const [, name = '', value = ''] of (environment['KAFKA_OPTS'] ?? '').matchAll(
+    /(?:^|[\s"'])-D([^\s=]+)=(\S*)/g,
+  ))
+    properties.set(name, value.replace(/^["']|["']$/g, ''));
+  // The value may be a URL. A second equals sign tells Java to read no other file.
+  const path = properties.get(PROPERTY)?.replace(/^=?(file:(\/\/)?)?/, '');
+  if (!path) return null;
+  const expand = (value: string): string =>
+    value.replace(/\$\{([^}]+)\}/g, (placeholder, name: string) => properties.get(name) ?? placeholder);
+  const read = (): Map<string, JaasEntry[]> => {
+    try {
+      return parseJaasFile(decodePropertiesFile(readFile(path)));
+    } catch (error) {
+      throw configError([`Cannot use the JAAS file ${path} (KAFKA_OPTS): ${(error as Error).message}`]);
+    }
+  };
+  return {
+    path,
+    section(...names) {
+      const sections = read();
+      const entries = names.map((name) => sections.get(name)).find((found) => found !== undefined) ?? [];
+      return entries.map(({ module, options }) => ({
+        module,
+        options: new Map([...options].map(([name, value]) => [name, expand(value)])),
+      }));
+    },
+  };
+}
+
+/** Returns the entry whose login module implements the mechanism, or null if the section has none. */
+export function entryForMechanism(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
+  const suffix = `.${mechanism.replace(/-.*/, '')}LoginModule`.toLowerCase();
+  return section.find(({ module }) => module.toLowerCase().endsWith(suffix)) ?? null;
+}
+
+/**
+ * Returns the entry that a client authenticates with. As in Kafka, the first module with a `username` option
+ * supplies the credentials for both PLAIN and SCRAM.
+ */
+export function clientEntryFor(section: readonly JaasEntry[], mechanism: string): JaasEntry | null {
+  const withUsername =
+    mechanism === 'OAUTHBEARER' ? undefined : section.find(({ options }) => options.has('username'));
+  return withUsername ?? entryForMechanism(section, mechanism);
+}

@@ -1,0 +1,45 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { JaasError, parseJaasEntry } from './jaas-parser.ts';
+
+const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule';
+
+test('a multi-line entry is parsed with its options', () => {
+  const { module, options } = parseJaasEntry(`${PLAIN} required
+    username="admin" // who this node is
+    password="a;b=\\"c\\" \\\\ \\u"
+    user_anna='it is "x"' user_b_2=plain-word.1;`);
+  assert.equal(module, PLAIN);
+  assert.deepEqual(
+    [...options],
+    [
+      ['username', 'admin'],
+      ['password', 'a;b="c" \\ u'],
+      ['user_anna', 'it is "x"'],
+      ['user_b_2', 'plain-word.1'],
+    ],
+  );
+});
+
+test('the control flag is case-insensitive and comments are skipped', () => {
+  assert.equal(parseJaasEntry('/* a */ M REQUIRED; // b').module, 'M');
+});
+
+test('syntax errors do not reveal option values', () => {
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ['', /names no login module/],
+    [`${PLAIN} username="u";`, /not followed by one of required/],
+    [`${PLAIN} required username="u"`, /does not end with a semicolon/],
+    [`${PLAIN} required username="u" password=geh#eim;`, /does not|expected name="value" after/],
+    [`${PLAIN} required username="u" password "geheim";`, /expected name="value" after option username/],
+    [`${PLAIN} required username "geheim";`, /first option/],
+    [`${PLAIN} required password="geheim;`, /quote is not closed/],
+    [`${PLAIN} required a=b; ${PLAIN} required c=d;`, /more than one login module/],
+  ];
+  for (const [text, message] of cases)
+    assert.throws(
+      () => parseJaasEntry(text),
+      (error) => error instanceof JaasError && message.test(error.message) && !/geh/.test(error.message),
+      text,
+    );
+});

@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { codePoint } from '../../../test/harness/data/code-points.ts';
+import { BrokerError } from '../../base/broker-error.ts';
+import { decodePropertiesFile, formatProperties, parseProperties } from './properties.ts';
+
+/** The result of java.util.Properties for each input; `entries` is null if it throws. */
+interface Golden {
+  readonly text: string;
+  readonly entries: Record<string, string> | null;
+}
+
+const golden = JSON.parse(
+  readFileSync(new URL('../../../testdata/config/properties.json', import.meta.url), 'utf8'),
+) as Golden[];
+
+function asObject(text: string): Record<string, string> {
+  return Object.fromEntries(parseProperties(text, 'test').map(({ key, value }) => [key, value]));
+}
+
+test('parsing matches java.util.Properties', () => {
+  assert.ok(golden.length > 30);
+  for (const { text, entries } of golden) {
+    if (entries === null) assert.throws(() => asObject(text), BrokerError, text);
+    else assert.deepEqual(asObject(text), entries, JSON.stringify(text));
+  }
+});
+
+test('entries record their starting line, and repeated keys are all returned', () => {
+  assert.deepEqual(parseProperties('# c\na=1\n\nb=2,\\\n  3\na=4', 'f'), [
+    { key: 'a', value: '1', line: 2 },
+    { key: 'b', value: '2,3', line: 4 },
+    { key: 'a', value: '4', line: 6 },
+  ]);
+});
+
+test('the error for a malformed escape names the file and the line', () => {
+  assert.throws(() => parseProperties('a=b\nc=\\u12', 'server.properties'), {
+    code: 'CONFIG_INVALID',
+    message: 'server.properties, line 2: \\u must be followed by four hexadecimal digits',
+  });
+});
+
+test('a lone backslash at the end of the input is ignored', () => {
+  assert.deepEqual(asObject('a=b\n\\'), { a: 'b' });
+  assert.deepEqual(asObject('\\\n'), {});
+});
+
+test('arbitrary keys and values survive a round trip', () => {
+  const text = fc.string({ unit: codePoint, maxLength: 20 });
+  const blanks = fc.stringMatching(/^[ \t\f\n\r=:#!\\a]{0,8}$/);
+  const entry = fc.tuple(fc.oneof(text, blanks), fc.oneof(text, blanks));
+  fc.assert(
+    fc.property(fc.array(entry, { maxLength: 8 }), (entries) => {
+      const parsed = parseProperties(formatProperties(entries), 'test');
+      assert.deepEqual(
+        parsed.map(({ key, value }) => [key, value]),
+        entries,
+      );
+    }),
+  );
+});
+
+test('files are decoded as UTF-8, falling back to Latin-1', () => {
+  assert.equal(decodePropertiesFile(Buffer.from('a=é😀')), 'a=é😀');
+  assert.equal(decodePropertiesFile(Buffer.from('a=é', 'latin1')), 'a=é');
+});
+
+test('a byte order mark is not part of the first key in any encoding', () => {
+  const text = '\uFEFFa=é';
+  const littleEndian = Buffer.from(text, 'utf16le');
+  const bigEndian = Buffer.from(littleEndian).swap16();
+  for (const content of [
+    Buffer.from(text),
+    littleEndian,
+    bigEndian,
+    littleEndian.subarray(2),
+    bigEndian.subarray(2),
+  ])
+    assert.deepEqual(asObject(decodePropertiesFile(content)), { a: 'é' });
+  assert.deepEqual(asObject(decodePropertiesFile(Buffer.alloc(0))), {});
+});

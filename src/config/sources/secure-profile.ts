@@ -1,0 +1,63 @@
+/** The settings applied by `odradek start --secure`: TLS on all listeners, authentication and ACLs. */
+import { AuthorizerSetting, STANDARD_AUTHORIZER } from '../authorizer-config.ts';
+import { formatEndpoint, parseEndpoint } from '../endpoints.ts';
+import { DEVELOPMENT_ORIGIN, type Setting, type Settings } from '../settings.ts';
+
+/** Certificate common names: one shared by all nodes, and one for the administrator. */
+export const SecureProfileUser = { NODE: 'node', ADMIN: 'admin' } as const;
+
+const ORIGIN = '--secure';
+/** Listener for clients and nodes that authenticate with a certificate. */
+const CERTIFICATE_LISTENER = 'SSL';
+/** Listener for users who authenticate with a password. */
+const PASSWORD_LISTENER = 'SASL_SSL';
+/** Offset of the SASL listener's port from the SSL listener's port. */
+const SASL_PORT_OFFSET = 100;
+const MAX_PORT = 65_535;
+
+const PROFILE: Readonly<Record<string, string>> = {
+  // PLAINTEXT is mapped so that a plaintext listener is rejected with a specific error.
+  'listener.security.protocol.map': 'SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL,PLAINTEXT:PLAINTEXT',
+  'ssl.client.auth': 'required',
+  // Gives a user the same principal, such as User:anna, with a certificate and with a password.
+  'ssl.principal.mapping.rules': 'RULE:^CN=([^,]+)$/$1/,DEFAULT',
+  'sasl.enabled.mechanisms': 'SCRAM-SHA-512,SCRAM-SHA-256',
+  'authorizer.class.name': STANDARD_AUTHORIZER,
+  [AuthorizerSetting.SUPER_USERS]: Object.values(SecureProfileUser)
+    .map((name) => `User:${name}`)
+    .join(';'),
+};
+
+/**
+ * Adds the secure defaults to the development settings. Values that the user set are kept.
+ * @param tls the `ssl.*` settings for the node certificate
+ */
+export function secureSettings(settings: Settings, tls: Readonly<Record<string, string>>): Settings {
+  const secured = new Map<string, Setting>(settings);
+  const values = { ...PROFILE, ...secureListeners(settings), ...tls };
+  for (const [name, text] of Object.entries(values)) {
+    const existing = settings.get(name);
+    if (existing === undefined || existing.origin === DEVELOPMENT_ORIGIN || name === 'listeners')
+      secured.set(name, { text, origin: ORIGIN });
+  }
+  return secured;
+}
+
+/**
+ * Replaces the development listener, on any port, with an SSL and a SASL_SSL listener. Other listeners are
+ * left unchanged.
+ */
+function secureListeners(settings: Settings): Record<string, string> {
+  const endpoint = parseEndpoint(settings.get('listeners')?.text ?? '');
+  if (endpoint?.listenerName !== 'PLAINTEXT' || endpoint.host !== '127.0.0.1') return {};
+  const { host, port } = endpoint;
+  const offset = port > MAX_PORT - 2 * SASL_PORT_OFFSET ? -SASL_PORT_OFFSET : SASL_PORT_OFFSET;
+  const listeners = [
+    { listenerName: CERTIFICATE_LISTENER, host, port },
+    { listenerName: PASSWORD_LISTENER, host, port: port === 0 ? 0 : port + offset },
+  ];
+  return {
+    listeners: listeners.map(formatEndpoint).join(),
+    'inter.broker.listener.name': CERTIFICATE_LISTENER,
+  };
+}

@@ -1,0 +1,42 @@
+import type { ConfigReader } from '../config-reader.ts';
+import { nearestName } from './nearest-name.ts';
+
+const PACKAGE = 'org.apache.kafka.coordinator.group.assignor';
+
+/** The built-in assignors, keyed by both names that Kafka accepts: the short name and the class name. */
+export const SERVER_ASSIGNORS = {
+  'group.consumer.assignors': new Map([
+    ['uniform', 'uniform'],
+    ['range', 'range'],
+    [`${PACKAGE}.UniformAssignor`, 'uniform'],
+    [`${PACKAGE}.RangeAssignor`, 'range'],
+  ]),
+  'group.share.assignors': new Map([
+    ['simple', 'simple'],
+    [`${PACKAGE}.SimpleAssignor`, 'simple'],
+  ]),
+} as const;
+
+type AssignorConfig = keyof typeof SERVER_ASSIGNORS;
+
+/**
+ * Returns a problem for each configured assignor that does not exist. Kafka also fails to start in this case;
+ * falling back to another assignor would silently change group assignments.
+ */
+export function assignorProblems(config: ConfigReader): (readonly [AssignorConfig, string])[] {
+  const problems: (readonly [AssignorConfig, string])[] = [];
+  for (const name of Object.keys(SERVER_ASSIGNORS) as AssignorConfig[]) {
+    const known = SERVER_ASSIGNORS[name];
+    for (const requested of config.get(name)) {
+      if (known.has(requested)) continue;
+      const nearest = nearestName(requested, known.keys());
+      const hint = nearest === null ? '' : ` (did you mean ${nearest}?)`;
+      const allowed = [...new Set(known.values())].join(', ');
+      problems.push([
+        name,
+        `unknown assignor ${requested}${hint}; Odradek does not load Java classes; allowed: ${allowed}`,
+      ]);
+    }
+  }
+  return problems;
+}

@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BrokerError } from '../../base/broker-error.ts';
+import { BrokerConfig } from '../broker-config.ts';
+import { developmentSettings } from '../sources/development-profile.ts';
+import { overlay } from '../settings.ts';
+import { fileSettings } from '../sources/load-settings.ts';
+
+/** Builds a configuration from the file content on top of the development profile. */
+function configFrom(file: string): BrokerConfig {
+  const userSettings = fileSettings('f', Buffer.from(file));
+  const settings = overlay(developmentSettings(userSettings), userSettings);
+  return new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' });
+}
+
+function errorMessageFor(line: string): string {
+  try {
+    configFrom(line);
+  } catch (error) {
+    assert.ok(error instanceof BrokerError, String(error));
+    return error.message;
+  }
+  return assert.fail(`expected ${line} to be rejected`);
+}
+
+test('a value with a unit, separators, quotes or a comment is rejected with a suggested fix', () => {
+  for (const [line, hint] of [
+    ['log.segment.bytes=1GB', 'write 1073741824'],
+    ['log.segment.bytes=512 MiB', 'write 536870912'],
+    ['log.segment.bytes=1.5g', 'write 1610612736'],
+    ['log.retention.ms=7d', 'write 604800000'],
+    ['log.retention.hours=7d', 'write 168'],
+    ['log.retention.minutes=2h', 'write 120'],
+    ['log.segment.bytes=1,073,741,824', 'write 1073741824'],
+    ['log.segment.bytes=1_073_741_824', 'write 1073741824'],
+    ['num.partitions="3"', 'write 3'],
+    ['num.partitions=3 # a few', 'a separate line'],
+    ['auto.create.topics.enable=yes', 'write true'],
+    ['auto.create.topics.enable=off', 'write false'],
+  ] as const)
+    assert.ok(errorMessageFor(line).endsWith(hint), `${line}: ${errorMessageFor(line)}`);
+  for (const line of ['num.partitions=many', 'log.retention.hours=90s', 'log.segment.bytes=1 parsec'])
+    assert.doesNotMatch(errorMessageFor(line), /write/, line);
+});
+
+test('quotes and trailing comments in string values are kept, with a warning', () => {
+  const { warnings, logDirs } = configFrom('log.dirs="/data/kafka"\nbroker.rack=a # the first\n');
+  assert.deepEqual(warnings, [
+    'log.dirs = ""/data/kafka"" (f, line 1): the quotation marks are part of the value, as in Kafka',
+    'broker.rack = "a # the first" (f, line 2): the text after # is part of the value, as in Kafka',
+  ]);
+  assert.deepEqual(logDirs, ['/"/data/kafka"']);
+});
+
+test('conflicting settings produce a warning that says which value is used', () => {
+  const file = [
+    'log.dir=/a',
+    'log.dirs=/b',
+    'log.retention.hours=24',
+    'log.retention.ms=1000',
+    'num.partitions=1',
+    'num.partitions=2',
+    'broker.rack=a',
+    'broker.rack=a',
+  ].join('\n');
+  const config = configFrom(file);
+  assert.deepEqual(config.warnings, [
+    'log.dir (f, line 1) has no effect: log.dirs (f, line 2) takes precedence',
+    'log.retention.hours (f, line 3) has no effect: log.retention.ms (f, line 4) takes precedence',
+    'num.partitions is set twice (f, line 5; f, line 6); the last value is used',
+  ]);
+  assert.deepEqual([config.logDirs, config.logRetentionMs, config.get('num.partitions')], [['/b'], 1000, 2]);
+  assert.deepEqual(configFrom('log.retention.hours=168\nlog.retention.ms=1000\nlog.dirs=/b').warnings, []);
+});
+
+test('settings removed in Kafka 4 produce a warning with an explanation', () => {
+  assert.deepEqual(
+    configFrom('zookeeper.connect=localhost:2181\ninter.broker.protocol.version=3.5\n').warnings,
+    [
+      'zookeeper.connect (f, line 1) is ignored: it does not exist in Kafka 4 (ZooKeeper is not used; ' +
+        'this node runs a separate KRaft cluster)',
+      'inter.broker.protocol.version (f, line 2) is ignored: it does not exist in Kafka 4 (use the ' +
+        'metadata.version feature instead)',
+    ],
+  );
+});
+
+test('the error for missing configs points out a ZooKeeper configuration', () => {
+  const settings = fileSettings('f', Buffer.from('broker.id=0\nzookeeper.connect=localhost:2181\n'));
+  assert.throws(() => new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' }), {
+    message: /process\.roles must be set[^]*for a ZooKeeper cluster/,
+  });
+});
+
+test('a misspelled name gets a suggestion, which is repeated in the error if the config is required', () => {
+  const { warnings } = configFrom(
+    'NUM_PARTITIONS=3\nKAFKA_LOG_DIRS=/x\nadvertised.listner=PLAINTEXT://h:1\n',
+  );
+  assert.deepEqual(
+    warnings.map((warning) => warning.replace(/.*did you mean /, '')),
+    ['num.partitions?', 'log.dirs?', 'advertised.listeners?'],
+  );
+  const settings = fileSettings('f', Buffer.from('process.role=broker,controller\nnode.id=1\n'));
+  assert.throws(() => new BrokerConfig(settings, { hostName: 'h', workingDirectory: '/' }), {
+    message:
+      /process\.roles must be set[^]*process\.role \(f, line 1\) is ignored; did you mean process\.roles\?/,
+  });
+});
+
+test('a listener prefix that matches no listener produces a warning', () => {
+  assert.deepEqual(configFrom('listener.name.plaintext.max.connections=5').warnings, []);
+  for (const listener of ['PLAINTEXT', 'plain'])
+    assert.match(
+      configFrom(`listener.name.${listener}.max.connections=5`).warnings.join(),
+      /has no effect: the prefix/,
+    );
+});

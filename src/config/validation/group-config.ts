@@ -1,0 +1,42 @@
+import type { BrokerConfig } from '../broker-config.ts';
+import { parseConfigValue, defaultOf } from '../definition.ts';
+import { dynamicGroupConfigs, type GroupConfigDefinition } from '../tables/group.ts';
+
+/**
+ * Group protocols whose session timeout must exceed the heartbeat interval, so a member can miss a heartbeat.
+ */
+const PROTOCOLS = ['consumer', 'share', 'streams'];
+
+/**
+ * Validates a group's configs together against the broker's bounds, like Kafka's `GroupConfig.validate`.
+ * Unset configs take their defaults. Returns an error message for the client, or null.
+ */
+export function validateGroupConfigs(
+  broker: BrokerConfig,
+  entries: ReadonlyMap<string, string>,
+): string | null {
+  for (const name of entries.keys())
+    if (!Object.hasOwn(dynamicGroupConfigs, name)) return `Unknown group config name: ${name}`;
+  const values = new Map<string, unknown>();
+  for (const [name, definition] of Object.entries<GroupConfigDefinition>(dynamicGroupConfigs)) {
+    const text = entries.get(name);
+    const checked = text === undefined ? null : parseConfigValue(definition, text);
+    if (checked !== null && checked.typed === null)
+      return `Invalid value ${text} for configuration ${name}; ${checked.problem}`;
+    values.set(name, (checked?.typed ?? defaultOf(definition))?.value);
+  }
+  for (const [name, { serverMin, serverMax }] of Object.entries<GroupConfigDefinition>(dynamicGroupConfigs)) {
+    const value = values.get(name);
+    if (typeof value !== 'number') continue;
+    if (serverMin !== null && value < (broker.get(serverMin) as number))
+      return `${name} must be greater than or equal to ${serverMin}`;
+    if (serverMax !== null && value > (broker.get(serverMax) as number))
+      return `${name} must be less than or equal to ${serverMax}`;
+  }
+  for (const protocol of PROTOCOLS) {
+    const [session, heartbeat] = [`${protocol}.session.timeout.ms`, `${protocol}.heartbeat.interval.ms`];
+    if ((values.get(session) as number) <= (values.get(heartbeat) as number))
+      return `${session} must be greater than ${heartbeat}`;
+  }
+  return null;
+}

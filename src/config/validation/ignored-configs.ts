@@ -1,0 +1,213 @@
+/**
+ * Configs that are parsed and validated but have no effect in this version. Setting one logs a warning at
+ * startup, and docs/configuration.md marks them. tools/tidy/config-usage.test.ts checks this table against the
+ * source code, so remove an entry once the config is implemented.
+ */
+import type { BrokerConfigName } from '../tables/broker.ts';
+import type { Settings } from '../settings.ts';
+import { unsignedTokenWarnings } from './unsigned-tokens.ts';
+import type { GroupConfigName } from '../tables/group.ts';
+import type { TopicConfigName } from '../tables/topic.ts';
+
+/** A set of configs that have no effect for the same reason. */
+interface IgnoredConfigs<Name extends string> {
+  /** Phrased to follow "no effect: ". */
+  readonly reason: string;
+  readonly names: readonly Name[];
+  /** Name prefixes, for features that are missing entirely. */
+  readonly prefixes?: readonly string[];
+}
+
+const NO_SHARE_GROUPS = 'share groups are not supported';
+const NO_STREAMS_GROUPS = 'streams groups are not supported';
+const NO_TIERED_STORAGE = 'tiered storage is not supported';
+const NO_CLIENT_METRICS = 'client metrics are not collected';
+
+const IGNORED_BROKER_CONFIGS: readonly IgnoredConfigs<BrokerConfigName>[] = [
+  {
+    reason: 'Odradek does not load Java classes',
+    names: [
+      'alter.config.policy.class.name',
+      'client.quota.callback.class',
+      'create.topic.policy.class.name',
+      'kafka.metrics.reporters',
+      'metric.reporters',
+      'principal.builder.class',
+    ],
+  },
+  {
+    reason: 'this work runs on a single thread',
+    names: [
+      'background.threads',
+      'group.coordinator.threads',
+      'num.io.threads',
+      'num.network.threads',
+      'num.replica.alter.log.dirs.threads',
+    ],
+  },
+  {
+    reason: 'delayed operations are removed when they complete',
+    names: [
+      'delete.records.purgatory.purge.interval.requests',
+      'fetch.purgatory.purge.interval.requests',
+      'producer.purgatory.purge.interval.requests',
+    ],
+  },
+  {
+    reason: 'metrics are cumulative since startup',
+    names: [
+      'controller.performance.always.log.threshold.ms',
+      'controller.performance.sample.period.ms',
+      'kafka.metrics.polling.interval.secs',
+      'metrics.num.samples',
+      'metrics.recording.level',
+      'metrics.sample.window.ms',
+    ],
+  },
+  { reason: NO_CLIENT_METRICS, names: ['telemetry.max.bytes'] },
+  {
+    reason: 'not implemented in this version',
+    names: [
+      'controller.socket.timeout.ms',
+      'early.start.listeners',
+      'internal.metadata.max.batch.size.in.bytes',
+      'internal.metadata.max.fetch.size.in.bytes',
+      'replica.socket.receive.buffer.bytes',
+      'server.max.startup.time.ms',
+      'unstable.api.versions.enable',
+      'unstable.feature.versions.enable',
+    ],
+  },
+  {
+    reason: 'two-phase commit is not supported',
+    names: ['transaction.two.phase.commit.enable'],
+  },
+  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['group.share.', 'share.'] },
+  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['group.streams.'] },
+  {
+    reason: NO_TIERED_STORAGE,
+    names: [],
+    prefixes: [
+      'log.local.retention.',
+      'remote.fetch.',
+      'remote.list.offsets.',
+      'remote.log.index.',
+      'remote.log.manager.',
+      'remote.log.metadata.',
+      'remote.log.reader.',
+      'remote.log.storage.manager.',
+    ],
+  },
+  {
+    reason: 'Java security providers are not used',
+    names: [
+      'security.providers',
+      'ssl.engine.factory.class',
+      'ssl.keymanager.algorithm',
+      'ssl.provider',
+      'ssl.secure.random.implementation',
+      'ssl.trustmanager.algorithm',
+    ],
+  },
+  {
+    reason: 'Odradek does not load Java classes',
+    names: ['sasl.client.callback.handler.class', 'sasl.login.class'],
+  },
+  { reason: 'Kerberos is not supported', names: [], prefixes: ['sasl.kerberos.'] },
+  {
+    reason: 'expired tokens are removed within a minute',
+    names: ['delegation.token.expiry.check.interval.ms'],
+  },
+  {
+    reason: 'metadata is written immediately, and records that arrive during a flush share the next flush',
+    names: ['controller.quorum.append.linger.ms'],
+  },
+];
+
+const IGNORED_TOPIC_CONFIGS: readonly IgnoredConfigs<TopicConfigName>[] = [
+  {
+    reason: NO_TIERED_STORAGE,
+    names: [],
+    prefixes: ['local.retention.', 'remote.log.'],
+  },
+];
+
+const IGNORED_GROUP_CONFIGS: readonly IgnoredConfigs<GroupConfigName>[] = [
+  { reason: NO_SHARE_GROUPS, names: [], prefixes: ['share.'] },
+  { reason: NO_STREAMS_GROUPS, names: [], prefixes: ['streams.'] },
+];
+
+const IGNORED_CONFIGS = {
+  broker: IGNORED_BROKER_CONFIGS,
+  topic: IGNORED_TOPIC_CONFIGS,
+  group: IGNORED_GROUP_CONFIGS,
+  quota: [],
+  clientMetrics: [{ reason: NO_CLIENT_METRICS, names: [], prefixes: [''] }],
+} as const satisfies Readonly<Record<string, readonly IgnoredConfigs<string>[]>>;
+
+/** The kind of resource that a config applies to. */
+export type ConfigKind = keyof typeof IGNORED_CONFIGS;
+
+/** Returns why a config has no effect, or null if it has an effect. */
+export function ignoredReason(kind: ConfigKind, name: string): string | null {
+  const reasons: readonly IgnoredConfigs<string>[] = IGNORED_CONFIGS[kind];
+  const found = reasons.find(
+    ({ names, prefixes = [] }) => names.includes(name) || prefixes.some((prefix) => name.startsWith(prefix)),
+  );
+  return found?.reason ?? null;
+}
+
+/**
+ * Values from Kafka's sample configuration files. They match this version's behavior, so they cause no
+ * warning.
+ */
+const HARMLESS_VALUES: ReadonlyMap<string, string> = new Map([
+  ['share.coordinator.state.topic.min.isr', '1'],
+  ['share.coordinator.state.topic.replication.factor', '1'],
+]);
+
+/**
+ * Returns one warning per reason for broker settings that have no effect, followed by the warnings about
+ * callback handlers and unsecured tokens.
+ * @param isDefault whether a setting is empty or equal to its default
+ */
+export function ignoredConfigWarnings(settings: Settings, isDefault: (name: string) => boolean): string[] {
+  const byReason = new Map<string, string[]>();
+  for (const [name, setting] of settings) {
+    const reason = ignoredReason('broker', name);
+    if (reason === null || isDefault(name) || setting.text.trim() === HARMLESS_VALUES.get(name)) continue;
+    byReason.set(reason, [...(byReason.get(reason) ?? []), `${name} (${setting.origin})`]);
+  }
+  const lines = [...byReason].map(
+    ([reason, names]) => `${names.join(', ')} ${names.length === 1 ? 'has' : 'have'} no effect: ${reason}`,
+  );
+  return [...lines, ...callbackHandlerWarnings(settings), ...unsignedTokenWarnings(settings)];
+}
+
+/**
+ * Warns about SASL server callback handlers. OAUTHBEARER handlers are exempt: they are recognized by name.
+ */
+function callbackHandlerWarnings(settings: Settings): string[] {
+  return [...settings]
+    .filter(
+      ([name, { text }]) =>
+        name.endsWith('sasl.server.callback.handler.class') &&
+        !name.includes('.oauthbearer.') &&
+        !text.trim().startsWith('org.apache.kafka.common.security.oauthbearer.'),
+    )
+    .map(([name, { origin }]) => `${name} (${origin}) has no effect: Odradek does not load Java classes`);
+}
+
+/** Configs that Kafka can update dynamically but this version reads only at startup. */
+export const RESTART_REQUIRED_CONFIGS: ReadonlySet<string> = new Set<BrokerConfigName>([
+  'config.providers',
+  'listener.security.protocol.map',
+  'listeners',
+  'sasl.enabled.mechanisms',
+  'sasl.jaas.config',
+  'sasl.login.refresh.buffer.seconds',
+  'sasl.login.refresh.min.period.seconds',
+  'sasl.login.refresh.window.factor',
+  'sasl.login.refresh.window.jitter',
+  'sasl.mechanism.inter.broker.protocol',
+]);

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { createTopics } from '../controller/testing/controller-harness.ts';
+import { BatchView } from '../records/batch.ts';
+import { ApiKey } from '../protocol/api-keys.ts';
+import { ControllerMachine } from './testing/controller-machine.ts';
+import { expectErrors } from '../../test/harness/error-guard.ts';
+
+const SEGMENT = '00000000000000000000.log';
+
+/** Returns a machine whose controller created five topics and then stopped. */
+function stoppedMachine(): ControllerMachine {
+  const machine = new ControllerMachine();
+  machine.start();
+  machine.joinBroker();
+  for (let i = 0; i < 5; i++) {
+    machine.call(
+      ApiKey.CREATE_TOPICS,
+      createTopics([{ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }]),
+      7,
+    );
+  }
+  machine.stop();
+  return machine;
+}
+
+function write(machine: ControllerMachine, path: string, content: Buffer): void {
+  let done = false;
+  machine.disk.replaceFile(path, content, () => {
+    done = true;
+  });
+  assert.ok(machine.clock.runUntilTrue(() => done));
+}
+
+/** Returns the byte position of each batch. */
+function batchPositions(bytes: Buffer): number[] {
+  const view = new BatchView();
+  const starts: number[] = [];
+  for (let position = 0; position < bytes.length; position += view.sizeBytes) {
+    starts.push(position);
+    view.at(bytes, position);
+  }
+  return starts;
+}
+
+function withFlippedBit(bytes: Buffer, position: number): Buffer {
+  const copy = Buffer.from(bytes);
+  copy[position] = (copy[position] as number) ^ 0x10;
+  return copy;
+}
+
+test('a corrupt metadata log after a clean shutdown fails startup, is left untouched, and works once restored', () => {
+  const machine = stoppedMachine();
+  const path = `${machine.logPath}/${SEGMENT}`;
+  const marker = `${machine.config.metadataLogDir}/.kafka_cleanshutdown`;
+  const original = machine.disk.readFile(path);
+  write(machine, marker, Buffer.from('{"version":0,"brokerEpoch":7}'));
+  for (const start of batchPositions(original)) {
+    const corrupt = withFlippedBit(original, start + 70);
+    write(machine, path, corrupt);
+    for (const attempt of [1, 2]) {
+      const error = machine.tryStart();
+      assert.equal(error?.code, 'METADATA_CORRUPT', `attempt ${attempt}, batch at ${start}`);
+      assert.ok(error?.message.includes(path) && error.message.includes('restore the file'));
+      assert.deepEqual(machine.disk.readFile(path), corrupt);
+      assert.equal(machine.disk.readFile(marker).toString(), '{"version":0,"brokerEpoch":7}');
+    }
+  }
+  write(machine, path, original.subarray(0, original.length - 3));
+  assert.equal(machine.tryStart()?.code, 'METADATA_CORRUPT');
+  write(machine, path, original);
+  assert.equal(machine.start().image.topics.size, 5);
+});
+
+test('without a clean shutdown marker, the log is truncated at the first invalid batch', () => {
+  const machine = stoppedMachine();
+  const path = `${machine.logPath}/${SEGMENT}`;
+  const original = machine.disk.readFile(path);
+  const last = batchPositions(original).at(-1) as number;
+  write(machine, path, withFlippedBit(original, last + 70));
+  assert.equal(machine.start().image.topics.size, 4);
+});
+
+test('a corrupt quorum-state either fails startup with its path or still yields a higher epoch than the log', () => {
+  expectErrors('controller.activation_failed', 'controller.offline');
+  const machine = stoppedMachine();
+  const path = `${machine.logPath}/quorum-state`;
+  const original = machine.disk.readFile(path);
+  let rejected = 0;
+  let epoch = 1;
+  for (let position = 0; position < original.length; position++) {
+    for (const corrupt of [withFlippedBit(original, position), original.subarray(0, position)]) {
+      write(machine, path, corrupt);
+      const error = machine.tryStart();
+      if (error !== null) {
+        assert.ok(['METADATA_CORRUPT', 'METADATA_UNSUPPORTED'].includes(error.code), corrupt.toString());
+        assert.ok(error.message.includes(machine.logPath), error.message);
+        rejected++;
+        continue;
+      }
+      const newEpoch = machine.driver?.epoch ?? 0;
+      assert.ok(newEpoch > epoch, `epoch ${newEpoch} after ${epoch}: ${corrupt.toString()}`);
+      epoch = Math.max(epoch, newEpoch < 1_000 ? newEpoch : epoch);
+      assert.equal(machine.driver?.image.topics.size, 5);
+      machine.stop();
+    }
+  }
+  assert.ok(rejected > original.length, `only ${rejected} files were rejected`);
+});

@@ -1,0 +1,279 @@
+import assert from 'node:assert/strict';
+import { HostClock, VirtualClock } from '../../../sim/virtual/clock.ts';
+import { SSD_LATENCY, VirtualDisk } from '../../../sim/virtual/disk.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { nullLogger } from '../../base/logger.ts';
+import { Random } from '../../base/random.ts';
+import { ZERO_UUID } from '../../base/uuid.ts';
+import { developmentConfig } from '../../config/sources/development-profile.ts';
+import { createTopics, registration } from '../../controller/testing/controller-harness.ts';
+import type { ControllerApiKey, ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import { PortableCompute } from '../../io/node/portable/compute.ts';
+import type { LogDirectory } from '../../log/directory/log-directory.ts';
+import { openLogDirectories } from '../../log/directory/open-directories.ts';
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { OutboundRequest, ServedApiKey } from '../../raft/raft-api.ts';
+import {
+  endpointsOf,
+  roundTrip,
+  API_VERSIONS_RESPONSE,
+  versionOf,
+  voterOf,
+} from '../../../sim/raft/fixtures.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
+import { QuorumController } from '../quorum-controller.ts';
+import type { PeerResponseCallback, PeerRequest, RaftSendResult } from '../../quorum/raft-transport.ts';
+import { contentOf } from './controller-machine.ts';
+
+const compute = new PortableCompute();
+/** The client identity used for all requests. */
+export const ANONYMOUS = { clientId: '', principal: 'User:ANONYMOUS', clientHost: '' };
+const UNREACHABLE: RaftSendResult = { body: null, errorCode: ErrorCode.NETWORK_EXCEPTION };
+
+export interface Member {
+  readonly disk: VirtualDisk;
+  host: HostClock;
+  /** Whether the member is running. Its controller may still be opening. */
+  isUp: boolean;
+  driver: QuorumController | null;
+  directory: LogDirectory | null;
+  image: MetadataImage | null;
+  /** The first image published since the member last started. */
+  firstImage: MetadataImage | null;
+  handle: ((request: PeerRequest, done: PeerResponseCallback) => void) | null;
+}
+
+/** Simulates a busy event loop: deferred callbacks run late, but in order. */
+class BusyClock extends HostClock {
+  readonly #delayMs: () => number;
+  #lastMs = 0;
+
+  constructor(clock: VirtualClock, delayMs: () => number) {
+    super(clock, 0);
+    this.#delayMs = delayMs;
+  }
+
+  override defer(callback: () => void): void {
+    this.#lastMs = Math.max(this.#lastMs, this.monotonicMs() + this.#delayMs());
+    this.schedule(this.#lastMs, callback);
+  }
+}
+
+/**
+ * A quorum of `QuorumController`s on virtual disks. Messages between them pass through the real wire
+ * encoding.
+ */
+export class QuorumHarness {
+  readonly clock = new VirtualClock();
+  readonly members = new Map<number, Member>();
+  readonly isolated = new Set<number>();
+  /** Event loop delay by member id, in ms. */
+  readonly loopDelayMs = new Map<number, number>();
+  readonly #random: Random;
+  readonly #voters: number;
+  readonly #configs: Record<string, string>;
+  #brokerEpoch = -1;
+
+  constructor(seed: number, nodes: number, voters = nodes, configs: Record<string, string> = {}) {
+    this.#random = new Random(seed);
+    this.#voters = voters;
+    this.#configs = configs;
+    for (let id = 1; id <= nodes; id++) {
+      const random = this.#random.fork();
+      const disk = new VirtualDisk({ clock: this.clock, random, latency: SSD_LATENCY });
+      this.members.set(id, {
+        disk,
+        host: this.clock.forHost(),
+        isUp: false,
+        driver: null,
+        directory: null,
+        image: null,
+        firstImage: null,
+        handle: null,
+      });
+      this.start(id);
+    }
+  }
+
+  /** Starts a member unless it is already running. */
+  start(id: number): void {
+    const member = this.members.get(id) as Member;
+    if (member.isUp) return;
+    member.isUp = true;
+    member.firstImage = null;
+    member.host = new BusyClock(this.clock, () => this.loopDelayMs.get(id) ?? 0);
+    const { host, disk } = member;
+    const environment = { clock: host, disk, compute, logger: nullLogger, random: this.#random.fork() };
+    const hostInfo = { hostName: 'localhost', workingDirectory: '/' };
+    const config = developmentConfig({ 'node.id': `${id}`, ...this.#configs }, hostInfo);
+    const voters = Array.from({ length: this.#voters }, (_, i) => ({
+      ...voterOf(i + 1),
+      voterDirectoryId: ZERO_UUID,
+    }));
+    const quorum = {
+      transport: {
+        send: (request: OutboundRequest, done: (reply: RaftSendResult) => void) =>
+          this.#send(id, request, done),
+        serve: (handle: (request: PeerRequest, done: PeerResponseCallback) => void) => {
+          member.handle = handle;
+        },
+        isFailing: () => false,
+      },
+      voters,
+      endpoints: endpointsOf(id),
+      listenerName: 'CONTROLLER',
+      bootstrapServers: [],
+      canBecomeVoter: id <= this.#voters,
+    };
+    const identity = { nodeId: id, clusterId: 'odradek-harness-cluster', formatBlank: true };
+    openLogDirectories(environment, { paths: [config.metadataLogDir], ...identity }, (error, [directory]) => {
+      if (directory === undefined) throw error ?? new Error('failed to open the log directory');
+      member.directory = directory;
+      QuorumController.open({ environment, config, directory, quorum }, (failure, driver) => {
+        if (driver === null) throw failure ?? new Error('failed to open the controller');
+        member.driver = driver;
+        driver.subscribe({
+          onMetadata: (_delta, image) => {
+            member.image = image;
+            member.firstImage ??= image;
+          },
+        });
+      });
+    });
+  }
+
+  crash(id: number): void {
+    const member = this.members.get(id) as Member;
+    member.host.stop();
+    member.disk.crash('power');
+    member.isUp = false;
+    member.driver = null;
+    member.handle = null;
+  }
+
+  /** Shuts a member down cleanly and returns the elapsed time in ms. */
+  stop(id: number): number {
+    const member = this.members.get(id) as Member;
+    const startedMs = this.clock.monotonicMs();
+    let isClosed = false;
+    member.driver?.close(() => {
+      isClosed = true;
+    });
+    assert.ok(this.clock.runUntilTrue(() => isClosed, 60_000));
+    member.directory?.release();
+    member.host.stop();
+    member.isUp = false;
+    member.driver = null;
+    member.handle = null;
+    return this.clock.monotonicMs() - startedMs;
+  }
+
+  get leader(): QuorumController | null {
+    const leading = [...this.members.values()].flatMap(({ driver }) =>
+      driver?.state === 'leading' ? [driver] : [],
+    );
+    return leading.sort((a, b) => b.epoch - a.epoch)[0] ?? null;
+  }
+
+  leaderId(): number {
+    return [...this.members].find(([, { driver }]) => driver !== null && driver === this.leader)?.[0] ?? -1;
+  }
+
+  /** Registers and unfences broker 1, so that topics can be created. */
+  joinBroker(): void {
+    if (this.#brokerEpoch < 0) {
+      this.#brokerEpoch =
+        this.call(ApiKey.BROKER_REGISTRATION, 4, registration(1, { incarnation: 1 }))?.brokerEpoch ?? -1;
+    }
+    const currentMetadataOffset = this.leader?.committedEndOffset ?? 0;
+    const heartbeat = { brokerId: 1, brokerEpoch: this.#brokerEpoch, currentMetadataOffset };
+    this.call(ApiKey.BROKER_HEARTBEAT, 1, {
+      ...heartbeat,
+      wantFence: false,
+      wantShutDown: false,
+      offlineLogDirs: [],
+    });
+  }
+
+  createTopic(name: string, numPartitions = 3): void {
+    this.joinBroker();
+    this.call(ApiKey.CREATE_TOPICS, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
+  }
+
+  /** Sends a request to the current leader, retrying until it succeeds. */
+  call<K extends ControllerApiKey>(
+    apiKey: K,
+    version: number,
+    body: ControllerApis[K]['request'],
+  ): ControllerApis[K]['response'] | null {
+    let errorCode: ErrorCode | null = ErrorCode.NOT_CONTROLLER;
+    let response: ControllerApis[K]['response'] | null = null;
+    const send = (): void => {
+      errorCode = null;
+      this.leader?.forward(apiKey, version, body, ANONYMOUS, (code, responseBody) => {
+        errorCode = code;
+        response = responseBody;
+      });
+    };
+    const isDone = this.clock.runUntilTrue(() => {
+      if (errorCode === ErrorCode.NOT_CONTROLLER && this.leader !== null) send();
+      return errorCode === ErrorCode.NONE;
+    }, 60_000);
+    assert.ok(isDone, `the request ended with error code ${String(errorCode)}`);
+    return response;
+  }
+
+  /** Runs until all members have published the same image. */
+  converge(): void {
+    const hasConverged = (): boolean => {
+      const { leader } = this;
+      if (leader === null) return false;
+      const drivers = [...this.members.values()].flatMap(({ driver }) => driver ?? []);
+      return (
+        drivers.length === this.members.size &&
+        drivers.every(({ committedEndOffset }) => committedEndOffset === leader.image.provenance.offset + 1)
+      );
+    };
+    assert.ok(this.clock.runUntilTrue(hasConverged, 60_000), 'the members did not converge');
+    const [first, ...others] = [...this.members.values()].map(({ image }) =>
+      contentOf(image as MetadataImage),
+    );
+    for (const other of others) assert.deepEqual(other, first);
+    for (const { driver } of this.members.values()) driver?.checkInvariants();
+  }
+
+  #send(from: number, request: OutboundRequest, done: (reply: RaftSendResult) => void): void {
+    const to = Number(request.destination.host.slice('node'.length));
+    const sender = this.members.get(from) as Member;
+    const { handle } = sender;
+    const afterNetworkDelay = (callback: () => void): void => {
+      this.clock.schedule(this.clock.monotonicMs() + this.#random.below(5), callback);
+    };
+    const reply = (raftReply: RaftSendResult): void =>
+      afterNetworkDelay(() => {
+        if (sender.handle === handle) done(raftReply);
+      });
+    afterNetworkDelay(() => {
+      const target = this.members.get(to);
+      if (
+        target === undefined ||
+        target.handle === null ||
+        this.isolated.has(from) ||
+        this.isolated.has(to)
+      ) {
+        return reply(UNREACHABLE);
+      }
+      if (request.apiKey === ApiKey.API_VERSIONS) return reply({ body: API_VERSIONS_RESPONSE });
+      const apiKey: ServedApiKey = request.apiKey;
+      const peer = {
+        apiKey,
+        apiVersion: versionOf(apiKey),
+        body: roundTrip(apiKey, 'request', request.body),
+      };
+      return target.handle(peer, (body) => {
+        if (body === null || this.isolated.has(from) || this.isolated.has(to)) return reply(UNREACHABLE);
+        return reply({ body: roundTrip(apiKey, 'response', body) });
+      });
+    });
+  }
+}

@@ -1,0 +1,214 @@
+import type { MetadataImage } from '../../metadata/metadata-image.ts';
+import type { TopicIdPartition } from '../partitions/replica-index.ts';
+
+/** A broker's heartbeat state. It is not persisted, so a new active controller starts from scratch. */
+interface HeartbeatState {
+  /** Broker epoch that this state belongs to. */
+  readonly epoch: number;
+  /** Monotonic time of the last heartbeat or of controller activation; null if the broker has no session. */
+  lastContactMs: number | null;
+  /** Monotonic time at which the connection was lost; null while the broker is presumed connected. */
+  disconnectedAtMs: number | null;
+  /** False if this incarnation is known to have exited, even though its session has not expired. */
+  readonly mayBeAlive: boolean;
+  /** Last metadata offset that the broker reported as applied; -1 before its first heartbeat. */
+  metadataOffset: number;
+  /** Offset of the last leadership change written for controlled shutdown; -1 if not shutting down. */
+  controlledShutdownOffset: number;
+  /**
+   * The multi-batch transition in progress, if any. Once started, fencing completes even if heartbeats
+   * resume.
+   */
+  pendingTransition: 'no' | 'shutdown' | 'fence';
+  /** Retained partitions that still need a leader epoch bump; null until the first bump. */
+  pendingEpochBumps: Iterator<TopicIdPartition> | null;
+  /** Whether the leader epochs of all retained partitions have been bumped. */
+  hasBumpedEpochs: boolean;
+}
+
+/** Tracks each broker's session and metadata offset. The state is reset on controller activation. */
+export class BrokerHeartbeats {
+  readonly #sessionTimeoutMs: number;
+  readonly #disconnectTimeoutMs: number;
+  #states = new Map<number, HeartbeatState>();
+  /** Number of brokers fenced because their session expired. */
+  timedOutCount = 0;
+
+  /** @param disconnectTimeoutMs how long a session survives after the broker's connection is lost */
+  constructor(sessionTimeoutMs: number, disconnectTimeoutMs: number) {
+    this.#sessionTimeoutMs = sessionTimeoutMs;
+    this.#disconnectTimeoutMs = disconnectTimeoutMs;
+  }
+
+  /**
+   * Gives every unfenced broker a new session. Called on controller activation.
+   * @param deadBrokerId a broker known to have exited because it shares the controller's process, which has
+   * just started. Its next incarnation can register without waiting for the session to expire.
+   */
+  reset(image: MetadataImage, nowMs: number, deadBrokerId: number | null): void {
+    this.#states = new Map();
+    for (const broker of image.cluster.brokers.values()) {
+      const mayBeAlive = broker.id !== deadBrokerId;
+      this.#states.set(broker.id, newHeartbeatState(broker.epoch, broker.fenced ? null : nowMs, mayBeAlive));
+    }
+  }
+
+  /** Records a heartbeat. */
+  touch(brokerId: number, epoch: number, metadataOffset: number, nowMs: number): void {
+    const state = this.#getOrCreate(brokerId, epoch);
+    state.lastContactMs = nowMs;
+    state.disconnectedAtMs = null;
+    state.metadataOffset = metadataOffset;
+  }
+
+  /**
+   * Extends an existing session as soon as a heartbeat is received, since the request may be queued for a
+   * long time.
+   */
+  onHeartbeatReceived(brokerId: number, epoch: number, nowMs: number): void {
+    const state = this.#states.get(brokerId);
+    if (state?.epoch === epoch && state.lastContactMs !== null)
+      this.touch(brokerId, epoch, state.metadataOffset, nowMs);
+  }
+
+  /**
+   * Shortens the session when the broker's connection closes, which usually means that its process has
+   * exited.
+   */
+  onDisconnect(brokerId: number, epoch: number, nowMs: number): void {
+    const state = this.#states.get(brokerId);
+    if (state?.epoch === epoch) state.disconnectedAtMs ??= nowMs;
+  }
+
+  hasValidSession(brokerId: number, epoch: number, nowMs: number): boolean {
+    const state = this.#states.get(brokerId);
+    if (state === undefined || state.epoch !== epoch || state.lastContactMs === null || !state.mayBeAlive) {
+      return false;
+    }
+    return nowMs < this.#expiryMs(state, state.lastContactMs);
+  }
+
+  setControlledShutdownOffset(brokerId: number, epoch: number, offset: number): void {
+    this.#getOrCreate(brokerId, epoch).controlledShutdownOffset = offset;
+  }
+
+  /**
+   * Returns the shared iterator over the retained partitions that still need a leader epoch bump. The caller
+   * must bump every partition it consumes. The first call creates the iterator with `listPartitions`.
+   */
+  pendingEpochBumps(
+    brokerId: number,
+    epoch: number,
+    listPartitions: () => Iterator<TopicIdPartition>,
+  ): Iterator<TopicIdPartition> {
+    return (this.#getOrCreate(brokerId, epoch).pendingEpochBumps ??= listPartitions());
+  }
+
+  /** Whether the leader epochs of all retained partitions have been bumped. */
+  hasBumpedLeaderEpochs(brokerId: number, epoch: number): boolean {
+    return this.#getOrCreate(brokerId, epoch).hasBumpedEpochs;
+  }
+
+  markLeaderEpochsBumped(brokerId: number, epoch: number): void {
+    this.#getOrCreate(brokerId, epoch).hasBumpedEpochs = true;
+  }
+
+  setPendingTransition(
+    brokerId: number,
+    epoch: number,
+    pendingTransition: 'no' | 'shutdown' | 'fence',
+  ): void {
+    this.#getOrCreate(brokerId, epoch).pendingTransition = pendingTransition;
+  }
+
+  /** Returns a broker whose controlled shutdown needs another batch of partition changes, or null. */
+  brokerWithPendingShutdown(image: MetadataImage): number | null {
+    for (const [brokerId, { epoch, pendingTransition }] of this.#states) {
+      const broker = image.cluster.broker(brokerId);
+      if (pendingTransition === 'shutdown' && broker?.epoch === epoch && !broker.fenced) return brokerId;
+    }
+    return null;
+  }
+
+  /** Offset that all active brokers must have applied before this broker may shut down. */
+  controlledShutdownOffset(brokerId: number, epoch: number): number {
+    return this.#getOrCreate(brokerId, epoch).controlledShutdownOffset;
+  }
+
+  /** Lowest metadata offset reported by an active broker; Infinity if there are no active brokers. */
+  lowestActiveOffset(image: MetadataImage): number {
+    let lowest = Infinity;
+    for (const broker of image.cluster.brokers.values()) {
+      if (broker.fenced || broker.inControlledShutdown) continue;
+      lowest = Math.min(lowest, this.#getOrCreate(broker.id, broker.epoch).metadataOffset);
+    }
+    return lowest;
+  }
+
+  /** Returns the ids of unfenced brokers whose session has expired, in ascending order. */
+  staleBrokers(image: MetadataImage, nowMs: number): number[] {
+    const stale: number[] = [];
+    for (const broker of image.cluster.brokers.values()) {
+      if (!broker.fenced && this.#sessionDeadlineMs(broker.id, broker.epoch) <= nowMs) stale.push(broker.id);
+    }
+    return stale.sort((a, b) => a - b);
+  }
+
+  /**
+   * Returns the next session expiry, 0 if a controlled shutdown has work pending, or null if neither applies.
+   */
+  nextDeadlineMs(image: MetadataImage): number | null {
+    if (this.brokerWithPendingShutdown(image) !== null) return 0;
+    let next = Infinity;
+    for (const broker of image.cluster.brokers.values()) {
+      if (!broker.fenced) next = Math.min(next, this.#sessionDeadlineMs(broker.id, broker.epoch));
+    }
+    return next === Infinity ? null : next;
+  }
+
+  /**
+   * Restarts all session timers. Called after a controller stall, which must not cause brokers to be fenced.
+   */
+  extendAll(nowMs: number): void {
+    for (const state of this.#states.values()) {
+      if (state.lastContactMs !== null) state.lastContactMs = nowMs;
+      if (state.disconnectedAtMs !== null) state.disconnectedAtMs = nowMs;
+    }
+  }
+
+  /** Returns `-Infinity` if the broker has no session or is already being fenced. */
+  #sessionDeadlineMs(brokerId: number, epoch: number): number {
+    const state = this.#getOrCreate(brokerId, epoch);
+    const { lastContactMs, pendingTransition } = state;
+    return lastContactMs === null || pendingTransition === 'fence'
+      ? -Infinity
+      : this.#expiryMs(state, lastContactMs);
+  }
+
+  #expiryMs({ disconnectedAtMs }: HeartbeatState, lastContactMs: number): number {
+    const endMs = lastContactMs + this.#sessionTimeoutMs;
+    return disconnectedAtMs === null ? endMs : Math.min(endMs, disconnectedAtMs + this.#disconnectTimeoutMs);
+  }
+
+  #getOrCreate(brokerId: number, epoch: number): HeartbeatState {
+    const existing = this.#states.get(brokerId);
+    if (existing !== undefined && existing.epoch === epoch) return existing;
+    const state = newHeartbeatState(epoch, null, true);
+    this.#states.set(brokerId, state);
+    return state;
+  }
+}
+
+function newHeartbeatState(epoch: number, lastContactMs: number | null, mayBeAlive: boolean): HeartbeatState {
+  return {
+    epoch,
+    lastContactMs,
+    disconnectedAtMs: null,
+    mayBeAlive,
+    metadataOffset: -1,
+    controlledShutdownOffset: -1,
+    pendingTransition: 'no',
+    pendingEpochBumps: null,
+    hasBumpedEpochs: false,
+  };
+}

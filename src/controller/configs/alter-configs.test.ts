@@ -1,0 +1,223 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ZERO_UUID } from '../../base/uuid.ts';
+import { metadataRecord } from '../../metadata/metadata-record.ts';
+import { ADVERTISED_FEATURES } from '../../metadata/features/supported-features.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
+import { ControllerHarness, createTopics } from '../testing/controller-harness.ts';
+
+const SET = 0;
+const DELETE = 1;
+const APPEND = 2;
+const SUBTRACT = 3;
+/** In the order in which an Apache Kafka 4.2.1 controller registers them. */
+const KAFKA_FEATURES = [
+  'group.version',
+  'kraft.version',
+  'metadata.version',
+  'share.version',
+  'streams.version',
+  'transaction.version',
+  'eligible.leader.replicas.version',
+];
+
+type Operation = readonly [name: string, operation: number, value: string | null];
+
+function alter(harness: ControllerHarness, type: number, name: string, ...operations: Operation[]) {
+  const configs = operations.map(([config, configOperation, value]) => ({
+    name: config,
+    configOperation,
+    value,
+  }));
+  const { records, response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [{ resourceType: type, resourceName: name, configs }],
+    validateOnly: false,
+  });
+  return { records, code: response.responses[0]?.errorCode, message: response.responses[0]?.errorMessage };
+}
+
+function partitionEpoch({ controller }: ControllerHarness): number {
+  return controller.image.topics.byName('a')?.partition(0)?.partitionEpoch ?? -1;
+}
+
+function withTopic(): ControllerHarness {
+  const harness = new ControllerHarness();
+  for (const id of [1, 2]) harness.startBroker(id);
+  harness.createTopic('a', [[1, 2]]);
+  return harness;
+}
+
+test('IncrementalAlterConfigs supports SET, DELETE, APPEND and SUBTRACT', () => {
+  const harness = withTopic();
+  const value = (name: string) => harness.controller.image.configs.of(2, 'a').get(name);
+  assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', SET, '5']).records, [
+    'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms" value="5"',
+  ]);
+  assert.deepEqual(
+    alter(harness, 2, 'a', ['retention.ms', SET, '5']).records,
+    [],
+    'setting the same value is a no-op',
+  );
+  alter(harness, 2, 'a', ['cleanup.policy', APPEND, 'compact']);
+  assert.equal(value('cleanup.policy'), 'delete,compact', 'appended to the default');
+  alter(harness, 2, 'a', ['cleanup.policy', SUBTRACT, 'delete']);
+  assert.equal(value('cleanup.policy'), 'compact');
+  assert.equal(alter(harness, 2, 'a', ['retention.ms', APPEND, '5']).code, 40);
+  assert.deepEqual(alter(harness, 2, 'a', ['retention.ms', DELETE, null]).records, [
+    'ConfigRecord v0 resourceType=2 resourceName="a" name="retention.ms"',
+  ]);
+  assert.equal(value('retention.ms'), undefined);
+});
+
+test('invalid config alterations are rejected', () => {
+  const harness = withTopic();
+  assert.equal(alter(harness, 2, 'b', ['retention.ms', SET, '5']).code, 3);
+  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, 'x']).code, 40);
+  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, null]).code, 42);
+  assert.equal(alter(harness, 2, 'a', ['retention.ms', SET, '1'], ['retention.ms', SET, '2']).code, 42);
+  assert.equal(alter(harness, 2, 'a', ['retention.ms', 9, '1']).code, 42);
+  assert.equal(alter(harness, 7, 'a', ['x', SET, '1']).code, 42);
+  assert.equal(alter(harness, 4, 'one', ['x', SET, '1']).code, 42);
+  assert.equal(alter(harness, 4, '', ['node.id', SET, '3']).code, 42);
+  assert.equal(alter(harness, 4, '9', ['log.retention.ms', SET, '3']).code, 102);
+  assert.equal(alter(harness, 2, '', ['retention.ms', SET, '5']).code, 42);
+  assert.equal(alter(harness, 2, 'a b', ['retention.ms', SET, '5']).code, 17);
+  assert.equal(alter(harness, 32, 'g', ['no.such', SET, '1']).code, 40);
+  assert.equal(alter(harness, 32, 'g', ['consumer.session.timeout.ms', SET, '50000']).code, 0);
+  const duplicate = { resourceType: 2, resourceName: 'a', configs: [] };
+  const { response } = harness.send(ApiKey.INCREMENTAL_ALTER_CONFIGS, {
+    resources: [duplicate, duplicate],
+    validateOnly: false,
+  });
+  assert.deepEqual(
+    response.responses.map(({ errorCode }) => errorCode),
+    [42, 42],
+  );
+});
+
+test('listeners cannot be updated dynamically', () => {
+  const harness = withTopic();
+  const rejected = alter(harness, 4, '1', ['listeners', SET, 'PLAINTEXT://:1']);
+  assert.deepEqual([rejected.code, rejected.records], [42, []]);
+  assert.match(rejected.message ?? '', /Cannot update listeners dynamically/);
+});
+
+test('AlterConfigs replaces all configs of the resource', () => {
+  const harness = withTopic();
+  alter(harness, 2, 'a', ['retention.ms', SET, '5'], ['segment.ms', SET, '6']);
+  const configs = [{ name: 'segment.ms', value: '7' }];
+  const resources = [{ resourceType: 2, resourceName: 'a', configs }];
+  assert.deepEqual(harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: true }).records, []);
+  harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
+  assert.deepEqual([...harness.controller.image.configs.of(2, 'a')], [['segment.ms', '7']]);
+});
+
+test('changing min.insync.replicas clears the ELR', () => {
+  const harness = withTopic();
+  assert.deepEqual(alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']).records, [
+    'ConfigRecord v0 resourceType=2 resourceName="a" name="min.insync.replicas" value="2"',
+  ]);
+  harness.heartbeat(2, { wantFence: true });
+  assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[2] last=[]');
+  const epoch = partitionEpoch(harness);
+  const { records } = alter(harness, 4, '', ['min.insync.replicas', SET, '2']);
+  // Every version of Odradek and Kafka bumps the partition epoch for this record type.
+  assert.deepEqual(
+    records.slice(1).map((record) => record.split(' ')[0]),
+    ['PartitionChangeRecord'],
+  );
+  assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[] last=[]');
+  assert.equal(partitionEpoch(harness), epoch + 1);
+});
+
+test('replaying a ClearElrRecord changes the partition epoch in the same way as the controller that wrote it', () => {
+  const cases = [
+    { features: KAFKA_FEATURES, bump: 1 },
+    { features: ADVERTISED_FEATURES.map(({ name }) => name), bump: 0 },
+  ];
+  for (const { features, bump } of cases) {
+    const harness = withTopic();
+    harness.send(ApiKey.CONTROLLER_REGISTRATION, {
+      controllerId: 9,
+      incarnationId: ZERO_UUID,
+      zkMigrationReady: false,
+      listeners: [],
+      features: features.map((name) => ({ name, minSupportedVersion: 0, maxSupportedVersion: 29 })),
+    });
+    alter(harness, 2, 'a', ['min.insync.replicas', SET, '2']);
+    harness.heartbeat(2, { wantFence: true });
+    const epoch = partitionEpoch(harness);
+    // The second record finds nothing to clear.
+    for (const topicName of ['a', '']) harness.append([metadataRecord('ClearElrRecord', { topicName })]);
+    assert.equal(harness.partition('a', 0), '1 e0 isr=[1] elr=[] last=[]');
+    assert.equal(partitionEpoch(harness), epoch + bump);
+  }
+});
+
+test('a value too long for a record is rejected, including one produced by APPEND', () => {
+  const harness = withTopic();
+  const name = 'follower.replication.throttled.replicas';
+  // Build "0:1,1:1,..." with exactly the maximum length of a string in a record.
+  let replicas = '0:1';
+  for (let i = 1; replicas.length + 12 < 32_767; i++) replicas += `,${i}:1`;
+  replicas += `,${'0'.repeat(32_767 - replicas.length - 4)}9:1`;
+  assert.equal(replicas.length, 32_767);
+  assert.equal(alter(harness, 2, 'a', [name, SET, replicas]).code, 0);
+  assert.equal(alter(harness, 2, 'a', [name, APPEND, '0:2']).code, 40);
+  assert.equal(alter(harness, 2, 'a', [name, SET, `${replicas}0`]).code, 40);
+  assert.equal(harness.controller.image.configs.of(2, 'a').get(name), replicas);
+});
+
+test('with ELR enabled, min.insync.replicas cannot be removed from the cluster or set per broker', () => {
+  const harness = withTopic();
+  const name = 'min.insync.replicas';
+  assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 40);
+  assert.equal(alter(harness, 4, '1', [name, DELETE, null]).code, 40);
+  assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 40);
+  const resources = [
+    { resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', value: '5' }] },
+  ];
+  const replaced = harness.send(ApiKey.ALTER_CONFIGS, { resources, validateOnly: false });
+  assert.equal(
+    replaced.response.responses[0]?.errorCode,
+    40,
+    'the replacement would remove min.insync.replicas',
+  );
+  assert.equal(alter(harness, 4, '', [name, SET, '2']).code, 0);
+  const disableElr = [
+    { feature: 'eligible.leader.replicas.version', maxVersionLevel: 0, upgradeType: 2, allowDowngrade: true },
+  ];
+  const downgrade = { featureUpdates: disableElr, timeoutMs: 1, validateOnly: false };
+  assert.equal(harness.send(ApiKey.UPDATE_FEATURES, downgrade).response.errorCode, 0);
+  assert.equal(alter(harness, 4, '1', [name, SET, '2']).code, 0);
+  assert.equal(alter(harness, 4, '', [name, DELETE, null]).code, 0);
+});
+
+test('client metrics configs are validated', () => {
+  const harness = withTopic();
+  const code = (name: string, value: string) => alter(harness, 16, 'm', [name, SET, value]).code;
+  assert.equal(code('interval.ms', '99'), 42);
+  assert.equal(code('interval.ms', '3600001'), 42);
+  assert.equal(code('interval.ms', 'x'), 40);
+  for (const match of ['a', 'client_id=', 'client_id=a=b', 'nobody=x', 'client_id=[', 'client_id=a,,']) {
+    assert.equal(code('match', match), 40, match);
+  }
+  assert.equal(code('match', 'client_software_name = Java, client_software_version=11\\.1.*'), 0);
+  assert.equal(code('match', 'client_id=(?!a)b'), 0, 'a regular expression that RE2 does not support');
+  assert.equal(code('no.such', '1'), 42);
+});
+
+test("defaults for a new topic prefer the controller node's dynamic config to the cluster-wide one", () => {
+  const harness = new ControllerHarness({ 'node.id': '1' });
+  harness.startBroker(1);
+  const retention = () => {
+    const topics = [{ name: 'b', numPartitions: 1, replicationFactor: 1 }];
+    const { response } = harness.send(ApiKey.CREATE_TOPICS, createTopics(topics, true));
+    const config = response.topics[0]?.configs?.find(({ name }) => name === 'retention.ms');
+    return [config?.value, config?.configSource];
+  };
+  alter(harness, 4, '', ['log.retention.ms', SET, '5000']);
+  assert.deepEqual(retention(), ['5000', 3]);
+  alter(harness, 4, '1', ['log.retention.ms', SET, '7000']);
+  assert.deepEqual(retention(), ['7000', 2]);
+});

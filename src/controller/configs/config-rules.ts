@@ -1,0 +1,173 @@
+import { ErrorCode } from '../../base/errors.ts';
+import {
+  type ConfigEntries,
+  ConfigResourceType,
+  type ConfigurationsImage,
+} from '../../metadata/configs/configurations-image.ts';
+import { effectiveBrokerConfig } from '../../metadata/configs/effective-broker-config.ts';
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import { clientMetricsProblem } from '../../config/validation/client-metrics-config.ts';
+import { DynamicBrokerConfigs, dynamicConfigProblem } from '../../config/dynamic/dynamic-broker-configs.ts';
+import { validateGroupConfigs } from '../../config/validation/group-config.ts';
+import { type TopicConfigDefinition, topicConfigs } from '../../config/tables/topic.ts';
+import {
+  isTopicConfig,
+  type TopicConfigName,
+  type TopicConfigValue,
+  topicConfigValue,
+  validateTopicConfigs,
+} from '../../config/topic-config.ts';
+import { type ApiError, apiError } from '../controller-request.ts';
+
+/** Protocol codes for the source of a config value. */
+const ConfigSource = {
+  TOPIC: 1,
+  DYNAMIC_BROKER: 2,
+  DYNAMIC_DEFAULT_BROKER: 3,
+  STATIC_BROKER: 4,
+  DEFAULT: 5,
+} as const;
+
+/** An effective config value, as reported in responses. */
+export interface DescribedConfig {
+  readonly name: string;
+  readonly value: string | null;
+  /** One of `ConfigSource`. */
+  readonly configSource: number;
+  readonly readOnly: boolean;
+  readonly isSensitive: boolean;
+}
+
+export const MIN_INSYNC_REPLICAS = 'min.insync.replicas';
+
+/**
+ * Validates and resolves configs for the controller. Dynamic values from the image passed to each call
+ * override this node's static values.
+ */
+export class ConfigRules {
+  readonly #brokerConfig: BrokerConfig;
+  readonly #dynamic: DynamicBrokerConfigs;
+
+  constructor(broker: BrokerConfig) {
+    this.#brokerConfig = broker;
+    this.#dynamic = new DynamicBrokerConfigs(broker);
+  }
+
+  get defaultPartitionCount(): number {
+    return this.#brokerConfig.get('num.partitions');
+  }
+
+  get defaultReplicationFactor(): number {
+    return this.#brokerConfig.get('default.replication.factor');
+  }
+
+  get staticMinInsyncReplicas(): number {
+    return this.#brokerConfig.get(MIN_INSYNC_REPLICAS);
+  }
+
+  get brokerSessionTimeoutMs(): number {
+    return this.#brokerConfig.get('broker.session.timeout.ms');
+  }
+
+  /**
+   * Session timeout after a broker's connection is lost. A live broker reconnects with its next heartbeat, so
+   * this allows one heartbeat interval plus a 50% margin.
+   */
+  get brokerDisconnectTimeoutMs(): number {
+    return 1.5 * this.#brokerConfig.get('broker.heartbeat.interval.ms');
+  }
+
+  get uncleanElectionIntervalMs(): number {
+    return this.#brokerConfig.get('unclean.leader.election.interval.ms');
+  }
+
+  /** Null if automatic leader rebalancing is disabled. */
+  get leaderImbalanceIntervalMs(): number | null {
+    if (!this.#brokerConfig.get('auto.leader.rebalance.enable')) return null;
+    return this.#brokerConfig.get('leader.imbalance.check.interval.seconds') * 1000;
+  }
+
+  get deleteTopicEnable(): boolean {
+    return this.#brokerConfig.get('delete.topic.enable');
+  }
+
+  /**
+   * Validates a resource's dynamic configs as a whole and returns null if they are valid. Broker configs are
+   * validated individually, because only the broker knows its full configuration.
+   */
+  validate(type: number, name: string, entries: ReadonlyMap<string, string>): ApiError | null {
+    switch (type) {
+      case ConfigResourceType.TOPIC:
+        return invalidConfig(validateTopicConfigs(this.#brokerConfig, entries));
+      case ConfigResourceType.GROUP:
+        return invalidConfig(validateGroupConfigs(this.#brokerConfig, entries));
+      case ConfigResourceType.CLIENT_METRICS: {
+        const problem = clientMetricsProblem(entries);
+        if (problem === null) return null;
+        return apiError(
+          problem.isInvalidRequest ? ErrorCode.INVALID_REQUEST : ErrorCode.INVALID_CONFIG,
+          problem.message,
+        );
+      }
+      default:
+        for (const [config, rawValue] of entries) {
+          const problem = dynamicConfigProblem(name === '' ? 'all-brokers' : 'one-broker', config, rawValue);
+          if (problem !== null) return apiError(ErrorCode.INVALID_REQUEST, problem);
+        }
+        return null;
+    }
+  }
+
+  /**
+   * Returns the value and source of every topic config. Internal configs are included only if the topic sets
+   * them.
+   */
+  describeTopic(configs: ConfigurationsImage, overrides: ConfigEntries): DescribedConfig[] {
+    const described: DescribedConfig[] = [];
+    const broker = effectiveBrokerConfig(this.#dynamic, configs);
+    for (const [name, definition] of Object.entries<TopicConfigDefinition>(topicConfigs)) {
+      if (!isTopicConfig(name) || (definition.internal && !overrides.has(name))) continue;
+      described.push({
+        name,
+        value: overrides.get(name) ?? topicConfigValue(broker, overrides, name).text,
+        configSource: this.#sourceOf(configs, overrides, name),
+        readOnly: false,
+        isSensitive: definition.type === 'PASSWORD',
+      });
+    }
+    return described.sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Returns the effective value of a topic config. */
+  topicValue<K extends TopicConfigName>(
+    configs: ConfigurationsImage,
+    topic: string,
+    name: K,
+  ): TopicConfigValue<K> {
+    const overrides = configs.of(ConfigResourceType.TOPIC, topic);
+    return topicConfigValue(effectiveBrokerConfig(this.#dynamic, configs), overrides, name)
+      .value as TopicConfigValue<K>;
+  }
+
+  /**
+   * Precedence: topic override, dynamic broker config, dynamic cluster default, static broker config,
+   * default.
+   */
+  #sourceOf(configs: ConfigurationsImage, overrides: ConfigEntries, name: TopicConfigName): number {
+    if (overrides.has(name)) return ConfigSource.TOPIC;
+    const { serverDefaults }: TopicConfigDefinition = topicConfigs[name];
+    for (const [resource, source] of [
+      [String(this.#brokerConfig.nodeId), ConfigSource.DYNAMIC_BROKER],
+      ['', ConfigSource.DYNAMIC_DEFAULT_BROKER],
+    ] as const) {
+      const dynamic = configs.of(ConfigResourceType.BROKER, resource);
+      if (serverDefaults.some((serverDefault) => dynamic.has(serverDefault))) return source;
+    }
+    const isSet = serverDefaults.some((serverDefault) => this.#brokerConfig.isSet(serverDefault));
+    return isSet ? ConfigSource.STATIC_BROKER : ConfigSource.DEFAULT;
+  }
+}
+
+function invalidConfig(problem: string | null): ApiError | null {
+  return problem === null ? null : apiError(ErrorCode.INVALID_CONFIG, problem);
+}

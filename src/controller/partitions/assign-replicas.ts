@@ -1,0 +1,82 @@
+import { ErrorCode } from '../../base/errors.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { isOnlineDirectory } from '../../metadata/cluster/directory-id.ts';
+import type { MetadataRecord } from '../../metadata/metadata-record.ts';
+import { hasDirectoryAssignment } from '../../metadata/features/metadata-version.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
+import { type ControllerContext, isActive, isDirectoryOnline, topicRules } from '../controller-context.ts';
+import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import type { ControllerResult } from '../controller-request.ts';
+import { changePartition } from './partition-change.ts';
+
+type Request = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['request'];
+type Response = ControllerApis[typeof ApiKey.ASSIGN_REPLICAS_TO_DIRS]['response'];
+
+/**
+ * Handles AssignReplicasToDirs (KIP-858), with which a broker reports the log directory of each replica. If
+ * that directory failed before the assignment reached the controller, the replica is removed from the ISR.
+ */
+export function assignReplicasToDirs(
+  context: ControllerContext,
+  request: Request,
+): ControllerResult<Response> {
+  const { image } = context.state;
+  const errorResult = (errorCode: ErrorCode) => ({
+    records: [],
+    response: { throttleTimeMs: 0, errorCode, directories: [] },
+  });
+  if (!hasDirectoryAssignment(image.features.metadataVersion))
+    return errorResult(ErrorCode.UNSUPPORTED_VERSION);
+  const broker = image.cluster.broker(request.brokerId);
+  if (broker?.epoch !== request.brokerEpoch) return errorResult(ErrorCode.STALE_BROKER_EPOCH);
+  const records: MetadataRecord[] = [];
+  const directories = request.directories.map(({ id, topics }) => ({
+    id,
+    topics: topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: assignReplica(context, broker, { id, topicId, partitionIndex }, records),
+      })),
+    })),
+  }));
+  return { records, response: { throttleTimeMs: 0, errorCode: ErrorCode.NONE, directories } };
+}
+
+function assignReplica(
+  context: ControllerContext,
+  broker: { readonly id: number; readonly logDirs: readonly Uuid[] },
+  {
+    id,
+    topicId,
+    partitionIndex,
+  }: { readonly id: Uuid; readonly topicId: Uuid; readonly partitionIndex: number },
+  records: MetadataRecord[],
+): ErrorCode {
+  const topic = context.state.image.topics.byId(topicId);
+  if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
+  const partition = topic.partition(partitionIndex);
+  if (partition === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  if (!partition.replicas.includes(broker.id)) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
+  const isOnline = isOnlineDirectory(id, broker.logDirs);
+  const rules = topicRules(context, topic.name);
+  const record = changePartition(
+    topicId,
+    partitionIndex,
+    partition,
+    {
+      directories: new Map([[broker.id, id]]),
+      isr: isOnline ? partition.isr : partition.isr.filter((replica) => replica !== broker.id),
+    },
+    {
+      ...rules,
+      election: isOnline ? 'online' : rules.election,
+      isAcceptableLeader: (replica) => {
+        if (!isActive(context, replica)) return false;
+        return replica === broker.id ? isOnline : isDirectoryOnline(context, partition, replica);
+      },
+    },
+  );
+  if (record !== null) records.push(record);
+  return ErrorCode.NONE;
+}

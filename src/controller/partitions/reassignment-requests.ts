@@ -1,0 +1,175 @@
+import { ErrorCode } from '../../base/errors.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { ControllerApis } from '../../metadata/channel/controller-apis.ts';
+import type { MetadataRecord } from '../../metadata/metadata-record.ts';
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
+import type { TopicImage } from '../../metadata/topics/topics-image.ts';
+import type { ApiKey } from '../../protocol/api-keys.ts';
+import {
+  allPartitions,
+  type ControllerContext,
+  acceptableLeaderPredicate,
+  topicRules,
+} from '../controller-context.ts';
+import { type ApiError, apiError, type ControllerResult } from '../controller-request.ts';
+import { changePartition, type PartitionTarget } from './partition-change.ts';
+import { defaultDirectory, validateReplicas } from '../topics/partition-records.ts';
+import { isReassigning, revertReassignment, startReassignment } from './reassignment.ts';
+
+type AlterRequest = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['request'];
+type AlterResponse = ControllerApis[typeof ApiKey.ALTER_PARTITION_REASSIGNMENTS]['response'];
+type ListRequest = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['request'];
+type ListResponse = ControllerApis[typeof ApiKey.LIST_PARTITION_REASSIGNMENTS]['response'];
+
+/** Number of partitions to reassign before yielding to the event loop. */
+const PARTITIONS_PER_STEP = 64;
+/** Number of partitions to list before yielding to the event loop. */
+const LISTED_PARTITIONS_PER_STEP = 4096;
+
+/**
+ * Handles AlterPartitionReassignments (KIP-455), which starts or cancels reassignments. A partition has both
+ * its old and new replicas until the new ones join the ISR (see `completeReassignment`).
+ */
+export function* alterReassignments(
+  context: ControllerContext,
+  request: AlterRequest,
+): Steps<ControllerResult<AlterResponse>> {
+  const records: MetadataRecord[] = [];
+  const responses: AlterResponse['responses'][number][] = [];
+  const seen = new Set<string>();
+  for (const { name, partitions } of request.topics) {
+    const partitionResponses: AlterResponse['responses'][number]['partitions'][number][] = [];
+    for (const { partitionIndex, replicas } of partitions) {
+      const key = `${name}-${partitionIndex}`;
+      const outcome = seen.has(key)
+        ? apiError(ErrorCode.INVALID_REQUEST, `Partition ${name}:${partitionIndex} is listed more than once.`)
+        : alterReassignment(
+            context,
+            name,
+            partitionIndex,
+            replicas,
+            request.allowReplicationFactorChange,
+            records,
+          );
+      seen.add(key);
+      partitionResponses.push({ partitionIndex, ...outcome });
+      if (seen.size % PARTITIONS_PER_STEP === 0) yield;
+    }
+    responses.push({ name, partitions: partitionResponses });
+  }
+  const response = {
+    throttleTimeMs: 0,
+    allowReplicationFactorChange: request.allowReplicationFactorChange,
+    errorCode: ErrorCode.NONE,
+    errorMessage: null,
+    responses,
+  };
+  return { records, isAtomic: true, response };
+}
+
+function alterReassignment(
+  context: ControllerContext,
+  name: string,
+  partitionId: number,
+  replicas: readonly number[] | null,
+  allowReplicationFactorChange: boolean,
+  records: MetadataRecord[],
+): ApiError {
+  const topic = context.state.image.topics.byName(name);
+  if (topic === undefined)
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `Unable to find a topic named ${name}.`);
+  const partition = topic.partition(partitionId);
+  if (partition === undefined) {
+    const message = `Unable to find partition ${name}:${partitionId}.`;
+    return apiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, message);
+  }
+  const target =
+    replicas === null
+      ? cancellationTarget(context, topic, partitionId, partition)
+      : reassignmentTarget(context, partition, replicas, allowReplicationFactorChange);
+  if ('errorCode' in target) return target;
+  const rules = topicRules(context, name);
+  const record = changePartition(topic.id, partitionId, partition, target, {
+    ...rules,
+    // Starting a reassignment never triggers an unclean election.
+    election: replicas === null ? rules.election : 'online',
+    isAcceptableLeader: acceptableLeaderPredicate(context, partition),
+  });
+  if (record !== null) records.push(record);
+  return apiError(ErrorCode.NONE);
+}
+
+function reassignmentTarget(
+  context: ControllerContext,
+  partition: PartitionRegistration,
+  replicas: readonly number[],
+  allowReplicationFactorChange: boolean,
+): PartitionTarget | ApiError {
+  const error = validateReplicas(context, replicas, null);
+  if (error !== null) return error;
+  const { removingReplicas } = partition;
+  const replicationFactor = partition.replicas.filter(
+    (replica) => !removingReplicas.includes(replica),
+  ).length;
+  if (!allowReplicationFactorChange && replicationFactor !== replicas.length) {
+    const message = `The replication factor is changed from ${replicationFactor} to ${replicas.length}`;
+    return apiError(ErrorCode.INVALID_REPLICATION_FACTOR, message);
+  }
+  const assignment = startReassignment(partition, replicas);
+  const added = replicas.filter((replica) => !partition.replicas.includes(replica));
+  const directories = new Map<number, Uuid>(
+    added.map((replica) => [replica, defaultDirectory(context, replica)]),
+  );
+  return { assignment, directories };
+}
+
+function cancellationTarget(
+  context: ControllerContext,
+  { name }: TopicImage,
+  partitionId: number,
+  partition: PartitionRegistration,
+): PartitionTarget | ApiError {
+  if (!isReassigning(partition)) return apiError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS);
+  const { election, minIsr } = topicRules(context, name);
+  const { addingReplicas, isr } = partition;
+  // Rejected for compatibility with Apache Kafka, although no data would be lost.
+  if (election !== 'unclean' && isr.every((replica) => addingReplicas.includes(replica))) {
+    const message = `Unable to revert partition assignment for ${name}:${partitionId} because it would require an unclean leader election.`;
+    return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
+  }
+  return revertReassignment(partition, minIsr);
+}
+
+/** Handles ListPartitionReassignments, which returns the reassignments in progress. */
+export function* listReassignments(
+  context: ControllerContext,
+  { topics: requestedTopics }: ListRequest,
+): Steps<ControllerResult<ListResponse>> {
+  const { topics } = context.state.image;
+  const ongoing: NonNullable<ListResponse['topics']>[number][] = [];
+  let count = 0;
+  const candidates =
+    requestedTopics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ??
+    allPartitions(context);
+  for (const { topic: name, partitions: partitionIndexes } of candidates) {
+    const topic = topics.byName(name);
+    if (topic === undefined) continue;
+    const partitions: (typeof ongoing)[number]['partitions'][number][] = [];
+    for (const partitionIndex of partitionIndexes) {
+      if (++count % LISTED_PARTITIONS_PER_STEP === 0) yield;
+      const partition = topic.partition(partitionIndex);
+      if (partition === undefined || !isReassigning(partition)) continue;
+      const { replicas, addingReplicas, removingReplicas } = partition;
+      partitions.push({
+        partitionIndex,
+        replicas: [...replicas],
+        addingReplicas: [...addingReplicas],
+        removingReplicas: [...removingReplicas],
+      });
+    }
+    if (partitions.length > 0) ongoing.push({ name, partitions });
+  }
+  const response = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, topics: ongoing };
+  return { records: [], response };
+}

@@ -1,0 +1,75 @@
+/**
+ * Partition reassignment (KIP-455). The new replicas are added first, and the old ones are removed once the
+ * new ones are in sync.
+ */
+import type { PartitionRegistration } from '../../metadata/topics/partition-registration.ts';
+
+/** A partition's replicas, including those being added or removed. */
+export type Assignment = Pick<PartitionRegistration, 'replicas' | 'addingReplicas' | 'removingReplicas'>;
+
+/** Replicas and ISR of a partition once its reassignment is complete. */
+export interface CompletedReassignment {
+  readonly replicas: readonly number[];
+  readonly isr: readonly number[];
+}
+
+export function isReassigning({ addingReplicas, removingReplicas }: Assignment): boolean {
+  return addingReplicas.length > 0 || removingReplicas.length > 0;
+}
+
+/**
+ * Returns the intermediate assignment for moving a partition to `replicas`, replacing any reassignment in
+ * progress. Replicas that only the previous target needed are listed as both adding and removing, so that a
+ * cancellation restores the original assignment.
+ */
+export function startReassignment(partition: Assignment, replicas: readonly number[]): Assignment {
+  const original = without(partition.replicas, partition.addingReplicas);
+  const removingReplicas = without(partition.replicas, replicas).sort((a, b) => a - b);
+  const merged = [...replicas, ...removingReplicas];
+  return {
+    replicas: merged,
+    addingReplicas: without(merged, original).sort((a, b) => a - b),
+    removingReplicas,
+  };
+}
+
+/**
+ * Cancels a reassignment. The new replicas are removed immediately if none of them is in sync or if at least
+ * `minIsr` original replicas are. Otherwise they may hold the only copy of acknowledged records, so they stay
+ * until all original replicas are in sync.
+ */
+export function revertReassignment(
+  partition: Pick<PartitionRegistration, keyof Assignment | 'isr'>,
+  minIsr: number,
+): { readonly assignment: Assignment; readonly isr: readonly number[] } {
+  const { replicas, addingReplicas, isr } = partition;
+  const original = without(replicas, addingReplicas);
+  const remaining = without(isr, addingReplicas);
+  if (remaining.length < isr.length && remaining.length < Math.min(minIsr, original.length))
+    return { assignment: startReassignment(partition, original), isr };
+  return { assignment: { replicas: original, addingReplicas: [], removingReplicas: [] }, isr: remaining };
+}
+
+/**
+ * The result of a reassignment that can complete with this ISR; null if it cannot, or none is in progress.
+ * The new replicas must be in sync. Replicas that it does not move must be in sync only if fewer replicas are
+ * added than removed, because completing could then shrink the ISR (KAFKA-19975).
+ */
+export function completeReassignment(
+  assignment: Assignment,
+  isr: readonly number[],
+): CompletedReassignment | null {
+  if (!isReassigning(assignment)) return null;
+  const { replicas, addingReplicas, removingReplicas } = assignment;
+  const remaining = { replicas: without(replicas, removingReplicas), isr: without(isr, removingReplicas) };
+  // Replicas from an abandoned target are in both lists. They count as removals only if they are in sync.
+  const added = without(addingReplicas, removingReplicas);
+  const removed = without(removingReplicas, without(addingReplicas, isr));
+  const required = added.length > 0 && added.length >= removed.length ? added : remaining.replicas;
+  const isComplete = required.length > 0 && required.every((replica) => remaining.isr.includes(replica));
+  return isComplete ? remaining : null;
+}
+
+function without(list: readonly number[], others: readonly number[]): number[] {
+  return list.filter((id) => !others.includes(id));
+}

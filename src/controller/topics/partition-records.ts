@@ -1,0 +1,129 @@
+import type { Steps } from '../../base/steps.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { UNASSIGNED_DIRECTORY } from '../../metadata/cluster/directory-id.ts';
+import type { MetadataRecord } from '../../metadata/metadata-record.ts';
+import { RECOVERED, partitionToRecord } from '../../metadata/topics/partition-registration.ts';
+import { type ControllerContext, isActive } from '../controller-context.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { type ApiError, apiError } from '../controller-request.ts';
+import { PARTITIONS_PER_STEP, placeReplicas } from './placement.ts';
+
+/**
+ * Returns the log directory for a new replica. A broker with several directories picks one and reports it
+ * later.
+ */
+export function defaultDirectory(context: ControllerContext, brokerId: number): Uuid {
+  const logDirs = context.state.image.cluster.broker(brokerId)?.logDirs ?? [];
+  return logDirs.length === 1 ? (logDirs[0] as Uuid) : UNASSIGNED_DIRECTORY;
+}
+
+/**
+ * Returns the record for a new partition. The active replicas form the ISR and the first becomes the leader,
+ * so at least one replica must be active.
+ */
+export function newPartitionRecord(
+  context: ControllerContext,
+  topicId: Uuid,
+  partitionId: number,
+  replicas: readonly number[],
+): MetadataRecord {
+  const { features } = context.state.image;
+  const isr = replicas.filter((replica) => isActive(context, replica));
+  const directories = replicas.map((replica) => defaultDirectory(context, replica));
+  return partitionToRecord(
+    topicId,
+    partitionId,
+    {
+      replicas,
+      directories,
+      isr,
+      removingReplicas: [],
+      addingReplicas: [],
+      elr: [],
+      lastKnownElr: [],
+      leader: isr[0] as number,
+      leaderRecoveryState: RECOVERED,
+      leaderEpoch: 0,
+      partitionEpoch: 0,
+    },
+    features.metadataVersion,
+  );
+}
+
+/** Returns the records for new partitions with consecutive ids starting at `firstId`. */
+export function* newPartitionRecords(
+  context: ControllerContext,
+  topicId: Uuid,
+  firstId: number,
+  placements: readonly (readonly number[])[],
+): Steps<MetadataRecord[]> {
+  const records: MetadataRecord[] = [];
+  for (const replicas of placements) {
+    records.push(newPartitionRecord(context, topicId, firstId + records.length, replicas));
+    if (records.length % PARTITIONS_PER_STEP === 0) yield;
+  }
+  return records;
+}
+
+/**
+ * Assigns new partitions to registered brokers, with at least one active replica each, or returns an error.
+ */
+export function* placePartitions(
+  context: ControllerContext,
+  partitionCount: number,
+  replicationFactor: number,
+): Steps<number[][] | ApiError> {
+  // Skip brokers in controlled shutdown. Fenced brokers remain usable because they may come back.
+  const brokers = [...context.state.image.cluster.brokers.values()].filter(
+    ({ fenced, inControlledShutdown }) => fenced || !inControlledShutdown,
+  );
+  const placements = yield* placeReplicas(brokers, partitionCount, replicationFactor, context.random);
+  if (!('errorCode' in placements)) return placements;
+  return apiError(
+    placements.errorCode,
+    `Unable to replicate the partition ${replicationFactor} time(s): ${placements.errorMessage}`,
+  );
+}
+
+/** Like `validateReplicas`, but also requires an active replica, since the partition is new. */
+export function validateManualAssignment(
+  context: ControllerContext,
+  partitionId: number,
+  replicas: readonly number[],
+  replicationFactor: number | null,
+): ApiError | null {
+  const error = validateReplicas(context, replicas, replicationFactor);
+  if (error !== null || replicas.some((replica) => isActive(context, replica))) return error;
+  const message = `All brokers specified in the manual partition assignment for partition ${partitionId} are fenced or in controlled shutdown.`;
+  return apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
+}
+
+/**
+ * Validates a manual assignment, whether or not its brokers are active. A null `replicationFactor` allows any
+ * size.
+ */
+export function validateReplicas(
+  context: ControllerContext,
+  replicas: readonly number[],
+  replicationFactor: number | null,
+): ApiError | null {
+  const invalid = (message: string) => apiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message);
+  if (replicas.length === 0)
+    return invalid('The manual partition assignment includes an empty replica list.');
+  for (const [i, replica] of replicas.entries()) {
+    if (context.state.image.cluster.broker(replica) === undefined) {
+      return invalid(
+        `The manual partition assignment includes broker ${replica}, but no such broker is registered.`,
+      );
+    }
+    if (replicas.indexOf(replica) !== i) {
+      return invalid(`The manual partition assignment includes the broker ${replica} more than once.`);
+    }
+  }
+  if (replicationFactor !== null && replicas.length !== replicationFactor) {
+    return invalid(
+      `The manual partition assignment includes a partition with ${replicas.length} replica(s), but this is not consistent with previous partitions, which have ${replicationFactor} replica(s).`,
+    );
+  }
+  return null;
+}

@@ -1,0 +1,248 @@
+/**
+ * The client behind `produce` and `records`. It uses a loopback connection so that its requests take the same
+ * path as any other client's.
+ */
+import { BrokerError } from '../base/broker-error.ts';
+import { ErrorCode, errorName } from '../base/errors.ts';
+import { Admin, type NewTopic } from '../client/admin/admin.ts';
+import { ClientError } from '../client/client-error.ts';
+import type { ClientOptions, ClientPorts } from '../client/cluster.ts';
+import { Consumer, type FetchedRecords } from '../client/consumer/consumer.ts';
+import { IsolationLevel, OffsetSpec } from '../client/list-offsets.ts';
+import { Producer, type ProducerRecord } from '../client/producer/producer.ts';
+import {
+  type ProducedRecord,
+  toProducerRecord,
+  type Producible,
+  type RecordsOptions,
+  type TopicRecord,
+} from './records.ts';
+import { topicConfigError } from './start-options.ts';
+import { type OptionNames, warnUnknownOptions } from './unknown-options.ts';
+
+const RECORDS_OPTIONS: OptionNames<RecordsOptions> = { partition: true, from: true };
+
+/** Requests with this client ID are exempt from injected faults. */
+export const EMBEDDED_CLIENT_ID = 'odradek-embedded';
+
+/** Operation timeout, shorter than the default timeouts of common test runners. */
+const TIMEOUT_MS = 4_000;
+/** Longer for a cluster, which needs time to detect a failed node and move its leadership. */
+const CLUSTER_TIMEOUT_MS = 15_000;
+const RETRY_BACKOFF_MS = 20;
+
+/** Offsets to read from a partition. `endOffset` is exclusive. */
+interface OffsetRange {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+  readonly endOffset: number;
+}
+
+/** The admin client, producer and consumer are created on first use. */
+export class EmbeddedClient {
+  readonly #ports: ClientPorts;
+  readonly #options: ClientOptions;
+  readonly #autoCreateTopics: boolean;
+  readonly #timeoutMs: number;
+  #admin: Admin | null = null;
+  #producer: Producer | null = null;
+  #consumer: Consumer | null = null;
+  /** Serializes reads, because they share one consumer. */
+  #lastRead: Promise<unknown> = Promise.resolve();
+  #closed = false;
+
+  /**
+   * @param options `addresses` has the `host:port` of every node; a single broker is contacted there
+   * regardless of its advertised address. `autoCreateTopics` mirrors `auto.create.topics.enable`.
+   */
+  constructor(
+    ports: ClientPorts,
+    options: { readonly addresses: readonly string[]; readonly autoCreateTopics: boolean },
+  ) {
+    this.#ports = ports;
+    this.#autoCreateTopics = options.autoCreateTopics;
+    this.#timeoutMs = options.addresses.length === 1 ? TIMEOUT_MS : CLUSTER_TIMEOUT_MS;
+    this.#options = {
+      bootstrap: options.addresses,
+      clientId: EMBEDDED_CLIENT_ID,
+      ignoreAdvertisedListeners: options.addresses.length === 1,
+      requestTimeoutMs: this.#timeoutMs,
+      retryBackoffMs: RETRY_BACKOFF_MS,
+    };
+  }
+
+  /**
+   * Creates the topics, ignoring any that already exist. @throws BrokerError `CONFIG_INVALID` if a topic is
+   * rejected
+   */
+  async createTopics(topics: readonly NewTopic[]): Promise<void> {
+    const results = await asBrokerErrors(() => this.#getAdmin().createTopics(topics));
+    for (const { name, error } of results)
+      if (error !== null && error.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
+        throw topicConfigError(name, [error.message]);
+  }
+
+  /** Implements the public `produce` overloads. Returns an array only if the input is an array. */
+  async produceInput(
+    topic: string,
+    input: Producible | readonly Producible[],
+  ): Promise<ProducedRecord | ProducedRecord[]> {
+    const isArray = isRecordArray(input);
+    const records = (isArray ? input : [input]).map((item) => toProducerRecord(topic, item));
+    const produced = await this.produce(topic, records);
+    return isArray ? produced : (produced[0] as ProducedRecord);
+  }
+
+  /** Produces the records and waits for all acknowledgments. @throws BrokerError for the first failure */
+  async produce(topic: string, records: readonly ProducerRecord[]): Promise<ProducedRecord[]> {
+    if (!this.#autoCreateTopics) await this.#listPartitions(topic);
+    return await asBrokerErrors(() => {
+      const producer = this.#getProducer();
+      return Promise.all(records.map((record) => send(producer, record)));
+    });
+  }
+
+  /** Reads a topic's records, sorted by partition and offset. @throws BrokerError */
+  records(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
+    warnUnknownOptions('records', options, RECORDS_OPTIONS);
+    const read = this.#lastRead.then(() => asBrokerErrors(() => this.#read(topic, options)));
+    this.#lastRead = read.catch(() => undefined);
+    return read;
+  }
+
+  /** Fails any operations in flight. */
+  close(): void {
+    this.#closed = true;
+    this.#admin?.close();
+    this.#producer?.close();
+    this.#consumer?.close();
+  }
+
+  async #read(topic: string, options: RecordsOptions): Promise<TopicRecord[]> {
+    const ranges = await this.#offsetRanges(topic, options);
+    const consumer = this.#getConsumer();
+    const records: TopicRecord[] = [];
+    consumer.assign(ranges);
+    try {
+      while (ranges.some(({ partition, endOffset }) => consumer.position(topic, partition) < endOffset))
+        for (const fetched of await consumer.fetch(this.#timeoutMs))
+          records.push(...toTopicRecords(fetched, ranges));
+    } finally {
+      consumer.assign([]);
+    }
+    return records.sort((a, b) => a.partition - b.partition || a.offset - b.offset);
+  }
+
+  /** Returns the offset range to read from each partition, omitting empty ranges. */
+  async #offsetRanges(topic: string, { partition, from = 0 }: RecordsOptions): Promise<OffsetRange[]> {
+    const all = await this.#listPartitions(topic);
+    if (partition !== undefined && !all.includes(partition))
+      throw unknownTopicOrPartitionError(
+        `partition ${partition} does not exist; topic ${topic} has partitions 0 to ${all.length - 1}`,
+      );
+    const partitions = partition === undefined ? all : [partition];
+    const queries = partitions.flatMap((item) => [
+      { topic, partition: item, timestampMs: OffsetSpec.EARLIEST },
+      { topic, partition: item, timestampMs: OffsetSpec.LATEST },
+    ]);
+    const offsets = await this.#getAdmin().listOffsets(queries, IsolationLevel.READ_COMMITTED);
+    return partitions
+      .map((item, i) => {
+        const offset = Math.max(from, offsets[2 * i]?.offset ?? 0);
+        return { topic, partition: item, offset, endOffset: offsets[2 * i + 1]?.offset ?? 0 };
+      })
+      .filter(({ offset, endOffset }) => offset < endOffset);
+  }
+
+  async #listPartitions(topic: string): Promise<number[]> {
+    const [info] = await asBrokerErrors(() => this.#getAdmin().describeTopics([topic]));
+    const errorCode = info?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      throw unknownTopicOrPartitionError(`topic ${topic} does not exist`);
+    if (info === undefined || errorCode !== ErrorCode.NONE)
+      throw new BrokerError(errorName(errorCode), `topic ${topic}: ${errorName(errorCode)}`);
+    return info.partitions.map((_, partition) => partition);
+  }
+
+  #getAdmin(): Admin {
+    this.#checkOpen();
+    return (this.#admin ??= new Admin(this.#ports, { ...this.#options, timeoutMs: this.#timeoutMs }));
+  }
+
+  #getProducer(): Producer {
+    this.#checkOpen();
+    return (this.#producer ??= new Producer(this.#ports, {
+      ...this.#options,
+      lingerMs: 0,
+      deliveryTimeoutMs: this.#timeoutMs,
+      // The records are already in the caller's memory, so a buffer limit would gain nothing.
+      maxBufferedBytes: Number.POSITIVE_INFINITY,
+    }));
+  }
+
+  #getConsumer(): Consumer {
+    this.#checkOpen();
+    return (this.#consumer ??= new Consumer(this.#ports, {
+      ...this.#options,
+      // Only existing records are read, and a long poll would delay the next read.
+      maxWaitMs: 0,
+      offsetReset: 'earliest',
+      isolationLevel: 'read_committed',
+    }));
+  }
+
+  #checkOpen(): void {
+    if (this.#closed) throw new BrokerError('CLOSED', 'the broker is closed');
+  }
+}
+
+function isRecordArray(input: Producible | readonly Producible[]): input is readonly Producible[] {
+  return Array.isArray(input);
+}
+
+function send(producer: Producer, record: ProducerRecord): Promise<ProducedRecord> {
+  return new Promise((resolve, reject) => {
+    producer.produce(record, (error, offset, _timestampMs, partition) => {
+      if (error === null) resolve({ partition, offset });
+      else reject(error);
+    });
+  });
+}
+
+/** Drops records that were produced after the end offsets were fetched. */
+function toTopicRecords(
+  { topic, partition, records }: FetchedRecords,
+  ranges: readonly OffsetRange[],
+): TopicRecord[] {
+  const endOffset = ranges.find((range) => range.partition === partition)?.endOffset ?? 0;
+  return records
+    .filter(({ offset }) => offset < endOffset)
+    .map(({ offset, timestampMs, key, value, headers }) => ({
+      topic,
+      partition,
+      offset,
+      timestamp: timestampMs,
+      key,
+      value,
+      headers,
+    }));
+}
+
+function unknownTopicOrPartitionError(message: string): BrokerError {
+  return new BrokerError(errorName(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION), message);
+}
+
+/**
+ * Converts a `ClientError` to a `BrokerError` whose code is the Kafka error name or the client's failure
+ * reason.
+ */
+async function asBrokerErrors<T>(operation: () => Promise<T>): Promise<T> {
+  try {
+    return await operation();
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error;
+    const code = error.reason === 'BROKER_ANSWER' ? errorName(error.errorCode) : error.reason;
+    throw new BrokerError(code, error.message, { cause: error });
+  }
+}

@@ -1,0 +1,168 @@
+import { assert } from '../../../base/assert.ts';
+
+/**
+ * A file whose descriptor the cache may close and reopen at any time, unless it is pinned by a lease or an
+ * in-flight call.
+ *
+ *     closed ── acquire ──> open, in the list ── pin ──> open, pinned
+ *        └─── eviction, drop ───┘    └─────── last unpin ────┘
+ */
+export abstract class CachedDescriptor {
+  /** -1 while closed. Only the cache may modify this field and those below. */
+  descriptor = -1;
+  pins = 0;
+  older: CachedDescriptor | null = null;
+  newer: CachedDescriptor | null = null;
+
+  /**
+   * Opens the file.
+   * @throws a system error; on `EMFILE` or `ENFILE` the cache closes other files and retries
+   */
+  abstract openDescriptor(): number;
+  abstract closeDescriptor(descriptor: number): void;
+}
+
+/**
+ * LRU cache that keeps at most `maxDescriptors` files open. Pinned files are never closed, so the limit can
+ * be exceeded until they are unpinned.
+ */
+export class DescriptorCache {
+  readonly #maxDescriptors: number;
+  #openCount = 0;
+  /** LRU list of the open, unpinned files. */
+  #oldest: CachedDescriptor | null = null;
+  #newest: CachedDescriptor | null = null;
+
+  /** Number of writes and flushes in flight, and the operations waiting for one to finish. */
+  #inFlight = 0;
+  readonly #waiters: (() => void)[] = [];
+
+  constructor(maxDescriptors: number) {
+    assert(maxDescriptors > 0, 'maxDescriptors must be positive');
+    this.#maxDescriptors = maxDescriptors;
+  }
+
+  get openDescriptors(): number {
+    return this.#openCount;
+  }
+
+  /** Returns the file's descriptor, which is only valid until the next call to the cache. */
+  acquire(file: CachedDescriptor): number {
+    if (file.descriptor < 0) this.#openFile(file);
+    else if (file.pins === 0 && this.#newest !== file) {
+      this.#unlink(file);
+      this.#link(file);
+    }
+    return file.descriptor;
+  }
+
+  /** Returns the file's descriptor and keeps it open until `unpin`. */
+  pin(file: CachedDescriptor): number {
+    if (file.descriptor < 0) this.#openFile(file);
+    if (file.pins++ === 0) this.#unlink(file);
+    return file.descriptor;
+  }
+
+  unpin(file: CachedDescriptor): void {
+    assert(file.pins > 0 && file.descriptor >= 0, 'file unpinned more often than pinned');
+    if (--file.pins > 0) return;
+    this.#link(file);
+    this.#evict(this.#maxDescriptors);
+  }
+
+  /** Closes the file if it is open. It must not be pinned. */
+  drop(file: CachedDescriptor): void {
+    assert(file.pins === 0, 'cannot close a pinned file');
+    if (file.descriptor >= 0) this.#close(file);
+  }
+
+  /**
+   * Calls `open`, evicting cached files and retrying while it fails for lack of descriptors. Rethrows other
+   * errors, and the last one if nothing is left to evict.
+   */
+  openWithEviction<T>(open: () => T): T {
+    for (;;) {
+      try {
+        return open();
+      } catch (error) {
+        if (!isOutOfDescriptors(error) || this.#oldest === null) throw error;
+        // Evict half, because other code in this process needs descriptors too.
+        this.#evict(this.#openCount >> 1);
+      }
+    }
+  }
+
+  /**
+   * Whether another write or flush may take a descriptor while leaving enough for opening other files. If
+   * not, `retry` is called after other operations finish.
+   */
+  admitIo(retry: () => void): boolean {
+    if (this.#inFlight < Math.max(4, this.#maxDescriptors / 2)) return true;
+    this.#waiters.push(retry);
+    return false;
+  }
+
+  /** Called when a write or flush has pinned its descriptor. Must be paired with `endIo`. */
+  beginIo(): void {
+    this.#inFlight++;
+  }
+
+  endIo(): void {
+    this.#inFlight--;
+    // Each completion frees about one descriptor. The last one wakes all waiters, since no later completion
+    // will.
+    const count = this.#inFlight === 0 ? this.#waiters.length : 2;
+    for (const retry of this.#waiters.splice(0, count)) setImmediate(retry);
+  }
+
+  /**
+   * If `error` is a descriptor shortage and other I/O is in flight, schedules `retry` for when that finishes
+   * and returns true.
+   */
+  retryOnShortage(error: unknown, retry: () => void): boolean {
+    if (!isOutOfDescriptors(error) || this.#inFlight === 0) return false;
+    this.#waiters.push(retry);
+    return true;
+  }
+
+  #openFile(file: CachedDescriptor): void {
+    this.#evict(this.#maxDescriptors - 1);
+    file.descriptor = this.openWithEviction(() => file.openDescriptor());
+    this.#openCount++;
+    this.#link(file);
+  }
+
+  #evict(maxOpen: number): void {
+    while (this.#openCount > maxOpen && this.#oldest !== null) this.#close(this.#oldest);
+  }
+
+  #close(file: CachedDescriptor): void {
+    this.#unlink(file);
+    const { descriptor } = file;
+    file.descriptor = -1;
+    this.#openCount--;
+    file.closeDescriptor(descriptor);
+  }
+
+  #link(file: CachedDescriptor): void {
+    file.older = this.#newest;
+    if (this.#newest === null) this.#oldest = file;
+    else this.#newest.newer = file;
+    this.#newest = file;
+  }
+
+  #unlink(file: CachedDescriptor): void {
+    if (file.older === null) this.#oldest = file.newer;
+    else file.older.newer = file.newer;
+    if (file.newer === null) this.#newest = file.older;
+    else file.newer.older = file.older;
+    file.older = null;
+    file.newer = null;
+  }
+}
+
+/** Whether the error means that the process or system has run out of file descriptors. */
+function isOutOfDescriptors(error: unknown): boolean {
+  const code = error instanceof Error ? (error as NodeJS.ErrnoException).code : undefined;
+  return code === 'EMFILE' || code === 'ENFILE';
+}

@@ -1,0 +1,330 @@
+import fs from 'node:fs';
+import { dirname } from 'node:path';
+import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../clock.ts';
+import {
+  type DirectoryEntry,
+  type Disk,
+  type DiskCallback,
+  DiskError,
+  type DiskLock,
+  type SubdirectoryListing,
+  type OpenMode,
+} from '../../disk.ts';
+import { callThen, KeyedQueue } from '../../keyed-queue.ts';
+import { LeaseTable } from '../../lease.ts';
+import { DescriptorCache } from './descriptor-cache.ts';
+import { type FileLock, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import { describeLockHolder } from './lock-holder.ts';
+import { NodeFile, type NodeFileOwner } from './node-file.ts';
+import { OpenPaths } from './open-paths.ts';
+import { processLocks } from './process-locks.ts';
+import { systemCode } from '../system-code.ts';
+
+/**
+ * By default the disk keeps at most this many files open, and at most this fraction of the process's limit.
+ */
+const DEFAULT_MAX_DESCRIPTORS = 1024;
+const DESCRIPTOR_LIMIT_FRACTION = 1 / 4;
+/** A lease this old is assumed to belong to a stuck reader and is revoked. */
+const DEFAULT_MAX_LEASE_AGE_MS = 10 * 60_000;
+
+export interface NodeDiskOptions {
+  readonly clock: Clock;
+  readonly operations: FileOperations;
+  /** Maximum open files. Files pinned by leases or in-flight calls may exceed it. */
+  readonly maxDescriptors?: number;
+  readonly maxLeaseAgeMs?: number;
+}
+
+/** `Disk` implementation on top of either `FileOperations` backend. */
+export class NodeDisk implements Disk, NodeFileOwner {
+  readonly operations: FileOperations;
+  readonly descriptors: DescriptorCache;
+  readonly leases: LeaseTable;
+  readonly paths = new OpenPaths<NodeFile>();
+  isNonBlocking = false;
+  readonly bootId = readBootId();
+  readonly #files = new Set<NodeFile>();
+  /** Lane of each device, assigned in order of first use. */
+  readonly #lanes = new Map<number, number>();
+  readonly #prioritized = new Set<string>();
+  /** Serializes file replacements and directory flushes per path. */
+  readonly #tasks = new KeyedQueue();
+  /** Callbacks waiting for a directory flush that has not started yet; they all share that flush. */
+  readonly #directoryFlushes = new Map<string, DiskCallback[]>();
+
+  constructor(options: NodeDiskOptions) {
+    this.operations = options.operations;
+    const maxDescriptors = options.maxDescriptors ?? defaultMaxDescriptors();
+    this.descriptors = new DescriptorCache(maxDescriptors);
+    this.operations.reserveDescriptors(maxDescriptors);
+    this.leases = new LeaseTable(options.clock, options.maxLeaseAgeMs ?? DEFAULT_MAX_LEASE_AGE_MS);
+  }
+
+  open(path: string, mode: OpenMode, listed?: DirectoryEntry): NodeFile {
+    const file = new NodeFile(this, path, mode, listed);
+    this.#files.add(file);
+    return file;
+  }
+
+  prioritize(directory: string): void {
+    this.#prioritized.add(directory);
+  }
+
+  exists(path: string): boolean {
+    return fs.existsSync(path);
+  }
+
+  list(path: string): DirectoryEntry[] {
+    return this.#withDescriptor(path, 'list', () => sortByName(this.operations.list(path)));
+  }
+
+  listSubdirectories(path: string, done: (listing: SubdirectoryListing) => void): void {
+    this.operations.listSubdirectories(path, (listing) =>
+      done((name) => {
+        const entries = listing(name);
+        return entries === null ? null : sortByName(entries);
+      }),
+    );
+  }
+
+  makeDirectory(path: string): void {
+    wrapErrors(path, 'make directory', () => fs.mkdirSync(path, { recursive: true }));
+  }
+
+  makeDirectoryAsync(path: string, done: DiskCallback): void {
+    fs.mkdir(path, (error) => {
+      if (error === null || error.code === 'EEXIST') return done(null);
+      return done(new DiskError(systemCode(error), path, 'make directory', { cause: error }));
+    });
+  }
+
+  rename(from: string, to: string): void {
+    wrapErrors(from, 'rename', () => fs.renameSync(from, to));
+    for (const file of this.paths.rename(from, to)) file.markUnlinked();
+  }
+
+  remove(path: string): void {
+    wrapErrors(path, 'remove', () => fs.unlinkSync(path));
+    for (const file of this.paths.detach(path)) file.markUnlinked();
+  }
+
+  removeTree(path: string): void {
+    if (fs.existsSync(path)) this.#withDescriptor(path, 'remove tree', () => removeTree(path));
+    for (const file of this.paths.detach(path)) file.markUnlinked();
+  }
+
+  readFile(path: string): Buffer {
+    return this.#withDescriptor(path, 'read', () => fs.readFileSync(path));
+  }
+
+  flushDirectory(path: string, done: DiskCallback): void {
+    const waiting = this.#directoryFlushes.get(path);
+    if (waiting !== undefined) {
+      waiting.push(done);
+      return;
+    }
+    this.#directoryFlushes.set(path, [done]);
+    this.#tasks.run(path, (onFinished) => {
+      const callbacks = this.#directoryFlushes.get(path) ?? [];
+      this.#directoryFlushes.delete(path);
+      this.#syncPath(path, 'flush directory', (error) => {
+        for (const callback of callbacks) callback(error);
+        onFinished();
+      });
+    });
+  }
+
+  replaceFile(path: string, content: Buffer, done: DiskCallback): void {
+    this.#tasks.run(path, (onFinished) => this.#replace(path, content, callThen(done, onFinished)));
+  }
+
+  lock(path: string): DiskLock {
+    const registry = processLocks();
+    // Check the registry before opening the file: closing any descriptor for it would drop this process's
+    // record lock.
+    const existing = fs.statSync(path, { bigint: true, throwIfNoEntry: false });
+    if (existing !== undefined && registry.has(`${existing.dev}:${existing.ino}`)) {
+      throw new DiskError('ELOCKED', path, 'lock', { detail: `held by this process (PID ${process.pid})` });
+    }
+    const lock = this.#withDescriptor(path, 'lock', () => this.operations.lock(path));
+    if (lock === null) {
+      const holder = describeLockHolder(path);
+      throw new DiskError('ELOCKED', path, 'lock', { detail: `held by ${holder ?? 'another process'}` });
+    }
+    const { dev, ino } = fs.statSync(path, { bigint: true });
+    return registerLock(registry, `${dev}:${ino}`, lock);
+  }
+
+  nonBlocking<T>(work: () => T): T {
+    assert(!this.isNonBlocking, 'nonBlocking calls must not be nested');
+    this.isNonBlocking = true;
+    try {
+      return work();
+    } finally {
+      this.isNonBlocking = false;
+    }
+  }
+
+  freeBytes(path: string): number {
+    return wrapErrors(path, 'statfs', () => {
+      const { bavail, bsize } = fs.statfsSync(path);
+      return bavail * bsize;
+    });
+  }
+
+  totalBytes(path: string): number {
+    return wrapErrors(path, 'statfs', () => {
+      const { blocks, bsize } = fs.statfsSync(path);
+      return blocks * bsize;
+    });
+  }
+
+  close(done: () => void): void {
+    const files = [...this.#files];
+    let waiting = files.length + 1;
+    const onIdle = (): void => {
+      if (--waiting > 0) return;
+      for (const file of files) file.close();
+      this.leases.close();
+      this.operations.shutdown();
+      done();
+    };
+    for (const file of files) file.whenIdle(onIdle);
+    this.#tasks.whenIdle(onIdle);
+  }
+
+  /** Number of handles that are open or have calls in flight. Used by tests to detect leaks. */
+  get openFiles(): number {
+    return this.#files.size;
+  }
+
+  // --- NodeFileOwner ---
+
+  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number } {
+    const { size, dev } = fs.fstatSync(descriptor);
+    if (this.#isPrioritized(path)) return { sizeBytes: size, lane: PRIORITY_LANE };
+    let lane = this.#lanes.get(dev);
+    if (lane === undefined) this.#lanes.set(dev, (lane = PRIORITY_LANE + 1 + this.#lanes.size));
+    return { sizeBytes: size, lane };
+  }
+
+  unregister(file: NodeFile): void {
+    this.#files.delete(file);
+  }
+
+  #isPrioritized(path: string): boolean {
+    return this.#prioritized.has(path) || this.#prioritized.has(dirname(path));
+  }
+
+  /** Runs a call that briefly needs a descriptor, evicting cached files if necessary. */
+  #withDescriptor<T>(path: string, operation: string, action: () => T): T {
+    return wrapErrors(path, operation, () => this.descriptors.openWithEviction(action));
+  }
+
+  #replace(path: string, content: Buffer, done: DiskCallback): void {
+    const temporary = `${path}.tmp`;
+    try {
+      this.descriptors.openWithEviction(() => fs.writeFileSync(temporary, content, { mode: 0o666 }));
+    } catch (error) {
+      if (this.descriptors.retryOnShortage(error, () => this.#replace(path, content, done))) return;
+      try {
+        fs.unlinkSync(temporary);
+      } catch {
+        // The file was never created, or the next replacement will overwrite it.
+      }
+      done(new DiskError(systemCode(error), path, 'replace', { cause: error }));
+      return;
+    }
+    this.#syncPath(temporary, 'replace', (error) => {
+      if (error !== null) return done(error);
+      try {
+        this.rename(temporary, path);
+      } catch (renameError) {
+        return done(renameError as DiskError);
+      }
+      this.#syncPath(dirname(path), 'replace', done);
+    });
+  }
+
+  /** Syncs a file or directory through a temporary descriptor. */
+  #syncPath(path: string, operation: string, done: DiskCallback): void {
+    const retry = (): void => this.#syncPath(path, operation, done);
+    if (!this.#isPrioritized(path) && !this.descriptors.admitIo(retry)) return;
+    let descriptor: number;
+    try {
+      descriptor = this.descriptors.openWithEviction(() => this.operations.open(path, 'read'));
+    } catch (error) {
+      if (this.descriptors.retryOnShortage(error, retry)) return;
+      done(new DiskError(systemCode(error), path, operation, { cause: error }));
+      return;
+    }
+    this.descriptors.beginIo();
+    this.operations.sync(descriptor, this.inspect(descriptor, path).lane, (code) => {
+      this.operations.close(descriptor);
+      this.descriptors.endIo();
+      done(code === null ? null : new DiskError(code, path, operation));
+    });
+  }
+}
+
+/** Returns an empty string on systems other than Linux. */
+function readBootId(): string {
+  try {
+    return fs.readFileSync('/proc/sys/kernel/random/boot_id', 'latin1').trim();
+  } catch {
+    return '';
+  }
+}
+
+function registerLock(registry: Map<string, object>, key: string, lock: FileLock): DiskLock {
+  registry.set(key, lock);
+  let released = false;
+  return {
+    release: () => {
+      if (released) return;
+      released = true;
+      registry.delete(key);
+      lock.release();
+    },
+  };
+}
+
+/** Avoids `fs.rmSync`, which throws an error without a `code` when there are too many open files. */
+function removeTree(path: string): void {
+  for (const entry of fs.readdirSync(path, { withFileTypes: true })) {
+    const childPath = `${path}/${entry.name}`;
+    if (entry.isDirectory()) removeTree(childPath);
+    else fs.unlinkSync(childPath);
+  }
+  fs.rmdirSync(path);
+}
+
+function sortByName(entries: DirectoryEntry[]): DirectoryEntry[] {
+  // UTF-16 code unit order matches UTF-8 byte order, except for surrogates.
+  if (entries.some(({ name }) => SURROGATE.test(name)))
+    return entries.sort((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
+  return entries.sort(({ name: a }, { name: b }) => (a < b ? -1 : a > b ? 1 : 0));
+}
+
+const SURROGATE = /[\ud800-\udfff]/;
+
+function wrapErrors<T>(path: string, operation: string, action: () => T): T {
+  try {
+    return action();
+  } catch (error) {
+    throw new DiskError(systemCode(error), path, operation, { cause: error });
+  }
+}
+
+function defaultMaxDescriptors(): number {
+  let limit = Number.POSITIVE_INFINITY;
+  try {
+    const [, soft] = /^Max open files +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8')) ?? [];
+    if (soft !== undefined) limit = Number(soft);
+  } catch {
+    // Not Linux. The limit on other systems is rarely below the default.
+  }
+  return Math.max(8, Math.min(DEFAULT_MAX_DESCRIPTORS, Math.floor(limit * DESCRIPTOR_LIMIT_FRACTION)));
+}

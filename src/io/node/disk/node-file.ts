@@ -1,0 +1,442 @@
+import { assert } from '../../../base/assert.ts';
+import {
+  ColdRead,
+  type DirectoryEntry,
+  type DiskCallback,
+  DiskError,
+  type DiskFile,
+  type OpenMode,
+} from '../../disk.ts';
+import { FileWriter, type WriteTarget } from '../../file-writer.ts';
+import { Lease, type LeasedFile, type LeaseTable } from '../../lease.ts';
+import { CachedDescriptor, type DescriptorCache } from './descriptor-cache.ts';
+import { type DescriptorRange, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import type { OpenPaths, PathNode } from './open-paths.ts';
+import { systemCode } from '../system-code.ts';
+
+/** Number of bytes of a lease to load into the page cache after a miss. */
+const WARM_WINDOW_BYTES = 1 << 20;
+
+/** State and operations that a `NodeDisk` provides to its files. */
+export interface NodeFileOwner {
+  readonly operations: FileOperations;
+  readonly descriptors: DescriptorCache;
+  readonly leases: LeaseTable;
+  readonly paths: OpenPaths<NodeFile>;
+  /** Returns the size of an open file and the lane of its device. */
+  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number };
+  /**
+   * Renames on disk and updates the paths of affected open files.
+   * @throws DiskError
+   */
+  rename(from: string, to: string): void;
+  /**
+   * Unlinks on disk and detaches the affected open files.
+   * @throws DiskError
+   */
+  remove(path: string): void;
+  /** Whether reads must throw `ColdRead` instead of blocking. */
+  readonly isNonBlocking: boolean;
+  /** See `Disk.nonBlocking`. */
+  nonBlocking<T>(work: () => T): T;
+  /** Called once the handle is closed and has nothing in flight. */
+  unregister(file: NodeFile): void;
+}
+
+/** A lease on a `NodeFile`. It pins the file's descriptor, so the network can send directly from it. */
+class NodeRange extends Lease implements DescriptorRange {
+  /** Index in the file's lease array. Only the file may modify it. */
+  index = 0;
+
+  acquireDescriptor(): number {
+    return (this.file as NodeFile).pinnedDescriptor();
+  }
+
+  get lane(): number {
+    return (this.file as NodeFile).lane;
+  }
+}
+
+/** A range on a system that can detect a page cache miss. */
+class CacheAwareNodeRange extends NodeRange {
+  readNonBlocking(target: Buffer, targetStart: number, offset: number, lengthBytes: number): void {
+    const windowBytes = Math.min(Math.max(lengthBytes, WARM_WINDOW_BYTES), this.lengthBytes - offset);
+    const read = (): void => this.read(target, targetStart, offset, lengthBytes);
+    (this.file as NodeFile).readWindow(read, this.position + offset, windowBytes);
+  }
+}
+
+/** A range on a system where any read may block. */
+class AsyncNodeRange extends NodeRange {
+  readAsync(target: Buffer, offset: number, done: DiskCallback): void {
+    assert(offset >= 0 && offset + target.length <= this.lengthBytes, 'read past the end of a lease');
+    // The extra reference keeps the descriptor open, and lets a truncation during the read revoke the lease.
+    this.retain();
+    (this.file as NodeFile).readLeasedAsync(target, this.position + offset, (code) => {
+      const failure = this.revoked ? 'EREVOKED' : code;
+      this.release();
+      done(failure === null ? null : new DiskError(failure, this.path, 'read lease on'));
+    });
+  }
+}
+
+/**
+ * An open file whose descriptor may be evicted and reopened. Leases and in-flight appends and flushes pin the
+ * descriptor. An unlinked file cannot be reopened once its descriptor is closed.
+ */
+export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, WriteTarget {
+  /** -1 until the file is first opened. */
+  #lane = -1;
+  /** Whether the current descriptor has been passed to the network, which disables read-ahead on it. */
+  #isUsedForSend = false;
+  /** Whether the file is only known from a directory listing and has not been opened yet. */
+  #isLazy = false;
+  readonly #owner: NodeFileOwner;
+  readonly #pathNode: PathNode<NodeFile>;
+  #mode: OpenMode;
+  readonly #writer: FileWriter;
+  /**
+   * Unordered. A Set that is filled and emptied for every fetch would leave a chain of old hash tables that
+   * survives minor GCs.
+   */
+  readonly #leases: NodeRange[] = [];
+  #path: string;
+  #pathVersion: number;
+  #isOpen = true;
+  #isLinked = true;
+
+  /**
+   * @param listed directory entry of a file to open lazily
+   * @throws DiskError if the file cannot be opened
+   */
+  constructor(owner: NodeFileOwner, path: string, mode: OpenMode, listed?: DirectoryEntry) {
+    super();
+    this.#owner = owner;
+    this.#path = path;
+    this.#pathVersion = owner.paths.version;
+    this.#mode = mode;
+    if (listed === undefined) {
+      const descriptor = this.#acquire('open');
+      // Reopening after an eviction must not create the file.
+      this.#mode = mode === 'read' ? 'read' : 'read-write';
+      const { sizeBytes, lane } = owner.inspect(descriptor, path);
+      this.#lane = lane;
+      this.#writer = new FileWriter(this, sizeBytes);
+    } else {
+      assert(
+        mode === 'read' || mode === 'read-write',
+        'a lazily opened file cannot use a mode that creates it',
+      );
+      this.#isLazy = true;
+      this.#writer = new FileWriter(this, listed.sizeBytes);
+    }
+    this.#pathNode = owner.paths.add(path, this);
+  }
+
+  get lane(): number {
+    assert(this.#lane >= 0, 'file has not been opened yet');
+    return this.#lane;
+  }
+
+  get path(): string {
+    const { paths } = this.#owner;
+    if (this.#isLinked && this.#pathVersion !== paths.version) {
+      this.#path = paths.pathOf(this.#pathNode);
+      this.#pathVersion = paths.version;
+    }
+    return this.#path;
+  }
+
+  get sizeBytes(): number {
+    return this.#writer.sizeBytes;
+  }
+
+  append(parts: readonly Buffer[], done: DiskCallback): void {
+    this.#assertUsable(true);
+    this.#writer.append(parts, done);
+  }
+
+  write(position: number, data: Buffer): void {
+    this.#assertUsable(true);
+    assert(position >= 0 && position + data.length <= this.sizeBytes, 'write extends outside the file');
+    this.#withDescriptor('write', (descriptor) =>
+      this.#owner.operations.writeSync(descriptor, data, position),
+    );
+  }
+
+  read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
+    this.#assertUsable(false);
+    assert(targetStart + lengthBytes <= target.length, 'read does not fit in the target buffer');
+    return this.#read(position, target, targetStart, lengthBytes);
+  }
+
+  truncate(sizeBytes: number): void {
+    this.#assertUsable(true);
+    assert(!this.#writer.appending, 'cannot truncate a file with appends in flight');
+    const affectedLeases = this.#leases.filter(
+      ({ position, lengthBytes, trailingZeroBytes }) =>
+        position + lengthBytes + trailingZeroBytes > sizeBytes,
+    );
+    for (const lease of affectedLeases) lease.revoke();
+    this.#withDescriptor('truncate', (descriptor) => this.#owner.operations.truncate(descriptor, sizeBytes));
+    this.#writer.resetSize(sizeBytes);
+  }
+
+  preallocate(lengthBytes: number): void {
+    this.#assertUsable(true);
+    assert(!this.#writer.appending, 'cannot preallocate a file with appends in flight');
+    assert(lengthBytes >= this.sizeBytes, 'preallocation must not shrink the file');
+    this.#withDescriptor('preallocate', (descriptor) =>
+      this.#owner.operations.truncate(descriptor, lengthBytes),
+    );
+  }
+
+  flush(done: DiskCallback): void {
+    this.#assertUsable(false);
+    this.#writer.flush(done);
+  }
+
+  lease(position: number, lengthBytes: number): NodeRange {
+    this.#assertUsable(false);
+    assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
+    this.#acquire('open');
+    this.#owner.descriptors.pin(this);
+    const Range = this.#owner.operations.readAsync === undefined ? CacheAwareNodeRange : AsyncNodeRange;
+    const range = new Range(this.#owner.leases, this, position, lengthBytes);
+    range.index = this.#leases.push(range) - 1;
+    return range;
+  }
+
+  renameTo(path: string): void {
+    this.#assertUsable(false);
+    this.#owner.rename(this.path, path);
+  }
+
+  unlink(): void {
+    this.#assertUsable(false);
+    if (this.#isLinked) this.#owner.remove(this.path);
+    this.close();
+  }
+
+  close(): void {
+    if (!this.#isOpen) return;
+    assert(!this.#writer.appending, 'cannot close a file with appends in flight');
+    this.#isOpen = false;
+    if (this.#isLinked) this.#owner.paths.remove(this.#pathNode, this);
+    this.#writer.whenIdle(() => {
+      this.#owner.unregister(this);
+      this.#closeIfDone();
+    });
+  }
+
+  /**
+   * Called when the file is unlinked or replaced by a rename. From then on it is only readable while pinned.
+   */
+  markUnlinked(): void {
+    this.#path = this.path;
+    this.#isLinked = false;
+  }
+
+  /** Calls `callback` once no append or flush is in flight. */
+  whenIdle(callback: () => void): void {
+    this.#writer.whenIdle(callback);
+  }
+
+  // --- Lease support ---
+
+  /** Returns the descriptor to send from. The caller must hold a lease. */
+  pinnedDescriptor(): number {
+    assert(this.pins > 0, 'a leased file must be pinned');
+    if (!this.#isUsedForSend) this.#owner.operations.disableReadAhead(this.descriptor);
+    this.#isUsedForSend = true;
+    return this.descriptor;
+  }
+
+  readLeased(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
+    return this.#read(position, target, targetStart, lengthBytes);
+  }
+
+  /**
+   * Fills `target` on a worker thread. The caller must hold a lease until `done` receives an error code or
+   * null.
+   */
+  readLeasedAsync(target: Buffer, position: number, done: (code: string | null) => void): void {
+    const { operations } = this.#owner;
+    assert(operations.readAsync !== undefined && this.pins > 0, 'an asynchronous read requires a lease');
+    operations.readAsync(this.descriptor, target, position, (code, readBytes) => {
+      if (code !== null || readBytes === target.length) done(code);
+      else if (readBytes === 0) done('ESHORT');
+      else this.readLeasedAsync(target.subarray(readBytes), position + readBytes, done);
+    });
+  }
+
+  /**
+   * Runs `read` in non-blocking mode. On a page cache miss, throws a `ColdRead` that loads the whole window.
+   */
+  readWindow(read: () => void, position: number, lengthBytes: number): void {
+    try {
+      this.#owner.nonBlocking(read);
+    } catch (error) {
+      if (!(error instanceof ColdRead)) throw error;
+      throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
+    }
+  }
+
+  leaseEnded(lease: NodeRange): void {
+    assert(this.#leases[lease.index] === lease, 'lease ended more than once');
+    const last = this.#leases.pop() as NodeRange;
+    if (last !== lease) {
+      this.#leases[lease.index] = last;
+      last.index = lease.index;
+    }
+    this.#unpin();
+  }
+
+  // --- WriteTarget ---
+
+  writeParts(
+    parts: readonly Buffer[],
+    position: number,
+    done: (code: string | null, writtenBytes: number) => void,
+  ): void {
+    const retry = (): void => this.writeParts(parts, position, done);
+    const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
+    if (descriptor < 0) return;
+    this.#owner.descriptors.beginIo();
+    this.#owner.operations.write(descriptor, parts, position, this.lane, (code, writtenBytes) => {
+      this.#unpin();
+      this.#owner.descriptors.endIo();
+      done(code, writtenBytes);
+    });
+  }
+
+  sync(done: (code: string | null) => void): void {
+    const retry = (): void => this.sync(done);
+    const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
+    if (descriptor < 0) return;
+    this.#owner.descriptors.beginIo();
+    this.#owner.operations.sync(descriptor, this.lane, (code) => {
+      this.#unpin();
+      this.#owner.descriptors.endIo();
+      done(code);
+    });
+  }
+
+  #admitIo(retry: () => void): boolean {
+    return this.#lane === PRIORITY_LANE || this.#owner.descriptors.admitIo(retry);
+  }
+
+  rollbackTo(sizeBytes: number): string | null {
+    try {
+      this.#owner.operations.truncate(this.#owner.descriptors.acquire(this), sizeBytes);
+      return null;
+    } catch (error) {
+      return systemCode(error);
+    }
+  }
+
+  // --- CachedDescriptor ---
+
+  openDescriptor(): number {
+    if (!this.#isLinked) throw new DiskError('ENOENT', this.path, 'reopen');
+    const descriptor = this.#owner.operations.open(this.path, this.#mode);
+    if (this.#isLazy) this.#verifyListedSize(descriptor);
+    return descriptor;
+  }
+
+  /**
+   * Verifies on first open that the file still has the size from the directory listing.
+   * @throws DiskError
+   */
+  #verifyListedSize(descriptor: number): void {
+    const { sizeBytes, lane } = this.#owner.inspect(descriptor, this.path);
+    if (sizeBytes === this.sizeBytes) {
+      this.#lane = lane;
+      this.#isLazy = false;
+      return;
+    }
+    this.#owner.operations.close(descriptor);
+    throw new DiskError('ESTALE', this.path, 'open', {
+      detail: `size changed from ${this.sizeBytes} to ${sizeBytes} bytes since the directory was listed`,
+    });
+  }
+
+  closeDescriptor(descriptor: number): void {
+    this.#isUsedForSend = false;
+    this.#owner.operations.close(descriptor);
+  }
+
+  #read(position: number, target: Buffer, targetStart: number, lengthBytes: number): number {
+    const descriptor = this.#acquire('read');
+    const { operations, isNonBlocking } = this.#owner;
+    try {
+      if (!isNonBlocking) return operations.read(descriptor, target, targetStart, lengthBytes, position);
+      const read = operations.readCached(descriptor, target, targetStart, lengthBytes, position);
+      if (read >= 0) return read;
+    } catch (error) {
+      throw this.#diskError(error, 'read');
+    }
+    throw new ColdRead(this.path, (done) => this.#warm(position, lengthBytes, done));
+  }
+
+  /** Loads a range into the page cache on the device's thread. */
+  #warm(position: number, lengthBytes: number, done: () => void): void {
+    const descriptor = this.#tryPin(done);
+    if (descriptor < 0) return;
+    this.#owner.operations.warm(descriptor, position, lengthBytes, this.lane, () => {
+      this.#unpin();
+      done();
+    });
+  }
+
+  #withDescriptor(operation: string, action: (descriptor: number) => void): void {
+    const descriptor = this.#acquire(operation);
+    try {
+      action(descriptor);
+    } catch (error) {
+      throw this.#diskError(error, operation);
+    }
+  }
+
+  #acquire(operation: string): number {
+    try {
+      return this.#owner.descriptors.acquire(this);
+    } catch (error) {
+      throw this.#diskError(error, operation);
+    }
+  }
+
+  /**
+   * Pins the descriptor, or returns -1 and calls `onError`. If `retry` is provided and descriptors ran out,
+   * schedules it instead of failing.
+   */
+  #tryPin(onError: (code: string, writtenBytes: number) => void, retry?: () => void): number {
+    try {
+      return this.#owner.descriptors.pin(this);
+    } catch (error) {
+      if (retry !== undefined && this.#owner.descriptors.retryOnShortage(error, retry)) return -1;
+      onError(systemCode(error), 0);
+      return -1;
+    }
+  }
+
+  #unpin(): void {
+    this.#owner.descriptors.unpin(this);
+    this.#closeIfDone();
+  }
+
+  /** Releases the descriptor of a closed handle once it is unpinned and idle. */
+  #closeIfDone(): void {
+    if (!this.#isOpen && this.pins === 0 && !this.#writer.busy) this.#owner.descriptors.drop(this);
+  }
+
+  #assertUsable(writing: boolean): void {
+    assert(this.#isOpen, `${this.#path} is closed`);
+    assert(!writing || this.#mode !== 'read', `${this.#path} is open read-only`);
+  }
+
+  #diskError(error: unknown, operation: string): DiskError {
+    if (error instanceof DiskError) return error;
+    return new DiskError(systemCode(error), this.path, operation, { cause: error });
+  }
+}

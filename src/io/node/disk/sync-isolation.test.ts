@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import type { DiskError } from '../../disk.ts';
+import { AddonFileOperations } from '../addon/file-operations.ts';
+import { addonOrSkip } from '../../testing/network-fixture.ts';
+import { NodeClock } from '../clock.ts';
+import { type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import { NodeDisk } from './node-disk.ts';
+import { PortableFileOperations } from '../portable/file-operations.ts';
+
+const { binding, skip } = addonOrSkip();
+const SEGMENTS = 40;
+
+function isSegment(descriptor: number): boolean {
+  return fs.readlinkSync(`/proc/self/fd/${descriptor}`).endsWith('.segment');
+}
+
+/**
+ * Starts flushing `segments` data files, then waits for a log and a small file in a metadata directory to be
+ * flushed.
+ */
+async function flushBehindSegments(
+  t: TestContext,
+  operations: FileOperations,
+  { segments, isPrioritized }: { segments: number; isPrioritized: boolean },
+): Promise<void> {
+  const root = fs.mkdtempSync(join(tmpdir(), 'odradek-sync-'));
+  t.after(() => {
+    operations.shutdown();
+    fs.rmSync(root, { recursive: true });
+  });
+  const disk = new NodeDisk({ clock: new NodeClock(), operations, maxDescriptors: SEGMENTS });
+  const directory = `${root}/metadata`;
+  disk.makeDirectory(directory);
+  if (isPrioritized) disk.prioritize(directory);
+  const flush = (path: string): Promise<DiskError | null> =>
+    new Promise((done) => {
+      const file = disk.open(path, 'create');
+      file.append([Buffer.from('x')], () => file.flush(done));
+    });
+  for (let i = 0; i < segments; i++) void flush(`${root}/${i}.segment`);
+  assert.equal(await flush(`${directory}/0.log`), null);
+  const state = Buffer.from('{}');
+  assert.equal(await new Promise((done) => disk.replaceFile(`${directory}/quorum-state`, state, done)), null);
+}
+
+/** Returns addon operations on a device where a segment's fsync blocks its thread forever. */
+function stuckAddon(): FileOperations {
+  assert.ok(binding);
+  const blockedThreads = new Set<number>();
+  return new AddonFileOperations({
+    ...binding,
+    fileSyncLater: (handle, thread, descriptor, id) => {
+      if (isSegment(descriptor)) blockedThreads.add(thread);
+      else assert.ok(!blockedThreads.has(thread), 'queued behind a segment');
+      return isSegment(descriptor) ? 0 : binding.fileSyncLater(handle, thread, descriptor, id);
+    },
+  });
+}
+
+test('the addon flushes a prioritized directory while all other flushes hang', { skip }, (t) =>
+  flushBehindSegments(t, stuckAddon(), { segments: SEGMENTS, isPrioritized: true }),
+);
+
+test('the addon does not queue a flush behind a slow one while a thread is free', { skip }, (t) =>
+  flushBehindSegments(t, stuckAddon(), { segments: 1, isPrioritized: false }),
+);
+
+test('portable flushes and reads together leave one libuv pool thread free', (t) => {
+  const started: string[] = [];
+  t.mock.method(fs, 'fdatasync', () => void started.push('sync'));
+  t.mock.method(fs, 'read', () => void started.push('read'));
+  const operations = new PortableFileOperations();
+  for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_LANE + 1, () => {});
+  for (let i = 0; i < SEGMENTS; i++) operations.readAsync(-1, Buffer.alloc(1), 0, () => {});
+  assert.deepEqual(started, ['sync', 'sync', 'read']);
+});
+
+test('portable flushes reserve one libuv pool thread for a prioritized directory', { skip }, (t) => {
+  const { fdatasync } = fs;
+  let blockedThreads = 0;
+  t.mock.method(fs, 'fdatasync', (descriptor: number, done: fs.NoParamCallback) => {
+    if (isSegment(descriptor)) return void blockedThreads++;
+    assert.ok(blockedThreads < 4, 'queued behind segments');
+    return fdatasync(descriptor, done);
+  });
+  return flushBehindSegments(t, new PortableFileOperations(), { segments: SEGMENTS, isPrioritized: true });
+});

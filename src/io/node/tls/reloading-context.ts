@@ -1,0 +1,256 @@
+import type { X509Certificate } from 'node:crypto';
+import { statSync } from 'node:fs';
+import type { SecureContext, SecureContextOptions, SecureVersion } from 'node:tls';
+import { BrokerError } from '../../../base/broker-error.ts';
+import type { TlsReport, TlsServerSettings, TlsSettings, TlsEndpoint } from '../../tls.ts';
+import { cipherList } from './cipher-names.ts';
+import { type Identity, readIdentity, readRevocationLists, readTrusted, subjectLine } from './keystores.ts';
+import { TrustAnchors } from './trust-anchors.ts';
+
+/** Minimum interval between checks for changed files. Checks only happen on new connections. */
+const FILE_CHECK_INTERVAL_MS = 1000;
+
+/** Oldest first. OpenSSL only accepts a contiguous range of versions. */
+const PROTOCOLS: readonly SecureVersion[] = ['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3'];
+
+/** Java-specific protocol names and the versions that they enable. */
+const JAVA_PROTOCOLS: ReadonlyMap<string, readonly SecureVersion[]> = new Map([
+  ['TLS', ['TLSv1.2', 'TLSv1.3']],
+  ['SSLv2Hello', []],
+  ['SSLv3', []],
+]);
+
+/** TLS settings together with the keys and certificates loaded from them. */
+export interface LoadedContext<Settings extends TlsSettings> {
+  readonly settings: Settings;
+  readonly options: SecureContextOptions;
+  /** Created from `options`. */
+  readonly context: SecureContext;
+  readonly identity: Identity | null;
+  /** Null if Node's default CAs are trusted. */
+  readonly trust: TrustAnchors | null;
+}
+
+/**
+ * Keeps a TLS context up to date. Changed files and settings take effect for the next connection. If they are
+ * unusable, a warning is logged and the previous context stays in use.
+ */
+export class ReloadingContext<Settings extends TlsSettings> {
+  readonly #side: TlsEndpoint<Settings>;
+  #loaded: LoadedContext<Settings>;
+  /** The settings of the last load attempt, whether or not it succeeded. */
+  #lastSettings: Settings;
+  #fingerprint: string;
+  #lastCheckMs: number;
+
+  /** @throws BrokerError `TLS_INVALID` */
+  constructor(side: TlsEndpoint<Settings>) {
+    this.#side = side;
+    this.#lastSettings = side.settings();
+    this.#fingerprint = storeFingerprint(this.#lastSettings);
+    this.#lastCheckMs = Date.now();
+    this.#loaded = this.#loadInitial();
+    side.onLoaded?.((next, isInterNode) => this.#validate(next, isInterNode));
+    this.#warnIfNotValid();
+  }
+
+  /** Returns the same object until the settings or files change. */
+  get current(): LoadedContext<Settings> {
+    const settings = this.#side.settings();
+    const nowMs = Date.now();
+    if (settings === this.#lastSettings && Math.abs(nowMs - this.#lastCheckMs) < FILE_CHECK_INTERVAL_MS)
+      return this.#loaded;
+    this.#lastCheckMs = nowMs;
+    const fingerprint = storeFingerprint(settings);
+    if (settings !== this.#lastSettings || fingerprint !== this.#fingerprint)
+      this.#reload(settings, fingerprint);
+    return this.#loaded;
+  }
+
+  /** A stored dynamic config cannot be corrected while the node is down, so it must not prevent startup. */
+  #loadInitial(): LoadedContext<Settings> {
+    const first = this.#tryLoad(this.#lastSettings);
+    if (!(first instanceof BrokerError)) return first;
+    for (const settings of this.#side.fallbacks?.() ?? []) {
+      const loaded = this.#tryLoad(settings);
+      if (loaded instanceof BrokerError) continue;
+      this.#side.report(
+        'warn',
+        'Failed to load the dynamic TLS configuration; using the static configuration',
+        { event: 'tls.dynamic_config_invalid', problem: first.message },
+      );
+      return loaded;
+    }
+    throw first;
+  }
+
+  #tryLoad(settings: Settings): LoadedContext<Settings> | BrokerError {
+    try {
+      return load(settings, this.#side.report);
+    } catch (error) {
+      if (error instanceof BrokerError) return error;
+      throw error;
+    }
+  }
+
+  #validate(settings: Settings, isInterNode: boolean): string | null {
+    try {
+      const next = load(settings, () => undefined);
+      checkIdentityChange(this.#loaded, next);
+      if (isInterNode) checkMutualTrust(this.#loaded, next);
+      return null;
+    } catch (error) {
+      if (error instanceof BrokerError) return error.message;
+      throw error;
+    }
+  }
+
+  #reload(settings: Settings, fingerprint: string): void {
+    this.#lastSettings = settings;
+    this.#fingerprint = fingerprint;
+    try {
+      const next = load(settings, this.#side.report);
+      checkIdentityChange(this.#loaded, next);
+      this.#loaded = next;
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      const problem = error.message;
+      this.#side.report(
+        'warn',
+        'Failed to reload the keystore or truststore; keeping the previous certificates',
+        { event: 'tls.reload_failed', problem },
+      );
+      return;
+    }
+    const [certificate] = this.#loaded.identity?.chain ?? [];
+    this.#side.report('info', 'Reloaded TLS keys and certificates', {
+      event: 'tls.reloaded',
+      subject: subjectLine(certificate),
+      validTo: certificate?.validTo ?? '',
+    });
+    this.#warnIfNotValid();
+  }
+
+  #warnIfNotValid(): void {
+    const [certificate] = this.#loaded.identity?.chain ?? [];
+    if (certificate === undefined) return;
+    const { validFrom, validTo } = certificate;
+    const nowMs = Date.now();
+    const subject = subjectLine(certificate);
+    if (Date.parse(validTo) < nowMs)
+      this.#side.report('warn', 'TLS certificate has expired and peers will reject it; renew it', {
+        event: 'tls.certificate_expired',
+        subject,
+        validTo,
+      });
+    else if (Date.parse(validFrom) > nowMs)
+      this.#side.report(
+        'warn',
+        'TLS certificate is not yet valid and peers will reject it; check the system clock',
+        { event: 'tls.certificate_not_yet_valid', subject, validFrom },
+      );
+  }
+}
+
+/** @throws BrokerError `TLS_INVALID` */
+function load<Settings extends TlsSettings>(settings: Settings, report: TlsReport): LoadedContext<Settings> {
+  const { keyStore, trustStore, cipherSuites } = settings;
+  const identity = keyStore === null ? null : readIdentity(keyStore);
+  const options: SecureContextOptions = {
+    ...versionRange(settings.protocols),
+    // As in Java, trust every certificate in the truststore, even if its issuer is missing.
+    allowPartialTrustChain: true,
+  };
+  const ciphers = cipherList(cipherSuites, report);
+  if (ciphers !== undefined) options.ciphers = ciphers;
+  if (identity !== null) {
+    options.key = identity.key.export({ type: 'pkcs8', format: 'pem' });
+    options.cert = identity.chain.map(String).join('');
+  }
+  const revocationLists = trustStore === null ? [] : readRevocationLists(trustStore);
+  const trust =
+    trustStore === null ? null : new TrustAnchors(readTrusted(trustStore), revocationLists.length > 0);
+  if (trust !== null) options.ca = trust.toPem();
+  if (revocationLists.length > 0) options.crl = revocationLists;
+  try {
+    const context = process.getBuiltinModule('node:tls').createSecureContext(options);
+    return { settings, options, context, identity, trust };
+  } catch (cause) {
+    const text = `Cannot use the TLS keys and certificates: ${(cause as Error).message}`;
+    throw new BrokerError('TLS_INVALID', text, { cause });
+  }
+}
+
+function versionRange(protocols: readonly string[]): Pick<SecureContextOptions, 'minVersion' | 'maxVersion'> {
+  const names = protocols.flatMap((name) => JAVA_PROTOCOLS.get(name) ?? name);
+  const allowed = PROTOCOLS.filter((protocol) => names.includes(protocol));
+  const [minVersion] = allowed;
+  const maxVersion = allowed.at(-1);
+  const unknown = names.find((name) => !PROTOCOLS.some((protocol) => protocol === name));
+  if (unknown !== undefined || minVersion === undefined || maxVersion === undefined) {
+    const text =
+      `ssl.enabled.protocols contains ${unknown ?? 'no usable protocol'}; supported protocols are ` +
+      `${PROTOCOLS.join(', ')}`;
+    throw new BrokerError('TLS_INVALID', text);
+  }
+  return { minVersion, maxVersion };
+}
+
+/**
+ * Rejects a new listener certificate that changes the subject or drops a SAN, unless the settings allow it.
+ */
+function checkIdentityChange(before: LoadedContext<TlsSettings>, after: LoadedContext<TlsSettings>): void {
+  const [old] = before.identity?.chain ?? [];
+  const [next] = after.identity?.chain ?? [];
+  const { allowedChanges } = after.settings as Partial<TlsServerSettings>;
+  if (old === undefined || allowedChanges === undefined) return;
+  if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener requires a keystore');
+  if (!allowedChanges.subject && old.subject !== next.subject) {
+    const text = `The certificate subject changed from ${subjectLine(old)} to ${subjectLine(next)}`;
+    throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.dn.changes=true to allow this`);
+  }
+  const names = subjectAltNames(next);
+  const missingNames = [...subjectAltNames(old)].filter((name) => !names.has(name));
+  if (!allowedChanges.names && missingNames.length > 0) {
+    const text = `The new certificate is missing ${missingNames.join(', ')}`;
+    throw new BrokerError('TLS_INVALID', `${text}; set ssl.allow.san.changes=true to allow this`);
+  }
+}
+
+/** Other nodes still use the old stores, so the old and new ones must trust each other. */
+function checkMutualTrust(before: LoadedContext<TlsSettings>, after: LoadedContext<TlsSettings>): void {
+  const accepts = (
+    { trust }: LoadedContext<TlsSettings>,
+    { identity }: LoadedContext<TlsSettings>,
+  ): boolean => trust === null || identity === null || trust.trustsChain(identity.chain);
+  if (!accepts(before, before)) return;
+  if (!accepts(before, after))
+    throw new BrokerError(
+      'TLS_INVALID',
+      'The truststore does not trust the new certificate; add its CA on all nodes first',
+    );
+  if (!accepts(after, before))
+    throw new BrokerError(
+      'TLS_INVALID',
+      'The new truststore does not trust the current certificate of this node',
+    );
+}
+
+function subjectAltNames({ subjectAltName }: X509Certificate): Set<string> {
+  return new Set((subjectAltName ?? '').split(', ').filter((name) => name !== ''));
+}
+
+/** Returns a fingerprint that changes when a store file is modified or replaced. */
+function storeFingerprint({ keyStore, trustStore }: TlsSettings): string {
+  return [keyStore?.path, trustStore?.path].map((path) => (path ? fileFingerprint(path) : '')).join(' ');
+}
+
+function fileFingerprint(path: string): string {
+  try {
+    const { ino, size, mtimeMs } = statSync(path);
+    return `${ino}-${size}-${mtimeMs}`;
+  } catch (error) {
+    // The error is reported when the file is loaded.
+    return String((error as NodeJS.ErrnoException).code);
+  }
+}

@@ -1,0 +1,27 @@
+/**
+ * Runs under strace. One client requests 16 MB of a file while another repeatedly requests four bytes until
+ * that transfer completes.
+ */
+import type { ConnectionId } from '../network.ts';
+import { framed, limits } from './network-fixture.ts';
+import { serveFile } from './strace-fixture.ts';
+
+const RANGE_BYTES = 16 << 20;
+const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
+server.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
+server.whenFrame = (connection) => {
+  const isLarge = String(server.frames.at(-1)?.bytes) === 'much';
+  const prefix = Buffer.alloc(4);
+  prefix.writeInt32BE(isLarge ? RANGE_BYTES : 4);
+  network.send(connection, [prefix, isLarge ? file.lease(0, RANGE_BYTES) : Buffer.from('done')]);
+};
+const connect = (): ConnectionId =>
+  network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
+const smallClient = connect();
+client.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
+client.whenFrame = (connection) => {
+  if (connection === smallClient) network.send(smallClient, [framed('some')]);
+  else shutdown();
+};
+network.send(smallClient, [framed('some')]);
+network.send(connect(), [framed('much')]);

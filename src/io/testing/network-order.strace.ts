@@ -1,0 +1,34 @@
+/**
+ * Runs under strace. One client requests 4 MB of a file and another requests four bytes; both responses are
+ * queued in the same callback.
+ */
+import type { ConnectionId } from '../network.ts';
+import { framed, limits } from './network-fixture.ts';
+import { serveFile } from './strace-fixture.ts';
+
+const RANGE_BYTES = 4 << 20;
+const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
+const requests: { readonly connection: ConnectionId; readonly payload: string }[] = [];
+server.whenOpen = (connection) => network.setCredits(connection, 100);
+server.whenFrame = (connection) => {
+  requests.push({ connection, payload: String(server.frames.at(-1)?.bytes) });
+  if (requests.length < 2) return;
+  // Queue the large response first.
+  for (const { connection: to, payload } of requests.toSorted((a) => (a.payload === 'much' ? -1 : 1))) {
+    const prefix = Buffer.alloc(4);
+    prefix.writeInt32BE(payload === 'much' ? RANGE_BYTES : 4);
+    network.send(
+      to,
+      payload === 'much' ? [prefix, file.lease(0, RANGE_BYTES)] : [prefix, Buffer.from('done')],
+    );
+  }
+};
+client.whenOpen = (connection) => network.setCredits(connection, 100);
+client.whenFrame = () => {
+  if (client.frames.length < 2) return;
+  shutdown();
+};
+for (const payload of ['much', 'some']) {
+  const connection = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
+  network.send(connection, [framed(payload)]);
+}

@@ -1,0 +1,480 @@
+import { assert } from '../../base/assert.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { DiskError } from '../../io/disk.ts';
+import { assignOffsetAndEpoch, BATCH_HEADER_BYTES, BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { readTransactionMarker } from '../../records/transaction-marker.ts';
+import { type ProduceRules, ProduceValidator, type ValidationResources } from '../../records/validate.ts';
+import { validateReplicatedBatches, stampAppendTime } from './admission.ts';
+import type { AppendGate, GatedPipeline } from './append-gate.ts';
+import type { AppendCallback, AppendRequest } from './append-request.ts';
+import { PendingAppend } from './pending-append.ts';
+import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/**
+ * All appends to a log go through this pipeline. It has three stages, and appends keep their order in each:
+ *
+ * ```
+ * waiting ──admit──▶ reserved ──write──▶ in flight ──publish──▶ in the log
+ *    │                  │                    │
+ *    └── rejected       └──── a failed write rolls back everything reserved or in flight
+ * ```
+ *
+ * - admit: validates the batch, assigns its offsets and epoch in place, and advances the reserved end offset.
+ *   Asynchronous validation blocks only this log.
+ * - write: appends reserved batches to the segment file, coalescing those that have queued up. At most one
+ *   write is in flight.
+ * - publish: updates the log end offset, producer state and indexes, then notifies the log's owner, then
+ *   completes the appends.
+ */
+
+const MAX_WRITE_BYTES = 8 * 1024 * 1024;
+const MAX_WRITE_APPENDS = 256;
+/**
+ * Admission pauses while rebuilt batches above this size wait to be written to one log, so that a slow disk
+ * cannot exhaust the shared memory budget.
+ */
+const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
+/** Appends beyond this limit are rejected. Applies per log. */
+const MAX_QUEUED_APPENDS = 65_536;
+
+/** The operations that the pipeline needs from its log. */
+export interface AppendHost {
+  readonly offline: boolean;
+  readonly logStartOffset: number;
+  readonly logEndOffset: number;
+  readonly rules: ProduceRules;
+  /** The log's latest leader epoch, or -1 if it has none. */
+  readonly latestEpoch: number;
+  /** Returns the segment to write `entry` to, rolling a new one if necessary. @throws DiskError */
+  segmentFor(entry: PendingAppend): Segment;
+  /** Whether `entry` still fits into `segment` after another `pendingBytes` have been written. */
+  hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
+  /**
+   * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
+   * @param reserved false for replicated batches, which have no producer state reservation
+   */
+  publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void;
+  /** Called after a group of appends has been published. */
+  onPublished(): void;
+  /** Called when the in-memory state of the log may be inconsistent. */
+  takeOffline(error: Error): void;
+  /** Called after a failed write. The write has been rolled back unless the error code is `ECUT`. */
+  onWriteFailed(error: DiskError): void;
+}
+
+export class AppendPipeline implements GatedPipeline {
+  /** The log end offset after all reserved appends are published, which is the next offset to assign. */
+  reservedEndOffset: number;
+  readonly #host: AppendHost;
+  readonly #validation: ValidationResources;
+  readonly #producers: ProducerStateManager<PendingAppend>;
+  readonly #gate: AppendGate;
+  /** Created lazily for the first client batch. */
+  #validator: ProduceValidator | null = null;
+  readonly #view = new BatchView();
+  #waiting: PendingAppend[] = [];
+  #admitting: PendingAppend | null = null;
+  #reserved: PendingAppend[] = [];
+  /** Total size of the rebuilt batches in `#reserved`. */
+  #rebuiltBytes = 0;
+  #inFlight: PendingAppend[] = [];
+  #running = false;
+  #isEnqueuedAtGate = false;
+  #pauseCount = 0;
+  #idleCallbacks: (() => void)[] = [];
+
+  constructor(
+    host: AppendHost,
+    validation: ValidationResources,
+    producers: ProducerStateManager<PendingAppend>,
+    gate: AppendGate,
+  ) {
+    this.#host = host;
+    this.#validation = validation;
+    this.#producers = producers;
+    this.#gate = gate;
+    this.reservedEndOffset = host.logEndOffset;
+  }
+
+  get isIdle(): boolean {
+    return (
+      this.#waiting.length === 0 &&
+      this.#admitting === null &&
+      this.#reserved.length === 0 &&
+      this.#inFlight.length === 0
+    );
+  }
+
+  /** See `PartitionLog.append`. */
+  append(request: AppendRequest, done: AppendCallback): void {
+    const entry = new PendingAppend(request, done);
+    if (this.#host.offline) return this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    if (this.#waiting.length + this.#reserved.length >= MAX_QUEUED_APPENDS) {
+      return this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'Too many appends are waiting for the disk');
+    }
+    this.#waiting.push(entry);
+    return this.#run();
+  }
+
+  /** Calls `done`, possibly synchronously, once the pipeline is idle. */
+  whenIdle(done: () => void): void {
+    if (this.isIdle && !this.#running) return done();
+    this.#idleCallbacks.push(done);
+    return undefined;
+  }
+
+  /**
+   * Fails all waiting and reserved appends because the log is offline. In-flight appends fail when their
+   * write completes.
+   */
+  shutDown(): void {
+    const entries = [...this.#reserved.splice(0), ...this.#waiting.splice(0)];
+    this.#rebuiltBytes = 0;
+    const last = this.#inFlight.at(-1);
+    if (last === undefined) this.#undoReservations();
+    else this.reservedEndOffset = last.endOffset;
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+  }
+
+  /** Stops admitting and writing until the matching `resume`. Calls may nest. */
+  pause(): void {
+    this.#pauseCount++;
+  }
+
+  resume(): void {
+    assert(this.#pauseCount > 0, 'resume requires a matching pause');
+    if (--this.#pauseCount === 0) this.#run();
+  }
+
+  /** Rejects the waiting appends if the pipeline is paused. Used when the pause may last indefinitely. */
+  rejectIfPaused(message: string): void {
+    if (this.#pauseCount === 0) return;
+    for (const entry of this.#waiting.splice(0)) {
+      if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
+        const view = this.#view.at(entry.buffer, entry.start);
+        if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
+          this.#producers.onAppendFailed(view);
+        view.release();
+      }
+      this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
+    }
+  }
+
+  onUncorked(): void {
+    this.#isEnqueuedAtGate = false;
+    this.#run();
+  }
+
+  /**
+   * Advances the pipeline as far as possible. Appends made from callbacks are picked up by the loop instead
+   * of recursing.
+   */
+  #run(): void {
+    if (this.#running) return;
+    this.#running = true;
+    try {
+      while (this.#pauseCount === 0) {
+        if (this.#admitting === null && this.#waiting.length > 0 && !this.#isOverMemoryLimit()) {
+          this.#admit(this.#waiting.shift() as PendingAppend);
+        } else if (this.#inFlight.length === 0 && this.#reserved.length > 0 && !this.#deferIfCorked()) {
+          this.#write();
+        } else {
+          break;
+        }
+      }
+    } finally {
+      // The pipeline is consistent whenever it invokes a callback, so it can continue if one throws.
+      this.#running = false;
+    }
+    if (this.#idleCallbacks.length > 0 && this.isIdle)
+      for (const done of this.#idleCallbacks.splice(0)) done();
+  }
+
+  #isOverMemoryLimit(): boolean {
+    return this.#rebuiltBytes > MAX_REBUILT_BYTES;
+  }
+
+  #deferIfCorked(): boolean {
+    if (!this.#gate.isCorked) return false;
+    if (!this.#isEnqueuedAtGate) {
+      this.#isEnqueuedAtGate = true;
+      this.#gate.enqueue(this);
+    }
+    return true;
+  }
+
+  // Admit stage.
+
+  #admit(entry: PendingAppend): void {
+    this.#admitting = entry;
+    const { request } = entry;
+    if (request.origin !== 'replica' && request.leaderEpoch < this.#host.latestEpoch) {
+      // Leader epochs must not decrease: recovery would discard such a batch as stale.
+      this.#admitting = null;
+      return this.#reject(
+        entry,
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        `Leader epoch ${request.leaderEpoch} is stale`,
+      );
+    }
+    if (request.origin === 'client') {
+      this.#validator ??= new ProduceValidator(this.#validation);
+      this.#validator.validate(request, this.#host.rules, this.#onValidated);
+      return;
+    }
+    if (request.origin === 'replica') this.#admitReplicated(entry);
+    else this.#admitTrusted(entry);
+    this.#admitting = null;
+  }
+
+  readonly #onValidated = (): void => {
+    const entry = this.#admitting as PendingAppend;
+    const validator = this.#validator as ProduceValidator;
+    const { errorCode, errorMessage, recordErrors, buffer, start, end } = validator;
+    entry.holdBudget(this.#validation.budget, validator.release());
+    entry.buffer = buffer;
+    entry.start = start;
+    entry.end = end;
+    if (this.#host.offline) {
+      this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+    } else if (errorCode !== ErrorCode.NONE) {
+      entry.fail(errorCode, errorMessage, this.#host.logStartOffset, recordErrors);
+    } else {
+      const view = this.#view.at(buffer, start);
+      if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = entry.request.nowMs;
+      if (this.#checkProducerState(entry, view, true)) this.#reserveClientBatch(entry, view);
+    }
+    this.#admitting = null;
+    this.#run();
+  };
+
+  /**
+   * Returns true if the producer state accepts the batch. Otherwise completes the entry, or attaches it to
+   * the original append if it is a retry.
+   */
+  #checkProducerState(entry: PendingAppend, view: BatchView, checkSequence: boolean): boolean {
+    if (!view.hasProducerId) return true;
+    const marker = readTransactionMarker(view);
+    const { transactionVersion = 0, guard } = entry.request;
+    const result =
+      marker === null
+        ? this.#producers.check(view, checkSequence, guard)
+        : this.#producers.checkMarker(view, marker, transactionVersion);
+    if (result.kind === 'accepted') return true;
+    if (result.kind === 'refused') {
+      this.#reject(entry, result.errorCode, result.message);
+    } else if (result.kind === 'pending') {
+      entry.attachTo(result.ticket);
+    } else {
+      const { lastOffset, offsetDelta, timestampMs } = result.batch;
+      const original = { baseOffset: lastOffset - offsetDelta, endOffset: lastOffset + 1, timestampMs };
+      entry.succeedAsDuplicate(original, this.#host.logStartOffset);
+    }
+    return false;
+  }
+
+  #reserveClientBatch(entry: PendingAppend, view: BatchView): void {
+    entry.baseOffset = this.reservedEndOffset;
+    entry.maxTimestampMs = view.maxTimestamp;
+    this.#rebuiltBytes += entry.heldBytes;
+    this.#reserveBatch(entry, view);
+    this.#reserve(entry);
+  }
+
+  /** Assigns the next offsets to the batch in `view`. */
+  #reserveBatch(entry: PendingAppend, view: BatchView): void {
+    assignOffsetAndEpoch(view.buffer, view.start, this.reservedEndOffset, entry.request.leaderEpoch);
+    this.reservedEndOffset = view.endOffset;
+    if (view.hasProducerId) this.#producers.reserve(view, readTransactionMarker(view), entry);
+  }
+
+  #reserve(entry: PendingAppend): void {
+    entry.endOffset = this.reservedEndOffset;
+    assert(entry.endOffset > entry.baseOffset, 'an append must take at least one offset');
+    this.#reserved.push(entry);
+  }
+
+  /** Admits batches built by this broker. They are not validated, since a malformed one is a bug. */
+  #admitTrusted(entry: PendingAppend): void {
+    const { buffer, start, end, request } = entry;
+    const view = this.#view;
+    if (request.origin === 'coordinator') {
+      for (let position = start; position < end; position += view.sizeBytes) {
+        view.at(buffer, position);
+        if (!this.#checkProducerState(entry, view, false)) return;
+        if (this.#host.rules.logAppendTime) stampAppendTime(this.#validation.compute, view, request.nowMs);
+      }
+      if (this.#host.rules.logAppendTime) entry.logAppendTimeMs = request.nowMs;
+    }
+    entry.baseOffset = this.reservedEndOffset;
+    let position = start;
+    while (position < end) {
+      view.at(buffer, position);
+      assert(
+        view.magic === 2 && position + view.sizeBytes <= end,
+        'internal batches must be complete and use magic 2',
+      );
+      entry.maxTimestampMs = Math.max(entry.maxTimestampMs, view.maxTimestamp);
+      this.#reserveBatch(entry, view);
+      position += view.sizeBytes;
+    }
+    this.#reserve(entry);
+  }
+
+  /**
+   * Admits batches from the leader, which already have offsets and epochs and must follow the local log end.
+   */
+  #admitReplicated(entry: PendingAppend): void {
+    const failure = validateReplicatedBatches(
+      entry,
+      this.#view,
+      this.reservedEndOffset,
+      this.#validation.compute,
+    );
+    if (failure !== null) return this.#reject(entry, failure.code, failure.message);
+    if (entry.sizeBytes === 0) {
+      entry.baseOffset = this.reservedEndOffset;
+      entry.endOffset = this.reservedEndOffset;
+      return entry.succeed(this.#host.logStartOffset);
+    }
+    this.reservedEndOffset = entry.endOffset;
+    this.#reserved.push(entry);
+    return undefined;
+  }
+
+  // Write stage.
+
+  #write(): void {
+    const first = this.#reserved[0] as PendingAppend;
+    let segment: Segment;
+    try {
+      segment = this.#host.segmentFor(first);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return this.#failWrite(error);
+    }
+    // A roll starts a flush. If that fails synchronously, the log is offline and all reserved appends have
+    // already failed.
+    if (this.#reserved[0] !== first) return undefined;
+    const group = this.#nextWriteGroup(segment);
+    this.#inFlight = group;
+    const parts = group.length === 1 ? [first.bytesToWrite] : group.map((entry) => entry.bytesToWrite);
+    assert(
+      segment.file.sizeBytes === segment.sizeBytes,
+      'the segment file must contain only published batches',
+    );
+    return segment.file.append(parts, (error) => {
+      if (error !== null) this.#failWrite(error);
+      else if (this.#host.offline) this.#failInFlight();
+      else this.#publishOrTakeOffline(segment);
+      this.#run();
+    });
+  }
+
+  /** Dequeues the appends for one write to `segment`. Returns at least one. */
+  #nextWriteGroup(segment: Segment): PendingAppend[] {
+    let sizeBytes = (this.#reserved[0] as PendingAppend).sizeBytes;
+    let count = 1;
+    while (count < this.#reserved.length && count < MAX_WRITE_APPENDS) {
+      const next = this.#reserved[count] as PendingAppend;
+      if (sizeBytes + next.sizeBytes > MAX_WRITE_BYTES || !this.#host.hasRoom(segment, sizeBytes, next))
+        break;
+      sizeBytes += next.sizeBytes;
+      count++;
+    }
+    const group = this.#reserved.splice(0, count);
+    for (const { heldBytes } of group) this.#rebuiltBytes -= heldBytes;
+    return group;
+  }
+
+  // Publish stage.
+
+  /**
+   * An exception during publish leaves the log in an unknown state, so the log goes offline and the in-flight
+   * appends fail.
+   */
+  #publishOrTakeOffline(segment: Segment): void {
+    const group = this.#inFlight;
+    try {
+      this.#publish(segment);
+    } catch (error) {
+      if (this.#inFlight !== group) throw error;
+      this.#host.takeOffline(error as Error);
+      this.#failInFlight();
+      throw error;
+    }
+  }
+
+  #publish(segment: Segment): void {
+    const group = this.#inFlight;
+    const view = this.#view;
+    for (const entry of group) {
+      const reserved = entry.request.origin !== 'replica';
+      for (let position = entry.start; position < entry.end; position += view.sizeBytes) {
+        this.#host.publishBatch(segment, view.at(entry.buffer, position), reserved);
+      }
+      assert(this.#host.logEndOffset === entry.endOffset, 'an append must end at its reserved end offset');
+      view.release();
+    }
+    this.#inFlight = [];
+    this.#host.onPublished();
+    for (const entry of group) entry.succeed(this.#host.logStartOffset);
+  }
+
+  // Failure handling.
+
+  /** Fails all in-flight and reserved appends and releases their offsets. */
+  #failWrite(error: DiskError): void {
+    const entries = [...this.#inFlight, ...this.#reserved];
+    this.#inFlight = [];
+    this.#reserved = [];
+    this.#rebuiltBytes = 0;
+    this.#undoReservations();
+    this.#host.onWriteFailed(error);
+    const message = error.code === 'ENOSPC' ? 'The disk is full' : `Disk write failed: ${error.code}`;
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, message);
+  }
+
+  /** Called when the log went offline while a write was in flight. */
+  #failInFlight(): void {
+    const entries = this.#inFlight;
+    this.#inFlight = [];
+    this.#undoReservations();
+    for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
+  }
+
+  #undoReservations(): void {
+    this.reservedEndOffset = this.#host.logEndOffset;
+    this.#producers.dropPending();
+  }
+
+  #reject(entry: PendingAppend, errorCode: ErrorCode, message: string): void {
+    entry.fail(errorCode, message, this.#host.logStartOffset);
+  }
+
+  /** Resets the reserved end offset after a truncation. No append may be reserved or in flight. */
+  reset(): void {
+    const isEmpty = this.#admitting === null && this.#reserved.length + this.#inFlight.length === 0;
+    assert(isEmpty, 'no append may be in progress during a truncation');
+    this.#undoReservations();
+  }
+
+  checkInvariants(): void {
+    let offset = this.#host.logEndOffset;
+    for (const entry of [...this.#inFlight, ...this.#reserved]) {
+      assert(
+        entry.baseOffset >= offset && entry.endOffset > entry.baseOffset,
+        'reservations must not overlap',
+      );
+      offset = entry.endOffset;
+    }
+    assert(this.reservedEndOffset === offset, 'the reserved end offset must match the last reservation');
+    if (this.#inFlight.length === 0 && this.#reserved.length === 0) {
+      assert(
+        this.#producers.hasNoPendingBatches,
+        'producer state must have no reservations without pending batches',
+      );
+    }
+  }
+}

@@ -1,0 +1,214 @@
+import { assert } from '../../base/assert.ts';
+import { DiskError } from '../../io/disk.ts';
+import { type BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { highHalf, lowHalf } from '../../records/int64.ts';
+import { readLegacyEntry } from '../../records/legacy.ts';
+import { readTransactionMarker } from '../../records/transaction-marker.ts';
+import type { ProduceRules } from '../../records/validate.ts';
+import type { AppendHost } from './append-pipeline.ts';
+import type { PendingAppend } from './pending-append.ts';
+import type { LogCore } from '../log-core.ts';
+import type { LogFlusher } from '../flush/log-flusher.ts';
+import { type RollParams, MAX_RELATIVE, shouldRoll } from '../segment/roll-policy.ts';
+import { createSegment, type Segment } from '../segment/segment.ts';
+import { isReadOnly, isResourceExhausted } from '../disk-errors.ts';
+
+/**
+ * Performs the log operations of the `AppendPipeline`: choosing and rolling segments, and publishing written
+ * batches.
+ */
+export class LogWriter implements AppendHost {
+  readonly #core: LogCore;
+  readonly #flusher: LogFlusher;
+  readonly #takeOffline: (cause: Error) => void;
+  /** Called after each publish. */
+  onAppended: (() => void) | null = null;
+
+  constructor(core: LogCore, flusher: LogFlusher, takeOffline: (cause: Error) => void) {
+    this.#core = core;
+    this.#flusher = flusher;
+    this.#takeOffline = takeOffline;
+  }
+
+  get offline(): boolean {
+    return this.#core.offline;
+  }
+
+  get logStartOffset(): number {
+    return this.#core.offsets.start;
+  }
+
+  get logEndOffset(): number {
+    return this.#core.offsets.end;
+  }
+
+  get latestEpoch(): number {
+    return this.#core.epochs.latestEpoch;
+  }
+
+  get rules(): ProduceRules {
+    return this.#core.rules;
+  }
+
+  segmentFor(entry: PendingAppend): Segment {
+    const { segments, config, scanner, offsets } = this.#core;
+    if (!shouldRoll(segments.active, rollParamsOf(entry), config, scanner)) return segments.active;
+    // Start the new segment at the log end offset if possible, so that recovery can distinguish a lost tail
+    // from compaction.
+    const fitsIndex = entry.endOffset - 1 - offsets.end <= MAX_RELATIVE;
+    return this.roll(fitsIndex ? offsets.end : entry.baseOffset, entry.request.nowMs);
+  }
+
+  hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean {
+    const { config, scanner } = this.#core;
+    const limitBytes = Math.min(config.segmentBytes, MAX_RELATIVE);
+    if (segment.sizeBytes + pendingBytes + entry.sizeBytes > limitBytes) return false;
+    return !shouldRoll(segment, rollParamsOf(entry), config, scanner);
+  }
+
+  /**
+   * Starts a new segment at `baseOffset`, which must be at or above the log end offset.
+   * @throws DiskError if the files cannot be created; the log is then unchanged
+   */
+  roll(baseOffset: number, nowMs: number): Segment {
+    const core = this.#core;
+    const { segments, background, snapshots, producers } = core;
+    const { clock, disk } = core.resources.environment;
+    const sealed = segments.active;
+    let segment: Segment;
+    try {
+      // Trim first: once a later segment exists, a zero-filled tail would look like lost records.
+      sealed.trim();
+      segment = createSegment(disk, core.location.path, baseOffset, nowMs);
+    } catch (error) {
+      if (error instanceof DiskError && !isResourceExhausted(error)) core.directory.fail(error);
+      throw error;
+    }
+    this.setRollJitter(segment);
+    this.preallocate(segment);
+    sealed.seal();
+    segments.push(segment);
+    core.attachSegment(segment);
+    core.tail.clear();
+    core.directoryDirty = true;
+    background.run((done) => sealed.indexes.persist(true, done), this.#onAuxiliaryWriteFailed);
+    background.run(
+      (done) => snapshots.write(baseOffset, producers, clock, done),
+      this.#onAuxiliaryWriteFailed,
+    );
+    // Flush the sealed segment early to shorten recovery after a crash.
+    this.#flusher.flushNow();
+    return segment;
+  }
+
+  /**
+   * Randomizes the roll time, so that segments created together, such as at startup, do not all roll at once.
+   */
+  setRollJitter(segment: Segment): void {
+    const { config, resources } = this.#core;
+    const jitterMs = Math.min(config.segmentJitterMs, config.segmentMs);
+    if (jitterMs > 0) segment.rollJitterMs = resources.environment.random.below(Math.min(jitterMs, 2 ** 32));
+  }
+
+  /** Extends an empty segment's file to its maximum size if the topic enables `preallocate`. */
+  preallocate(segment: Segment): void {
+    const { config, logger } = this.#core;
+    if (!config.preallocate) return;
+    try {
+      segment.preallocate(Math.min(config.segmentBytes, MAX_RELATIVE));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      logger.warn('Failed to preallocate segment; it will grow on demand', {
+        event: 'log.preallocation_failed',
+        error,
+      });
+    }
+  }
+
+  /** Not fatal: the next flush writes the indexes from memory, and recovery works without a snapshot. */
+  readonly #onAuxiliaryWriteFailed = (error: DiskError): void => {
+    this.#core.logger.warn('Failed to write an index or producer state snapshot; no records are lost', {
+      event: 'log.auxiliary_write_failed',
+      error,
+    });
+  };
+
+  publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void {
+    if (batch.magic !== CURRENT_MAGIC) return this.#publishLegacy(segment, batch);
+    const { offsets, config, tail, epochs } = this.#core;
+    const { baseOffset, endOffset, sizeBytes } = batch;
+    assert(baseOffset >= offsets.end, 'a batch must be published at or above the log end offset');
+    const position = segment.sizeBytes;
+    segment.add(
+      {
+        lastOffset: endOffset - 1,
+        position,
+        sizeBytes,
+        maxTimestampHigh: batch.maxTimestampHigh,
+        maxTimestampLow: batch.maxTimestampLow,
+      },
+      config.indexIntervalBytes,
+    );
+    tail.push(baseOffset, endOffset, position);
+    this.#core.positionCache.onAppended(segment, baseOffset, position, sizeBytes);
+    if (batch.partitionLeaderEpoch !== epochs.latestEpoch)
+      epochs.assign(batch.partitionLeaderEpoch, baseOffset);
+    if (batch.hasProducerId) this.#publishProducer(segment, batch, reserved);
+    if (baseOffset > offsets.end && !config.cleanupPolicy.includes('compact'))
+      this.#core.irregularities.add('offset-gap');
+    offsets.end = endOffset;
+  }
+
+  /** Publishes a replicated magic 0 or 1 entry, which has no base offset, leader epoch or producer. */
+  #publishLegacy(segment: Segment, { buffer, start }: BatchView): void {
+    const { offsets, config, tail } = this.#core;
+    const { lastOffset, sizeBytes, maxTimestampMs } = readLegacyEntry(buffer, start);
+    assert(lastOffset >= offsets.end, 'a batch must be published at or above the log end offset');
+    const position = segment.sizeBytes;
+    const timestamps = {
+      maxTimestampHigh: highHalf(maxTimestampMs),
+      maxTimestampLow: lowHalf(maxTimestampMs),
+    };
+    segment.add({ lastOffset, position, sizeBytes, ...timestamps }, config.indexIntervalBytes);
+    tail.push(offsets.end, lastOffset + 1, position);
+    offsets.end = lastOffset + 1;
+  }
+
+  #publishProducer(segment: Segment, batch: BatchView, reserved: boolean): void {
+    const { producers } = this.#core;
+    const marker = readTransactionMarker(batch);
+    const aborted = reserved ? producers.publish(batch, marker) : producers.apply(batch, marker);
+    if (aborted !== null) segment.addAborted(aborted);
+  }
+
+  onPublished(): void {
+    this.onAppended?.();
+    this.#flusher.onPublished();
+  }
+
+  takeOffline(error: Error): void {
+    this.#takeOffline(error);
+  }
+
+  onWriteFailed(error: DiskError): void {
+    // A read-only file system fails the whole directory, so that the controller moves its leaderships.
+    if (isReadOnly(error)) this.#core.directory.fail(error);
+    else if (error.code === 'ECUT') this.#takeOffline(error);
+    else {
+      this.#core.failureLogger.error('Failed to append to log; the write was rolled back', {
+        event: 'log.append_failed',
+        error,
+      });
+      this.#core.reportFailure(error);
+    }
+  }
+}
+
+function rollParamsOf(entry: PendingAppend): RollParams {
+  return {
+    sizeBytes: entry.sizeBytes,
+    lastOffset: entry.endOffset - 1,
+    maxTimestampMs: entry.maxTimestampMs,
+    nowMs: entry.request.nowMs,
+  };
+}

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import type { PartitionLog } from '../partition-log.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+
+const KAFKA_STORAGE_ERROR = 56;
+const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
+const METADATA = '/data/t-0/partition.metadata';
+
+/** Starts `count` appends. The returned array receives their error codes as they complete. */
+function startAppends(harness: LogHarness, log: PartitionLog, count: number): number[] {
+  const codes: number[] = [];
+  for (let i = 0; i < count; i++)
+    log.append(harness.request(harness.batch(1)), ({ errorCode }) => codes.push(errorCode));
+  return codes;
+}
+
+suite('log names, topic IDs and checkpoints', () => {
+  test('a recreated log accepts records only after its old checkpoint entries are removed, even if a checkpoint write is in flight', () => {
+    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    for (const partition of [0, 1]) {
+      const log = harness.log('t', partition);
+      harness.produce(log, harness.batch(5));
+      log.highWatermark = 5;
+      log.advanceLogStart(3);
+      harness.flush(log);
+    }
+    harness.close();
+    harness.open();
+    for (const partition of [0, 1]) harness.manager?.delete('t', partition);
+    // The first log starts a checkpoint write, and the second is created while it is in flight.
+    harness.log('t', 0);
+    const log = harness.log('t', 1);
+    harness.produce(log, harness.batch(1));
+    harness.crash('process');
+    harness.open();
+    assert.equal(harness.log('t', 1).logStartOffset, 0);
+    assert.equal(readAll(harness.log('t', 1)).length, 1);
+  });
+
+  test('an empty log has partition.metadata after a clean shutdown, as Apache Kafka requires', () => {
+    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    const { topicId } = harness.log();
+    assert.equal(harness.disk.exists(METADATA), false);
+    harness.close();
+    assert.equal(harness.disk.readFile(METADATA).toString(), `version: 0\ntopic_id: ${topicId}`);
+    harness.open();
+    assert.equal(harness.log().topicId, topicId);
+  });
+
+  test('appends are rejected while there is no space for partition.metadata', () => {
+    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const log = harness.log();
+    const codes = startAppends(harness, log, 2);
+    harness.clock.runFor(100);
+    assert.deepEqual(codes, [KAFKA_STORAGE_ERROR, KAFKA_STORAGE_ERROR]);
+    assert.equal(log.logEndOffset, 0);
+    assert.equal(log.offline, false);
+    clearFault();
+    harness.produce(log, harness.batch(1));
+    assert.equal(harness.disk.exists(METADATA), true);
+  });
+
+  test("a producer's later batch cannot overtake a rejected batch", () => {
+    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    const clearFault = harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', pathPrefix: METADATA });
+    const log = harness.log();
+    const [first, second] = [0, 1].map((baseSequence) =>
+      harness.batch(1, { producerId: 9, producerEpoch: 0, baseSequence }),
+    ) as [Buffer, Buffer];
+    assert.equal(harness.append(log, first).errorCode, KAFKA_STORAGE_ERROR);
+    clearFault();
+    assert.equal(harness.append(log, second).errorCode, KAFKA_STORAGE_ERROR);
+    harness.produce(log, first);
+    harness.produce(log, second);
+  });
+
+  test('a disk error on partition.metadata takes the directory offline and fails pending appends', () => {
+    expectErrors('log_dir.failed');
+    const harness = new LogHarness({ disk: { latency: SLOW } }).open();
+    harness.disk.faults.add({ operation: 'flush', pathPrefix: METADATA });
+    const log = harness.log();
+    const codes = startAppends(harness, log, 2);
+    harness.clock.runFor(100);
+    assert.deepEqual(codes, [KAFKA_STORAGE_ERROR, KAFKA_STORAGE_ERROR]);
+    assert.equal(log.directory.offline, true);
+  });
+});

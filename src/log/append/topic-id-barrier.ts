@@ -1,0 +1,85 @@
+import { assert } from '../../base/assert.ts';
+import { type Uuid, ZERO_UUID } from '../../base/uuid.ts';
+import type { DiskError } from '../../io/disk.ts';
+import type { AppendPipeline } from './append-pipeline.ts';
+import type { LogCore } from '../log-core.ts';
+import type { LogFlusher } from '../flush/log-flusher.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
+
+/** Lowers stale checkpoint entries. Retries until it succeeds or the log is offline; reports each failure. */
+export type CheckpointReset = (done: () => void, onError: (error: DiskError) => void) => void;
+
+/**
+ * Orders the first writes of a log: stale checkpoint entries are reset, then `partition.metadata` is written,
+ * then records. A log without a topic ID is therefore empty or predates topic IDs, and a recreated topic
+ * never inherits the records or checkpoints of a deleted one.
+ */
+export class TopicIdBarrier {
+  readonly #core: LogCore;
+  readonly #flusher: LogFlusher;
+  readonly #pipeline: AppendPipeline;
+  /** The write is deferred to the first append, so that creating many partitions needs no fsync for each. */
+  #needsMetadataWrite: boolean;
+  #isResettingCheckpoints = false;
+
+  constructor(core: LogCore, flusher: LogFlusher, pipeline: AppendPipeline, needsMetadataWrite: boolean) {
+    this.#core = core;
+    this.#flusher = flusher;
+    this.#pipeline = pipeline;
+    this.#needsMetadataWrite = needsMetadataWrite;
+  }
+
+  assignTopicId(topicId: Uuid): void {
+    assert(this.#core.topicId === ZERO_UUID, 'the topic ID of a log never changes');
+    this.#core.topicId = topicId;
+    this.#flusher.markMetadataDirty();
+    this.#needsMetadataWrite = true;
+  }
+
+  /** Blocks appends and `partition.metadata` until `reset` succeeds. Each failure rejects waiting appends. */
+  awaitCheckpointReset(reset: CheckpointReset): void {
+    this.#isResettingCheckpoints = true;
+    this.#flusher.pauseMetadataWrites();
+    this.#pipeline.pause();
+    const onReset = (): void => {
+      this.#isResettingCheckpoints = false;
+      this.#flusher.resumeMetadataWrites();
+      if (this.#needsMetadataWrite) this.#writeMetadata();
+      this.#pipeline.resume();
+    };
+    reset(onReset, (error) => {
+      if (!this.#pipeline.isIdle) this.#core.reportFailure(error);
+      this.#pipeline.rejectIfPaused('Failed to write the checkpoint files of the log directory');
+    });
+  }
+
+  /** Blocks the next append until the topic ID is durable. */
+  beforeAppend(): void {
+    if (this.#needsMetadataWrite && !this.#isResettingCheckpoints) this.#writeMetadata();
+  }
+
+  #writeMetadata(): void {
+    this.#needsMetadataWrite = false;
+    this.#pipeline.pause();
+    this.#flusher.whenMetadataSaved((error) => {
+      if (error !== null) this.#onWriteFailed(error);
+      this.#pipeline.resume();
+    });
+  }
+
+  /**
+   * Running out of resources loses nothing: waiting appends are rejected and the next append retries. Any
+   * other error fails the log directory, as a failed fsync does.
+   */
+  #onWriteFailed(error: DiskError): void {
+    this.#core.logger.warn('Failed to write partition.metadata', {
+      event: 'log.partition_metadata_write_failed',
+      error,
+    });
+    if (this.#core.offline) return;
+    this.#needsMetadataWrite = true;
+    this.#pipeline.rejectIfPaused('Failed to write the topic ID to partition.metadata');
+    if (isResourceExhausted(error)) this.#core.reportFailure(error);
+    else this.#core.directory.fail(error);
+  }
+}

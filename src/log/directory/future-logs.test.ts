@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { LogHarness, readAll, TOPIC_ID } from '../testing/log-harness.ts';
+import type { PartitionLog } from '../partition-log.ts';
+
+const SLOW = { appendMs: [1, 1], flushMs: [2, 2], flushDirectoryMs: [2, 2], inlineAppends: 0 } as const;
+
+/** Sets up two directories. The checkpoints in `/b` still list a deleted log whose log start offset was 3. */
+function withOrphanInB(): LogHarness {
+  const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
+  const { manager, directories } = harness;
+  const [, b] = directories;
+  assert.ok(manager !== null && b !== undefined);
+  const deleted = manager.create('t', 0, TOPIC_ID, { directoryId: b.directoryId });
+  harness.produce(deleted, harness.batch(5));
+  deleted.highWatermark = 5;
+  deleted.advanceLogStart(3);
+  harness.flush(deleted);
+  harness.close();
+  harness.open();
+  harness.manager?.delete('t', 0);
+  return harness;
+}
+
+function createFutureLog(harness: LogHarness, log: PartitionLog): PartitionLog {
+  const { manager, directories } = harness;
+  const [, b] = directories;
+  assert.ok(manager !== null && b !== undefined);
+  const future = manager.futures.create(log, b, 0);
+  const bytes = harness.batch(2);
+  bytes.writeBigInt64BE(0n, 0);
+  harness.produce(future, bytes, { origin: 'replica' });
+  future.highWatermark = 2;
+  harness.flush(future);
+  return future;
+}
+
+suite('promoting a future log', () => {
+  test("waits until a deleted log of the same name is removed from the destination's checkpoints", () => {
+    for (let waitMs = 1; waitMs < 60; waitMs++) {
+      const harness = withOrphanInB();
+      const [a] = harness.directories;
+      assert.ok(a !== undefined && harness.manager !== null);
+      const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
+      harness.produce(log, harness.batch(2));
+      log.highWatermark = 2;
+      harness.flush(log);
+      harness.manager.futures.replaceCurrent(log, createFutureLog(harness, log), (error) =>
+        assert.equal(error, null),
+      );
+      harness.clock.runFor(waitMs);
+      harness.crash('process');
+      harness.open();
+      assert.equal(readAll(harness.log()).length, 2, `a crash after ${waitMs} ms`);
+    }
+  });
+
+  test('preserves the log start offset', () => {
+    for (let waitMs = 1; waitMs < 60; waitMs++) {
+      const harness = new LogHarness({ paths: ['/a', '/b'], disk: { latency: SLOW } }).open();
+      const [a] = harness.directories;
+      assert.ok(a !== undefined && harness.manager !== null);
+      const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
+      harness.produce(log, harness.batch(2));
+      log.highWatermark = 2;
+      log.advanceLogStart(1);
+      let isSaved = false;
+      log.saveLogStart(log, () => {
+        isSaved = true;
+      });
+      harness.flush(log);
+      assert.ok(harness.clock.runUntilTrue(() => isSaved));
+      const future = createFutureLog(harness, log);
+      future.advanceLogStart(1);
+      harness.manager.futures.replaceCurrent(log, future, (error) => assert.equal(error, null));
+      harness.clock.runFor(waitMs);
+      harness.crash('process');
+      harness.open();
+      assert.equal(harness.log().logStartOffset, 1, `a crash after ${waitMs} ms`);
+    }
+  });
+
+  test('fails if the log is deleted in the meantime, and the log stays deleted', () => {
+    const harness = withOrphanInB();
+    const [a] = harness.directories;
+    assert.ok(a !== undefined && harness.manager !== null);
+    const log = harness.manager.create('t', 0, TOPIC_ID, { directoryId: a.directoryId });
+    harness.produce(log, harness.batch(2));
+    harness.flush(log);
+    const future = createFutureLog(harness, log);
+    let failed = false;
+    harness.manager.futures.replaceCurrent(log, future, (error) => {
+      failed = error !== null;
+    });
+    harness.manager.delete('t', 0);
+    harness.clock.runFor(100);
+    assert.equal(failed, true);
+    assert.equal(harness.manager.get('t', 0), null);
+    assert.deepEqual(
+      harness.directories.map(({ offline }) => offline),
+      [false, false],
+    );
+  });
+});

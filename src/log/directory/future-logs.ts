@@ -1,0 +1,193 @@
+import { assert } from '../../base/assert.ts';
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import type { DirectoryCheckpoints } from './directory-checkpoints.ts';
+import { deletedDirectoryName, partitionDirectoryName } from './file-names.ts';
+import { recoverInterruptedMoves, type UnfinishedMove } from './interrupted-moves.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { LogFactory } from '../manager/log-factory.ts';
+import type { PartitionLog } from '../partition-log.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
+import type { DirectoryDeleter } from './directory-deleter.ts';
+
+/** The log manager's current logs, which future logs replace. */
+export interface CurrentLogs {
+  /** Returns the partition's current log, or null if there is none. */
+  get(topic: string, partition: number): PartitionLog | null;
+  checkpointsOf(directory: LogDirectory): DirectoryCheckpoints;
+  /** Unregisters `log`, if it is still registered, and makes `future` the partition's current log. */
+  replace(log: PartitionLog, future: PartitionLog): void;
+}
+
+/** Delay before retrying a directory flush that failed for lack of resources. */
+const RETRY_MS = 1000;
+
+export interface FutureLogsOptions {
+  readonly environment: LogEnvironment;
+  readonly factory: LogFactory;
+  readonly deleter: DirectoryDeleter;
+  readonly current: CurrentLogs;
+}
+
+/**
+ * Manages future logs: the copies that are built in another log directory during a replica move (KIP-113).
+ * This class creates, drops and promotes them, and the caller fills them. Promotion is crash-safe at every
+ * step.
+ */
+export class FutureLogs {
+  readonly #options: FutureLogsOptions;
+  /** Keyed by the directory name of the current log. */
+  readonly #byName = new Map<string, PartitionLog>();
+  /** Future logs that are being promoted, and so already appear in their directory's checkpoints. */
+  readonly #promoting = new Set<PartitionLog>();
+  /** Moves interrupted by the last shutdown, for the caller to restart. */
+  unfinishedMoves: readonly UnfinishedMove[] = [];
+
+  constructor(options: FutureLogsOptions) {
+    this.#options = options;
+  }
+
+  /** Resolves the future logs left by the previous run. Call before loading logs. */
+  recover(directories: readonly LogDirectory[]): void {
+    this.unfinishedMoves = recoverInterruptedMoves(this.#options.environment, directories);
+  }
+
+  /** Returns the partition's future log, or null if there is none. */
+  get(topic: string, partition: number): PartitionLog | null {
+    return this.#byName.get(partitionDirectoryName(topic, partition)) ?? null;
+  }
+
+  all(): IterableIterator<PartitionLog> {
+    return this.#byName.values();
+  }
+
+  /** Returns the future logs that the checkpoints must list in addition to the current logs. */
+  promoting(): Iterable<PartitionLog> {
+    return this.#promoting;
+  }
+
+  /** Creates an empty future log for `log` that starts at `baseOffset`. @throws DiskError */
+  create(log: PartitionLog, directory: LogDirectory, baseOffset: number): PartitionLog {
+    assert(this.get(log.topic, log.partition) === null, 'a partition must have at most one future log');
+    const future = this.#options.factory.createFuture(log, directory, baseOffset);
+    this.#byName.set(partitionDirectoryName(log.topic, log.partition), future);
+    return future;
+  }
+
+  /**
+   * Closes a future log. Its files are deleted if `remove` is set, and otherwise left for the next startup.
+   */
+  drop(future: PartitionLog, remove: boolean): void {
+    this.#byName.delete(partitionDirectoryName(future.topic, future.partition));
+    future.abandon(() => {
+      if (remove && !future.directory.offline) this.#options.deleter.schedule(future.path, 0);
+    });
+  }
+
+  /**
+   * Replaces `log` with `future`. Both must be flushed, idle and identical, and must receive no appends
+   * meanwhile. On failure, `log` remains the current log.
+   *
+   * The destination's checkpoints are updated first, since they may describe an earlier log with this name.
+   * Then `log` is durably renamed to `-delete`, from which point `recoverInterruptedMoves` completes the
+   * promotion after a crash.
+   */
+  replaceCurrent(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
+    const { current } = this.#options;
+    const { topic, partition } = log;
+    const checkpoints = current.checkpointsOf(future.directory);
+    const finish = (error: DiskError | null): void => {
+      this.#promoting.delete(future);
+      if (error !== null && current.get(topic, partition) !== future)
+        checkpoints.addOrphan(partitionDirectoryName(topic, partition));
+      done(error);
+    };
+    this.#promoting.add(future);
+    checkpoints.reset(future, (error) => {
+      if (error !== null) return finish(error);
+      return checkpoints.saveLogStarts((startError) => {
+        if (startError !== null) return finish(startError);
+        const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
+        if (!isCurrent || log.offline || future.offline)
+          return finish(new DiskError('ENOENT', future.path, 'move'));
+        return this.#rename(log, future, finish);
+      });
+    });
+  }
+
+  #rename(log: PartitionLog, future: PartitionLog, done: DiskCallback): void {
+    const { topic, partition } = log;
+    const { disk, random } = this.#options.environment;
+    const originalPath = log.path;
+    const deletedPath = `${log.directory.path}/${deletedDirectoryName(topic, partition, random)}`;
+    const error = tryFileOperation(log.directory, () => disk.rename(originalPath, deletedPath));
+    if (error !== null) return done(error);
+    log.onDirectoryRenamed(deletedPath);
+    return this.#flushRename(log, (flushError) => {
+      if (flushError !== null) return done(flushError);
+      const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
+      const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
+      if (moveError !== null) {
+        if (tryFileOperation(log.directory, () => disk.rename(deletedPath, originalPath)) !== null)
+          return done(moveError);
+        log.onDirectoryRenamed(originalPath);
+        // Make the rollback durable: the future log is about to be deleted, and startup would also delete a
+        // `-delete` directory.
+        return this.#flushRename(log, () => done(moveError));
+      }
+      future.onDirectoryRenamed(promotedPath);
+      this.#promote(log, future);
+      return this.#flushRename(future, (syncError) => {
+        const { deleter } = this.#options;
+        // Until the rename is durable, startup needs the `-delete` directory to recognize the promotion.
+        const remove = (): void => deleter.schedule(deletedPath, log.config.fileDeleteDelayMs);
+        log.abandon(syncError === null ? remove : () => undefined);
+        done(syncError);
+      });
+    });
+  }
+
+  /**
+   * Makes the rename of a log durable. It cannot be rolled back, so resource exhaustion is retried
+   * indefinitely.
+   */
+  #flushRename(log: PartitionLog, done: DiskCallback): void {
+    const { clock, disk, logger } = this.#options.environment;
+    const { directory } = log;
+    disk.flushDirectory(directory.path, (error) => {
+      if (error !== null && isResourceExhausted(error) && !log.offline) {
+        logger.warn('Replica move delayed: out of disk space or file descriptors; retrying', {
+          event: 'replica.move_delayed',
+          path: log.path,
+          error,
+        });
+        clock.schedule(clock.monotonicMs() + RETRY_MS, () => this.#flushRename(log, done));
+        return;
+      }
+      if (error !== null && !isResourceExhausted(error)) directory.fail(error);
+      done(error);
+    });
+  }
+
+  #promote(log: PartitionLog, future: PartitionLog): void {
+    this.#byName.delete(partitionDirectoryName(log.topic, log.partition));
+    this.#promoting.delete(future);
+    future.offsets.cleaned = Math.min(log.offsets.cleaned, future.logEndOffset);
+    this.#options.current.replace(log, future);
+  }
+}
+
+/**
+ * Runs a file operation and returns its error. Any disk error but resource exhaustion takes the directory
+ * offline.
+ */
+function tryFileOperation(directory: LogDirectory, action: () => void): DiskError | null {
+  try {
+    action();
+    return null;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    if (!isResourceExhausted(error)) directory.fail(error);
+    return error;
+  }
+}

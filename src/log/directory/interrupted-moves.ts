@@ -1,0 +1,77 @@
+import { DiskError } from '../../io/disk.ts';
+import { parsePartitionDirectory, partitionDirectoryName } from './file-names.ts';
+import type { LogDirectory } from './log-directory.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+
+const FUTURE_SUFFIX = '-future';
+
+/** A replica move between log directories that was in progress when the broker stopped. */
+export interface UnfinishedMove {
+  readonly topic: string;
+  readonly partition: number;
+  /** The destination directory. */
+  readonly directory: LogDirectory;
+}
+
+/**
+ * Resolves the future logs left by the previous run, before any log is loaded. If the current log was already
+ * renamed to `-delete`, the future log is complete and durable, and is promoted. Otherwise the current log
+ * has all the data, so the future log is deleted and the move starts over.
+ *
+ * Nothing is changed if any directory is offline, because it may hold the current log. A directory that fails
+ * here is taken offline, so that a replica stored in it is not recreated empty.
+ * @returns the moves to restart
+ */
+export function recoverInterruptedMoves(
+  environment: LogEnvironment,
+  directories: readonly LogDirectory[],
+): UnfinishedMove[] {
+  const { disk, logger } = environment;
+  const unfinished: UnfinishedMove[] = [];
+  const futures: (UnfinishedMove & { readonly path: string })[] = [];
+  const live = new Set<string>();
+  const deleted = new Set<string>();
+  if (directories.some(({ offline }) => offline)) return unfinished;
+  try {
+    const entriesOf = ({ listing, path }: LogDirectory) => listing?.entries() ?? disk.list(path);
+    if (
+      !directories.some((directory) => entriesOf(directory).some(({ name }) => name.endsWith(FUTURE_SUFFIX)))
+    )
+      return unfinished;
+    for (const directory of directories) {
+      for (const { kind, name } of entriesOf(directory)) {
+        const parsed = kind === 'directory' ? parsePartitionDirectory(name) : null;
+        if (parsed === null) continue;
+        const key = partitionDirectoryName(parsed.topic, parsed.partition);
+        if (parsed.state === 'live') live.add(key);
+        else if (parsed.state === 'delete') deleted.add(key);
+        else if (parsed.state === 'future')
+          futures.push({ ...parsed, directory, path: `${directory.path}/${name}` });
+      }
+    }
+    for (const { topic, partition, directory, path } of futures) {
+      const key = partitionDirectoryName(topic, partition);
+      directory.listing?.invalidate();
+      if (live.has(key)) {
+        disk.removeTree(path);
+        unfinished.push({ topic, partition, directory });
+      } else if (deleted.has(key)) {
+        logger.info('Completing an interrupted replica move by promoting the future replica', {
+          event: 'log_dir.future_replica_promoted',
+          path,
+        });
+        disk.rename(path, `${directory.path}/${key}`);
+        live.add(key);
+      }
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    logger.warn('Failed to recover interrupted replica moves; leaving the future replicas in place', {
+      event: 'log_dir.future_replica_recovery_failed',
+      error,
+    });
+    for (const directory of directories)
+      if (`${error.path}/`.startsWith(`${directory.path}/`)) directory.fail(error);
+  }
+  return unfinished;
+}

@@ -1,0 +1,181 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+import { randomUuid, ZERO_UUID } from '../../base/uuid.ts';
+import { DiskError, type DiskLock } from '../../io/disk.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { mayHaveLostWrites, writeBootId } from './boot-id-file.ts';
+import { parseCleanShutdown } from './clean-shutdown.ts';
+import { DirectoryListing } from './directory-listing.ts';
+import {
+  checkOwnership,
+  containsLogs,
+  missingMetaPropertiesError,
+  lockDirectory,
+  createDirectoryDurably,
+  readMetaProperties,
+  unreadableDirectoryError,
+} from './directory-ownership.ts';
+import { CLEAN_SHUTDOWN_FILE, META_PROPERTIES_FILE, METADATA_LOG_DIRECTORY } from './file-names.ts';
+import { type DirectoryProperties, LogDirectory } from './log-directory.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import { formatMetaProperties, type MetaProperties } from './meta-properties.ts';
+import { isOutOfDescriptors, tooManyFilesError } from '../disk-errors.ts';
+
+export interface OpenDirectoriesOptions {
+  /** The distinct absolute paths in `log.dirs` and `metadata.log.dir`. */
+  readonly paths: readonly string[];
+  /** `node.id`. A directory that belongs to another node is rejected. */
+  readonly nodeId: number;
+  /**
+   * The required cluster ID. If null, the ID of the first formatted directory is used, or a new ID if none is
+   * formatted.
+   */
+  readonly clusterId: string | null;
+  /** The ID for a new cluster. Random by default. */
+  readonly newClusterId?: string | null;
+  /** Whether to format unformatted directories (development profile) instead of rejecting them. */
+  readonly formatBlank: boolean;
+  /**
+   * The only directory whose failure is fatal; others are opened offline after a disk error. If omitted, any
+   * failure is fatal.
+   */
+  readonly essentialPath?: string;
+}
+
+/** Called once. On failure no lock is held. */
+export type OpenDirectoriesCallback = (error: BrokerError | null, directories: LogDirectory[]) => void;
+
+/**
+ * Creates, locks, optionally formats, and reads the log directories. Clean shutdown markers are durably
+ * removed, so that a later crash is detected.
+ *
+ * Errors: `DIRECTORY_LOCKED`, `DIRECTORY_NOT_FORMATTED`, `DIRECTORY_NOT_EMPTY`, `DIRECTORY_MISMATCH`,
+ * `DIRECTORY_UNREADABLE`, `TOO_MANY_FILES`.
+ */
+export function openLogDirectories(
+  environment: LogEnvironment,
+  options: OpenDirectoriesOptions,
+  done: OpenDirectoriesCallback,
+): void {
+  const locks = new Map<string, DiskLock>();
+  runSteps(environment.clock, openAll(environment, options, locks), (error, directories) => {
+    if (directories !== undefined) return done(null, directories);
+    for (const lock of locks.values()) lock.release();
+    if (error instanceof BrokerError) return done(error, []);
+    if (error instanceof DiskError)
+      return done(
+        isOutOfDescriptors(error) ? tooManyFilesError(error) : unreadableDirectoryError(error.path, error),
+        [],
+      );
+    throw error;
+  });
+}
+
+function* openAll(
+  environment: LogEnvironment,
+  options: OpenDirectoriesOptions,
+  locks: Map<string, DiskLock>,
+): Steps<LogDirectory[]> {
+  const { disk, random } = environment;
+  const failed = new Map<string, DiskError>();
+  const metas = new Map<string, MetaProperties | null>();
+  for (const path of options.paths) {
+    try {
+      yield* createDirectoryDurably(disk, path);
+      locks.set(path, lockDirectory(disk, path));
+      const meta = readMetaProperties(disk, path);
+      if (meta === null && containsLogs(disk, path)) throw missingMetaPropertiesError(path);
+      if (meta === null && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}`))
+        throw notFormattedError(path, 'formatting was interrupted');
+      metas.set(path, meta);
+    } catch (error) {
+      failed.set(path, toleratedFailure(options, path, error));
+    }
+  }
+  const clusterId = checkOwnership(metas, options) ?? options.newClusterId ?? randomUuid(random);
+  const directories: LogDirectory[] = [];
+  for (const [path, meta] of metas) {
+    if (meta === null && !options.formatBlank) throw notFormattedError(path, 'it has no meta.properties');
+    const directoryId = meta?.directoryId ?? randomUuid(random);
+    if (meta?.directoryId === null)
+      environment.logger.warn('Assigning a directory ID to a log directory that has none', {
+        event: 'log_dir.id_assigned',
+        path: `${path}/${META_PROPERTIES_FILE}`,
+        directoryId,
+      });
+    try {
+      if (meta?.version !== 1 || meta.directoryId === null) {
+        const text = formatMetaProperties({ clusterId, nodeId: options.nodeId, directoryId });
+        const error = yield* awaitDisk((done) =>
+          disk.replaceFile(`${path}/${META_PROPERTIES_FILE}`, Buffer.from(text), done),
+        );
+        if (error !== null) throw error;
+      }
+      const marker = yield* consumeCleanShutdownMarker(environment, path);
+      const isRebooted = !marker.hadCleanShutdown && mayHaveLostWrites(disk, path);
+      // After a crash, the previous boot ID must be kept until the logs are recovered.
+      if (meta === null || marker.hadCleanShutdown) yield* recordBootId(environment, path);
+      const properties: DirectoryProperties = {
+        path,
+        directoryId,
+        clusterId,
+        ...marker,
+        mayHaveLostWrites: isRebooted,
+      };
+      const directory = new LogDirectory(properties, locks.get(path) as DiskLock);
+      directory.listing = new DirectoryListing(disk, path);
+      directories.push(directory);
+    } catch (error) {
+      failed.set(path, toleratedFailure(options, path, error));
+    }
+  }
+  for (const [path, cause] of failed) {
+    environment.logger.error('Failed to open log directory; marking it offline', {
+      event: 'log_dir.open_failed',
+      path,
+      error: cause,
+    });
+    const unknown = { hadCleanShutdown: false, markerBrokerEpoch: -1, mayHaveLostWrites: true };
+    const properties: DirectoryProperties = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
+    const directory = new LogDirectory(properties, locks.get(path) ?? { release: () => undefined });
+    directory.fail(cause);
+    directories.push(directory);
+  }
+  return directories;
+}
+
+/**
+ * Returns `error` if it is a disk error that the other directories can survive, and rethrows it otherwise.
+ */
+function toleratedFailure(options: OpenDirectoriesOptions, path: string, error: unknown): DiskError {
+  const isTolerated = options.essentialPath !== undefined && options.essentialPath !== path;
+  if (isTolerated && error instanceof DiskError && !isOutOfDescriptors(error)) return error;
+  throw error;
+}
+
+function* recordBootId({ disk }: LogEnvironment, path: string): Steps<void> {
+  const error = yield* awaitDisk((done) => writeBootId(disk, path, done));
+  if (error !== null) throw error;
+}
+
+/** Reads the clean shutdown marker and durably removes it. */
+function* consumeCleanShutdownMarker(
+  environment: LogEnvironment,
+  path: string,
+): Steps<{ hadCleanShutdown: boolean; markerBrokerEpoch: number }> {
+  const { disk } = environment;
+  const file = `${path}/${CLEAN_SHUTDOWN_FILE}`;
+  if (!disk.exists(file)) return { hadCleanShutdown: false, markerBrokerEpoch: -1 };
+  const markerBrokerEpoch = parseCleanShutdown(disk.readFile(file).toString());
+  disk.remove(file);
+  const error = yield* awaitDisk((done) => disk.flushDirectory(path, done));
+  if (error !== null) throw error;
+  return { hadCleanShutdown: true, markerBrokerEpoch };
+}
+
+function notFormattedError(path: string, reason: string): BrokerError {
+  return new BrokerError(
+    'DIRECTORY_NOT_FORMATTED',
+    `${path} is not formatted (${reason}): format it first, or point log.dirs elsewhere`,
+  );
+}

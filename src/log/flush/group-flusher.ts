@@ -1,0 +1,110 @@
+import type { DiskCallback, DiskError } from '../../io/disk.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/** The operations that `GroupFlusher` needs from its log. */
+export interface FlushHost {
+  readonly logEndOffset: number;
+  /** Returns the segments with unflushed changes, in offset order. */
+  unflushedSegments(): Segment[];
+  isSealed(segment: Segment): boolean;
+  /**
+   * Flushes everything except the segments: directory entries and small files such as the epoch checkpoint.
+   */
+  flushAuxiliaryFiles(done: DiskCallback): void;
+  /** Called when everything below `endOffset` is durable. */
+  onFlushSucceeded(endOffset: number): void;
+  /** Called when a flush starts on an idle flusher. */
+  onBusy(): void;
+  /** Called when no flush is in flight any more and all callbacks have run. */
+  onIdle(): void;
+  /**
+   * Called when an auxiliary file could not be written for lack of resources. No data is lost, and the flush
+   * may be retried.
+   */
+  onFlushPostponed(error: DiskError): void;
+  /** Called when a flush fails. It is then impossible to know whether the data reached the disk. */
+  onFlushFailed(error: DiskError): void;
+}
+
+/**
+ * Implements group commit: one flush runs at a time, and all requests that arrive meanwhile share the next
+ * one.
+ */
+export class GroupFlusher {
+  readonly #host: FlushHost;
+  #waiting: DiskCallback[] = [];
+  #inFlight = false;
+  #isStarting = false;
+  /** True from the start of a flush until no further flush is requested. */
+  #busy = false;
+  /** The first fatal error. No flush is attempted after it. */
+  #failure: DiskError | null = null;
+
+  constructor(host: FlushHost) {
+    this.#host = host;
+  }
+
+  /** Makes everything published before the call durable. */
+  flush(done: DiskCallback): void {
+    if (this.#failure !== null) return done(this.#failure);
+    this.#waiting.push(done);
+    return this.#maybeStartFlush();
+  }
+
+  /**
+   * Starts a flush if one is requested and none is in flight. Loops instead of recursing when a flush
+   * completes synchronously.
+   */
+  #maybeStartFlush(): void {
+    if (this.#isStarting) return;
+    this.#isStarting = true;
+    try {
+      while (!this.#inFlight && this.#waiting.length > 0) {
+        if (!this.#busy) this.#host.onBusy();
+        this.#busy = true;
+        this.#inFlight = true;
+        this.#startFlush();
+      }
+    } finally {
+      this.#isStarting = false;
+    }
+    if (!this.#busy || this.#inFlight) return;
+    this.#busy = false;
+    this.#host.onIdle();
+  }
+
+  #startFlush(): void {
+    const waiters = this.#waiting;
+    this.#waiting = [];
+    const { logEndOffset } = this.#host;
+    const segments = this.#host.unflushedSegments();
+    let remaining = segments.length + 1;
+    let firstError: DiskError | null = null;
+    const onPartDone: DiskCallback = (error) => {
+      firstError ??= error;
+      if (--remaining === 0) this.#finish(firstError, logEndOffset, waiters);
+    };
+    for (const segment of segments) segment.flush(this.#host.isSealed(segment), onPartDone);
+    this.#host.flushAuxiliaryFiles(onPartDone);
+  }
+
+  #finish(error: DiskError | null, endOffset: number, waiters: DiskCallback[]): void {
+    if (error === null) {
+      this.#host.onFlushSucceeded(endOffset);
+    } else if (isResourceExhausted(error)) {
+      this.#host.onFlushPostponed(error);
+    } else {
+      this.#failure = error;
+      waiters = [...waiters, ...this.#waiting.splice(0)];
+      this.#host.onFlushFailed(error);
+    }
+    try {
+      for (const done of waiters) done(error);
+    } finally {
+      // A callback that throws must not block later flushes.
+      this.#inFlight = false;
+      this.#maybeStartFlush();
+    }
+  }
+}

@@ -1,0 +1,246 @@
+import type { DiskCallback, DiskError } from '../../io/disk.ts';
+import { TXN_CHECKSUM_FILE, formatTxnChecksums } from '../index/txn-checksums.ts';
+import { formatEpochCheckpoint } from '../directory/checkpoint-file.ts';
+import { LEADER_EPOCH_FILE, PARTITION_METADATA_FILE } from '../directory/file-names.ts';
+import { GroupFlusher, type FlushHost } from './group-flusher.ts';
+import { IRREGULARITIES_FILE } from '../segment/irregularities.ts';
+import type { LogCore } from '../log-core.ts';
+import { formatPartitionMetadata } from '../directory/partition-metadata.ts';
+import type { Segment } from '../segment/segment.ts';
+import { SmallFileWriter } from './small-file-writer.ts';
+
+/** Delay before retrying a flush that failed for lack of resources. */
+const FLUSH_RETRY_MS = 1000;
+
+/** Makes a log durable: its segments, its small metadata files, and their directory entries. */
+export class LogFlusher implements FlushHost {
+  readonly #core: LogCore;
+  readonly #groupFlusher: GroupFlusher;
+  readonly #epochFile: SmallFileWriter;
+  readonly #metadataFile: SmallFileWriter;
+  /** Whether `partition.metadata` needs a write that has not been requested yet. */
+  #metadataDirty: boolean;
+  /** The contents last passed to the leader epoch checkpoint, or null if the file's contents are unknown. */
+  #epochText: string | null;
+  readonly #txnChecksumFile: SmallFileWriter;
+  /** Like `#epochText`, for the transaction index checksums. */
+  #txnChecksumText: string | null;
+  readonly #irregularitiesFile: SmallFileWriter;
+  #isClosing = false;
+  /** Called when the flushed end offset advances. */
+  onFlushed: (() => void) | null = null;
+
+  /** @param dirty the small files that need to be rewritten */
+  constructor(
+    core: LogCore,
+    dirty: { readonly epochs: boolean; readonly txnChecksums: boolean; readonly metadata: boolean },
+  ) {
+    this.#core = core;
+    this.#groupFlusher = new GroupFlusher(this);
+    const { disk } = core.resources.environment;
+    this.#epochFile = new SmallFileWriter(
+      disk,
+      () => `${core.location.path}/${LEADER_EPOCH_FILE}`,
+      () => this.#epochContent(),
+    );
+    this.#metadataFile = new SmallFileWriter(
+      disk,
+      () => `${core.location.path}/${PARTITION_METADATA_FILE}`,
+      () => formatPartitionMetadata(core.topicId),
+    );
+    this.#txnChecksumFile = new SmallFileWriter(
+      disk,
+      () => `${core.location.path}/${TXN_CHECKSUM_FILE}`,
+      () => this.#txnChecksumContent(),
+    );
+    this.#txnChecksumText = dirty.txnChecksums ? null : formatTxnChecksums(core.segments.all());
+    this.#epochText = dirty.epochs ? null : this.#epochContent();
+    this.#metadataDirty = dirty.metadata;
+    this.#irregularitiesFile = new SmallFileWriter(
+      disk,
+      () => `${core.location.path}/${IRREGULARITIES_FILE}`,
+      () => core.irregularities.text,
+    );
+    // Save immediately: the operating system may write the batches back long before the next flush.
+    core.irregularities.onChange = () => this.#irregularitiesFile.save();
+    if (core.irregularities.hasChanged) this.#irregularitiesFile.save();
+  }
+
+  /** Makes everything published before the call durable. */
+  flush(done: DiskCallback): void {
+    this.#groupFlusher.flush(done);
+  }
+
+  /** Starts a flush without waiting for it. Failures are reported through the log or its directory. */
+  flushNow(): void {
+    if (!this.#core.offline) this.#groupFlusher.flush(() => {});
+  }
+
+  /** Flushes now or schedules a flush, according to `flush.messages` and `flush.ms`. */
+  onPublished(): void {
+    const { config, offsets, resources } = this.#core;
+    if (offsets.end - offsets.flushedEnd >= config.flushMessages) this.flushNow();
+    else if (config.flushMs < Number.MAX_SAFE_INTEGER) resources.flushTimer.schedule(this, config.flushMs);
+  }
+
+  /** Applies a changed flush policy to the records that are not flushed yet. */
+  onConfigChanged(): void {
+    const { offsets, offline } = this.#core;
+    if (!offline && offsets.end > offsets.flushedEnd) this.onPublished();
+  }
+
+  /**
+   * Marks `partition.metadata` as dirty. It is written by `whenMetadataSaved`, or by a flush once the log has
+   * records.
+   */
+  markMetadataDirty(): void {
+    this.#metadataDirty = true;
+  }
+
+  /**
+   * Defers writes of `partition.metadata` until `resumeMetadataWrites`. Flushes do not wait for it meanwhile.
+   */
+  pauseMetadataWrites(): void {
+    this.#metadataFile.pause();
+  }
+
+  resumeMetadataWrites(): void {
+    this.#metadataFile.resume();
+  }
+
+  #saveMetadata(): void {
+    if (!this.#metadataDirty) return;
+    this.#metadataDirty = false;
+    this.#metadataFile.save();
+  }
+
+  /**
+   * Writes `partition.metadata` and calls `done` once it is durable. After an error, the next call or flush
+   * retries.
+   */
+  whenMetadataSaved(done: DiskCallback): void {
+    this.#saveMetadata();
+    this.#metadataFile.whenSaved(done);
+  }
+
+  /** Cancels the flush timer and stops writing the small files. */
+  close(): void {
+    this.cancelTimer();
+    this.#epochFile.close();
+    this.#txnChecksumFile.close();
+    this.#irregularitiesFile.close();
+    this.#metadataFile.close();
+  }
+
+  /** Called after the last append. From now on, flushes treat the active segment as final. */
+  markClosing(): void {
+    this.#isClosing = true;
+  }
+
+  cancelTimer(): void {
+    this.#core.resources.flushTimer.cancel(this);
+  }
+
+  // FlushHost implementation.
+
+  get logEndOffset(): number {
+    return this.#core.offsets.end;
+  }
+
+  onBusy(): void {
+    this.#core.background.begin();
+  }
+
+  onIdle(): void {
+    this.#core.background.end();
+  }
+
+  unflushedSegments(): Segment[] {
+    return this.#core.segments.all().filter((segment) => segment.needsFlush(this.isSealed(segment)));
+  }
+
+  isSealed(segment: Segment): boolean {
+    return segment !== this.#core.segments.active;
+  }
+
+  flushAuxiliaryFiles(done: DiskCallback): void {
+    const core = this.#core;
+    const paths: string[] = [];
+    core.maybeRequireDirectorySync();
+    if (core.directoryDirty) paths.push(core.location.path);
+    if (core.parentDirty) paths.push(core.directory.path);
+    core.directoryDirty = false;
+    core.parentDirty = false;
+    let remaining = paths.length + 4;
+    let firstError: DiskError | null = null;
+    const onPartDone: DiskCallback = (error) => {
+      firstError ??= error;
+      if (--remaining === 0) done(firstError);
+    };
+    for (const path of paths) {
+      core.resources.environment.disk.flushDirectory(path, (error) => {
+        if (error !== null && path === core.directory.path) core.parentDirty = true;
+        else if (error !== null) core.directoryDirty = true;
+        onPartDone(error);
+      });
+    }
+    // Apache Kafka treats a log without a topic ID as a stray, even if it is empty.
+    if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
+    this.#saveEpochs();
+    this.#epochFile.whenSaved(onPartDone);
+    this.saveTxnChecksums();
+    this.#txnChecksumFile.whenSaved(onPartDone);
+    this.#irregularitiesFile.whenSaved(onPartDone);
+    this.#metadataFile.whenSaved(onPartDone);
+  }
+
+  /**
+   * The checkpoint is written on flush rather than when an epoch starts, and omits epochs without records.
+   * Becoming leader of many idle partitions therefore writes nothing. Recovery restores the epochs of
+   * unflushed records from their batches.
+   */
+  #saveEpochs(): void {
+    const text = this.#epochContent();
+    if (text === this.#epochText) return;
+    this.#epochText = text;
+    this.#epochFile.save();
+  }
+
+  /** Writes the transaction index checksums if they have changed. */
+  saveTxnChecksums(): void {
+    const text = this.#txnChecksumContent();
+    if (text === this.#txnChecksumText) return;
+    this.#txnChecksumText = text;
+    this.#txnChecksumFile.save();
+  }
+
+  /** Omits the active segment until the log closes, because a crash rebuilds its index anyway. */
+  #txnChecksumContent(): string {
+    const all = this.#core.segments.all();
+    return formatTxnChecksums(this.#isClosing ? all : all.slice(0, -1));
+  }
+
+  #epochContent(): string {
+    const { epochs, offsets } = this.#core;
+    return formatEpochCheckpoint(epochs.entries.filter(({ startOffset }) => startOffset < offsets.end));
+  }
+
+  onFlushSucceeded(endOffset: number): void {
+    const { offsets } = this.#core;
+    if (endOffset <= offsets.flushedEnd) return;
+    offsets.flushedEnd = endOffset;
+    this.onFlushed?.();
+  }
+
+  onFlushPostponed(error: DiskError): void {
+    // With flush.messages=1 nothing is acknowledged until the flush succeeds.
+    if (this.#core.config.flushMessages <= 1) this.#core.reportFailure(error);
+    this.#core.resources.flushTimer.schedule(this, FLUSH_RETRY_MS);
+  }
+
+  onFlushFailed(error: DiskError): void {
+    // A deleted log's files may be renamed during its last flush. That error does not indicate a disk
+    // failure.
+    if (!this.#core.closed) this.#core.directory.fail(error);
+  }
+}

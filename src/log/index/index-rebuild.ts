@@ -1,0 +1,76 @@
+import { compareHalves } from '../../records/int64.ts';
+import { newScanner } from '../log-resources.ts';
+import { lastIndexedOffset } from '../segment/offset-gaps.ts';
+import type { Segment } from '../segment/segment.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { type Steps } from '../../base/steps.ts';
+
+/** The offset index entry and time index entry for one batch. */
+interface IndexPoint {
+  readonly lastOffset: number;
+  readonly position: number;
+  readonly maxTimestampHigh: number;
+  readonly maxTimestampLow: number;
+  readonly offsetOfMaxTimestamp: number;
+}
+
+/**
+ * Rebuilds a segment's offset and time indexes from its batches, while reads and appends continue.
+ * @param onEntriesPastEnd called before the old entries are dropped, if any is at or above the end offset
+ * @returns false, with the indexes unchanged, if the batches are malformed or out of order
+ * @throws DiskError
+ */
+export function* rebuildIndexes(
+  segment: Segment,
+  indexIntervalBytes: number,
+  isSealed: () => boolean,
+  onEntriesPastEnd: (endOffset: number) => void,
+): Steps<boolean> {
+  const scanner = newScanner();
+  const points: IndexPoint[] = [];
+  const max = { high: -1, low: 0xffffffff, offset: segment.baseOffset };
+  let bytesSinceEntry = 0;
+  let position = 0;
+  let nextOffset = segment.baseOffset;
+  // The loop also covers concurrent appends. Nothing yields between its last check and the index update.
+  while (position < segment.sizeBytes) {
+    scanner.over(segment.file, position, segment.sizeBytes);
+    while (scanner.next()) {
+      const { maxTimestampHigh, maxTimestampLow, baseOffset, lastOffset, sizeBytes } = scanner;
+      // A batch with a corrupt header overlaps the following offsets, so no valid index can be built.
+      if (baseOffset < nextOffset || lastOffset < baseOffset) return false;
+      nextOffset = lastOffset + 1;
+      if (compareHalves(maxTimestampHigh, maxTimestampLow, max.high, max.low) > 0)
+        Object.assign(max, { high: maxTimestampHigh, low: maxTimestampLow, offset: lastOffset });
+      if (bytesSinceEntry > indexIntervalBytes) {
+        points.push({
+          lastOffset,
+          position: scanner.position,
+          maxTimestampHigh: max.high,
+          maxTimestampLow: max.low,
+          offsetOfMaxTimestamp: max.offset,
+        });
+        bytesSinceEntry = 0;
+      }
+      bytesSinceEntry += sizeBytes;
+      position = scanner.endPosition;
+      yield;
+    }
+    if (scanner.stopReason !== 'end') return false;
+  }
+  if (lastIndexedOffset(segment.offsetIndex, segment.timeIndex) >= nextOffset) onEntriesPastEnd(nextOffset);
+  segment.offsetIndex.table.truncate(0);
+  segment.timeIndex.table.truncate(0);
+  for (const point of points) {
+    segment.offsetIndex.append(point.lastOffset, point.position);
+    segment.timeIndex.maybeAppend(point.maxTimestampHigh, point.maxTimestampLow, point.offsetOfMaxTimestamp);
+  }
+  segment.maxTimestampHigh = max.high;
+  segment.maxTimestampLow = max.low;
+  segment.offsetOfMaxTimestamp = max.offset;
+  segment.onIndexesRebuilt(bytesSinceEntry);
+  if (isSealed()) segment.seal();
+  const error = yield* awaitDisk((done) => segment.indexes.persist(isSealed(), done));
+  if (error !== null) throw error;
+  return true;
+}

@@ -1,0 +1,141 @@
+import { assert } from '../../base/assert.ts';
+import type { EpochEntry } from '../directory/checkpoint-file.ts';
+import type { EpochEnd } from '../read/read-types.ts';
+
+/**
+ * Maps each leader epoch to its start offset (KIP-101; docs/formats.md §13, §25). Both epochs and start
+ * offsets are strictly increasing.
+ */
+export class LeaderEpochCache {
+  /** Called when an epoch starts after records with a higher epoch, as can happen in an imported log. */
+  onDecrease: (() => void) | null = null;
+  readonly #entries: EpochEntry[] = [];
+  #onChange: () => void = () => {};
+
+  constructor(entries: readonly EpochEntry[] = []) {
+    this.#entries.push(...entries);
+    this.checkInvariants();
+  }
+
+  /** Sets the listener that is called after every change. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  get entries(): readonly EpochEntry[] {
+    return this.#entries;
+  }
+
+  /** -1 if the cache is empty. */
+  get latestEpoch(): number {
+    return this.#entries.at(-1)?.epoch ?? -1;
+  }
+
+  /**
+   * Records that `epoch` starts at `startOffset`, the log end offset. Conflicting entries are removed,
+   * including epochs without records. Reassigning the current epoch keeps its original start offset.
+   */
+  assign(epoch: number, startOffset: number): void {
+    if (epoch < 0) return;
+    const previousCount = this.#entries.length;
+    for (let last = this.#entries.at(-1); last !== undefined; last = this.#entries.at(-1)) {
+      if (last.epoch === epoch && last.startOffset <= startOffset) {
+        if (this.#entries.length !== previousCount) this.#onChange();
+        return;
+      }
+      if (last.epoch < epoch && last.startOffset < startOffset) break;
+      if (last.epoch > epoch && last.startOffset < startOffset) this.onDecrease?.();
+      this.#entries.pop();
+    }
+    this.#entries.push({ epoch, startOffset });
+    this.#onChange();
+  }
+
+  /**
+   * Records the epoch of a batch read during recovery. Compaction may have removed the offsets between
+   * `previousEndOffset` and `baseOffset`, so epochs that start there are copied from `checkpointed`. That is
+   * skipped if the checkpoint disagrees with the batch, because it then predates a truncation.
+   */
+  recover(
+    epoch: number,
+    baseOffset: number,
+    previousEndOffset: number,
+    checkpointed: LeaderEpochCache,
+  ): void {
+    if (epoch === this.latestEpoch) return;
+    if (epoch > this.latestEpoch && checkpointed.epochOf(baseOffset) === epoch) {
+      const first = checkpointed.#floorOfOffset(previousEndOffset - 1) + 1;
+      const last = checkpointed.#floorOfOffset(baseOffset);
+      for (const entry of checkpointed.#entries.slice(first, last + 1))
+        if (entry.epoch > this.latestEpoch) this.assign(entry.epoch, entry.startOffset);
+    }
+    this.assign(epoch, baseOffset);
+  }
+
+  /** Removes the epochs that start at or after `endOffset`. */
+  truncateFromEnd(endOffset: number): void {
+    const previousCount = this.#entries.length;
+    while ((this.#entries.at(-1)?.startOffset ?? -1) >= endOffset) this.#entries.pop();
+    if (this.#entries.length !== previousCount) this.#onChange();
+  }
+
+  /**
+   * Removes the epochs that end at or before `startOffset`, and moves the start of the epoch containing it to
+   * `startOffset`.
+   */
+  truncateFromStart(startOffset: number): void {
+    const index = this.#floorOfOffset(startOffset);
+    const entry = this.#entries[index];
+    if (entry === undefined || (index === 0 && entry.startOffset === startOffset)) return;
+    this.#entries.splice(0, index + 1, { epoch: entry.epoch, startOffset });
+    this.#onChange();
+  }
+
+  clear(): void {
+    if (this.#entries.length === 0) return;
+    this.#entries.length = 0;
+    this.#onChange();
+  }
+
+  /** Returns the epoch of the record at `offset`, or -1 if it precedes the first known epoch. */
+  epochOf(offset: number): number {
+    return this.#entries[this.#floorOfOffset(offset)]?.epoch ?? -1;
+  }
+
+  /**
+   * Returns the largest known epoch <= `epoch` and its end offset. If `epoch` precedes all known epochs,
+   * returns it with the start offset of the first one. Returns null if the cache is empty or `epoch` is above
+   * all known epochs.
+   */
+  endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | null {
+    if (epoch < 0 || epoch > this.latestEpoch) return null;
+    let next = this.#entries.length;
+    while (next > 0 && (this.#entries[next - 1] as EpochEntry).epoch > epoch) next--;
+    const endOffset = this.#entries[next]?.startOffset ?? logEndOffset;
+    return { epoch: this.#entries[next - 1]?.epoch ?? epoch, endOffset };
+  }
+
+  #floorOfOffset(offset: number): number {
+    let low = -1;
+    let high = this.#entries.length - 1;
+    while (low < high) {
+      const middle = (low + high + 1) >> 1;
+      if ((this.#entries[middle] as EpochEntry).startOffset <= offset) low = middle;
+      else high = middle - 1;
+    }
+    return low;
+  }
+
+  checkInvariants(): void {
+    this.#entries.reduce(
+      (previous, entry) => {
+        assert(
+          entry.epoch > previous.epoch && entry.startOffset > previous.startOffset,
+          'leader epochs and their start offsets must increase',
+        );
+        return entry;
+      },
+      { epoch: -1, startOffset: -1 },
+    );
+  }
+}

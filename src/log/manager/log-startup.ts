@@ -1,0 +1,146 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { StepRunner } from '../../base/step-runner.ts';
+import { runSteps } from '../../base/steps.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import { DiskError } from '../../io/disk.ts';
+import { writeBootId } from '../directory/boot-id-file.ts';
+import { type LoadedDirectory, loadDirectory } from '../recovery/directory-loader.ts';
+import { LoadProgress } from '../recovery/load-progress.ts';
+import type { LogConfig } from '../log-config.ts';
+import type { LogDirectory } from '../directory/log-directory.ts';
+import type { LogRegistry } from './log-registry.ts';
+import type { LogResources } from '../log-resources.ts';
+import type { PartitionLog } from '../partition-log.ts';
+import { isOutOfDescriptors, tooManyFilesError } from '../disk-errors.ts';
+import { renameStaleDuplicates } from '../directory/stale-duplicates.ts';
+import type { DirectoryDeleter } from '../directory/directory-deleter.ts';
+
+export interface LogStartupOptions {
+  /** The data log directories, already opened and locked. */
+  readonly directories: readonly LogDirectory[];
+  /** Called once per log, when it is loaded or created. Later changes use `PartitionLog.updateConfig`. */
+  readonly configOf: (topic: string) => LogConfig;
+  /** The current ID of a topic, undefined if it does not exist. Decides between logs with the same name. */
+  readonly topicIdOf?: (topic: string) => Uuid | undefined;
+  /** Whether a topic uses tiered storage. Its logs are not loaded, even after a crash. */
+  readonly isTiered?: (topic: string) => boolean;
+  /** Whether to load cleanly closed logs only on `LogManager.load`. Until then, `get` and `all` omit them. */
+  readonly loadLazily?: boolean;
+  /** `num.recovery.threads.per.data.dir`: logs loaded concurrently per directory, all on the main thread. */
+  readonly recoveryThreads?: number;
+  /** `log.segment.delete.delay.ms`, for partition directories marked for deletion before startup. */
+  readonly fileDeleteDelayMs?: number;
+}
+
+/** Loads all log directories concurrently into a registry. A directory that fails is taken offline. */
+export class LogStartup {
+  readonly #resources: LogResources;
+  readonly #registry: LogRegistry;
+  readonly #directoryDeleter: DirectoryDeleter;
+  readonly #options: LogStartupOptions;
+  #duplicateError: BrokerError | null = null;
+
+  constructor(
+    resources: LogResources,
+    registry: LogRegistry,
+    directoryDeleter: DirectoryDeleter,
+    options: LogStartupOptions,
+  ) {
+    this.#resources = resources;
+    this.#registry = registry;
+    this.#directoryDeleter = directoryDeleter;
+    this.#options = options;
+  }
+
+  /** Calls `done` once, with the error that prevents startup, if any; see `LogManager.open`. */
+  run(done: (error: BrokerError | null) => void): void {
+    const { environment } = this.#resources;
+    const { directories, topicIdOf } = this.#options;
+    if (topicIdOf === undefined) return this.#loadDirectories(done);
+    return runSteps(
+      environment.clock,
+      renameStaleDuplicates(environment, directories, topicIdOf),
+      (error) => {
+        if (error !== null) throw error;
+        this.#loadDirectories(done);
+      },
+    );
+  }
+
+  #loadDirectories(done: (error: BrokerError | null) => void): void {
+    const { environment } = this.#resources;
+    const { directories, configOf, recoveryThreads: concurrency = 2 } = this.#options;
+    const { isTiered = () => false, loadLazily = false } = this.#options;
+    const runner = new StepRunner(environment.clock);
+    const progress = new LoadProgress(environment);
+    const loadOptions = { configOf, isTiered, loadLazily, concurrency, runner, progress };
+    let remaining = directories.length;
+    const onDirectoryDone = (): void => {
+      if (--remaining > 0) return;
+      progress.onFinished();
+      done(this.#fatalError());
+    };
+    for (const directory of directories) {
+      if (directory.offline) {
+        // The directory already failed when it was opened.
+        environment.clock.defer(onDirectoryDone);
+        continue;
+      }
+      runner.run(loadDirectory(this.#resources, directory, loadOptions), (error, loaded) => {
+        if (loaded !== undefined) {
+          this.#register(directory, loaded);
+          return this.#recordBootId(directory, loaded.logsWithGaps, onDirectoryDone);
+        }
+        if (!(error instanceof DiskError)) throw error;
+        directory.fail(error);
+        return onDirectoryDone();
+      });
+    }
+  }
+
+  #register(directory: LogDirectory, loaded: LoadedDirectory): void {
+    for (const path of loaded.deleted)
+      this.#directoryDeleter.schedule(path, this.#options.fileDeleteDelayMs ?? 60_000);
+    for (const name of loaded.orphans) this.#registry.checkpointsOf(directory).addOrphan(name);
+    for (const log of loaded.logs) this.#duplicateError ??= this.#registry.add(log);
+    for (const log of loaded.lazyLogs) this.#duplicateError ??= this.#registry.addLazy(log);
+  }
+
+  /**
+   * Once the boot ID is recorded, a gap between segments after a system crash means lost writes. Logs that
+   * already have gaps are therefore flushed and checkpointed first, in the background.
+   */
+  #recordBootId(directory: LogDirectory, logsWithGaps: readonly PartitionLog[], done: () => void): void {
+    const { disk, logger } = this.#resources.environment;
+    const record = (then: () => void): void =>
+      writeBootId(disk, directory.path, (error) => {
+        if (error !== null)
+          logger.warn('Failed to write the boot ID file', {
+            event: 'log_dir.boot_id_write_failed',
+            path: directory.path,
+            error,
+          });
+        then();
+      });
+    if (logsWithGaps.length === 0) return record(done);
+    let remaining = logsWithGaps.length;
+    for (const log of logsWithGaps) {
+      log.flush((error) => {
+        if (error !== null || --remaining > 0) return;
+        this.#registry.checkpointsOf(directory).save('recoveryPoints', () => record(() => {}));
+      });
+    }
+    return done();
+  }
+
+  #fatalError(): BrokerError | null {
+    if (this.#duplicateError !== null) return this.#duplicateError;
+    const { directories } = this.#options;
+    for (const { offlineCause } of directories)
+      if (offlineCause instanceof DiskError && isOutOfDescriptors(offlineCause))
+        return tooManyFilesError(offlineCause);
+    if (directories.some((directory) => !directory.offline)) return null;
+    const message = 'All log directories are offline; see the preceding errors';
+    return new BrokerError('LOG_DIRECTORY_OFFLINE', message, { cause: directories[0]?.offlineCause });
+  }
+}

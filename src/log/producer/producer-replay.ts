@@ -1,0 +1,69 @@
+import { CURRENT_MAGIC } from '../../records/batch.ts';
+import { readTransactionMarker } from '../../records/transaction-marker.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import { findOffset } from '../read/offset-lookup.ts';
+import type { ProducerStateManager } from './producer-state-manager.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { SnapshotStore } from './snapshot-store.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+
+/** The inputs for rebuilding a log's producer state from its files. */
+export interface ReplaySource {
+  readonly producers: ProducerStateManager<unknown>;
+  readonly snapshots: SnapshotStore;
+  readonly scanner: BatchScanner;
+  /** Wall clock time, used to drop expired producers. */
+  readonly nowMs: number;
+  /**
+   * Transactions that ended at or above this offset are tracked, because they limit the last stable offset.
+   * Pass Infinity if that is not needed.
+   */
+  readonly highWatermark: number;
+}
+
+/** Applies the scanner's current batch. Returns the transaction that it aborts, if any. @throws DiskError */
+export function applyCurrentBatch(
+  producers: ProducerStateManager<unknown>,
+  scanner: BatchScanner,
+): AbortedTransaction | null {
+  if (scanner.magic !== CURRENT_MAGIC || !scanner.view.hasProducerId) return null;
+  if (!scanner.view.isControl) return producers.apply(scanner.view, null);
+  // The marker type is in the record, so the whole batch must be read. Control batches are small.
+  return scanner.loadBatch() < 0 ? null : producers.apply(scanner.view, readTransactionMarker(scanner.view));
+}
+
+/**
+ * Rebuilds the producer state as of `endOffset` from the newest usable snapshot and the batch headers after
+ * it. Snapshots omit completed transactions, so one at or below the high watermark is preferred.
+ * @param segments all segments below `endOffset`, in order
+ * @throws DiskError
+ */
+export function* replayProducers(
+  source: ReplaySource,
+  segments: readonly Segment[],
+  endOffset: number,
+): Steps<void> {
+  const { producers, snapshots, scanner, nowMs } = source;
+  const committedOffset = Math.min(
+    endOffset,
+    Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
+  );
+  const isNearStart = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
+  const committedSnapshot = yield* snapshots.newest(committedOffset);
+  const snapshot = committedSnapshot ?? (isNearStart ? null : yield* snapshots.newest(endOffset));
+  producers.transactions.setHighWatermark(source.highWatermark);
+  yield* producers.load(snapshot?.entries ?? [], nowMs);
+  const replayFromOffset = snapshot?.offset ?? 0;
+  for (let i = 0; i < segments.length; i++) {
+    const segment = segments[i] as Segment;
+    const nextBase = segments[i + 1]?.baseOffset ?? Number.POSITIVE_INFINITY;
+    if (nextBase <= replayFromOffset || segment.baseOffset >= endOffset || segment.sizeBytes === 0) continue;
+    if (!findOffset(segment, scanner, Math.max(replayFromOffset, segment.baseOffset))) continue;
+    scanner.over(segment.file, scanner.position, segment.sizeBytes);
+    while (scanner.next() && scanner.lastOffset < endOffset) {
+      applyCurrentBatch(producers, scanner);
+      yield;
+    }
+  }
+}

@@ -1,0 +1,511 @@
+import { assert } from '../../base/assert.ts';
+import { ErrorCode } from '../../base/errors.ts';
+import { type BatchView, NONE } from '../../records/batch.ts';
+import type { TransactionMarker } from '../../records/transaction-marker.ts';
+import { FailedWrites } from './failed-writes.ts';
+import {
+  firstSequenceOf,
+  isLaterSequence,
+  isNextSequence,
+  type ProducerBatch,
+  ProducerEntry,
+} from './producer-entry.ts';
+import type { Steps } from '../../base/steps.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+import { UnstableTransactions } from './unstable-transactions.ts';
+import { type GuardedProducer, isVerified, type VerificationGuard } from './verification-guard.ts';
+
+/** The state that a producer's next batch is validated against. */
+interface EffectiveState extends GuardedProducer {
+  /** -1 if no sequence is known for this epoch. */
+  readonly lastSequence: number;
+  readonly coordinatorEpoch: number;
+}
+
+/**
+ * A batch or marker that is reserved but not yet published, with the producer's state after it. `ticket`
+ * identifies the append to the pipeline.
+ */
+interface PendingBatch<Ticket> extends EffectiveState {
+  /** -1 for a marker. */
+  readonly firstSequence: number;
+  readonly ticket: Ticket;
+}
+
+export type ProducerCheckResult<Ticket> =
+  | { readonly kind: 'accepted' }
+  /** The batch is already in the log. */
+  | { readonly kind: 'duplicate'; readonly batch: ProducerBatch }
+  /** The batch is a retry of a pending append, and must share its result. */
+  | { readonly kind: 'pending'; readonly ticket: Ticket }
+  | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
+
+/** Shared placeholder for an empty map. Never modified. */
+const NO_ENTRIES = new Map<number, never>();
+const ACCEPTED = { kind: 'accepted' } as const;
+const UNKNOWN_PRODUCER: EffectiveState = {
+  epoch: NONE,
+  lastSequence: NONE,
+  coordinatorEpoch: NONE,
+  hasOpenTransaction: false,
+  lastMarkerOffset: NONE,
+};
+/** The first `transaction.version` in which markers bump the producer epoch (KIP-890). */
+const FIRST_EPOCH_BUMP_VERSION = 2;
+/** Producers checked for expiration between yields. */
+const EXPIRED_PER_STEP = 512;
+/** Snapshot entries loaded between yields. */
+const LOADED_PER_STEP = 2_048;
+/** Maximum number of producers tracked in `#expected`. */
+const MAX_EXPECTED = 10_000;
+
+/** `producer.id.expiration.ms`, which may change while logs are open. */
+export interface ProducerExpiration {
+  afterMs: number;
+}
+
+/**
+ * Tracks the producers of one log: sequences and epochs for idempotence, and open transactions
+ * (docs/formats.md §29). Reserved batches are tracked separately from published ones, so that a failed write
+ * can roll them back.
+ */
+export class ProducerStateManager<Ticket> {
+  /** The maps are allocated lazily, because most logs on a large broker are idle. */
+  #entries: Map<number, ProducerEntry> = NO_ENTRIES;
+  #pending: Map<number, PendingBatch<Ticket>[]> = NO_ENTRIES;
+  /**
+   * For producers without an entry, the first sequence of a batch that failed. Their later batches must not
+   * overtake it.
+   */
+  #expected: Map<number, { readonly epoch: number; readonly sequence: number }> = NO_ENTRIES;
+  /** Created lazily. */
+  #failedWrites: FailedWrites | null = null;
+  /** The total number of `freeze` calls, and the number not yet matched by `unfreeze`. */
+  #generation = 0;
+  #activeFreezes = 0;
+  /** The transactions that limit the last stable offset. */
+  readonly transactions = new UnstableTransactions();
+  readonly #expiration: ProducerExpiration;
+
+  constructor(expiration: ProducerExpiration) {
+    this.#expiration = expiration;
+  }
+
+  /** Number of producers with published batches. */
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  /** Returns null if the producer has no published batches. */
+  get(producerId: number): ProducerEntry | null {
+    return this.#entries.get(producerId) ?? null;
+  }
+
+  entries(): IterableIterator<ProducerEntry> {
+    return this.#entries.values();
+  }
+
+  /**
+   * Returns a stable view of the entries, for use across event loop iterations. Entries are copied on write
+   * until the matching `unfreeze`, which must be called exactly once.
+   */
+  freeze(): readonly ProducerEntry[] {
+    this.#activeFreezes++;
+    this.#generation++;
+    return [...this.#entries.values()];
+  }
+
+  /** Releases the view returned by one `freeze` call. */
+  unfreeze(): void {
+    assert(this.#activeFreezes > 0, 'unfreeze requires a matching freeze');
+    this.#activeFreezes--;
+  }
+
+  /**
+   * Validates a data batch with a producer ID as the next append. `checkSequence` is set for client batches.
+   */
+  check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
+    const result = this.#validate(batch, checkSequence, guard);
+    const isOutOfOrder =
+      result.kind === 'refused' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
+    if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
+      return result;
+    return rejected(
+      ErrorCode.KAFKA_STORAGE_ERROR,
+      `An earlier batch of producer ${batch.producerId} could not be written`,
+    );
+  }
+
+  #validate(
+    batch: BatchView,
+    checkSequence: boolean,
+    guard?: VerificationGuard,
+  ): ProducerCheckResult<Ticket> {
+    const { producerId, producerEpoch: epoch } = batch;
+    const state = this.#effectiveState(producerId);
+    if (checkSequence && state.epoch === epoch) {
+      const duplicate = this.#findDuplicate(batch);
+      if (duplicate !== null) return duplicate;
+    }
+    if (epoch < state.epoch) {
+      return rejected(
+        ErrorCode.INVALID_PRODUCER_EPOCH,
+        `Epoch of producer ${producerId} is ${epoch}, which is smaller than the last seen epoch ${state.epoch}`,
+      );
+    }
+    if (guard !== undefined) {
+      const result = checkGuard(batch, state, guard);
+      if (result !== ACCEPTED) return result;
+    }
+    if (checkSequence) {
+      const result = this.#checkSequence(batch, state);
+      if (result !== ACCEPTED) return result;
+    }
+    if (!state.hasOpenTransaction || batch.isTransactional) return ACCEPTED;
+    return rejected(
+      ErrorCode.INVALID_TXN_STATE,
+      `Producer ${producerId} sent a non-transactional batch while it has an open transaction`,
+    );
+  }
+
+  /**
+   * Validates a marker as the next append (docs/formats.md §29). From transaction version 2 on, a marker's
+   * epoch must exceed that of the open transaction. A retried marker may have the same epoch, since the
+   * transaction is then closed.
+   */
+  checkMarker(
+    batch: BatchView,
+    marker: TransactionMarker,
+    transactionVersion: number,
+  ): ProducerCheckResult<Ticket> {
+    const { producerId, producerEpoch: epoch } = batch;
+    const { epoch: knownEpoch, coordinatorEpoch, hasOpenTransaction } = this.#effectiveState(producerId);
+    const bumpsEpoch = transactionVersion >= FIRST_EPOCH_BUMP_VERSION;
+    const isFenced = bumpsEpoch && hasOpenTransaction ? epoch <= knownEpoch : epoch < knownEpoch;
+    if (isFenced) {
+      return rejected(
+        ErrorCode.INVALID_PRODUCER_EPOCH,
+        `Marker for producer ${producerId} has stale epoch ${epoch}; the last seen epoch is ${knownEpoch}`,
+      );
+    }
+    if (marker.coordinatorEpoch >= coordinatorEpoch) return ACCEPTED;
+    return rejected(
+      ErrorCode.TRANSACTION_COORDINATOR_FENCED,
+      `Marker for producer ${producerId} has stale coordinator epoch ${marker.coordinatorEpoch}; the ` +
+        `last seen coordinator epoch is ${coordinatorEpoch}`,
+    );
+  }
+
+  /** Returns the producer's state including its reserved batches. */
+  #effectiveState(producerId: number): EffectiveState {
+    return this.#pending.get(producerId)?.at(-1) ?? this.#entries.get(producerId) ?? UNKNOWN_PRODUCER;
+  }
+
+  /** Looks for a pending or published batch that this one duplicates. Returns null if there is none. */
+  #findDuplicate(batch: BatchView): ProducerCheckResult<Ticket> | null {
+    const { producerId, producerEpoch: epoch, baseSequence, lastSequence } = batch;
+    const original = this.#pending
+      .get(producerId)
+      ?.find(
+        (candidate) => candidate.epoch === epoch && hasSequenceRange(candidate, baseSequence, lastSequence),
+      );
+    if (original !== undefined) return { kind: 'pending', ticket: original.ticket };
+    const published = this.#entries.get(producerId)?.find(epoch, baseSequence, lastSequence) ?? null;
+    return published === null ? null : { kind: 'duplicate', batch: published };
+  }
+
+  #checkSequence(batch: BatchView, state: EffectiveState): ProducerCheckResult<Ticket> {
+    const { producerId, producerEpoch: epoch, baseSequence } = batch;
+    if (state.epoch !== NONE) return checkNextSequence(batch, state.epoch, state.lastSequence);
+    const expected = this.#expected.get(producerId);
+    // Accept lower sequences: an earlier batch may arrive late because it was first sent to the previous
+    // leader.
+    if (expected?.epoch !== epoch || !isLaterSequence(baseSequence, expected.sequence)) return ACCEPTED;
+    return outOfOrder(batch, `${expected.sequence} (not written)`);
+  }
+
+  /** Records a reserved batch or marker. `check` takes it into account until `publish` or `dropPending`. */
+  reserve(batch: BatchView, marker: TransactionMarker | null, ticket: Ticket): void {
+    assert(
+      marker !== null || !batch.isControl,
+      'a control batch with a producer ID must be a transaction marker',
+    );
+    const { producerId, producerEpoch: epoch } = batch;
+    const previous = this.#effectiveState(producerId);
+    if (marker === null) this.#expected.delete(producerId);
+    this.#failedWrites?.delete(producerId);
+    const pending =
+      marker === null
+        ? {
+            epoch,
+            firstSequence: batch.baseSequence,
+            lastSequence: batch.lastSequence,
+            coordinatorEpoch: previous.coordinatorEpoch,
+            hasOpenTransaction: previous.hasOpenTransaction || batch.isTransactional,
+            lastMarkerOffset: previous.lastMarkerOffset,
+            ticket,
+          }
+        : {
+            epoch,
+            firstSequence: NONE,
+            lastSequence: epoch === previous.epoch ? previous.lastSequence : NONE,
+            coordinatorEpoch: marker.coordinatorEpoch,
+            hasOpenTransaction: false,
+            lastMarkerOffset: batch.baseOffset,
+            ticket,
+          };
+    const list = this.#pending.get(producerId);
+    if (list !== undefined) {
+      list.push(pending);
+      return;
+    }
+    if (this.#pending === NO_ENTRIES) this.#pending = new Map();
+    this.#pending.set(producerId, [pending]);
+  }
+
+  /** Applies a reserved batch after it has been written. Returns the transaction that it aborts, if any. */
+  publish(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
+    const { producerId } = batch;
+    const list = this.#pending.get(producerId);
+    const first = list?.shift();
+    assert(
+      first !== undefined && (marker !== null || first.firstSequence === batch.baseSequence),
+      'batches must be published in reservation order',
+    );
+    if (list?.length === 0) this.#pending.delete(producerId);
+    return this.apply(batch, marker);
+  }
+
+  /** Rolls back all reservations after a failed write. */
+  dropPending(): void {
+    for (const [producerId, pending] of this.#pending) {
+      const first = pending.find(({ firstSequence }) => firstSequence !== NONE);
+      if (first === undefined) continue;
+      this.#expectSequence(producerId, first.epoch, first.firstSequence);
+      (this.#failedWrites ??= new FailedWrites()).add(producerId, first.epoch);
+    }
+    this.#pending.clear();
+  }
+
+  /**
+   * Records a batch that was rejected before validation, so that the producer's later batches cannot overtake
+   * it.
+   */
+  onAppendRejected(batch: BatchView): void {
+    const { producerId, producerEpoch: epoch } = batch;
+    const expected = this.#expected.get(producerId);
+    const isFirst = expected?.epoch !== epoch || isLaterSequence(expected.sequence, batch.baseSequence);
+    if (isFirst && !this.#pending.has(producerId))
+      this.#expectSequence(producerId, epoch, batch.baseSequence);
+  }
+
+  /** Like `onAppendRejected`, for a batch that failed with KAFKA_STORAGE_ERROR. */
+  onAppendFailed(batch: BatchView): void {
+    this.onAppendRejected(batch);
+    (this.#failedWrites ??= new FailedWrites()).add(batch.producerId, batch.producerEpoch);
+  }
+
+  /** Skips producers that have an entry, because their last sequence already enforces the order. */
+  #expectSequence(producerId: number, epoch: number, sequence: number): void {
+    if (this.#entries.has(producerId)) return;
+    if (this.#expected === NO_ENTRIES || this.#expected.size >= MAX_EXPECTED) this.#expected = new Map();
+    this.#expected.set(producerId, { epoch, sequence });
+  }
+
+  get hasNoPendingBatches(): boolean {
+    return this.#pending.size === 0;
+  }
+
+  /**
+   * Applies a published, replicated or replayed batch. Batches without a producer ID are ignored.
+   * @returns the transaction that it aborts, if any
+   */
+  apply(batch: BatchView, marker: TransactionMarker | null): AbortedTransaction | null {
+    if (!batch.hasProducerId || (marker === null && batch.isControl)) return null;
+    const { producerId, baseOffset, lastOffset } = batch;
+    const entry = this.#mutableEntry(producerId);
+    if (marker !== null) return this.#endTransaction(entry, batch, marker);
+    entry.addBatch(batch.producerEpoch, {
+      lastSequence: batch.lastSequence,
+      lastOffset,
+      offsetDelta: lastOffset - baseOffset,
+      timestampMs: batch.maxTimestamp,
+    });
+    if (batch.isTransactional && !entry.hasOpenTransaction) {
+      entry.currentTxnFirstOffset = baseOffset;
+      this.transactions.begin(producerId, baseOffset);
+    }
+    return null;
+  }
+
+  #mutableEntry(producerId: number): ProducerEntry {
+    let entry = this.#entries.get(producerId);
+    if (entry === undefined) {
+      entry = new ProducerEntry(producerId, this.#generation);
+      this.#expected.delete(producerId);
+      if (this.#entries === NO_ENTRIES) this.#entries = new Map();
+      this.#entries.set(producerId, entry);
+    } else if (this.#activeFreezes > 0 && entry.generation < this.#generation) {
+      entry = entry.copy(this.#generation);
+      this.#entries.set(producerId, entry);
+    }
+    return entry;
+  }
+
+  #endTransaction(
+    entry: ProducerEntry,
+    batch: BatchView,
+    marker: TransactionMarker,
+  ): AbortedTransaction | null {
+    const { producerId, currentTxnFirstOffset: firstOffset } = entry;
+    const lastOffset = batch.baseOffset;
+    entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
+    entry.lastMarkerOffset = lastOffset;
+    if (firstOffset === NONE) return null;
+    const lastStableOffset = this.transactions.complete(firstOffset, lastOffset);
+    return marker.type === 'ABORT' ? { producerId, firstOffset, lastOffset, lastStableOffset } : null;
+  }
+
+  /**
+   * Replaces the state with a snapshot's unexpired entries. The state must not be used until this completes.
+   */
+  *load(entries: readonly ProducerEntry[], nowMs: number): Steps<void> {
+    this.clear();
+    const open: ProducerEntry[] = [];
+    if (entries.length > 0) this.#entries = new Map();
+    for (let i = 0; i < entries.length; i++) {
+      const entry = entries[i] as ProducerEntry;
+      if (!this.#isExpired(entry, nowMs)) this.#entries.set(entry.producerId, entry);
+      if (entry.hasOpenTransaction) open.push(entry);
+      if (i % LOADED_PER_STEP === LOADED_PER_STEP - 1) yield;
+    }
+    open.sort((a, b) => a.currentTxnFirstOffset - b.currentTxnFirstOffset);
+    for (const { producerId, currentTxnFirstOffset } of open)
+      this.transactions.begin(producerId, currentTxnFirstOffset);
+  }
+
+  /** Takes over the published state of `other`, which must not be used afterwards. */
+  replaceWith(other: ProducerStateManager<never>): void {
+    assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is replaced');
+    this.#entries = other.#entries;
+    this.transactions.replaceWith(other.transactions);
+  }
+
+  clear(): void {
+    assert(this.hasNoPendingBatches, 'no batch may be reserved when the producer state is cleared');
+    this.#entries.clear();
+    this.transactions.clear();
+  }
+
+  /**
+   * Removes producers that have been idle for `producer.id.expiration.ms` and have no open transaction.
+   * Appends may run between steps.
+   */
+  *expire(nowMs: number): Steps<void> {
+    const entries = this.#entries;
+    let checked = 0;
+    for (const entry of entries.values()) {
+      if (this.#isExpired(entry, nowMs) && !this.#pending.has(entry.producerId))
+        entries.delete(entry.producerId);
+      if (++checked % EXPIRED_PER_STEP > 0) continue;
+      yield;
+      // The state was reloaded, which already dropped the expired producers.
+      if (this.#entries !== entries) return;
+    }
+  }
+
+  #isExpired(entry: ProducerEntry, nowMs: number): boolean {
+    return !entry.hasOpenTransaction && nowMs - entry.lastTimestampMs >= this.#expiration.afterMs;
+  }
+
+  /**
+   * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so any
+   * producer that has had a marker counts.
+   */
+  dependsOn(offset: number): boolean {
+    if (this.transactions.dependsOn(offset)) return true;
+    for (const entry of this.#entries.values()) {
+      const last = entry.lastBatch;
+      if (last === null || last.lastOffset >= offset || entry.coordinatorEpoch !== NONE) return true;
+    }
+    return false;
+  }
+
+  checkInvariants(logEndOffset: number): void {
+    let open = 0;
+    for (const entry of this.#entries.values()) {
+      let previous: ProducerBatch | null = null;
+      for (const batch of entry.batches) {
+        assert(batch.lastOffset < logEndOffset, 'retained batches must be below the log end offset');
+        assert(
+          previous === null || batch.lastOffset > previous.lastOffset,
+          'retained batches must be in offset order',
+        );
+        assert(
+          batch.offsetDelta >= 0 && firstSequenceOf(batch) >= 0,
+          'retained batches must have valid sequences',
+        );
+        previous = batch;
+      }
+      assert(
+        entry.currentTxnFirstOffset < logEndOffset,
+        'an open transaction must start below the log end offset',
+      );
+      if (entry.hasOpenTransaction) open++;
+    }
+    assert(open === this.transactions.openCount, 'the open transactions must match the producer entries');
+    this.transactions.checkInvariants(logEndOffset);
+  }
+}
+
+function hasSequenceRange(
+  batch: PendingBatch<unknown>,
+  firstSequence: number,
+  lastSequence: number,
+): boolean {
+  return batch.firstSequence === firstSequence && batch.lastSequence === lastSequence;
+}
+
+function rejected(errorCode: ErrorCode, message: string): ProducerCheckResult<never> {
+  return { kind: 'refused', errorCode, message };
+}
+
+function checkGuard(
+  batch: BatchView,
+  state: EffectiveState,
+  guard: VerificationGuard,
+): ProducerCheckResult<never> {
+  if (!isVerified(guard, state, batch.producerEpoch))
+    return rejected(
+      ErrorCode.INVALID_TXN_STATE,
+      `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
+    );
+  if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
+    return outOfOrder(batch, 'no producer state (expected 0)');
+  return ACCEPTED;
+}
+
+function checkNextSequence(
+  batch: BatchView,
+  knownEpoch: number,
+  lastKnown: number,
+): ProducerCheckResult<never> {
+  const { producerId, producerEpoch, baseSequence } = batch;
+  if (producerEpoch !== knownEpoch) {
+    if (baseSequence === 0) return ACCEPTED;
+    return rejected(
+      ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+      `Invalid sequence number for new epoch ${producerEpoch} of producer ${producerId}: ` +
+        `${baseSequence} instead of 0`,
+    );
+  }
+  if (isNextSequence(lastKnown, baseSequence)) return ACCEPTED;
+  return outOfOrder(batch, `${lastKnown} (last)`);
+}
+
+function outOfOrder(batch: BatchView, after: string): ProducerCheckResult<never> {
+  return rejected(
+    ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+    `Out of order sequence number for producer ${batch.producerId}: ${batch.baseSequence} (incoming) after ${after}`,
+  );
+}

@@ -1,0 +1,137 @@
+import type { Disk, DiskError } from '../../io/disk.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Compute } from '../../io/compute.ts';
+import { CheckpointFormatError } from '../directory/checkpoint-file.ts';
+import { offsetFileName, SNAPSHOT_SUFFIX } from '../directory/file-names.ts';
+import type { LogLocation } from '../directory/log-location.ts';
+import type { ProducerEntry } from './producer-entry.ts';
+import { decodeInSteps, encodeInSteps } from './producer-snapshot.ts';
+import type { ProducerStateManager } from './producer-state-manager.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+
+/** Lists, writes and deletes the producer snapshot files of one log. */
+export class SnapshotStore {
+  readonly #disk: Disk;
+  readonly #compute: Compute;
+  readonly #place: LogLocation;
+  /** Offsets of the existing snapshots, ascending. */
+  #offsets: number[];
+  /** Snapshots being written, by offset. The value is false if the snapshot must be deleted once written. */
+  #writing: Map<number, boolean> | null = null;
+
+  constructor(disk: Disk, compute: Compute, place: LogLocation, offsets: readonly number[]) {
+    this.#disk = disk;
+    this.#compute = compute;
+    this.#place = place;
+    this.#offsets = offsets.toSorted((a, b) => a - b);
+  }
+
+  get offsets(): readonly number[] {
+    return this.#offsets;
+  }
+
+  /** Durably writes the current producer state as the snapshot for `offset`, encoding it incrementally. */
+  write(
+    offset: number,
+    producers: ProducerStateManager<unknown>,
+    clock: Clock,
+    done: (error: DiskError | null) => void,
+  ): void {
+    const writing = (this.#writing ??= new Map<number, boolean>());
+    if (writing.has(offset)) return done(null);
+    writing.set(offset, true);
+    return runSteps(clock, encodeInSteps(producers.freeze(), this.#compute), (error, bytes) => {
+      producers.unfreeze();
+      if (bytes === undefined) throw error;
+      this.#replace(offset, bytes, writing, done);
+    });
+  }
+
+  #replace(
+    offset: number,
+    bytes: Buffer,
+    writing: Map<number, boolean>,
+    done: (error: DiskError | null) => void,
+  ): void {
+    this.#disk.replaceFile(this.#pathOf(offset), bytes, (error) => {
+      const isStillNeeded = writing.get(offset);
+      writing.delete(offset);
+      if (error === null && isStillNeeded === false) this.#removeFile(offset);
+      else if (error === null) this.#insert(offset);
+      done(error);
+    });
+  }
+
+  /**
+   * Returns the newest valid snapshot at or below `offset`, or null. Deletes any corrupt snapshots that it
+   * finds.
+   * @throws DiskError
+   */
+  *newest(offset: number): Steps<{ readonly offset: number; readonly entries: ProducerEntry[] } | null> {
+    for (const candidate of this.#offsets.toReversed()) {
+      if (candidate > offset) continue;
+      try {
+        const bytes = this.#disk.readFile(this.#pathOf(candidate));
+        return { offset: candidate, entries: yield* decodeInSteps(bytes, this.#compute) };
+      } catch (error) {
+        if (!(error instanceof CheckpointFormatError)) throw error;
+        this.#delete(candidate);
+      }
+    }
+    return null;
+  }
+
+  /** Removes the snapshots above `offset`. @throws DiskError */
+  removeAbove(offset: number): void {
+    this.#cancel((snapshotOffset) => snapshotOffset > offset);
+    for (const obsolete of this.#offsets.filter((snapshotOffset) => snapshotOffset > offset))
+      this.#delete(obsolete);
+  }
+
+  /** Removes the snapshots below `offset`, one per step. @throws DiskError */
+  *removeBelow(offset: number): Steps<void> {
+    this.#cancel((snapshotOffset) => snapshotOffset < offset);
+    for (let first = this.#offsets[0]; first !== undefined && first < offset; first = this.#offsets[0]) {
+      this.#delete(first);
+      yield;
+    }
+  }
+
+  /**
+   * Removes the snapshots left by earlier shutdowns: all but the newest and those at segment base offsets.
+   * @throws DiskError
+   */
+  removeStrays(segmentBaseOffsets: ReadonlySet<number>): void {
+    const newest = this.#offsets.at(-1);
+    for (const obsolete of this.#offsets.filter(
+      (snapshotOffset) => snapshotOffset !== newest && !segmentBaseOffsets.has(snapshotOffset),
+    )) {
+      this.#delete(obsolete);
+    }
+  }
+
+  /** Marks matching in-flight snapshots for deletion once they are written. */
+  #cancel(isObsolete: (offset: number) => boolean): void {
+    if (this.#writing === null) return;
+    for (const offset of this.#writing.keys()) if (isObsolete(offset)) this.#writing.set(offset, false);
+  }
+
+  #delete(offset: number): void {
+    this.#offsets = this.#offsets.filter((snapshotOffset) => snapshotOffset !== offset);
+    this.#removeFile(offset);
+  }
+
+  #removeFile(offset: number): void {
+    const path = this.#pathOf(offset);
+    if (this.#disk.exists(path)) this.#disk.remove(path);
+  }
+
+  #insert(offset: number): void {
+    if (this.#offsets.includes(offset)) return;
+    this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b);
+  }
+
+  #pathOf(offset: number): string {
+    return `${this.#place.path}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`;
+  }
+}

@@ -1,0 +1,79 @@
+import { assert } from '../../base/assert.ts';
+import { ColdRead, DiskError, type FileRange } from '../../io/disk.ts';
+import type { LogCore } from '../log-core.ts';
+import { verifyOffsetIndexEntry } from './offset-lookup.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { SegmentList } from '../segment/segment-list.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+
+interface FetchedRange {
+  readonly fetchOffset: number;
+  readonly range: FileRange;
+  readonly upperBoundOffset: number;
+  readonly nonBlocking: boolean;
+}
+
+/** Implements `PartitionLog.abortedTransactions`. */
+export function findAbortedTransactions(
+  core: LogCore,
+  fetched: FetchedRange,
+): AbortedTransaction[] | ColdRead | null {
+  const { fetchOffset, range, upperBoundOffset, nonBlocking } = fetched;
+  const lookUp = () => abortedTransactionsIn(core, fetchOffset, range, upperBoundOffset);
+  try {
+    return nonBlocking ? core.resources.environment.disk.nonBlocking(lookUp) : lookUp();
+  } catch (error) {
+    if (error instanceof ColdRead) return error;
+    if (!(error instanceof DiskError)) throw error;
+    core.onReadFailed(fetchOffset, error);
+    return null;
+  }
+}
+
+/**
+ * Returns the aborted transactions that overlap a range just read at `fetchOffset`, so that a READ_COMMITTED
+ * consumer can skip their batches (docs/formats.md §11). The end of the range is estimated from the offset
+ * index, so the result may include transactions that start after it.
+ * @throws DiskError
+ */
+function abortedTransactionsIn(
+  core: LogCore,
+  fetchOffset: number,
+  range: FileRange,
+  upperBoundOffset: number,
+): AbortedTransaction[] {
+  const { segments } = core;
+  const found: AbortedTransaction[] = [];
+  let first = Math.max(segments.floor(fetchOffset), 0);
+  if (!hasAbortedTransactions(segments, first)) return found;
+  while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
+  assert(first < segments.count, 'the fetched range must belong to a segment');
+  const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));
+  for (let i = first; i < segments.count; i++) {
+    if ((segments.at(i) as Segment).txnIndex.collect(fetchOffset, endOffset, found)) break;
+  }
+  return found;
+}
+
+function hasAbortedTransactions(segments: SegmentList, first: number): boolean {
+  for (let i = first; i < segments.count; i++) {
+    if ((segments.at(i) as Segment).txnIndex.count > 0) return true;
+  }
+  return false;
+}
+
+/**
+ * Returns an exclusive upper bound for the offsets in the range, without reading its records. The index entry
+ * is validated first, because a bound that is too low would expose aborted records as committed.
+ * @throws DiskError
+ */
+function endOffsetOf(core: LogCore, i: number, range: FileRange): number {
+  const segment = core.segments.at(i) as Segment;
+  const endPosition = range.position + range.lengthBytes;
+  const entry = segment.offsetIndex.firstFromPosition(endPosition);
+  if (entry >= 0) {
+    if (verifyOffsetIndexEntry(segment, core.scanner, entry)) return segment.offsetIndex.offsetAt(entry);
+    core.scheduleIndexRebuild(segment);
+  }
+  return core.segments.at(i + 1)?.baseOffset ?? Number.POSITIVE_INFINITY;
+}

@@ -1,0 +1,59 @@
+import { DiskError, type FileRange } from '../../io/disk.ts';
+import type { LogCore } from '../log-core.ts';
+import type { ReadResult, ReadOptions } from './read-types.ts';
+import { guardRead, readLog, STORAGE_ERROR } from './range-lookup.ts';
+import { CHUNK_BYTES } from '../log-resources.ts';
+import type { Segment } from '../segment/segment.ts';
+
+/**
+ * Implements `PartitionLog.read`. A disk error is reported to the log and returned as KAFKA_STORAGE_ERROR.
+ */
+export function checkedRead(core: LogCore, offset: number, options: ReadOptions): ReadResult {
+  if (core.offline) return STORAGE_ERROR;
+  const { disk } = core.resources.environment;
+  const { segments, unreadableSegments } = core;
+  const hadReadError =
+    unreadableSegments?.has(segments.at(Math.max(segments.floor(offset), 0)) as Segment) === true;
+  const read = (): ReadResult =>
+    hadReadError ? readAndProbe(core, offset, options) : readLog(core, offset, options);
+  return guardRead(
+    () => (options.nonBlocking === true ? disk.nonBlocking(read) : read()),
+    (error) => core.onReadFailed(offset, error),
+  );
+}
+
+/**
+ * A read error during `sendfile` closes the connection and stalls every partition on it. After a read error
+ * in a segment, its bytes are therefore test-read first, so that only this partition fails.
+ * @throws DiskError, ColdRead
+ */
+function readAndProbe(core: LogCore, offset: number, options: ReadOptions): ReadResult {
+  try {
+    return probeRange(
+      core,
+      readLog(core, offset, { ...options, maxBytes: Math.min(options.maxBytes, CHUNK_BYTES) }),
+    );
+  } catch (error) {
+    if (!(error instanceof DiskError) || !options.minOneBatch) throw error;
+    // The first batch may still be readable.
+    return probeRange(core, readLog(core, offset, { ...options, maxBytes: 1 }));
+  }
+}
+
+function probeRange(core: LogCore, read: ReadResult): ReadResult {
+  const { range } = read;
+  const segment = core.segments.all().find(({ file }) => file.path === range?.path);
+  if (range === null || segment === undefined) return read;
+  try {
+    readAll(segment, range);
+    return read;
+  } catch (error) {
+    range.release();
+    throw error;
+  }
+}
+
+function readAll({ file }: Segment, { position, lengthBytes }: FileRange): void {
+  if (file.read(position, Buffer.allocUnsafe(lengthBytes), 0, lengthBytes) < lengthBytes)
+    throw new DiskError('ESHORT', file.path, 'read');
+}

@@ -1,0 +1,54 @@
+import type { ErrorCode } from '../../base/errors.ts';
+import type { ColdRead, FileRange } from '../../io/disk.ts';
+
+export interface ReadOptions {
+  /** Must be positive. */
+  readonly maxBytes: number;
+  /**
+   * Exclusive upper bound: the high watermark, the last stable offset, or the log end offset for followers.
+   */
+  readonly upperBoundOffset: number;
+  /** Whether to return the first batch even if it exceeds `maxBytes`. */
+  readonly minOneBatch: boolean;
+  /**
+   * Whether to skip an empty batch at the end of a segment. Only for consumers: followers need the producer
+   * sequence in its header.
+   */
+  readonly skipEmptyLastBatch?: boolean;
+  /** Whether to return `ReadResult.cold` instead of blocking on the disk. */
+  readonly nonBlocking?: boolean;
+}
+
+/**
+ * A byte range within one segment. It starts with the batch that contains the fetch offset, so its first
+ * records may precede that offset, and it excludes batches at or above the upper bound. It may end with a
+ * partial batch if no batch boundary near `maxBytes` is known, but then contains at least one complete batch.
+ */
+export interface ReadResult {
+  /** `NONE`, `OFFSET_OUT_OF_RANGE` (outside `[logStartOffset, logEndOffset]`) or `KAFKA_STORAGE_ERROR`. */
+  readonly errorCode: ErrorCode;
+  /** A lease with one reference, owned by the caller. Null if there is no data. */
+  readonly range: FileRange | null;
+  /** Length of the range, or 0 if there is none. */
+  readonly lengthBytes: number;
+  /** Set instead of `range` if a non-blocking read needs data that is not in the page cache. */
+  readonly cold: ColdRead | null;
+}
+
+/** The result of a timestamp lookup. */
+export interface TimestampAndOffset {
+  readonly offset: number;
+  /**
+   * Milliseconds since the epoch, rounded to the nearest double above 2^53. -1 if the record has no
+   * timestamp.
+   */
+  readonly timestampMs: number;
+  /** The leader epoch of the record's batch, or -1 if unknown. */
+  readonly leaderEpoch: number;
+}
+
+/** The end of a leader epoch: all records with epochs up to `epoch` are below `endOffset`. */
+export interface EpochEnd {
+  readonly epoch: number;
+  readonly endOffset: number;
+}

@@ -1,0 +1,171 @@
+import type { Uuid } from '../../base/uuid.ts';
+import type { ColdRead, FileRange } from '../../io/disk.ts';
+import { findAbortedTransactions } from './aborted-transactions.ts';
+import { checkedRead } from './checked-read.ts';
+import type { LogConfig } from '../log-config.ts';
+import type { LogCore } from '../log-core.ts';
+import type { LogDirectory } from '../directory/log-directory.ts';
+import type { LogOffsets } from '../log-offsets.ts';
+import type { EpochEnd, ReadResult, ReadOptions } from './read-types.ts';
+import type { ProducerEntry } from '../producer/producer-entry.ts';
+import type { Segment } from '../segment/segment.ts';
+import { type LookupCallback, lookUpMaxTimestamp, lookUpTimestamp } from './timestamp-lookup.ts';
+import type { AbortedTransaction } from '../index/transaction-index.ts';
+
+/** The read side of a partition's log: offsets, records, leader epochs and producers, as published. */
+export abstract class ReadableLog {
+  readonly #core: LogCore;
+  /** Asynchronous lookups call this at each step, because the log can go offline between steps. */
+  readonly #coreIfOnline = (): LogCore | null => (this.#core.offline ? null : this.#core);
+
+  protected constructor(core: LogCore) {
+    this.#core = core;
+  }
+
+  get topic(): string {
+    return this.#core.topic;
+  }
+
+  get partition(): number {
+    return this.#core.partition;
+  }
+
+  /** `ZERO_UUID` if the partition directory has no `partition.metadata`. */
+  get topicId(): Uuid {
+    return this.#core.topicId;
+  }
+
+  get directory(): LogDirectory {
+    return this.#core.directory;
+  }
+
+  get directoryId(): Uuid {
+    return this.#core.directory.directoryId;
+  }
+
+  /** Absolute path of the partition directory. Changes when the directory is renamed. */
+  get path(): string {
+    return this.#core.location.path;
+  }
+
+  get config(): LogConfig {
+    return this.#core.config;
+  }
+
+  /** True after a fatal disk error, deletion or close. Appends and reads fail with KAFKA_STORAGE_ERROR. */
+  get offline(): boolean {
+    return this.#core.offline;
+  }
+
+  /** Exposed for checkpointing. */
+  get offsets(): LogOffsets {
+    return this.#core.offsets;
+  }
+
+  get logStartOffset(): number {
+    return this.#core.offsets.start;
+  }
+
+  /** The offset after the last published record. */
+  get logEndOffset(): number {
+    return this.#core.offsets.end;
+  }
+
+  /** Every record below this offset is durable. */
+  get flushedEndOffset(): number {
+    return this.#core.offsets.flushedEnd;
+  }
+
+  /** The local bound on the high watermark. With `flush.messages=1`, only flushed records count. */
+  get acknowledgedEndOffset(): number {
+    return this.config.flushMessages <= 1 ? this.flushedEndOffset : this.logEndOffset;
+  }
+
+  /**
+   * The upper bound for READ_COMMITTED: the high watermark, or the first offset of a transaction that is
+   * still open or whose marker is above the high watermark.
+   */
+  get lastStableOffset(): number {
+    return this.#core.lastStableOffset;
+  }
+
+  get sizeBytes(): number {
+    return this.#core.segments.sizeBytes;
+  }
+
+  get segmentCount(): number {
+    return this.#core.segments.count;
+  }
+
+  /** In offset order, the active segment last. Only for the log module and its tests. */
+  get segments(): readonly Segment[] {
+    return this.#core.segments.all();
+  }
+
+  /** Reads one byte range at `fetchOffset`. The caller must release its lease. */
+  read(fetchOffset: number, options: ReadOptions): ReadResult {
+    return checkedRead(this.#core, fetchOffset, options);
+  }
+
+  /**
+   * The aborted transactions that overlap `range`, up to `upperBoundOffset`. `range` is the result of `read`
+   * at `fetchOffset`, and the log must not have changed since.
+   * @returns null on a disk error; a `ColdRead` if `nonBlocking` is set and the lookup would block
+   */
+  abortedTransactions(
+    fetchOffset: number,
+    range: FileRange,
+    upperBoundOffset: number,
+    nonBlocking = false,
+  ): AbortedTransaction[] | ColdRead | null {
+    return findAbortedTransactions(this.#core, { fetchOffset, range, upperBoundOffset, nonBlocking });
+  }
+
+  /**
+   * Finds the first record with a timestamp >= `timestampMs`, or null. May complete asynchronously if a large
+   * batch must be decompressed.
+   */
+  offsetForTimestamp(timestampMs: number, done: LookupCallback): void {
+    lookUpTimestamp(this.#coreIfOnline, this.#core.resources.environment, timestampMs, done);
+  }
+
+  /** Finds the first record with the largest timestamp (ListOffsets -3), or null if no record has one. */
+  offsetForMaxTimestamp(done: LookupCallback): void {
+    lookUpMaxTimestamp(this.#coreIfOnline, this.#core.resources.environment, done);
+  }
+
+  /** The last epoch in the leader epoch cache, or -1 if the cache is empty. */
+  get latestEpoch(): number {
+    return this.#core.epochs.latestEpoch;
+  }
+
+  /** The largest known epoch <= `epoch` and its end offset. Null if `epoch` is above all known epochs. */
+  endOffsetForEpoch(epoch: number): EpochEnd | null {
+    return this.#core.epochs.endOffsetFor(epoch, this.logEndOffset);
+  }
+
+  /** The leader epoch of the record at `offset`, or -1 if unknown. */
+  epochOfOffset(offset: number): number {
+    return this.#core.epochs.epochOf(offset);
+  }
+
+  get producerCount(): number {
+    return this.#core.producers.size;
+  }
+
+  /** Callers must not modify the entries. */
+  producers(): IterableIterator<ProducerEntry> {
+    return this.#core.producers.entries();
+  }
+
+  /** A producer's state as of the published batches, or null if unknown. Callers must not modify it. */
+  producer(producerId: number): ProducerEntry | null {
+    return this.#core.producers.get(producerId);
+  }
+
+  /** Timestamp of the last write by the producer of the earliest open transaction, or -1 if none is open. */
+  get earliestTransactionMs(): number {
+    const { producers } = this.#core;
+    return producers.get(producers.transactions.earliestProducerId)?.lastTimestampMs ?? -1;
+  }
+}

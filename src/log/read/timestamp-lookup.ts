@@ -1,0 +1,228 @@
+import { ErrorCode } from '../../base/errors.ts';
+import type { Compute } from '../../io/compute.ts';
+import { DiskError } from '../../io/disk.ts';
+import { BatchView, CURRENT_MAGIC } from '../../records/batch.ts';
+import { compareHalves } from '../../records/int64.ts';
+import { openBlock, type RecordBlock } from '../../records/reader.ts';
+import { RecordCursor } from '../../records/record-cursor.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { TimestampAndOffset } from './read-types.ts';
+import type { ReadContext } from './range-lookup.ts';
+import { findOffset, verifyTimeIndexEntry } from './offset-lookup.ts';
+import type { Segment } from '../segment/segment.ts';
+import { retryOnColdRead } from '../../io/disk-steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+
+/** Bytes scanned per search step. This bounds a step to a few dozen reads, so retrying one is cheap. */
+const STEP_BYTES = 256 * 1024;
+
+/** Called once. `found` is null on error or if no record matches. */
+export type LookupCallback = (errorCode: ErrorCode, found: TimestampAndOffset | null) => void;
+
+/** A lookup tracks its progress by offset rather than position, because the log may change between steps. */
+interface Lookup {
+  /** Returns null once the log is offline. */
+  readonly log: () => ReadContext | null;
+  readonly environment: LogEnvironment;
+}
+
+interface LookupResult {
+  readonly errorCode: ErrorCode;
+  readonly found: TimestampAndOffset | null;
+}
+
+/** The result of one search step: a final result, a batch to decompress, or the offset to continue at. */
+type StepResult =
+  | { readonly kind: 'done'; readonly result: LookupResult }
+  | { readonly kind: 'batch'; readonly batch: Buffer }
+  | { readonly kind: 'continue'; readonly offset: number };
+
+const NOT_FOUND: LookupResult = { errorCode: ErrorCode.NONE, found: null };
+const STORAGE_ERROR: LookupResult = { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, found: null };
+
+/** Finds the first record with a timestamp >= `timestampMs`. `log` returns null once the log is offline. */
+export function lookUpTimestamp(
+  log: () => ReadContext | null,
+  environment: LogEnvironment,
+  timestampMs: number,
+  done: LookupCallback,
+): void {
+  run(environment, search({ log, environment }, timestampMs, 0), done);
+}
+
+/** Finds the first record with the largest timestamp. */
+export function lookUpMaxTimestamp(
+  log: () => ReadContext | null,
+  environment: LogEnvironment,
+  done: LookupCallback,
+): void {
+  run(environment, searchMax({ log, environment }), done);
+}
+
+function run({ clock }: LogEnvironment, steps: Steps<LookupResult>, done: LookupCallback): void {
+  runSteps(clock, steps, (error, result) => {
+    if (error !== null && !(error instanceof DiskError)) throw error;
+    const { errorCode, found } = result ?? STORAGE_ERROR;
+    done(errorCode, found);
+  });
+}
+
+function* searchMax(lookup: Lookup): Steps<LookupResult> {
+  const { disk } = lookup.environment;
+  for (;;) {
+    const log = lookup.log();
+    if (log === null) return STORAGE_ERROR;
+    const unverified = log.segments.all().find((segment) => !segment.isMaxTimestampVerified);
+    if (unverified === undefined) {
+      const best = segmentWithMaxTimestamp(log);
+      if (best === null || best.maxTimestampHigh < 0) return NOT_FOUND;
+      return yield* search(lookup, best.maxTimestampMs, best.baseOffset);
+    }
+    let offset = unverified.baseOffset;
+    while (offset >= 0) {
+      offset = yield* retryOnColdRead(disk, () => verifyMaxTimestampAt(lookup, offset));
+      yield;
+    }
+  }
+}
+
+/**
+ * Runs one step of verifying the segments' max timestamps. Returns the offset to continue at, or -1 after the
+ * last segment.
+ * @throws DiskError, ColdRead
+ */
+function verifyMaxTimestampAt(lookup: Lookup, offset: number): number {
+  const log = lookup.log();
+  if (log === null) return -1;
+  const i = Math.max(log.segments.floor(offset), 0);
+  if (log.segments.at(i)?.verifyMaxTimestamp(log.scanner) !== true) return offset;
+  return log.segments.at(i + 1)?.baseOffset ?? -1;
+}
+
+/** Returns the first segment with the largest timestamp, or null if the log is empty. */
+function segmentWithMaxTimestamp(log: ReadContext): Segment | null {
+  let best: Segment | null = null;
+  for (const segment of log.segments.all()) {
+    if (segment.sizeBytes > 0 && (best === null || isLater(segment, best))) best = segment;
+  }
+  return best;
+}
+
+function isLater(segment: Segment, other: Segment): boolean {
+  const { maxTimestampHigh, maxTimestampLow } = segment;
+  return compareHalves(maxTimestampHigh, maxTimestampLow, other.maxTimestampHigh, other.maxTimestampLow) > 0;
+}
+
+/**
+ * Searches incrementally from the first batch that ends at or above `offset`. Worker threads read any data
+ * that is not in the page cache.
+ */
+function* search(lookup: Lookup, timestampMs: number, offset: number): Steps<LookupResult> {
+  const { disk, compute } = lookup.environment;
+  let from = offset;
+  for (;;) {
+    let step: StepResult;
+    try {
+      step = yield* retryOnColdRead(disk, () => searchStep(lookup, timestampMs, from));
+    } catch (error) {
+      if (error instanceof DiskError) lookup.log()?.onReadFailed(from, error);
+      throw error;
+    }
+    if (step.kind === 'done') return step.result;
+    if (step.kind === 'batch') {
+      const block = yield* decompress(step.batch, compute);
+      if (block === null) return { errorCode: ErrorCode.CORRUPT_MESSAGE, found: null };
+      const view = new BatchView().at(step.batch, 0);
+      const found = findRecord(view, block, Math.max(from, lookup.log()?.logStartOffset ?? 0), timestampMs);
+      if (found !== null) return { errorCode: ErrorCode.NONE, found };
+      from = view.endOffset;
+    } else from = step.offset;
+    yield;
+  }
+}
+
+/** @throws DiskError, ColdRead */
+function searchStep(lookup: Lookup, timestampMs: number, offset: number): StepResult {
+  const log = lookup.log();
+  if (log === null) return { kind: 'done', result: STORAGE_ERROR };
+  const { segments, scanner } = log;
+  const from = Math.max(offset, log.logStartOffset);
+  const i = Math.max(segments.floor(from), 0);
+  const segment = segments.at(i) as Segment;
+  if (!segment.verifyMaxTimestamp(scanner)) return { kind: 'continue', offset: from };
+  if (segment.hasCorruptIndex) log.scheduleIndexRebuild(segment);
+  const mayContain = segment.maxTimestampMs >= timestampMs;
+  const outcome = mayContain ? findBatch(segment, scanner, from, timestampMs) : 'end';
+  if (outcome === 'found') return readMatchingBatch(scanner, timestampMs);
+  if (outcome !== 'end') return { kind: 'continue', offset: outcome };
+  const next = segments.at(i + 1);
+  return next === undefined
+    ? { kind: 'done', result: NOT_FOUND }
+    : { kind: 'continue', offset: next.baseOffset };
+}
+
+/**
+ * Moves the scanner to the first batch that ends at or above `from` and has a max timestamp >= `timestampMs`.
+ * Returns the offset to continue at if the step's byte limit is reached first.
+ * @throws DiskError, ColdRead
+ */
+function findBatch(
+  segment: Segment,
+  scanner: BatchScanner,
+  from: number,
+  timestampMs: number,
+): 'found' | 'end' | number {
+  let below = segment.timeIndex.lastBelow(timestampMs);
+  if (below >= 0 && !verifyTimeIndexEntry(segment, scanner, below)) below = -1;
+  const first = below < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(below) + 1;
+  if (!findOffset(segment, scanner, Math.max(first, from))) return 'end';
+  const endPosition = scanner.position + STEP_BYTES;
+  do {
+    if (scanner.maxTimestampHigh * 0x1_0000_0000 + scanner.maxTimestampLow >= timestampMs) return 'found';
+    if (scanner.endPosition >= endPosition) return scanner.lastOffset + 1;
+  } while (scanner.next());
+  return 'end';
+}
+
+/** @throws DiskError, ColdRead */
+function readMatchingBatch(scanner: BatchScanner, timestampMs: number): StepResult {
+  const loaded = scanner.readBatch();
+  if (loaded === null) return { kind: 'done', result: STORAGE_ERROR };
+  if (scanner.magic !== CURRENT_MAGIC) {
+    const found = { offset: scanner.baseOffset, timestampMs, leaderEpoch: -1 };
+    return { kind: 'done', result: { errorCode: ErrorCode.NONE, found } };
+  }
+  // Copy the batch, because the shared chunk may be overwritten during asynchronous decompression.
+  const batch = Buffer.from(loaded.buffer.subarray(loaded.start, loaded.start + scanner.sizeBytes));
+  return { kind: 'batch', batch };
+}
+
+/** Returns the uncompressed records of a batch, or null if it is corrupt. */
+function* decompress(batch: Buffer, compute: Compute): Steps<RecordBlock | null> {
+  let result: RecordBlock | null = null;
+  yield (resume) =>
+    openBlock(batch, 0, compute, (_error, block) => {
+      result = block;
+      resume();
+    });
+  return result;
+}
+
+function findRecord(
+  view: BatchView,
+  block: RecordBlock,
+  from: number,
+  timestampMs: number,
+): TimestampAndOffset | null {
+  const { baseOffset, baseTimestamp, maxTimestamp, isLogAppendTime, partitionLeaderEpoch } = view;
+  const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
+  while (cursor.next()) {
+    const timestamp = isLogAppendTime ? maxTimestamp : baseTimestamp + cursor.timestampDelta;
+    const offset = baseOffset + cursor.offsetDelta;
+    if (timestamp >= timestampMs && offset >= from) {
+      return { offset, timestampMs: timestamp, leaderEpoch: partitionLeaderEpoch };
+    }
+  }
+  return null;
+}

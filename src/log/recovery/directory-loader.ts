@@ -1,0 +1,195 @@
+import type { DirectoryEntry } from '../../io/disk.ts';
+import {
+  CheckpointFormatError,
+  type OffsetEntry,
+  parseOffsetCheckpoint,
+} from '../directory/checkpoint-file.ts';
+import { DirectoryListing } from '../directory/directory-listing.ts';
+import {
+  CLEANER_FILE,
+  HIGH_WATERMARK_FILE,
+  LOG_START_FILE,
+  METADATA_TOPIC,
+  parsePartitionDirectory,
+  partitionDirectoryName,
+  RECOVERY_POINT_FILE,
+} from '../directory/file-names.ts';
+import type { LogConfig } from '../log-config.ts';
+import type { LogDirectory } from '../directory/log-directory.ts';
+import type { LoadProgress } from './load-progress.ts';
+import { loadLog } from './log-loader.ts';
+import { type LogResources, newScanner } from '../log-resources.ts';
+import type { PartitionLog } from '../partition-log.ts';
+import type { LazyLog } from '../manager/lazy-logs.ts';
+import type { StepRunner } from '../../base/step-runner.ts';
+import type { Steps } from '../../base/steps.ts';
+import { bytesToRecover } from './unflushed-segments.ts';
+
+/** Maximum logs loaded concurrently per directory. Each needs a read buffer. */
+const MAX_CONCURRENCY = 64;
+
+export interface LoadedDirectory {
+  readonly logs: PartitionLog[];
+  /** Logs that will be loaded on first use. */
+  readonly lazyLogs: readonly LazyLog[];
+  /** Paths of deleted logs that have not been removed yet. */
+  readonly deleted: string[];
+  /** Partitions that appear in the checkpoints but have no log here. */
+  readonly orphans: Set<string>;
+  /** The logs in which recovery kept segments after an offset gap. */
+  readonly logsWithGaps: readonly PartitionLog[];
+}
+
+export interface DirectoryLoadOptions {
+  readonly configOf: (topic: string) => LogConfig;
+  /** Whether a topic uses tiered storage. Loading its logs would discard the epochs of remote segments. */
+  readonly isTiered: (topic: string) => boolean;
+  /** Whether to defer loading the logs after a clean shutdown. */
+  readonly loadLazily: boolean;
+  /**
+   * Logs loaded concurrently (`num.recovery.threads.per.data.dir`). One log can be read while another flushes
+   * its rebuilt files.
+   */
+  readonly concurrency: number;
+  readonly runner: StepRunner;
+  readonly progress: LoadProgress;
+}
+
+/**
+ * Loads the logs of a directory, except those that can be loaded lazily. After a crash, the logs with the
+ * most bytes to recover are loaded first.
+ * @throws DiskError after closing all logs that were opened
+ */
+export function* loadDirectory(
+  resources: LogResources,
+  directory: LogDirectory,
+  options: DirectoryLoadOptions,
+): Steps<LoadedDirectory> {
+  const { lazyLogs: discovered, ...found } = yield* findLogs(resources, directory, options.progress);
+  if (directory.hadCleanShutdown && options.loadLazily)
+    return { ...found, logs: [], lazyLogs: discovered, logsWithGaps: [] };
+  const logs: PartitionLog[] = [];
+  const logsWithGaps: PartitionLog[] = [];
+  const keepAfterGaps = directory.mayHaveLostWrites ? 'compacted' : 'all';
+  const tiered = discovered.flatMap((log): LazyLog[] =>
+    options.isTiered(log.topic) ? [{ ...log, keepAfterGaps }] : [],
+  );
+  const toLoad = discovered.filter(({ topic }) => !options.isTiered(topic));
+  let failure: unknown = null;
+  let next = 0;
+  const loadRemaining = function* (): Steps<void> {
+    const scanner = newScanner();
+    while (next < toLoad.length && failure === null) {
+      const request = toLoad[next++] as LazyLog;
+      let hasGap = false;
+      const onGap = (): void => void (hasGap = true);
+      const config = options.configOf(request.topic);
+      const log = yield* loadLog(resources, scanner, { ...request, config, keepAfterGaps, onGap });
+      logs.push(log);
+      if (hasGap) logsWithGaps.push(log);
+      options.progress.onLogLoaded();
+      yield;
+    }
+  };
+  yield (resume) => {
+    let runningLoaders = Math.max(1, Math.min(options.concurrency, MAX_CONCURRENCY, toLoad.length));
+    for (let i = runningLoaders; i > 0; i--) {
+      options.runner.run(loadRemaining(), (error) => {
+        failure ??= error;
+        if (--runningLoaders === 0) resume();
+      });
+    }
+  };
+  if (failure === null) return { ...found, logs, lazyLogs: tiered, logsWithGaps };
+  for (const log of logs) log.abandon(() => {});
+  throw failure;
+}
+
+/**
+ * Scans a directory and its checkpoints without modifying them. Logs are sorted by bytes to recover, largest
+ * first.
+ */
+function* findLogs(
+  resources: LogResources,
+  directory: LogDirectory,
+  progress: LoadProgress,
+): Steps<Omit<LoadedDirectory, 'logs' | 'logsWithGaps'>> {
+  const { disk, logger } = resources.environment;
+  const recoveryPoints = readCheckpoint(resources, directory, RECOVERY_POINT_FILE);
+  const logStarts = readCheckpoint(resources, directory, LOG_START_FILE);
+  const highWatermarks = readCheckpoint(resources, directory, HIGH_WATERMARK_FILE);
+  const cleaned = readCheckpoint(resources, directory, CLEANER_FILE);
+  const logs: { readonly log: LazyLog; readonly bytes: number }[] = [];
+  const deleted: string[] = [];
+  const checkpoints = [recoveryPoints, logStarts, highWatermarks, cleaned];
+  const orphans = new Set(checkpoints.flatMap((checkpoint) => [...checkpoint.keys()]));
+  const listing = directory.listing ?? new DirectoryListing(disk, directory.path);
+  directory.listing = null;
+  yield* listing.ready();
+  for (const entry of listing.entries()) {
+    const parsed = entry.kind === 'directory' ? parsePartitionDirectory(entry.name) : null;
+    if (parsed === null || parsed.topic === METADATA_TOPIC) continue;
+    const path = `${directory.path}/${entry.name}`;
+    if (parsed.state === 'delete') {
+      deleted.push(path);
+    } else if (parsed.state !== 'live') {
+      logger.warn('Ignoring the directory of a stray replica, or of a future replica without a current log', {
+        event: 'log_dir.stray_directory_ignored',
+        path,
+      });
+    } else {
+      const { topic, partition } = parsed;
+      const key = partitionDirectoryName(topic, partition);
+      orphans.delete(key);
+      const entries = (): DirectoryEntry[] => listing.entriesOf(entry.name);
+      const checkpointed = {
+        recoveryPoint: recoveryPoints.get(key) ?? 0,
+        logStartOffset: logStarts.get(key) ?? 0,
+        highWatermark: highWatermarks.get(key) ?? 0,
+        cleaned: cleaned.get(key) ?? 0,
+      };
+      const bytes = directory.hadCleanShutdown ? 0 : bytesToRecover(entries(), checkpointed.recoveryPoint);
+      progress.onLogFound(bytes);
+      const log = {
+        topic,
+        partition,
+        directory,
+        location: { path },
+        trusted: directory.hadCleanShutdown,
+        checkpointed,
+        entries,
+        onChecked: (checkedBytes: number) => progress.onBytesChecked(checkedBytes),
+      };
+      logs.push({ log, bytes });
+    }
+    yield;
+  }
+  logs.sort((a, b) => b.bytes - a.bytes);
+  return { lazyLogs: logs.map(({ log }) => log), deleted, orphans };
+}
+
+/**
+ * Returns the offsets by partition directory name, or none if the file is missing or malformed. @throws
+ * DiskError
+ */
+function readCheckpoint(resources: LogResources, directory: LogDirectory, file: string): Map<string, number> {
+  const { disk, logger } = resources.environment;
+  const path = `${directory.path}/${file}`;
+  let entries: OffsetEntry[] = [];
+  try {
+    if (disk.exists(path)) entries = parseOffsetCheckpoint(disk.readFile(path).toString());
+  } catch (error) {
+    if (!(error instanceof CheckpointFormatError)) throw error;
+    logger.warn('Failed to parse checkpoint file; treating it as empty', {
+      event: 'log_dir.checkpoint_corrupt',
+      path,
+      error,
+    });
+  }
+  return new Map(
+    entries.map(({ topic, partition, offset }) => [
+      partitionDirectoryName(topic, partition),
+      Math.max(offset, 0),
+    ]),
+  );
+}

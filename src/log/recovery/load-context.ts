@@ -1,0 +1,176 @@
+import type { Logger } from '../../base/logger.ts';
+import type { Uuid } from '../../base/uuid.ts';
+import type { DirectoryEntry } from '../../io/disk.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import {
+  LOG_SUFFIX,
+  METADATA_TOPIC,
+  OFFSET_INDEX_SUFFIX,
+  offsetFileName,
+  TIME_INDEX_SUFFIX,
+} from '../directory/file-names.ts';
+import type { Irregularities } from '../segment/irregularities.ts';
+import type { PendingAppend } from '../append/pending-append.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import type { LogConfig } from '../log-config.ts';
+import type { LogDirectory } from '../directory/log-directory.ts';
+import type { CheckpointedOffsets } from '../log-offsets.ts';
+import type { LogLocation } from '../directory/log-location.ts';
+import type { LogResources } from '../log-resources.ts';
+import { isCompacted } from '../segment/offset-gaps.ts';
+import { OffsetIndex } from '../index/offset-index.ts';
+import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { Segment } from '../segment/segment.ts';
+import type { SnapshotStore } from '../producer/snapshot-store.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { type Steps } from '../../base/steps.ts';
+import { TimeIndex } from '../index/time-index.ts';
+import type { TxnIndexChecksum, TransactionIndex } from '../index/transaction-index.ts';
+
+/** Identifies a log to load, and carries the state known before its files are read. */
+export interface LoadRequest {
+  readonly topic: string;
+  readonly partition: number;
+  readonly directory: LogDirectory;
+  /** The partition directory, which must exist. */
+  readonly location: LogLocation;
+  readonly config: LogConfig;
+  /** Whether the last shutdown was clean, so that the files need no recovery. */
+  readonly trusted: boolean;
+  /** The checkpointed offsets, each 0 if its checkpoint has no entry for the log. */
+  readonly checkpointed: CheckpointedOffsets;
+  /** Whether corruption fails the load and leaves the files unchanged, instead of truncating the log. */
+  readonly failOnCorruption?: boolean;
+  /**
+   * Which segments recovery keeps after an offset gap; none by default. Use `all` if no write can have been
+   * lost, so that any gap is due to compaction. Use `compacted` after a possible power loss, to keep them
+   * only if there is evidence of compaction.
+   */
+  readonly keepAfterGaps?: 'all' | 'compacted';
+  /** Called when segments after a gap are kept. */
+  readonly onGap?: () => void;
+  /** The topic ID to use if `partition.metadata` is missing. */
+  readonly defaultTopicId?: Uuid;
+  /** Returns a prefetched listing of the partition directory. @throws DiskError */
+  readonly entries?: () => readonly DirectoryEntry[];
+  /** Called with the size of each recovered segment. */
+  readonly onChecked?: (bytes: number) => void;
+}
+
+/** A file, index or segment. `close` is idempotent. */
+export interface Closable {
+  close(): void;
+}
+
+/** The state shared by the steps that load one log. */
+export interface LoadContext {
+  readonly resources: LogResources;
+  readonly request: LoadRequest;
+  readonly path: string;
+  readonly scanner: BatchScanner;
+  /** Everything opened so far, to be closed if the load fails. */
+  readonly opened: Closable[];
+  readonly logger: Logger;
+  readonly files: Map<string, DirectoryEntry>;
+  /** Base offsets of the segments, ascending. */
+  readonly baseOffsets: readonly number[];
+  /** The checkpointed log start offset, after validation against the leader epochs. */
+  readonly logStartOffset: number;
+  readonly epochs: LeaderEpochCache;
+  /** The epochs in the checkpoint. Empty if it is missing or malformed. */
+  readonly checkpointedEpochs: LeaderEpochCache;
+  readonly producers: ProducerStateManager<PendingAppend>;
+  readonly snapshots: SnapshotStore;
+  /** Base offsets of the trusted segments whose transaction index must be rebuilt. */
+  readonly corruptTxnIndexes: Set<number>;
+  /** The expected transaction index checksums by base offset, and the file contents they were parsed from. */
+  readonly txnChecksums: ReadonlyMap<number, TxnIndexChecksum>;
+  readonly txnChecksumText: string;
+  /** The contents of the leader epoch checkpoint, or an empty checkpoint if the file is missing. */
+  readonly epochText: string;
+  /** Whether the epochs must be rebuilt by scanning all batch headers. */
+  readonly needsEpochRebuild: boolean;
+  readonly irregularities: Irregularities;
+}
+
+/** The segments loaded so far. */
+export interface LoadedSegments {
+  /** Open segments, oldest first. */
+  readonly segments: Segment[];
+  readonly logEndOffset: number;
+}
+
+/** A last batch that follows a gap is trusted if it ends at or below this offset. */
+export function trustedEndOffset({ request, irregularities }: LoadContext): number {
+  const { config, checkpointed } = request;
+  if (isCompacted({ config, offsets: checkpointed }) || irregularities.has('offset-gap'))
+    return Number.POSITIVE_INFINITY;
+  return Math.max(checkpointed.recoveryPoint, checkpointed.highWatermark);
+}
+
+/** See `RecoveryOptions.staleFromOffset`. */
+function staleFromOffset({ request, irregularities }: LoadContext): number {
+  if (request.topic === METADATA_TOPIC) return 0;
+  const keepsAll = request.trusted || request.keepAfterGaps === 'all' || irregularities.has('epoch-decrease');
+  return keepsAll ? Number.POSITIVE_INFINITY : request.checkpointed.recoveryPoint;
+}
+
+/** Returns the recovery parameters for segment `i`. The preceding batch ends at `previousEndOffset`. */
+export function recoveryOptions(context: LoadContext, i: number, previousEndOffset: number) {
+  return {
+    previousEndOffset,
+    nextSegmentOffset: context.baseOffsets[i + 1] ?? -1,
+    trustedEndOffset: trustedEndOffset(context),
+    staleFromOffset: staleFromOffset(context),
+    hasOrderedEpochs: context.request.topic === METADATA_TOPIC,
+    compute: context.resources.environment.compute,
+    scanner: context.scanner,
+    indexIntervalBytes: context.request.config.indexIntervalBytes,
+    epochs: context.epochs,
+    checkpointedEpochs: context.checkpointedEpochs,
+  };
+}
+
+export function partitionFiles({ resources, path, files }: LoadContext) {
+  return { disk: resources.environment.disk, path, files };
+}
+
+/** Opens a segment with empty offset and time indexes, which recovery then fills. @throws DiskError */
+export function openUnindexed(context: LoadContext, baseOffset: number, txnIndex: TransactionIndex): Segment {
+  const { path, files, resources, opened } = context;
+  const { disk } = resources.environment;
+  const logName = offsetFileName(baseOffset, LOG_SUFFIX);
+  opened.push(txnIndex);
+  const segment = new Segment({
+    baseOffset,
+    file: disk.open(`${path}/${logName}`, 'read-write'),
+    // Do not truncate the index files yet: if the load is interrupted, the next one would trust an empty
+    // index.
+    offsetIndex: OffsetIndex.forRebuild(
+      disk,
+      `${path}/${offsetFileName(baseOffset, OFFSET_INDEX_SUFFIX)}`,
+      baseOffset,
+    ),
+    timeIndex: TimeIndex.forRebuild(
+      disk,
+      `${path}/${offsetFileName(baseOffset, TIME_INDEX_SUFFIX)}`,
+      baseOffset,
+    ),
+    txnIndex,
+    createdMs: files.get(logName)?.modifiedMs ?? 0,
+  });
+  opened.push(segment);
+  const timeIndexName = offsetFileName(baseOffset, TIME_INDEX_SUFFIX);
+  // After a crash, an empty file may be the result of a truncation that an earlier startup never flushed.
+  const isEmpty = segment.file.sizeBytes === 0 && files.get(timeIndexName)?.sizeBytes === 0;
+  if (isEmpty && context.request.trusted) segment.markFlushed();
+  return segment;
+}
+
+/** Seals a segment and writes its rebuilt indexes, so that they need not stay in memory. */
+export function* writeRebuiltIndexes(context: LoadContext, segment: Segment): Steps<void> {
+  segment.seal();
+  const error = yield* awaitDisk((done) => segment.replaceIndexes(done));
+  if (error !== null)
+    context.logger.warn('Failed to write rebuilt indexes', { event: 'index.rebuilt_write_failed', error });
+}

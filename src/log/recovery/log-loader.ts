@@ -1,0 +1,338 @@
+import type { Logger } from '../../base/logger.ts';
+import { ZERO_UUID, type Uuid } from '../../base/uuid.ts';
+import { TXN_CHECKSUM_FILE, formatTxnChecksums, parseTxnChecksums } from '../index/txn-checksums.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import {
+  CheckpointFormatError,
+  formatEpochCheckpoint,
+  parseEpochCheckpoint,
+} from '../directory/checkpoint-file.ts';
+import {
+  LEADER_EPOCH_FILE,
+  LOG_START_FILE,
+  LOG_SUFFIX,
+  offsetFileName,
+  offsetOfFileName,
+  PARTITION_METADATA_FILE,
+  SNAPSHOT_SUFFIX,
+} from '../directory/file-names.ts';
+import { IRREGULARITIES_FILE, Irregularities } from '../segment/irregularities.ts';
+import type { PendingAppend } from '../append/pending-append.ts';
+import { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import {
+  completeInterruptedOperations,
+  orphanedIndexOffsets,
+  removeSegmentFiles,
+} from './interrupted-operations.ts';
+import type { LoadedSegments, LoadContext, LoadRequest } from './load-context.ts';
+import { LogOffsets } from '../log-offsets.ts';
+import { recoverFrom } from './log-recovery.ts';
+import type { LogResources } from '../log-resources.ts';
+import { PartitionLog } from '../partition-log.ts';
+import { parsePartitionMetadata } from '../directory/partition-metadata.ts';
+import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { SegmentList } from '../segment/segment-list.ts';
+import { type Segment, createSegment } from '../segment/segment.ts';
+import { SnapshotStore } from '../producer/snapshot-store.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { type Steps } from '../../base/steps.ts';
+import { firstUnflushedSegment } from './unflushed-segments.ts';
+import {
+  checkSealedEnd,
+  openSegment,
+  scanSegment,
+  rebuildCorruptTransactionIndexes,
+  lastOffsetInIndexFiles,
+} from './trusted-segments.ts';
+
+/**
+ * Opens the log in a partition directory (docs/formats.md §14). After a clean shutdown, the indexes are
+ * trusted and little is read. Otherwise the log is validated from the recovery point on and truncated at the
+ * first invalid batch, and its derived state is rebuilt. Needs exclusive use of `scanner`.
+ * @throws DiskError after closing all files
+ */
+export function* loadLog(
+  resources: LogResources,
+  scanner: BatchScanner,
+  request: LoadRequest,
+): Steps<PartitionLog> {
+  const context = yield* createLoadContext(resources, scanner, request);
+  try {
+    return yield* load(context);
+  } catch (error) {
+    for (const resource of context.opened) resource.close();
+    throw error;
+  }
+}
+
+function* load(context: LoadContext): Steps<PartitionLog> {
+  const { resources, request, epochs, producers, snapshots, path } = context;
+  epochs.onDecrease = () => context.irregularities.add('epoch-decrease');
+  const loaded = yield* loadSegments(context);
+  const { disk, clock } = resources.environment;
+  let { segments, logEndOffset } = loaded;
+  const { checkpointed } = request;
+  const { topicId, isWritten } = readTopicId(context);
+  // If a log has no topic ID and ends below the checkpointed start offset, that offset belongs to a deleted
+  // log with the same name.
+  const isInherited = topicId === ZERO_UUID && context.logStartOffset > logEndOffset;
+  const logStartOffset = Math.max(isInherited ? 0 : context.logStartOffset, segments[0]?.baseOffset ?? 0);
+  const expectedEndOffset = Math.max(
+    checkpointed.recoveryPoint,
+    checkpointed.highWatermark,
+    context.logStartOffset,
+  );
+  const hasLostRecords = logEndOffset < expectedEndOffset;
+  if (hasLostRecords)
+    context.logger.error('Records are missing at the end of the log', {
+      event: 'log.records_missing_at_end',
+      path,
+      logEndOffset,
+      promised: expectedEndOffset,
+    });
+  if (segments.length === 0 || logEndOffset < logStartOffset) {
+    for (const segment of segments.toReversed()) segment.discard();
+    segments = [createSegment(disk, path, logStartOffset, clock.wallMs())];
+    context.opened.push(...segments);
+    logEndOffset = logStartOffset;
+    epochs.clear();
+    producers.clear();
+    if (logStartOffset > 0) yield* flushPartitionDirectory(context);
+  }
+  epochs.truncateFromEnd(logEndOffset);
+  epochs.truncateFromStart(logStartOffset);
+  snapshots.removeAbove(logEndOffset);
+  snapshots.removeStrays(new Set(segments.map((segment) => segment.baseOffset)));
+  (segments.at(-1) as Segment).indexes.loadLastEntries();
+  return new PartitionLog(resources, {
+    topic: request.topic,
+    partition: request.partition,
+    topicId,
+    directory: request.directory,
+    location: request.location,
+    config: request.config,
+    segments: new SegmentList(segments),
+    epochs,
+    irregularities: context.irregularities,
+    producers,
+    snapshots,
+    offsets: new LogOffsets(
+      {
+        start: logStartOffset,
+        end: logEndOffset,
+        // Offsets below the log start count as flushed, since the high watermark is never below it.
+        flushedEnd: request.trusted
+          ? logEndOffset
+          : Math.max(Math.min(checkpointed.recoveryPoint, logEndOffset), logStartOffset),
+        highWatermark: Math.max(Math.min(checkpointed.highWatermark, logEndOffset), logStartOffset),
+      },
+      { ...checkpointed },
+    ),
+    txnChecksumsDirty: formatTxnChecksums(segments) !== context.txnChecksumText,
+    epochsDirty: formatEpochCheckpoint(epochs.entries) !== context.epochText,
+    needsMetadataWrite: !isWritten && topicId !== ZERO_UUID,
+    directoryEntriesDirty: !request.trusted,
+    hasLostRecords: hasLostRecords && request.trusted,
+  });
+}
+
+/**
+ * The checkpoint omits a log start offset that equals the first segment's base offset, so the file name must
+ * be durable. @throws DiskError
+ */
+function* flushPartitionDirectory({ resources, path }: LoadContext): Steps<void> {
+  const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(path, done));
+  if (error !== null) throw error;
+}
+
+function* createLoadContext(
+  resources: LogResources,
+  scanner: BatchScanner,
+  request: LoadRequest,
+): Steps<LoadContext> {
+  const { disk, compute, logger } = resources.environment;
+  const { path } = request.location;
+  const entries = request.entries?.() ?? disk.list(path);
+  const files = yield* completeInterruptedOperations(resources.environment, path, scanner, entries);
+  const offsetsOf = (suffix: string): number[] =>
+    [...files.keys()]
+      .map((name) => offsetOfFileName(name, suffix))
+      .filter((offset) => offset !== null)
+      .sort((a, b) => a - b);
+  const baseOffsets = offsetsOf(LOG_SUFFIX);
+  const textOf = (name: string): string | null =>
+    files.has(name) ? disk.readFile(`${path}/${name}`).toString() : null;
+  const epochText = textOf(LEADER_EPOCH_FILE);
+  const txnChecksumText = textOf(TXN_CHECKSUM_FILE) ?? '';
+  const partitionLogger = logger.child({ topic: request.topic, partition: request.partition });
+  const checkpointedEpochs = readEpochs(epochText, partitionLogger);
+  const epochs = usableEpochs(checkpointedEpochs, { request, baseOffsets, files });
+  const logStartOffset = validatedLogStartOffset(request, epochs, partitionLogger);
+  // Finish deleting segments below the log start offset. Some may already be gone, so the rest need not be
+  // contiguous.
+  while (baseOffsets[1] !== undefined && baseOffsets[1] <= logStartOffset) {
+    partitionLogger.info('Deleting segment below the log start offset', {
+      event: 'log.segment_below_start_deleted',
+      baseOffset: baseOffsets[0],
+      logStartOffset,
+    });
+    removeSegmentFiles(disk, path, baseOffsets.shift() as number);
+  }
+  const irregularities = new Irregularities(textOf(IRREGULARITIES_FILE) ?? '');
+  // An orphaned index before the last segment indicates a lost segment. A crash during a roll or truncation
+  // leaves orphans only after the last segment.
+  for (const orphan of orphanedIndexOffsets(entries)) {
+    const next = baseOffsets.findIndex((base) => base > orphan);
+    if (next > 0) irregularities.add(`lost-after ${baseOffsets[next - 1] as number}`);
+  }
+  return {
+    resources,
+    request,
+    path,
+    scanner,
+    opened: [],
+    logger: partitionLogger,
+    files,
+    baseOffsets,
+    logStartOffset,
+    producers: new ProducerStateManager<PendingAppend>(resources.producerExpiration),
+    corruptTxnIndexes: new Set<number>(),
+    snapshots: new SnapshotStore(disk, compute, request.location, offsetsOf(SNAPSHOT_SUFFIX)),
+    txnChecksumText,
+    txnChecksums: parseTxnChecksums(txnChecksumText),
+    epochs: epochs ?? new LeaderEpochCache(),
+    checkpointedEpochs: checkpointedEpochs ?? new LeaderEpochCache(),
+    epochText: epochText ?? formatEpochCheckpoint([]),
+    needsEpochRebuild: epochs === null,
+    irregularities,
+  };
+}
+
+/**
+ * Returns the checkpointed log start offset. After a clean shutdown, the first leader epoch starts there too.
+ * A higher checkpoint is corrupt, and is ignored because it would delete valid records.
+ */
+function validatedLogStartOffset(
+  request: LoadRequest,
+  epochs: LeaderEpochCache | null,
+  logger: Logger,
+): number {
+  const { logStartOffset } = request.checkpointed;
+  const first = epochs?.entries[0]?.startOffset ?? logStartOffset;
+  if (!request.trusted || first >= logStartOffset) return logStartOffset;
+  logger.warn(
+    'Checkpointed log start offset is ahead of the leader epoch cache; using the start offset of the first epoch',
+    {
+      event: 'log.start_offset_checkpoint_ignored',
+      file: LOG_START_FILE,
+      logStartOffset,
+      firstOffset: first,
+    },
+  );
+  return first;
+}
+
+/** Returns the checkpointed epochs, or null if the file is missing or malformed. */
+function readEpochs(text: string | null, logger: Logger): LeaderEpochCache | null {
+  if (text === null) return null;
+  try {
+    return new LeaderEpochCache(parseEpochCheckpoint(text));
+  } catch (error) {
+    if (!(error instanceof CheckpointFormatError)) throw error;
+    logger.warn('Failed to parse the leader epoch checkpoint; rebuilding it', {
+      event: 'log.epoch_checkpoint_corrupt',
+      error,
+    });
+    return null;
+  }
+}
+
+/**
+ * Returns the initial epoch cache, or null if it must be rebuilt from the batches. That is the case if the
+ * checkpoint is missing, or starts later than the log because a crash undid a segment deletion.
+ */
+function usableEpochs(
+  checkpointed: LeaderEpochCache | null,
+  { request, baseOffsets, files }: Pick<LoadContext, 'request' | 'baseOffsets' | 'files'>,
+): LeaderEpochCache | null {
+  const isEmpty = baseOffsets.every((base) => files.get(offsetFileName(base, LOG_SUFFIX))?.sizeBytes === 0);
+  if (checkpointed === null) return isEmpty ? new LeaderEpochCache() : null;
+  const logStartOffset = Math.max(request.checkpointed.logStartOffset, baseOffsets[0] ?? 0);
+  const startsTooLate = !request.trusted && (checkpointed.entries[0]?.startOffset ?? 0) > logStartOffset;
+  return startsTooLate ? null : new LeaderEpochCache(checkpointed.entries);
+}
+
+/** Returns the topic ID in `partition.metadata`, or the default if the file is missing or corrupt. */
+function readTopicId(context: LoadContext): { readonly topicId: Uuid; readonly isWritten: boolean } {
+  const { files, path, logger, request, resources } = context;
+  const fallback = { topicId: request.defaultTopicId ?? ZERO_UUID, isWritten: false };
+  if (!files.has(PARTITION_METADATA_FILE)) return fallback;
+  try {
+    const text = resources.environment.disk.readFile(`${path}/${PARTITION_METADATA_FILE}`).toString();
+    return { topicId: parsePartitionMetadata(text), isWritten: true };
+  } catch (error) {
+    if (!(error instanceof CheckpointFormatError)) throw error;
+    logger.warn('Failed to parse partition.metadata', { event: 'log.partition_metadata_corrupt', error });
+    return fallback;
+  }
+}
+
+/**
+ * Opens the trusted segments, recovers the rest, and rebuilds the epochs and producer state up to the log
+ * end.
+ */
+function* loadSegments(context: LoadContext): Steps<LoadedSegments> {
+  const { request, needsEpochRebuild, baseOffsets } = context;
+  const segments: Segment[] = [];
+  const firstUnflushed = request.trusted
+    ? baseOffsets.length
+    : firstUnflushedSegment(baseOffsets, request.checkpointed.recoveryPoint);
+  let endOffset = baseOffsets[0] ?? 0;
+  for (let i = 0; i < firstUnflushed; i++) {
+    const segment = openSegment(context, baseOffsets[i] as number);
+    // Unless a segment is scanned, it is assumed to end at the next segment's base offset.
+    const isLast = i === baseOffsets.length - 1;
+    const needsScan = segment === null || segment.sizeBytes === 0 || needsEpochRebuild;
+    const indexedOffset =
+      needsScan && !isLast ? lastOffsetInIndexFiles(context, baseOffsets[i] as number) : -1;
+    const end = needsScan || isLast ? yield* scanSegment(context, i, segment, endOffset) : null;
+    if (end !== null && end.isTorn) {
+      // A clean shutdown never leaves a segment in this state.
+      context.logger.warn(
+        'Segment is inconsistent despite a clean shutdown; truncating at the first invalid batch, if any',
+        {
+          event: 'log.corrupt_after_clean_shutdown',
+          segment: end.segment.file.path,
+          logEndOffset: end.endOffset,
+        },
+      );
+      if (isLast) {
+        end.segment.close();
+        return yield* recoverLastSegment(context, baseOffsets, {
+          segments,
+          logEndOffset: baseOffsets[i] as number,
+        });
+      }
+      end.segment.file.truncate(end.segment.sizeBytes);
+      end.segment.markDirty();
+    }
+    segments.push(end?.segment ?? (segment as Segment));
+    if (!isLast && end !== null) checkSealedEnd(context, end, indexedOffset, baseOffsets[i + 1] as number);
+    endOffset = end?.endOffset ?? (baseOffsets[i + 1] as number);
+    yield;
+  }
+  yield* rebuildCorruptTransactionIndexes(context, segments);
+  return yield* recoverFrom(context, baseOffsets, firstUnflushed, { segments, logEndOffset: endOffset });
+}
+
+/** Recovers the last segment from its start, while still trusting the earlier segments. */
+function* recoverLastSegment(
+  context: LoadContext,
+  baseOffsets: readonly number[],
+  loaded: LoadedSegments,
+): Steps<LoadedSegments> {
+  const recoveryPoint = Math.min(context.request.checkpointed.recoveryPoint, loaded.logEndOffset);
+  const request = { ...context.request, checkpointed: { ...context.request.checkpointed, recoveryPoint } };
+  yield* rebuildCorruptTransactionIndexes(context, loaded.segments);
+  return yield* recoverFrom({ ...context, request }, baseOffsets, baseOffsets.length - 1, loaded);
+}

@@ -1,0 +1,221 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { CLEAN_SHUTDOWN_FILE, LOG_SUFFIX, offsetFileName } from '../directory/file-names.ts';
+import { removeSegmentFiles } from './interrupted-operations.ts';
+import {
+  recoveryOptions,
+  partitionFiles,
+  type LoadedSegments,
+  type LoadContext,
+  type LoadRequest,
+  openUnindexed,
+  writeRebuiltIndexes,
+} from './load-context.ts';
+import { replayProducers } from '../producer/producer-replay.ts';
+import { type RecoveredSegment, recoverSegment } from './segment-recovery.ts';
+import type { Segment } from '../segment/segment.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { type Steps } from '../../base/steps.ts';
+import { openTransactionIndexForRecovery } from './transaction-index-recovery.ts';
+import { checkSealedEnd, lastOffsetInIndexFiles } from './trusted-segments.ts';
+
+/** Recovers segment `i`, which follows `logEndOffset`, and applies its batches to the producer state. */
+function* recoverSegmentAt(
+  context: LoadContext,
+  i: number,
+  logEndOffset: number,
+): Steps<RecoveredSegment & { readonly segment: Segment }> {
+  const { request, producers, txnChecksums, logger, baseOffsets } = context;
+  const baseOffset = baseOffsets[i] as number;
+  const durableOffset = request.checkpointed.recoveryPoint;
+  const expected = txnChecksums.get(baseOffset);
+  // Unflushed writes survive a process crash, though not a system crash. A sealed index with a matching
+  // checksum is then kept, as it may list markers that the segment has lost.
+  const keepsIndex = request.keepAfterGaps === 'all' && i + 1 < baseOffsets.length;
+  const indexedOffset = keepsIndex ? (baseOffsets[i + 1] as number) : durableOffset;
+  const txnIndex = openTransactionIndexForRecovery(
+    partitionFiles(context),
+    baseOffset,
+    expected,
+    indexedOffset,
+  );
+  const segment = openUnindexed(context, baseOffset, txnIndex);
+  const options = { ...recoveryOptions(context, i, logEndOffset), producers, durableOffset };
+  const recovered = yield* recoverSegment(segment, options);
+  const { corruptOffset } = recovered;
+  if (corruptOffset >= 0)
+    logger.error('Found a corrupt transactional batch during log recovery', {
+      event: 'log.transactional_batch_corrupt',
+      segment: segment.file.path,
+      damagedOffset: corruptOffset,
+    });
+  return { segment, ...recovered };
+}
+
+/**
+ * Recovers the segments from index `first` on, which follow the trusted ones in `loaded`, and truncates the
+ * log at the first invalid batch. Brings the producer state and epochs up to the log end.
+ */
+export function* recoverFrom(
+  context: LoadContext,
+  baseOffsets: readonly number[],
+  first: number,
+  loaded: LoadedSegments,
+): Steps<LoadedSegments> {
+  const { request, producers, snapshots, scanner, resources, logger, path } = context;
+  const { clock } = resources.environment;
+  const { highWatermark } = request.checkpointed;
+  const source = { producers, snapshots, scanner, nowMs: clock.wallMs(), highWatermark };
+  const segments = [...loaded.segments];
+  let { logEndOffset } = loaded;
+  // A trusted segment is not scanned, so assume that it may have been compacted.
+  let previousMayBeCompacted = first > 0;
+  let indexedOffset = -1;
+  yield* replayProducers(source, segments, logEndOffset);
+  // The checkpoint may be newer or older than the log after a crash, so rebuild the epochs from the batches.
+  if (first < baseOffsets.length) context.epochs.truncateFromEnd(baseOffsets[first] as number);
+  for (let i = first; i < baseOffsets.length; i++) {
+    const baseOffset = baseOffsets[i] as number;
+    if (i > 0 && baseOffset < logEndOffset && isEmpty(context, baseOffset)) {
+      removeSegments(context, [baseOffset]);
+      continue;
+    }
+    if (i > 0 && !canFollow(baseOffset, logEndOffset, request, previousMayBeCompacted)) {
+      checkTruncationAllowed(
+        context,
+        baseOffset,
+        `it is not contiguous with the previous segment, which ends at offset ${logEndOffset}`,
+      );
+      logger.warn('Deleting segments that are not contiguous with the log end offset', {
+        event: 'log.noncontiguous_segments_deleted',
+        path,
+        baseOffset,
+        logEndOffset,
+      });
+      removeSegments(context, baseOffsets.slice(i));
+      break;
+    }
+    if (i > 0 && baseOffset > logEndOffset)
+      acceptGap(context, { segment: segments.at(-1) as Segment, endOffset: logEndOffset, indexedOffset }, i);
+    const { segment, endOffset, tornBytes, hasGaps } = yield* recoverSegmentAt(context, i, logEndOffset);
+    previousMayBeCompacted = hasGaps;
+    segments.push(segment);
+    logEndOffset = endOffset;
+    request.onChecked?.(segment.file.sizeBytes);
+    if (tornBytes > 0) {
+      truncateInvalidTail(context, segment, logEndOffset, tornBytes);
+      // Unused preallocated space leaves no offset gap, so the later segments are kept in that case.
+      if (baseOffsets[i + 1] !== logEndOffset) {
+        removeSegments(context, baseOffsets.slice(i + 1));
+        break;
+      }
+    }
+    const next = baseOffsets[i + 1];
+    if (next !== undefined && next > logEndOffset)
+      indexedOffset = lastOffsetInIndexFiles(context, baseOffset);
+    if (next !== undefined) yield* sealRecoveredSegment(context, segment, Math.max(next, logEndOffset));
+  }
+  if (first < baseOffsets.length)
+    logger.debug('Recovered log', {
+      event: 'log.recovered',
+      path,
+      logEndOffset,
+      segments: baseOffsets.length - first,
+    });
+  return { segments, logEndOffset };
+}
+
+function truncateInvalidTail(
+  context: LoadContext,
+  segment: Segment,
+  logEndOffset: number,
+  tornBytes: number,
+): void {
+  const { baseOffset } = segment;
+  checkTruncationAllowed(
+    context,
+    baseOffset,
+    `its last ${tornBytes} bytes, from offset ${logEndOffset} on, are not valid batches`,
+  );
+  context.logger.warn('Truncating log at the first invalid batch', {
+    event: 'log.truncated',
+    baseOffset,
+    logEndOffset,
+    tornBytes,
+  });
+  segment.file.truncate(segment.sizeBytes);
+  segment.markDirty();
+}
+
+/** Accepts the offset gap between `previous` and segment `i`. */
+function acceptGap(
+  context: LoadContext,
+  previous: { readonly segment: Segment; readonly endOffset: number; readonly indexedOffset: number },
+  i: number,
+): void {
+  const baseOffset = context.baseOffsets[i] as number;
+  context.logger.info('Found an offset gap between segments during log recovery; assuming compaction', {
+    event: 'log.recovery_offset_gap',
+    baseOffset,
+    logEndOffset: previous.endOffset,
+  });
+  context.request.onGap?.();
+  checkSealedEnd(context, { ...previous, isTorn: false }, previous.indexedOffset, baseOffset);
+}
+
+/** @throws BrokerError `METADATA_CORRUPT` if the request does not allow truncating the log */
+function checkTruncationAllowed({ request, path }: LoadContext, baseOffset: number, reason: string): void {
+  if (request.failOnCorruption !== true) return;
+  throw new BrokerError(
+    'METADATA_CORRUPT',
+    `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)} is corrupt despite a clean shutdown: ${reason}. ` +
+      'Restore the file. To truncate the log and accept the data loss, remove ' +
+      `${CLEAN_SHUTDOWN_FILE} from ${request.directory.path}`,
+  );
+}
+
+/**
+ * Whether a segment at `baseOffset` may follow `logEndOffset`. An overlapping segment is left over from a
+ * truncation that a crash undid.
+ *
+ * A gap is legal if Apache Kafka's cleaner created it; this broker's cleaner leaves none between segments.
+ * After a power loss, a gap may instead be the unflushed tail of the previous segment. It is then accepted
+ * only if the checkpoints reach past it, or if `previousMayBeCompacted` is set.
+ */
+function canFollow(
+  baseOffset: number,
+  logEndOffset: number,
+  { config, checkpointed, keepAfterGaps }: LoadRequest,
+  previousMayBeCompacted: boolean,
+): boolean {
+  if (baseOffset <= logEndOffset) return baseOffset === logEndOffset;
+  if (keepAfterGaps !== 'compacted') return keepAfterGaps === 'all';
+  const { recoveryPoint, cleaned, highWatermark } = checkpointed;
+  // The high watermark may exceed the flushed offset, so it counts as evidence only for a compacted topic.
+  const replicatedOffset = config.cleanupPolicy.includes('compact') ? highWatermark : 0;
+  return previousMayBeCompacted || baseOffset <= Math.max(recoveryPoint, cleaned, replicatedOffset);
+}
+
+function isEmpty(context: LoadContext, baseOffset: number): boolean {
+  return context.files.get(offsetFileName(baseOffset, LOG_SUFFIX))?.sizeBytes === 0;
+}
+
+function removeSegments(context: LoadContext, baseOffsets: readonly number[]): void {
+  for (const base of baseOffsets.toReversed())
+    removeSegmentFiles(context.resources.environment.disk, context.path, base);
+}
+
+/**
+ * Finishes a recovered segment as a roll would: writes its indexes and a producer snapshot at `nextOffset`.
+ */
+function* sealRecoveredSegment(context: LoadContext, segment: Segment, nextOffset: number): Steps<void> {
+  yield* writeRebuiltIndexes(context, segment);
+  const { producers, snapshots, logger } = context;
+  const { clock } = context.resources.environment;
+  if (producers.size === 0 || snapshots.offsets.includes(nextOffset)) return;
+  const error = yield* awaitDisk((done) => snapshots.write(nextOffset, producers, clock, done));
+  if (error !== null)
+    logger.warn('Failed to write producer state snapshot', {
+      event: 'log.producer_snapshot_write_failed',
+      error,
+    });
+}

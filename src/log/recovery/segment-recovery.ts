@@ -1,0 +1,131 @@
+import type { Compute } from '../../io/compute.ts';
+import { CURRENT_MAGIC } from '../../records/batch.ts';
+import type { BatchScanner } from '../segment/batch-scanner.ts';
+import type { LeaderEpochCache } from '../index/leader-epoch-cache.ts';
+import { applyCurrentBatch } from '../producer/producer-replay.ts';
+import type { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { MAX_RELATIVE } from '../segment/roll-policy.ts';
+import type { Segment } from '../segment/segment.ts';
+import type { Steps } from '../../base/steps.ts';
+
+/** The epoch of a batch that was never appended by a leader. */
+const NO_EPOCH = -1;
+
+export interface RecoveryOptions {
+  readonly compute: Compute;
+  readonly scanner: BatchScanner;
+  readonly indexIntervalBytes: number;
+  readonly epochs: LeaderEpochCache;
+  /** The epochs in the checkpoint, which may be older or newer than the log. */
+  readonly checkpointedEpochs: LeaderEpochCache;
+  /** End offset of the last batch before the segment. */
+  readonly previousEndOffset: number;
+  /** The producer state to apply the batches to, or null if it needs no update. */
+  readonly producers: ProducerStateManager<unknown> | null;
+  /** Batches that end at or below this offset were flushed, so only their headers are checked. */
+  readonly durableOffset: number;
+  /** Base offset of the next segment, or -1 if there is none. */
+  readonly nextSegmentOffset: number;
+  /** A last batch that follows a gap is trusted if it ends at or below this offset. */
+  readonly trustedEndOffset: number;
+  /**
+   * From this offset on, a power loss may have undone a truncation, so a lower leader epoch indicates a stale
+   * batch. Below it, a lower epoch is legal: the earlier batches were imported from another topic.
+   */
+  readonly staleFromOffset: number;
+  /** True for the metadata log, whose epochs never decrease. */
+  readonly hasOrderedEpochs: boolean;
+}
+
+export interface RecoveredSegment {
+  /** Offset after the last valid batch, or the base offset if there is none. */
+  readonly endOffset: number;
+  /** Number of invalid bytes after the last valid batch. */
+  readonly tornBytes: number;
+  /** Whether there are offset gaps before or between the batches, which indicates compaction. */
+  readonly hasGaps: boolean;
+  /**
+   * Offset of a flushed transactional batch that is corrupt and was not applied to the producer state, or -1.
+   */
+  readonly corruptOffset: number;
+}
+
+/**
+ * Scans a segment up to its first invalid batch, filling its empty indexes and updating the leader epochs. If
+ * `producers` is set, also updates the producer state and the transaction index. Does not modify the file.
+ * @throws DiskError
+ */
+export function* recoverSegment(segment: Segment, options: RecoveryOptions): Steps<RecoveredSegment> {
+  const { scanner, epochs, checkpointedEpochs, producers } = options;
+  const fileBytes = segment.file.sizeBytes;
+  let endOffset = segment.baseOffset;
+  let { previousEndOffset } = options;
+  let hasGaps = false;
+  let corruptOffset = -1;
+  let lastEpoch = epochs.epochOf(segment.baseOffset - 1);
+  scanner.over(segment.file, 0, fileBytes);
+  while (scanner.next() && isValidNextBatch(segment, options, { endOffset, lastEpoch, hasGaps })) {
+    segment.add(scanner, options.indexIntervalBytes);
+    epochs.recover(scanner.leaderEpoch, scanner.baseOffset, previousEndOffset, checkpointedEpochs);
+    if (producers !== null && !applyToProducerState(segment, producers, options))
+      corruptOffset = scanner.baseOffset;
+    if (scanner.baseOffset > endOffset) hasGaps = true;
+    if (scanner.leaderEpoch !== NO_EPOCH) lastEpoch = scanner.leaderEpoch;
+    endOffset = scanner.lastOffset + 1;
+    previousEndOffset = endOffset;
+    yield;
+  }
+  return { endOffset, tornBytes: fileBytes - segment.sizeBytes, hasGaps, corruptOffset };
+}
+
+/**
+ * Returns false for a corrupt transactional batch, which is skipped because it could leave a transaction open
+ * forever.
+ */
+function applyToProducerState(
+  segment: Segment,
+  producers: ProducerStateManager<unknown>,
+  { scanner, durableOffset, compute }: RecoveryOptions,
+): boolean {
+  const isUnchecked = scanner.lastOffset < durableOffset && scanner.magic === CURRENT_MAGIC;
+  if (isUnchecked && scanner.view.isTransactional && !scanner.isValid(compute)) return false;
+  const aborted = applyCurrentBatch(producers, scanner);
+  if (aborted !== null && aborted.lastOffset > segment.txnIndex.lastOffset) segment.addAborted(aborted);
+  return true;
+}
+
+/** Whether the scanner's current batch is valid and may follow the previous ones. */
+function isValidNextBatch(
+  segment: Segment,
+  options: RecoveryOptions,
+  { endOffset, lastEpoch, hasGaps }: { endOffset: number; lastEpoch: number; hasGaps: boolean },
+): boolean {
+  const { scanner } = options;
+  const { baseOffset, lastOffset, leaderEpoch } = scanner;
+  if (baseOffset < endOffset || lastOffset < baseOffset) return false;
+  if (lastOffset - segment.baseOffset > MAX_RELATIVE) return false;
+  if (baseOffset > endOffset && !isGapLegal(options, hasGaps)) return false;
+  const isEpochLower = leaderEpoch < lastEpoch && leaderEpoch !== NO_EPOCH;
+  if (isEpochLower && baseOffset >= options.staleFromOffset) return false;
+  // No CRC covers the epoch. A corrupt epoch that is too high is detected by comparing it with the next
+  // batch.
+  const shouldCheckEpoch = options.hasOrderedEpochs && leaderEpoch > lastEpoch;
+  const nextEpoch = shouldCheckEpoch ? (scanner.peekNext()?.leaderEpoch ?? NO_EPOCH) : NO_EPOCH;
+  if (nextEpoch !== NO_EPOCH && nextEpoch < leaderEpoch) return false;
+  return lastOffset < options.durableOffset || scanner.isValid(options.compute);
+}
+
+/**
+ * Whether the gap before the scanner's current batch is legal. No CRC covers the base offset, but a corrupt
+ * one that is too high makes the batch overlap the next. Legacy entries only record their last offset and
+ * always pass.
+ */
+function isGapLegal(
+  { scanner, nextSegmentOffset, trustedEndOffset }: RecoveryOptions,
+  hasGaps: boolean,
+): boolean {
+  if (scanner.magic !== CURRENT_MAGIC) return true;
+  const { lastOffset } = scanner;
+  const nextBaseOffset = scanner.peekNext()?.baseOffset ?? nextSegmentOffset;
+  return nextBaseOffset < 0 ? hasGaps || lastOffset < trustedEndOffset : lastOffset < nextBaseOffset;
+}

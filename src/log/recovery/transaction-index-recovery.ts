@@ -1,0 +1,97 @@
+import type { DirectoryEntry, Disk, DiskError } from '../../io/disk.ts';
+import { offsetFileName, TXN_INDEX_SUFFIX } from '../directory/file-names.ts';
+import { applyCurrentBatch, type ReplaySource, replayProducers } from '../producer/producer-replay.ts';
+import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import type { Segment } from '../segment/segment.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { type Steps } from '../../base/steps.ts';
+import { type TxnIndexChecksum, TransactionIndex } from '../index/transaction-index.ts';
+
+export interface PartitionFiles {
+  readonly disk: Disk;
+  /** The partition directory. */
+  readonly path: string;
+  readonly files: ReadonlyMap<string, DirectoryEntry>;
+}
+
+/**
+ * Opens the transaction index of a trusted segment. If it is corrupt or does not match `expected`, calls
+ * `onCorrupt` and returns an empty index to be rebuilt.
+ * @throws DiskError
+ */
+export function openTransactionIndex(
+  { disk, path, files }: PartitionFiles,
+  baseOffset: number,
+  expected: TxnIndexChecksum | undefined,
+  onCorrupt: () => void,
+): TransactionIndex {
+  const name = offsetFileName(baseOffset, TXN_INDEX_SUFFIX);
+  const file = `${path}/${name}`;
+  const entry = files.get(name);
+  if (entry === undefined && expected === undefined) return TransactionIndex.empty(disk, file);
+  const index = TransactionIndex.open(disk, file, baseOffset, entry?.sizeBytes ?? 0, expected);
+  if (index !== null) return index;
+  onCorrupt();
+  return TransactionIndex.forRebuild(disk, file);
+}
+
+/**
+ * Returns the initial transaction index for a segment that is being recovered. If the file matches
+ * `expected`, its entries below `durableOffset` are kept: recovery skips the CRCs there, and a corrupt marker
+ * would expose aborted records as committed. Otherwise the index is empty and the file is deleted. @throws
+ * DiskError
+ */
+export function openTransactionIndexForRecovery(
+  { disk, path, files }: PartitionFiles,
+  baseOffset: number,
+  expected: TxnIndexChecksum | undefined,
+  durableOffset: number,
+): TransactionIndex {
+  const name = offsetFileName(baseOffset, TXN_INDEX_SUFFIX);
+  const file = `${path}/${name}`;
+  if (expected !== undefined && baseOffset < durableOffset) {
+    const existing = TransactionIndex.open(disk, file, baseOffset, files.get(name)?.sizeBytes ?? 0, expected);
+    const index = TransactionIndex.forRebuild(disk, file);
+    if (existing !== null) copyBelow(existing, durableOffset, index);
+    if (index.count > 0) return index;
+  }
+  if (files.has(name) && disk.exists(file)) disk.remove(file);
+  return TransactionIndex.empty(disk, file);
+}
+
+/**
+ * Fills the empty transaction index of segment `i` from its batches, which must be valid. The earlier
+ * segments are replayed to find the transactions that are open at its start.
+ * @throws DiskError
+ */
+export function* rebuildTransactionIndex(
+  source: Omit<ReplaySource, 'producers' | 'highWatermark'>,
+  segments: readonly Segment[],
+  i: number,
+): Steps<DiskError | null> {
+  const { scanner } = source;
+  const segment = segments[i] as Segment;
+  const producers = new ProducerStateManager<never>({ afterMs: Number.POSITIVE_INFINITY });
+  yield* replayProducers(
+    { ...source, producers, highWatermark: Number.POSITIVE_INFINITY },
+    segments.slice(0, i),
+    segment.baseOffset,
+  );
+  scanner.over(segment.file, 0, segment.sizeBytes);
+  while (scanner.next()) {
+    const aborted = applyCurrentBatch(producers, scanner);
+    if (aborted !== null) segment.addAborted(aborted);
+    yield;
+  }
+  if (segment.txnIndex.count > 0) return yield* awaitDisk((done) => segment.txnIndex.replace(done));
+  segment.txnIndex.remove();
+  return null;
+}
+
+function copyBelow(from: TransactionIndex, endOffset: number, into: TransactionIndex): void {
+  for (let i = 0; i < from.count; i++) {
+    const aborted = from.at(i);
+    if (aborted.lastOffset < endOffset) into.append(aborted);
+  }
+  from.close();
+}

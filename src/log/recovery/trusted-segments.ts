@@ -1,0 +1,179 @@
+import type { DirectoryEntry, Disk } from '../../io/disk.ts';
+import {
+  LOG_SUFFIX,
+  OFFSET_INDEX_SUFFIX,
+  offsetFileName,
+  TIME_INDEX_SUFFIX,
+} from '../directory/file-names.ts';
+import {
+  recoveryOptions,
+  partitionFiles,
+  type LoadContext,
+  openUnindexed,
+  writeRebuiltIndexes,
+  trustedEndOffset,
+} from './load-context.ts';
+import { isCompacted, lastIndexedOffset } from '../segment/offset-gaps.ts';
+import { OffsetIndex } from '../index/offset-index.ts';
+import { findSegmentEnd, type SegmentEnd } from './segment-end.ts';
+import { recoverSegment } from './segment-recovery.ts';
+import { Segment } from '../segment/segment.ts';
+import type { Steps } from '../../base/steps.ts';
+import { TimeIndex } from '../index/time-index.ts';
+import { openTransactionIndex, rebuildTransactionIndex } from './transaction-index-recovery.ts';
+import type { TransactionIndex } from '../index/transaction-index.ts';
+
+/**
+ * Reports a sealed segment that has lost its tail. Its valid batches and the later segments are still served.
+ * @param indexedOffset the last offset in its index files before they were rebuilt
+ */
+export function checkSealedEnd(
+  context: LoadContext,
+  { segment, endOffset, isTorn }: ScannedSegment,
+  indexedOffset: number,
+  nextOffset: number,
+): void {
+  const { request, logger, irregularities } = context;
+  const { config, checkpointed } = request;
+  const { baseOffset, file } = segment;
+  if (endOffset >= nextOffset || isCompacted({ config, offsets: checkpointed })) return;
+  if (irregularities.has(`gap-after ${baseOffset}`)) return;
+  if (isTorn || indexedOffset >= endOffset) irregularities.add(`lost-after ${baseOffset}`);
+  if (irregularities.has(`lost-after ${baseOffset}`))
+    logger.error('Records are missing before the next segment', {
+      event: 'log.records_missing_between_segments',
+      segment: file.path,
+      offset: endOffset,
+    });
+}
+
+/** Returns the last offset in a segment's index files. Call before rebuilding them. @throws DiskError */
+export function lastOffsetInIndexFiles(context: LoadContext, baseOffset: number): number {
+  const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
+  const offset = lastIndexedOffset(offsetIndex, timeIndex);
+  offsetIndex?.table.close();
+  timeIndex?.table.close();
+  return offset;
+}
+
+/** Each index is null if its file is missing or invalid. @throws DiskError */
+function openIndexes(
+  { files, path, resources, opened }: LoadContext,
+  baseOffset: number,
+): { offsetIndex: OffsetIndex | null; timeIndex: TimeIndex | null } {
+  const { disk } = resources.environment;
+  const open = <Index extends OffsetIndex | TimeIndex>(
+    kind: { open(disk: Disk, path: string, baseOffset: number, sizeBytes: number): Index | null },
+    suffix: string,
+  ): Index | null => {
+    const entry = files.get(offsetFileName(baseOffset, suffix));
+    if (entry === undefined) return null;
+    const index = kind.open(disk, `${path}/${entry.name}`, baseOffset, entry.sizeBytes);
+    if (index !== null) opened.push(index.table);
+    return index;
+  };
+  return {
+    offsetIndex: open(OffsetIndex, OFFSET_INDEX_SUFFIX),
+    timeIndex: open(TimeIndex, TIME_INDEX_SUFFIX),
+  };
+}
+
+/** Whether the indexes are plausible for a segment of this size. */
+function areIndexesPlausible(offsetIndex: OffsetIndex, timeIndex: TimeIndex, logSizeBytes: number): boolean {
+  const last = offsetIndex.count - 1;
+  const position = last < 0 ? 0 : offsetIndex.positionAt(last);
+  if (position < 0 || (last >= 0 && position >= logSizeBytes)) return false;
+  // Sealing or closing a segment with timestamped records always adds a time index entry.
+  return timeIndex.count > 0 || logSizeBytes === 0;
+}
+
+/**
+ * Opens a segment with its existing indexes. Returns null if they are missing or implausible. @throws
+ * DiskError
+ */
+export function openSegment(context: LoadContext, baseOffset: number): Segment | null {
+  const { files, path, resources, opened } = context;
+  const { disk } = resources.environment;
+  const logName = offsetFileName(baseOffset, LOG_SUFFIX);
+  const logEntry = files.get(logName) as DirectoryEntry;
+  const { offsetIndex, timeIndex } = openIndexes(context, baseOffset);
+  if (
+    offsetIndex === null ||
+    timeIndex === null ||
+    !areIndexesPlausible(offsetIndex, timeIndex, logEntry.sizeBytes)
+  ) {
+    offsetIndex?.table.close();
+    timeIndex?.table.close();
+    return null;
+  }
+  // Passing the directory entry defers the open, since most segments on an idle broker are never read.
+  const file = disk.open(`${path}/${logName}`, 'read-write', logEntry.kind === 'file' ? logEntry : undefined);
+  opened.push(file);
+  const createdMs = logEntry.modifiedMs;
+  const txnIndex = openTrustedTransactionIndex(context, baseOffset);
+  const segment = new Segment({ baseOffset, file, offsetIndex, timeIndex, txnIndex, createdMs });
+  opened.push(segment);
+  segment.restore(file.sizeBytes);
+  segment.markFlushed();
+  offsetIndex.table.release();
+  timeIndex.table.release();
+  txnIndex.release();
+  return segment;
+}
+
+interface ScannedSegment extends SegmentEnd {
+  readonly segment: Segment;
+}
+
+/**
+ * Scans a trusted segment to find its end, or to rebuild missing indexes or leader epochs. The preceding
+ * batch ends at `previousEndOffset`.
+ */
+export function* scanSegment(
+  context: LoadContext,
+  i: number,
+  indexed: Segment | null,
+  previousEndOffset: number,
+): Steps<ScannedSegment> {
+  const baseOffset = context.baseOffsets[i] as number;
+  if (indexed !== null && !context.needsEpochRebuild)
+    return { segment: indexed, ...findSegmentEnd(indexed, context.scanner, trustedEndOffset(context)) };
+  indexed?.close();
+  const segment = openUnindexed(context, baseOffset, openTrustedTransactionIndex(context, baseOffset));
+  const { endOffset, tornBytes } = yield* recoverSegment(segment, {
+    ...recoveryOptions(context, i, previousEndOffset),
+    producers: null,
+    durableOffset: Number.POSITIVE_INFINITY,
+  });
+  if (i < context.baseOffsets.length - 1) yield* writeRebuiltIndexes(context, segment);
+  return { segment, endOffset, isTorn: tornBytes > 0 };
+}
+
+function openTrustedTransactionIndex(context: LoadContext, baseOffset: number): TransactionIndex {
+  const expected = context.txnChecksums.get(baseOffset);
+  const onCorrupt = (): unknown => context.corruptTxnIndexes.add(baseOffset);
+  return openTransactionIndex(partitionFiles(context), baseOffset, expected, onCorrupt);
+}
+
+/** Rebuilds the transaction indexes that were found to be corrupt. */
+export function* rebuildCorruptTransactionIndexes(
+  context: LoadContext,
+  segments: readonly Segment[],
+): Steps<void> {
+  const { corruptTxnIndexes, snapshots, scanner, logger, resources } = context;
+  for (const [i, { baseOffset, txnIndex }] of segments.entries()) {
+    if (!corruptTxnIndexes.has(baseOffset)) continue;
+    logger.warn('Rebuilding corrupt transaction index', {
+      event: 'index.transaction_index_corrupt',
+      path: txnIndex.path,
+    });
+    const source = { snapshots, scanner, nowMs: resources.environment.clock.wallMs() };
+    const error = yield* rebuildTransactionIndex(source, segments, i);
+    if (error !== null)
+      logger.warn('Failed to write rebuilt transaction index', {
+        event: 'index.transaction_index_write_failed',
+        path: txnIndex.path,
+        error,
+      });
+  }
+}

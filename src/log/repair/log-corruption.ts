@@ -1,0 +1,98 @@
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import type { LogCore } from '../log-core.ts';
+import { verifyBatches } from './fetch-verification.ts';
+import { type UnrecoverableRanges, LogRepair, type RepairContext } from './log-repair.ts';
+
+/** File in a partition directory that holds the offset from which the log may be corrupt. */
+const CORRUPTION_MARKER_FILE = 'damage-checkpoint';
+
+/** Reports, persists and repairs corruption in a log. */
+export class LogCorruption {
+  readonly #core: LogCore;
+  readonly #context: RepairContext;
+
+  constructor(core: LogCore, context: RepairContext) {
+    this.#core = core;
+    this.#context = context;
+  }
+
+  /**
+   * Whether records were missing from the end of the log despite a clean shutdown. The replica must then not
+   * lead others.
+   */
+  get hasLostRecords(): boolean {
+    return this.#core.hasLostRecords;
+  }
+
+  /** Clears `hasLostRecords`, once other replicas have taken over or if there are none. */
+  acceptLogEnd(): void {
+    this.#core.hasLostRecords = false;
+  }
+
+  /** Number of segments repaired since the log was loaded. */
+  get repairCount(): number {
+    return this.#core.repairCount;
+  }
+
+  /** The offset in the corruption marker, or null if there is no marker. An unreadable marker yields 0. */
+  get markedOffset(): number | null {
+    const { disk } = this.#core.resources.environment;
+    try {
+      if (!disk.exists(this.#path)) return null;
+      const offset = Number(disk.readFile(this.#path).toString());
+      return Number.isSafeInteger(offset) && offset >= 0 ? offset : 0;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      return 0;
+    }
+  }
+
+  /**
+   * Durably records that the log may be corrupt from `offset` on, so that the repair resumes after a restart.
+   */
+  writeMarker(offset: number, done: DiskCallback): void {
+    this.#core.resources.environment.disk.replaceFile(this.#path, Buffer.from(`${offset}\n`), done);
+  }
+
+  /** Removes the marker after a repair. */
+  removeMarker(): void {
+    const { disk } = this.#core.resources.environment;
+    try {
+      if (disk.exists(this.#path)) disk.remove(this.#path);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#core.logger.warn(
+        'Failed to delete the corruption marker of a repaired log; the next startup will check it again',
+        { event: 'replica.corruption_marker_delete_failed', error },
+      );
+    }
+  }
+
+  get #path(): string {
+    return `${this.#core.location.path}/${CORRUPTION_MARKER_FILE}`;
+  }
+
+  /** Reports a corrupt batch at or after `offset`, in the same segment. */
+  report(offset: number, reason: string): void {
+    this.#core.reportCorruption(offset, reason);
+  }
+
+  /** Reports a failed read of a leased range at `offset`. */
+  onReadFailed(offset: number, error: DiskError): void {
+    this.#core.onReadFailed(offset, error);
+  }
+
+  /**
+   * Verifies in the background the batches that a read of `maxBytes` at `offset` returns, and reports the
+   * first corrupt one. Used when a client keeps fetching the same records.
+   */
+  verifyInBackground(offset: number, maxBytes: number): void {
+    const core = this.#core;
+    core.resources.verifications.add(verifyBatches(core, offset, maxBytes));
+  }
+
+  /** Creates a repair for the corrupt batches from `offset` on. */
+  repairFrom(offset: number, unrecoverableRanges: UnrecoverableRanges): LogRepair {
+    return new LogRepair(this.#core, this.#context, offset, unrecoverableRanges);
+  }
+}

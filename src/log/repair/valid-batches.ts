@@ -1,0 +1,110 @@
+import { DiskError } from '../../io/disk.ts';
+import { BATCH_HEADER_BYTES, type BatchView, CURRENT_MAGIC, isCrcValid, NONE } from '../../records/batch.ts';
+import { isLegacyCrcValid } from '../../records/legacy.ts';
+import type { LogCore } from '../log-core.ts';
+import { CHUNK_BYTES, newScanner } from '../log-resources.ts';
+import { isCompacted } from '../segment/offset-gaps.ts';
+import { LOOKUP_READ_BYTES } from '../read/offset-lookup.ts';
+import type { Segment } from '../segment/segment.ts';
+import { isResourceExhausted } from '../disk-errors.ts';
+
+/** The range that a batch's offsets must fall within. */
+export interface OffsetBounds {
+  /** End offset of the previous batch. */
+  readonly nextOffset: number;
+  /** End offset of the segment. */
+  readonly endOffset: number;
+}
+
+/** The first valid batch after a corrupt range. */
+export interface ResumePoint {
+  /** Its file position, or the segment size if no valid batch follows. */
+  readonly position: number;
+  /** Its base offset. */
+  readonly offset: number;
+}
+
+/** Validates the batch's CRC, and also its offsets and leader epoch, which the CRC does not cover. */
+export function isValidBatch(
+  core: LogCore,
+  view: BatchView,
+  sizeBytes: number,
+  bounds: OffsetBounds,
+): boolean {
+  const { compute } = core.resources.environment;
+  const { buffer, start } = view;
+  if (view.magic !== CURRENT_MAGIC) return isLegacyCrcValid(buffer, start);
+  if (sizeBytes < BATCH_HEADER_BYTES || !isCrcValid(compute, buffer, start, sizeBytes)) return false;
+  const { baseOffset, endOffset, partitionLeaderEpoch } = view;
+  if (baseOffset < bounds.nextOffset || endOffset <= baseOffset || endOffset > bounds.endOffset) return false;
+  return isEpochValid(core, baseOffset, partitionLeaderEpoch);
+}
+
+/** Whether the batch's epoch is consistent with the leader epoch cache. */
+function isEpochValid({ epochs, irregularities }: LogCore, baseOffset: number, leaderEpoch: number): boolean {
+  const epoch = epochs.epochOf(baseOffset);
+  // The cache drops the epochs of imported batches when a lower one begins.
+  if (leaderEpoch > epoch && irregularities.has('epoch-decrease')) return true;
+  return epoch < 0 || leaderEpoch === NONE || epoch === leaderEpoch;
+}
+
+/**
+ * Whether a batch that follows a gap ends before the next batch. A corrupt base offset would make them
+ * overlap. @throws DiskError
+ */
+export function fitsAfterGap(
+  core: LogCore,
+  segment: Segment,
+  batch: { readonly endPosition: number; readonly endOffset: number },
+): boolean {
+  if (isCompacted(core) || batch.endPosition === segment.sizeBytes) return true;
+  const scanner = core.scanner.over(segment.file, batch.endPosition, segment.sizeBytes, LOOKUP_READ_BYTES);
+  if (!scanner.next() || scanner.baseOffset < batch.endOffset) return false;
+  return scanner.isValid(core.resources.environment.compute);
+}
+
+/**
+ * Finds the next valid batch after the corrupt one at `position`. Tries the corrupt batch's length field
+ * first, then the offset index entries. Unreadable bytes are skipped in growing strides, because each failed
+ * read may be slow. @throws DiskError
+ */
+export function findNextValidBatch(
+  core: LogCore,
+  segment: Segment,
+  position: number,
+  bounds: OffsetBounds,
+): ResumePoint {
+  const scanner = newScanner();
+  const validBatchAt = (candidate: number): ResumePoint | null => {
+    scanner.over(segment.file, candidate, segment.sizeBytes);
+    if (!scanner.next() || scanner.magic !== CURRENT_MAGIC) return null;
+    const { baseOffset, lastOffset, leaderEpoch } = scanner;
+    const isInBounds = baseOffset > bounds.nextOffset && lastOffset < bounds.endOffset;
+    if (!isInBounds || !isEpochValid(core, baseOffset, leaderEpoch)) return null;
+    return scanner.isValid(core.resources.environment.compute)
+      ? { position: candidate, offset: baseOffset }
+      : null;
+  };
+  let readErrors = 0;
+  let readableFrom = position + 1;
+  const attempt = (candidate: number, find: () => ResumePoint | null): ResumePoint | null => {
+    try {
+      return find();
+    } catch (error) {
+      if (!(error instanceof DiskError) || isResourceExhausted(error)) throw error;
+      readableFrom = candidate + CHUNK_BYTES * 2 ** readErrors++;
+      return null;
+    }
+  };
+  const next = attempt(position, () =>
+    scanner.over(segment.file, position, segment.sizeBytes).next() ? validBatchAt(scanner.endPosition) : null,
+  );
+  if (next !== null) return next;
+  const { offsetIndex } = segment;
+  for (let i = 0; i < offsetIndex.count; i++) {
+    const candidate = offsetIndex.positionAt(i);
+    const found = candidate >= readableFrom ? attempt(candidate, () => validBatchAt(candidate)) : null;
+    if (found !== null) return found;
+  }
+  return { position: segment.sizeBytes, offset: bounds.endOffset };
+}

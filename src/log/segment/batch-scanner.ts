@@ -1,0 +1,211 @@
+import type { Compute } from '../../io/compute.ts';
+import type { DiskFile } from '../../io/disk.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  BatchField,
+  BatchView,
+  CURRENT_MAGIC,
+  isCrcValid,
+  MIN_LEGACY_LENGTH,
+} from '../../records/batch.ts';
+import { highHalf, lowHalf, readInt64 } from '../../records/int64.ts';
+import { isLegacyCrcValid, readLegacyEntry } from '../../records/legacy.ts';
+
+/** The smallest possible log entry: a magic 0 message with no key or value. */
+const MIN_ENTRY_BYTES = MIN_LEGACY_LENGTH + BATCH_OVERHEAD_BYTES;
+
+/**
+ * Iterates over the batch headers of a segment file, reading it in chunks into a reused buffer. The fields
+ * describe the current batch until the scanner moves. Magic 0 and 1 entries are treated as batches with no
+ * producer or leader epoch.
+ */
+export class BatchScanner {
+  /** File position of the current batch. */
+  position = 0;
+  sizeBytes = 0;
+  magic = CURRENT_MAGIC;
+  /** The batch header. Valid only if `magic` is 2. */
+  readonly view = new BatchView();
+  /** Equal to `lastOffset` for magic 0 and 1. */
+  baseOffset = 0;
+  lastOffset = 0;
+  maxTimestampHigh = 0;
+  maxTimestampLow = 0;
+  /** -1 for magic 0 and 1. */
+  leaderEpoch = -1;
+  /** Why `next` returned false: it reached the end, or the next batch is incomplete or malformed. */
+  stopReason: 'end' | 'malformed' = 'end';
+
+  readonly #chunk: Buffer;
+  /** Buffer for `peekNext` when the next header is outside the chunk, which `view` is still using. */
+  readonly #peekBuffer = Buffer.alloc(MIN_ENTRY_BYTES);
+  #file: DiskFile | null = null;
+  #end = 0;
+  /** The chunk holds the file range `[chunkStart, chunkEnd)`. */
+  #chunkStart = 0;
+  #chunkEnd = 0;
+  #nextPosition = 0;
+  #readBytes = 0;
+
+  /**
+   * @param chunk read buffer of at least 64 bytes; may be shared by scanners that are not used concurrently
+   */
+  constructor(chunk: Buffer) {
+    this.#chunk = chunk;
+  }
+
+  /** Positions the scanner before the batch at `position`, to scan up to `end` in reads of `readBytes`. */
+  over(file: DiskFile, position: number, end: number, readBytes = this.#chunk.length): this {
+    this.#file = file;
+    this.#end = end;
+    this.#nextPosition = position;
+    this.#chunkStart = 0;
+    this.#chunkEnd = 0;
+    this.setReadSize(readBytes);
+    return this;
+  }
+
+  setReadSize(readBytes: number): void {
+    this.#readBytes = Math.min(Math.max(readBytes, BATCH_HEADER_BYTES), this.#chunk.length);
+  }
+
+  /** Position after the current batch. */
+  get endPosition(): number {
+    return this.position + this.sizeBytes;
+  }
+
+  /** Moves to the next batch. Returns false at the end or at an incomplete batch. @throws DiskError */
+  next(): boolean {
+    const position = this.#nextPosition;
+    const available = this.#end - position;
+    this.stopReason = available === 0 ? 'end' : 'malformed';
+    if (available < MIN_ENTRY_BYTES) return false;
+    const at = this.#ensureBuffered(position, Math.min(available, BATCH_HEADER_BYTES));
+    if (at < 0) return false;
+    const chunk = this.#chunk;
+    const length = chunk.readInt32BE(at + BatchField.batchLength);
+    const magic = chunk.readInt8(at + BatchField.magic);
+    const minSizeBytes = magic === CURRENT_MAGIC ? BATCH_HEADER_BYTES : MIN_ENTRY_BYTES;
+    if (magic < 0 || magic > CURRENT_MAGIC || length + BATCH_OVERHEAD_BYTES < minSizeBytes) return false;
+    if (length + BATCH_OVERHEAD_BYTES > available) return false;
+    this.position = position;
+    this.sizeBytes = length + BATCH_OVERHEAD_BYTES;
+    this.magic = magic;
+    this.#nextPosition = position + this.sizeBytes;
+    this.#parseHeader(at);
+    return true;
+  }
+
+  /**
+   * Returns the base offset and leader epoch of the next batch without moving, or null if no magic 2 batch
+   * follows. @throws DiskError
+   */
+  peekNext(): { readonly baseOffset: number; readonly leaderEpoch: number } | null {
+    const position = this.#nextPosition;
+    if (this.#end - position < MIN_ENTRY_BYTES) return null;
+    const isInChunk = position >= this.#chunkStart && position + MIN_ENTRY_BYTES <= this.#chunkEnd;
+    const buffer = isInChunk ? this.#chunk : this.#peekBuffer;
+    const at = isInChunk ? position - this.#chunkStart : 0;
+    if (!isInChunk) {
+      const read = (this.#file as DiskFile).read(position, buffer, 0, MIN_ENTRY_BYTES);
+      if (read < MIN_ENTRY_BYTES) return null;
+    }
+    if (buffer.readInt8(at + BatchField.magic) !== CURRENT_MAGIC) return null;
+    const leaderEpoch = buffer.readInt32BE(at + BatchField.partitionLeaderEpoch);
+    return { baseOffset: readInt64(buffer, at + BatchField.baseOffset), leaderEpoch };
+  }
+
+  /**
+   * Loads the entire current batch into the chunk and returns its position there, or -1 if it does not fit.
+   * @throws DiskError
+   */
+  loadBatch(): number {
+    if (this.sizeBytes > this.#chunk.length) return -1;
+    const at = this.#ensureBuffered(this.position, this.sizeBytes);
+    if (at >= 0 && this.magic === CURRENT_MAGIC) this.view.at(this.#chunk, at);
+    return at;
+  }
+
+  /** The buffer that the result of `loadBatch` points into. */
+  get chunk(): Buffer {
+    return this.#chunk;
+  }
+
+  /**
+   * Returns the entire current batch, in the chunk if it fits and otherwise in a new buffer. @throws
+   * DiskError
+   */
+  readBatch(): { readonly buffer: Buffer; readonly start: number } | null {
+    const start = this.loadBatch();
+    if (start >= 0) return { buffer: this.#chunk, start };
+    const buffer = Buffer.allocUnsafe(this.sizeBytes);
+    const read = (this.#file as DiskFile).read(this.position, buffer, 0, this.sizeBytes);
+    return read === this.sizeBytes ? { buffer, start: 0 } : null;
+  }
+
+  /**
+   * Whether the current batch has a valid CRC. A batch larger than the chunk is read incrementally, and its
+   * header is reloaded afterwards. @throws DiskError
+   */
+  isValid(compute: Compute): boolean {
+    const at = this.loadBatch();
+    if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(at);
+    if (at >= 0) return isCrcValid(compute, this.#chunk, at, this.sizeBytes);
+    const storedCrc = this.view.crc;
+    let crc = 0;
+    let position = this.position + BatchField.attributes;
+    const end = this.endPosition;
+    this.#chunkEnd = this.#chunkStart;
+    while (position < end) {
+      const bytesToRead = Math.min(this.#chunk.length, end - position);
+      const read = (this.#file as DiskFile).read(position, this.#chunk, 0, bytesToRead);
+      if (read !== bytesToRead) return false;
+      crc = compute.crc32c(this.#chunk, 0, bytesToRead, crc);
+      position += bytesToRead;
+    }
+    const header = this.#ensureBuffered(this.position, BATCH_HEADER_BYTES);
+    if (header >= 0) this.#parseHeader(header);
+    return header >= 0 && crc === storedCrc;
+  }
+
+  #isLegacyValid(at: number): boolean {
+    if (at >= 0) return isLegacyCrcValid(this.#chunk, at);
+    const batch = this.readBatch();
+    return batch !== null && isLegacyCrcValid(batch.buffer, batch.start);
+  }
+
+  #parseHeader(at: number): void {
+    const view = this.view.at(this.#chunk, at);
+    if (this.magic === CURRENT_MAGIC) {
+      this.baseOffset = view.baseOffset;
+      this.lastOffset = view.lastOffset;
+      this.maxTimestampHigh = view.maxTimestampHigh;
+      this.maxTimestampLow = view.maxTimestampLow;
+      this.leaderEpoch = view.partitionLeaderEpoch;
+      return;
+    }
+    const entry = readLegacyEntry(this.#chunk, at);
+    this.baseOffset = entry.lastOffset;
+    this.lastOffset = entry.lastOffset;
+    this.maxTimestampHigh = highHalf(entry.maxTimestampMs);
+    this.maxTimestampLow = lowHalf(entry.maxTimestampMs);
+    this.leaderEpoch = -1;
+  }
+
+  /**
+   * Ensures that `[position, position + lengthBytes)` is in the chunk. Returns its position in the chunk, or
+   * -1 if the file is too short.
+   */
+  #ensureBuffered(position: number, lengthBytes: number): number {
+    if (position < this.#chunkStart || position + lengthBytes > this.#chunkEnd) {
+      const bytesToRead = Math.min(Math.max(this.#readBytes, lengthBytes), this.#end - position);
+      this.#chunkStart = position;
+      // Mark the chunk as empty first, in case the read throws.
+      this.#chunkEnd = position;
+      this.#chunkEnd += (this.#file as DiskFile).read(position, this.#chunk, 0, bytesToRead);
+      if (this.#chunkEnd < position + lengthBytes) return -1;
+    }
+    return position - this.#chunkStart;
+  }
+}

@@ -1,0 +1,123 @@
+import { DiskError } from '../../io/disk.ts';
+import type { LogCore } from '../log-core.ts';
+import type { Segment } from './segment.ts';
+import type { SegmentDeleter } from './segment-deleter.ts';
+import { isResourceExhausted, isOutOfDescriptors } from '../disk-errors.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+
+/**
+ * Deletes the segments below the log start offset once that offset is checkpointed. Otherwise a crash could
+ * persist the deletions out of order, leaving what looks like a gap in the log.
+ */
+export class LogStartDeletion {
+  readonly #core: LogCore;
+  readonly #deleter: SegmentDeleter;
+  /** Writes the log start offset checkpoint. */
+  readonly #saveLogStart: (done: (error: DiskError | null) => void) => void;
+  /** Whether the last checkpoint write failed. */
+  #needsRetry = false;
+  #isFreeingSpace = false;
+  /** Number of deletions since the renames were last known to be durable. */
+  #unsyncedDeletions = 0;
+
+  constructor(
+    core: LogCore,
+    deleter: SegmentDeleter,
+    saveLogStart: (done: (error: DiskError | null) => void) => void,
+  ) {
+    this.#core = core;
+    this.#deleter = deleter;
+    this.#saveLogStart = saveLogStart;
+  }
+
+  /** Whether segments below the log start offset may still exist on disk under their original names. */
+  get isInProgress(): boolean {
+    return this.#unsyncedDeletions > 0;
+  }
+
+  /** Schedules the deletion of segments that have been removed from the log. */
+  add(segments: readonly Segment[]): void {
+    this.#deleter.enqueue(segments);
+    if (this.#deleter.isEmpty) return;
+    this.#unsyncedDeletions++;
+    this.#checkpointThenDelete();
+  }
+
+  /** Retries the deletion if the checkpoint could not be written. */
+  retry(): void {
+    if (!this.#needsRetry) return;
+    this.#needsRetry = false;
+    this.#checkpointThenDelete();
+  }
+
+  #checkpointThenDelete(): void {
+    this.#saveLogStart((error) => {
+      if (error === null) this.#core.background.whenIdle(() => this.#startDeletion());
+      else if (isResourceExhausted(error) && !isOutOfDescriptors(error)) this.#freeSpace();
+      else this.#needsRetry = true;
+    });
+  }
+
+  /**
+   * Deletes one segment without waiting for the checkpoint, because the disk is too full to write it, and
+   * then retries.
+   */
+  #freeSpace(): void {
+    const { background, resources } = this.#core;
+    this.#needsRetry = true;
+    if (this.#isFreeingSpace || this.#deleter.isEmpty) return;
+    this.#isFreeingSpace = true;
+    background.whenIdle(() => {
+      background.begin();
+      runSteps(resources.environment.clock, this.#unlinkOldest(), (error, isUnlinked) => {
+        if (error !== null) throw error;
+        this.#isFreeingSpace = false;
+        background.end();
+        if (isUnlinked === true) this.retry();
+      });
+    });
+  }
+
+  /** Earlier deletions are made durable first, so that a power loss cannot leave a gap between segments. */
+  *#unlinkOldest(): Steps<boolean> {
+    const { location, resources } = this.#core;
+    const error = yield* awaitDisk((done) => resources.environment.disk.flushDirectory(location.path, done));
+    if (error !== null || this.#core.offline) return false;
+    yield* this.#deleter.unlinkOldest();
+    return true;
+  }
+
+  /**
+   * Renames the segments to `.deleted`. The checkpoint must keep the log start offset until the renames are
+   * durable. Producer snapshots are deleted last, because a surviving segment needs the snapshot at its base
+   * offset.
+   */
+  #startDeletion(): void {
+    const { background, resources } = this.#core;
+    background.begin();
+    runSteps(resources.environment.clock, this.#deleteSegments(), (error) => {
+      if (error !== null) throw error;
+      background.end();
+    });
+  }
+
+  *#deleteSegments(): Steps<void> {
+    const { location, resources, segments, snapshots, logger } = this.#core;
+    const deletionCount = this.#unsyncedDeletions;
+    yield* this.#deleter.renameQueued();
+    if (this.#core.offline) return;
+    try {
+      yield* snapshots.removeBelow(segments.first.baseOffset);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      logger.warn('Failed to delete old producer state snapshot', {
+        event: 'log.producer_snapshot_delete_failed',
+        error,
+      });
+    }
+    const { disk } = resources.environment;
+    const error = yield* awaitDisk((done) => disk.flushDirectory(location.path, done));
+    if (error === null && this.#unsyncedDeletions === deletionCount) this.#unsyncedDeletions = 0;
+  }
+}

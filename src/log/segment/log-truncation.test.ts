@@ -1,0 +1,217 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SSD_LATENCY } from '../../../sim/virtual/disk.ts';
+import { expectErrors } from '../../../test/harness/error-guard.ts';
+import { errorName } from '../../base/errors.ts';
+import type { DiskError } from '../../io/disk.ts';
+import { LogHarness, readAll } from '../testing/log-harness.ts';
+import type { PartitionLog } from '../partition-log.ts';
+
+const CONFIG = { segmentBytes: 900, indexIntervalBytes: 200 };
+
+function truncateLog(
+  harness: LogHarness,
+  log: PartitionLog,
+  offset: number,
+  fully = false,
+): DiskError | null {
+  let result: DiskError | null | undefined;
+  const done = (error: DiskError | null): void => {
+    result = error;
+  };
+  if (fully) log.truncateFullyAndStartAt(offset, done);
+  else log.truncateTo(offset, done);
+  assert.ok(harness.clock.runUntilTrue(() => result !== undefined));
+  log.checkInvariants();
+  return result ?? null;
+}
+
+function snapshots(harness: LogHarness): number[] {
+  return harness.disk
+    .list('/data/t-0')
+    .filter((entry) => entry.name.endsWith('.snapshot'))
+    .map((entry) => Number(entry.name.slice(0, 20)));
+}
+
+test('truncation removes the segments, snapshots and leader epochs above the offset', () => {
+  const harness = new LogHarness({ config: CONFIG }).open();
+  const log = harness.log();
+  for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2), { leaderEpoch: Math.floor(i / 8) });
+  const before = readAll(log);
+  assert.ok(snapshots(harness).some((offset) => offset > 20));
+  assert.equal(truncateLog(harness, log, 20), null);
+  assert.deepEqual(readAll(log), before.slice(0, 20));
+  assert.ok(snapshots(harness).every((offset) => offset <= 20));
+  assert.deepEqual([log.logEndOffset, log.latestEpoch], [20, 1]);
+  assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
+  assert.equal(log.endOffsetForEpoch(2), null);
+  harness.produce(log, harness.batch(3), { leaderEpoch: 9 });
+  assert.deepEqual(log.endOffsetForEpoch(1), { epoch: 1, endOffset: 20 });
+  harness.close();
+  harness.open();
+  assert.equal(harness.log().logEndOffset, 23);
+  assert.deepEqual(readAll(harness.log()).slice(0, 20), before.slice(0, 20));
+});
+
+test('truncating at or above the log end does nothing, and truncating inside a batch removes the whole batch', () => {
+  const harness = new LogHarness({ config: CONFIG }).open();
+  const log = harness.log();
+  for (let i = 0; i < 4; i++) harness.produce(log, harness.batch(3));
+  assert.equal(truncateLog(harness, log, 12), null);
+  assert.equal(truncateLog(harness, log, 99), null);
+  assert.equal(log.logEndOffset, 12);
+  assert.equal(truncateLog(harness, log, 10), null);
+  assert.equal(log.logEndOffset, 10);
+  assert.equal(readAll(log).length, 9);
+  assert.equal(harness.produce(log, harness.batch(1)).baseOffset, 10);
+  assert.equal(readAll(log).length, 10);
+});
+
+test('reads after a truncation do not use stale cached batch positions', () => {
+  const harness = new LogHarness({ config: { ...CONFIG, segmentBytes: 1 << 20 } }).open();
+  const log = harness.log();
+  const produce = (records: number, valueBytes: number) =>
+    harness.produce(log, harness.batch(harness.records(records, valueBytes)));
+  // The batches are large enough for their positions to be cached.
+  for (let i = 0; i < 40; i++) produce(10, 600);
+  const before = readAll(log, 0, 400, 15_000);
+  assert.equal(truncateLog(harness, log, 100), null);
+  for (let i = 0; i < 43; i++) produce(7, 900);
+  const after = readAll(log, 0, 401, 15_000);
+  assert.deepEqual(after.slice(0, 100), before.slice(0, 100));
+  for (let from = 100; from < 400; from += 10)
+    assert.deepEqual(readAll(log, from, 401, 15_000), after.slice(from), `from offset ${from}`);
+});
+
+test('truncation discards producer state above the offset and keeps the state below it', () => {
+  for (const restart of [false, true]) {
+    const harness = new LogHarness({ config: CONFIG }).open();
+    const log = harness.log();
+    const batches = Array.from({ length: 12 }, (_, i) =>
+      harness.batch(2, { producerId: 5, producerEpoch: 0, baseSequence: 2 * i }),
+    );
+    for (const batch of batches) harness.produce(log, batch);
+    assert.equal(truncateLog(harness, log, 18), null);
+    if (restart) {
+      harness.crash('process');
+      harness.open();
+    }
+    const currentLog = harness.log();
+    const retry = harness.produce(currentLog, batches[8] as Buffer);
+    assert.deepEqual([retry.duplicate, retry.baseOffset], [true, 16]);
+    assert.equal(
+      errorName(harness.append(currentLog, batches[10] as Buffer).errorCode),
+      'OUT_OF_ORDER_SEQUENCE_NUMBER',
+    );
+    const next = harness.produce(currentLog, batches[9] as Buffer);
+    assert.deepEqual([next.duplicate, next.baseOffset], [false, 18]);
+  }
+});
+
+test('a fully truncated log starts at the given offset, whether lower or higher', () => {
+  for (const start of [4, 500]) {
+    const harness = new LogHarness({ config: CONFIG }).open();
+    const log = harness.log();
+    for (let i = 0; i < 20; i++) harness.produce(log, harness.batch(2), { leaderEpoch: 2 });
+    harness.flush(log);
+    assert.equal(truncateLog(harness, log, start, true), null);
+    assert.deepEqual([log.logStartOffset, log.logEndOffset, log.flushedEndOffset], [start, start, start]);
+    assert.equal(log.latestEpoch, -1);
+    assert.equal(harness.produce(log, harness.batch(2), { leaderEpoch: 3 }).baseOffset, start);
+    harness.close();
+    harness.open();
+    assert.deepEqual([harness.log().logStartOffset, harness.log().logEndOffset], [start, start + 2]);
+  }
+});
+
+test('truncation waits for in-flight appends, and later appends follow it', () => {
+  const harness = new LogHarness({ disk: { latency: { ...SSD_LATENCY, inlineAppends: 0 } } }).open();
+  const log = harness.log();
+  const events: string[] = [];
+  log.append(harness.request(harness.batch(4)), (outcome) => events.push(`first at ${outcome.baseOffset}`));
+  log.truncateTo(2, () => events.push(`truncated to ${log.logEndOffset}`));
+  harness.clock.runFor(100);
+  log.append(harness.request(harness.batch(1)), (outcome) => events.push(`second at ${outcome.baseOffset}`));
+  harness.clock.runFor(100);
+  assert.deepEqual(events, ['first at 0', 'truncated to 2', 'second at 2']);
+});
+
+test('checkpoints are lowered before the log is truncated', () => {
+  const harness = new LogHarness({ config: CONFIG }).open();
+  for (let i = 0; i < 20; i++) harness.produce(harness.log(), harness.batch(2));
+  harness.log().highWatermark = 40;
+  harness.close();
+  harness.open();
+  const log = harness.log();
+  const recoveryPoint = (): string =>
+    harness.disk.readFile('/data/recovery-point-offset-checkpoint').toString();
+  assert.equal(recoveryPoint(), '0\n1\nt 0 40\n');
+  const file = log.segments[0]?.file ?? assert.fail();
+  const truncate = file.truncate.bind(file);
+  file.truncate = (sizeBytes) => {
+    assert.equal(recoveryPoint(), '0\n1\nt 0 6\n');
+    assert.equal(harness.disk.readFile('/data/replication-offset-checkpoint').toString(), '0\n1\nt 0 6\n');
+    truncate(sizeBytes);
+  };
+  assert.equal(truncateLog(harness, log, 6), null);
+  assert.equal(log.logEndOffset, 6);
+});
+
+test('truncation fails without effect if the checkpoints cannot be lowered', () => {
+  const harness = new LogHarness({ config: CONFIG }).open();
+  for (let i = 0; i < 5; i++) harness.produce(harness.log(), harness.batch(2));
+  harness.close();
+  harness.open();
+  const log = harness.log();
+  const clearFault = harness.disk.faults.add({
+    operation: 'append',
+    pathPrefix: '/data/recovery',
+    code: 'ENOSPC',
+  });
+  assert.equal(truncateLog(harness, log, 4)?.code, 'ENOSPC');
+  assert.equal(log.logEndOffset, 10);
+  harness.produce(log, harness.batch(1));
+  clearFault();
+  assert.equal(truncateLog(harness, log, 4), null);
+  assert.equal(log.logEndOffset, 4);
+});
+
+test('a truncation that fails halfway takes the log offline, and a restart recovers a valid log', () => {
+  expectErrors('log.offline');
+  const harness = new LogHarness({ config: CONFIG }).open();
+  const log = harness.log();
+  for (let i = 0; i < 32; i++) harness.produce(log, harness.batch(2));
+  const before = readAll(log);
+  harness.disk.faults.add({ operation: 'truncate', pathPrefix: log.segments[1]?.file.path ?? '', times: 1 });
+  assert.equal(truncateLog(harness, log, 4)?.code, 'EIO');
+  assert.equal(log.offline, true);
+  harness.crash('process');
+  harness.open();
+  const reopened = harness.log();
+  assert.deepEqual(readAll(reopened), before.slice(0, reopened.logEndOffset));
+  reopened.checkInvariants();
+});
+
+test('truncation rebuilds the state of many producers incrementally, and concurrent appends wait for it', () => {
+  const harness = new LogHarness().open();
+  const log = harness.log();
+  const batches = Array.from({ length: 6_000 }, (_, producerId) =>
+    harness.batch(1, { producerId, producerEpoch: 0, baseSequence: 0 }),
+  );
+  for (const batch of batches) harness.produce(log, batch);
+  const events: string[] = [];
+  const before = harness.clock.eventsRun;
+  log.truncateTo(5_000, (error) => events.push(`truncated: ${error}, ${log.producerCount} producers`));
+  log.append(harness.request(Buffer.from(batches[5_500] as Buffer)), ({ errorCode, baseOffset }) =>
+    events.push(`appended: ${errorCode} at ${baseOffset}`),
+  );
+  log.applyRetention(harness.clock.wallMs());
+  log.checkInvariants();
+  assert.ok(harness.clock.runUntilTrue(() => events.length === 2));
+  assert.ok(
+    harness.clock.eventsRun - before >= 10,
+    `${harness.clock.eventsRun - before} event loop iterations`,
+  );
+  assert.deepEqual(events, ['appended: 0 at 5000', 'truncated: null, 5001 producers']);
+  log.checkInvariants();
+});

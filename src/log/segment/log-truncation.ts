@@ -1,0 +1,196 @@
+import { type DiskCallback, DiskError } from '../../io/disk.ts';
+import type { AppendPipeline } from '../append/append-pipeline.ts';
+import type { LogCore } from '../log-core.ts';
+import { newScanner } from '../log-resources.ts';
+import { findOffset } from '../read/offset-lookup.ts';
+import { replayProducers } from '../producer/producer-replay.ts';
+import { ProducerStateManager } from '../producer/producer-state-manager.ts';
+import { createSegment } from './segment.ts';
+import type { SegmentDeleter } from './segment-deleter.ts';
+import { finishSteps, runSteps, type Steps } from '../../base/steps.ts';
+
+/** The components of the log that a truncation needs. */
+export interface TruncationHost {
+  /** Paused during a truncation, so that concurrent appends are applied after it. */
+  readonly pipeline: AppendPipeline;
+  readonly deleter: SegmentDeleter;
+  /** See `PartitionLog.whenIdle`. */
+  readonly whenIdle: (done: () => void) => void;
+  /** Lowers any checkpointed offsets that are ahead of the log. */
+  readonly resetCheckpoints: (done: DiskCallback) => void;
+  readonly takeOffline: (cause: Error) => void;
+}
+
+/**
+ * Truncates a log, partially or fully. It waits until the log is idle, lowers the checkpoints to the new end
+ * offset, and then truncates the files. If the producer state depended on the removed batches, it is rebuilt
+ * from the snapshots and the remaining batches.
+ */
+export class LogTruncation {
+  readonly #core: LogCore;
+  readonly #host: TruncationHost;
+  #isRebuilding = false;
+
+  constructor(core: LogCore, host: TruncationHost) {
+    this.#core = core;
+    this.#host = host;
+  }
+
+  /** Whether the producer state is being rebuilt, and may still reflect truncated batches. */
+  get isRebuilding(): boolean {
+    return this.#isRebuilding;
+  }
+
+  /** See `PartitionLog.truncateTo`. */
+  truncateTo(offset: number, done: DiskCallback): void {
+    const { offsets, segments, producers, epochs } = this.#core;
+    this.#host.whenIdle(() => {
+      if (offset >= offsets.end) {
+        // The leader may not know an epoch that has no records yet.
+        epochs.truncateFromEnd(offset);
+        return done(null);
+      }
+      if (offset < segments.first.baseOffset) return this.truncateFullyAndStartAt(offset, done);
+      return this.#truncate(offset, done, () => {
+        this.#core.minTruncationOffset = Math.min(this.#core.minTruncationOffset, offset);
+        this.#isRebuilding = this.#truncateFiles(offset);
+        offsets.truncateTo(offset);
+        producers.transactions.setHighWatermark(offsets.highWatermark);
+        epochs.truncateFromEnd(offset);
+      });
+    });
+  }
+
+  /** See `PartitionLog.truncateFullyAndStartAt`. */
+  truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
+    const { offsets, segments, producers, epochs } = this.#core;
+    this.#host.whenIdle(() => {
+      this.#truncate(Math.min(offset, offsets.start), done, () => {
+        this.#core.minTruncationOffset = 0;
+        this.#deleteAllSegments(offset);
+        this.#core.attachSegment(segments.active);
+        offsets.restartAt(offset);
+        producers.transactions.setHighWatermark(offset);
+        epochs.clear();
+      });
+    });
+  }
+
+  /** @param maxCheckpointOffset the highest offset that the checkpoints may hold from now on */
+  #truncate(maxCheckpointOffset: number, done: DiskCallback, action: () => void): void {
+    const core = this.#core;
+    const host = this.#host;
+    core.offsets.pendingTruncationOffset = maxCheckpointOffset;
+    host.pipeline.pause();
+    const finish = (failure: DiskError | null): void => {
+      core.offsets.pendingTruncationOffset = Number.POSITIVE_INFINITY;
+      if (failure !== null && !core.offline) core.reportFailure(failure);
+      host.pipeline.resume();
+      done(failure);
+    };
+    host.resetCheckpoints((error) => {
+      if (error !== null) return finish(error);
+      return core.background.whenIdle(() => {
+        if (core.offline) return finish(new DiskError('EIO', core.location.path, 'truncate'));
+        const failure = this.#applyToFiles(action);
+        return this.#isRebuilding ? this.#rebuildProducers(finish) : finish(failure);
+      });
+    });
+  }
+
+  #applyToFiles(action: () => void): DiskError | null {
+    const core = this.#core;
+    const { pipeline, deleter, takeOffline } = this.#host;
+    core.tail.clear();
+    core.truncationCount++;
+    core.directoryDirty = true;
+    // Rename deleted segments first, so that their file names cannot collide with a new segment's.
+    if (!deleter.isEmpty) finishSteps(deleter.renameQueued());
+    try {
+      action();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // After a partial truncation, the files and the in-memory state may differ.
+      takeOffline(error);
+      return error;
+    }
+    pipeline.reset();
+    return null;
+  }
+
+  /**
+   * Removes every batch that ends above `offset`, which must be within the log. Segments are deleted newest
+   * first, so that a crash cannot leave a gap.
+   * @returns whether the producer state must be rebuilt
+   * @throws DiskError, leaving the log partially truncated
+   */
+  #truncateFiles(offset: number): boolean {
+    const { segments, producers, snapshots, scanner } = this.#core;
+    const index = segments.floor(offset);
+    if (index + 1 < segments.count) for (const segment of segments.removeFrom(index + 1)) segment.discard();
+    const { active } = segments;
+    active.indexes.loadLastEntries();
+    const position = findOffset(active, scanner, offset) ? scanner.position : active.sizeBytes;
+    active.truncate(position, offset, scanner);
+    this.#recordGapBelow(offset);
+    snapshots.removeAbove(offset);
+    return producers.dependsOn(offset);
+  }
+
+  /** Truncating into a gap or a batch leaves the log end offset beyond the last batch. @throws DiskError */
+  #recordGapBelow(endOffset: number): void {
+    const { config, irregularities, scanner } = this.#core;
+    const { active } = this.#core.segments;
+    if (config.cleanupPolicy.includes('compact') || endOffset === active.baseOffset) return;
+    if (findOffset(active, scanner, endOffset - 1)) return;
+    active.hasLegalTailGap = true;
+    irregularities.add('offset-gap');
+    irregularities.add(`gap-after ${active.baseOffset}`);
+  }
+
+  /**
+   * Deletes all segments and creates an empty one at `offset`. @throws DiskError, leaving the log partially
+   * truncated
+   */
+  #deleteAllSegments(offset: number): void {
+    const { resources, location, segments, producers, snapshots } = this.#core;
+    const { disk, clock } = resources.environment;
+    for (const segment of segments.all().toReversed()) segment.discard();
+    segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
+    snapshots.removeAbove(-1);
+    producers.clear();
+  }
+
+  /** Appends, rolls and other users of the producer state wait until the rebuild completes. */
+  #rebuildProducers(done: DiskCallback): void {
+    const { background, resources } = this.#core;
+    background.begin();
+    runSteps(resources.environment.clock, this.#replayProducers(), (error) => {
+      this.#isRebuilding = false;
+      if (error !== null && !(error instanceof DiskError)) throw error;
+      if (error !== null) this.#host.takeOffline(error);
+      background.end();
+      done(error);
+    });
+  }
+
+  /**
+   * Keeps the old state until the replay completes, so that the last stable offset cannot advance too far.
+   * @throws DiskError
+   */
+  *#replayProducers(): Steps<void> {
+    const { resources, segments, snapshots, offsets, producers } = this.#core;
+    const rebuilt = new ProducerStateManager<never>(resources.producerExpiration);
+    const source = {
+      producers: rebuilt,
+      snapshots,
+      scanner: newScanner(),
+      nowMs: resources.environment.clock.wallMs(),
+      highWatermark: offsets.highWatermark,
+    };
+    // Copy the list: segments below the log start may be removed meanwhile, although their files outlive the
+    // replay.
+    yield* replayProducers(source, [...segments.all()], offsets.end);
+    producers.replaceWith(rebuilt);
+  }
+}

@@ -1,0 +1,148 @@
+import { DiskError, type DiskFile } from '../../io/disk.ts';
+import type { TimerHandle } from '../../io/clock.ts';
+import { DELETED_SUFFIX } from '../directory/file-names.ts';
+import type { LogEnvironment } from '../log-environment.ts';
+import type { Segment } from './segment.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+
+interface RenamedSegment {
+  readonly file: DiskFile;
+  /** The renamed index files. */
+  readonly indexPaths: readonly string[];
+}
+
+/**
+ * Deletes segments that were removed from a log. Their files are renamed to `.deleted`, and unlinked after
+ * `file.delete.delay.ms`.
+ */
+export class SegmentDeleter {
+  readonly #environment: LogEnvironment;
+  readonly #delayMs: () => number;
+  #queued: Segment[] = [];
+  /** Segments that are renamed but not yet unlinked. Created lazily. */
+  #renamed: Set<RenamedSegment> | null = null;
+  #timers: Set<TimerHandle> | null = null;
+
+  constructor(environment: LogEnvironment, delayMs: () => number) {
+    this.#environment = environment;
+    this.#delayMs = delayMs;
+  }
+
+  /** Whether no segment is waiting for `renameQueued`. */
+  get isEmpty(): boolean {
+    return this.#queued.length === 0;
+  }
+
+  /** Queues segments that have been removed from the log. Their files are untouched until `renameQueued`. */
+  enqueue(segments: readonly Segment[]): void {
+    for (const segment of segments) segment.indexes.detach();
+    this.#queued.push(...segments);
+  }
+
+  onDirectoryRenamed(directory: string): void {
+    for (const segment of this.#queued) segment.onDirectoryRenamed(directory);
+  }
+
+  /**
+   * Renames the files of the queued segments, one segment per step. Waits for in-flight flushes; no other I/O
+   * may be in flight. Files that cannot be renamed are left for the next startup.
+   */
+  *renameQueued(): Steps<void> {
+    const renamedSegments: RenamedSegment[] = [];
+    this.#renamed ??= new Set();
+    for (;;) {
+      const segment = this.#queued[0];
+      if (segment === undefined) break;
+      if (segment.isFlushing) {
+        yield (resume) => segment.whenFlushed(resume);
+        continue;
+      }
+      this.#queued.shift();
+      const renamed = this.#rename(segment);
+      renamedSegments.push(renamed);
+      this.#renamed.add(renamed);
+      yield;
+    }
+    if (renamedSegments.length > 0) this.#unlinkLater(renamedSegments);
+  }
+
+  /** Unlinks the oldest queued segment without the usual delay. */
+  *unlinkOldest(): Steps<void> {
+    const [segment] = this.#queued;
+    while (segment?.isFlushing === true) yield (resume) => segment.whenFlushed(resume);
+    if (segment === undefined || this.#queued[0] !== segment) return;
+    this.#queued.shift();
+    this.#unlink(this.#rename(segment));
+  }
+
+  /** Closes all files. Those not yet unlinked are left for the next startup. */
+  close(): void {
+    for (const segment of this.#queued.splice(0)) segment.close();
+    for (const timer of this.#timers ?? []) this.#environment.clock.cancel(timer);
+    for (const renamed of this.#renamed ?? []) renamed.file.close();
+    this.#timers = null;
+    this.#renamed = null;
+  }
+
+  #unlinkLater(renamedSegments: readonly RenamedSegment[]): void {
+    const { clock } = this.#environment;
+    const timers = (this.#timers ??= new Set());
+    const timer = clock.schedule(clock.monotonicMs() + this.#delayMs(), () => {
+      timers.delete(timer);
+      runSteps(clock, this.#unlinkAll(renamedSegments), (error) => {
+        if (error !== null) throw error;
+      });
+    });
+    timers.add(timer);
+  }
+
+  *#unlinkAll(renamedSegments: readonly RenamedSegment[]): Steps<void> {
+    for (const renamed of renamedSegments) {
+      // Stop if the deleter has been closed.
+      if (this.#renamed?.delete(renamed) !== true) return;
+      this.#unlink(renamed);
+      yield;
+    }
+  }
+
+  #rename(segment: Segment): RenamedSegment {
+    const { disk } = this.#environment;
+    const { file, offsetIndex, timeIndex, txnIndex } = segment;
+    const indexPaths: string[] = [];
+    segment.indexes.close();
+    this.#tryFileOperation(() => file.renameTo(file.path + DELETED_SUFFIX));
+    for (const index of [offsetIndex.table, timeIndex.table, txnIndex]) {
+      this.#tryFileOperation(() => {
+        const { path } = index;
+        // Update the path even if the file does not exist, so that late I/O cannot hit a new segment with the
+        // same name.
+        index.path = path + DELETED_SUFFIX;
+        if (!disk.exists(path)) return;
+        disk.rename(path, index.path);
+        indexPaths.push(index.path);
+      });
+    }
+    return { file, indexPaths };
+  }
+
+  #unlink(renamed: RenamedSegment): void {
+    const { disk } = this.#environment;
+    this.#tryFileOperation(() => renamed.file.unlink());
+    for (const path of renamed.indexPaths) this.#tryFileOperation(() => disk.remove(path));
+  }
+
+  #tryFileOperation(action: () => void): void {
+    try {
+      action();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      // Expected if a segment was cleaned twice within the delay: the second `.deleted` file replaced the
+      // first.
+      if (error.code === 'ENOENT') return;
+      this.#environment.logger.warn('Failed to remove a file of a deleted segment', {
+        event: 'log.segment_delete_failed',
+        error,
+      });
+    }
+  }
+}

@@ -1,0 +1,166 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import type { Logger } from '../../base/logger.ts';
+import { DiskError } from '../../io/disk.ts';
+import type { LogEnvironment } from '../../log/log-environment.ts';
+import {
+  compareSnapshotIds,
+  type MetadataSnapshotStore,
+  type SnapshotId,
+  type SnapshotWriter,
+} from './snapshot-store.ts';
+import { awaitDisk } from '../../io/disk-steps.ts';
+import { runSteps, type Steps } from '../../base/steps.ts';
+import type { FrozenSnapshot } from '../../raft/raft-api.ts';
+import { VoterSet } from '../../raft/voter-set.ts';
+import { readSnapshot } from './snapshot-format.ts';
+
+interface Download {
+  readonly id: SnapshotId;
+  readonly writer: SnapshotWriter;
+  readonly chunks: Buffer[];
+  isWriting: boolean;
+  isFreezing: boolean;
+  isDiscarded: boolean;
+}
+
+/**
+ * Stores a snapshot fetched from the leader, writing its chunks in order and then freezing it. Only one
+ * download is active at a time. A download discarded while freezing is deleted once the freeze completes. The
+ * next freeze waits for that, because it may be for the same snapshot and file name.
+ */
+export class SnapshotDownloader {
+  readonly #environment: LogEnvironment;
+  readonly #store: MetadataSnapshotStore;
+  readonly #logger: Logger;
+  readonly #onFrozen: (frozen: FrozenSnapshot | null) => void;
+  readonly #onWriteFailed: (error: DiskError) => void;
+  #download: Download | null = null;
+  #isFreezing = false;
+
+  /**
+   * `onFrozen` receives the result of `freeze`, or null if the file could not be written or is not a valid
+   * snapshot. `onWriteFailed` receives every disk error.
+   */
+  constructor(
+    environment: LogEnvironment,
+    store: MetadataSnapshotStore,
+    onFrozen: (frozen: FrozenSnapshot | null) => void,
+    onWriteFailed: (error: DiskError) => void,
+  ) {
+    this.#environment = environment;
+    this.#store = store;
+    this.#logger = environment.logger.child({ component: 'snapshots' });
+    this.#onFrozen = onFrozen;
+    this.#onWriteFailed = onWriteFailed;
+  }
+
+  begin(id: SnapshotId): void {
+    try {
+      const writer = this.#store.createWriter(id);
+      this.#download = {
+        id,
+        writer,
+        chunks: [],
+        isWriting: false,
+        isFreezing: false,
+        isDiscarded: false,
+      };
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#onError(error);
+    }
+  }
+
+  write(bytes: Buffer): void {
+    this.#download?.chunks.push(bytes);
+    this.#advance(this.#download);
+  }
+
+  freeze(): void {
+    const download = this.#download;
+    if (download === null) return this.#environment.clock.defer(() => this.#onFrozen(null));
+    download.isFreezing = true;
+    return this.#advance(download);
+  }
+
+  /** Deletes a partial download, or a frozen snapshot that will not be installed. */
+  discard(id: SnapshotId): void {
+    const download = this.#download;
+    this.#download = null;
+    if (download !== null) {
+      download.isDiscarded = true;
+      this.#advance(download);
+    } else if (this.#store.has(id)) this.#store.markForDeletion(id)();
+  }
+
+  #advance(download: Download | null): void {
+    if (download === null || download.isWriting) return;
+    if (download.isDiscarded) return download.writer.abort();
+    const chunk = download.chunks.shift();
+    if (chunk === undefined) {
+      if (download.isFreezing && !this.#isFreezing) this.#freeze(download);
+      return;
+    }
+    download.isWriting = true;
+    download.writer.append(chunk, (error) => {
+      download.isWriting = false;
+      if (error !== null && !download.isDiscarded) {
+        if (this.#download === download) this.#download = null;
+        download.writer.abort();
+        this.#onError(error);
+        if (download.isFreezing) this.#onFrozen(null);
+        return;
+      }
+      this.#advance(download);
+    });
+  }
+
+  #freeze(download: Download): void {
+    download.isWriting = true;
+    this.#isFreezing = true;
+    runSteps(this.#environment.clock, this.#freezeSteps(download), (error, frozen) => {
+      this.#isFreezing = false;
+      if (this.#download === download) this.#download = null;
+      if (error !== null) {
+        if (!(error instanceof DiskError) && !(error instanceof BrokerError)) throw error;
+        this.#onError(error);
+      }
+      if (!download.isDiscarded) return this.#onFrozen(frozen ?? null);
+      if (this.#store.has(download.id)) this.#store.markForDeletion(download.id)();
+      return this.#advance(this.#download);
+    });
+  }
+
+  /** @throws BrokerError, DiskError */
+  *#freezeSteps({ id, writer }: Download): Steps<FrozenSnapshot> {
+    const error = yield* awaitDisk((done) => writer.freeze(done));
+    if (error !== null) throw error;
+    const reader = this.#store.openReader(id);
+    try {
+      const { sizeBytes } = reader;
+      const source = {
+        path: this.#store.pathOf(id),
+        sizeBytes,
+        read: (position: number, target: Buffer, lengthBytes: number) =>
+          reader.read(position, target, lengthBytes),
+      };
+      const preamble = yield* readSnapshot(source, this.#environment.compute, () => undefined);
+      const voters = preamble.voters === null ? null : new VoterSet(preamble.voters);
+      return { snapshot: { id, sizeBytes }, quorumInfo: { kraftVersion: preamble.kraftVersion, voters } };
+    } catch (cause) {
+      if (compareSnapshotIds(this.#store.latest ?? id, id) === 0 && this.#store.has(id))
+        this.#store.markForDeletion(id)();
+      throw cause;
+    } finally {
+      reader.close();
+    }
+  }
+
+  #onError(error: Error): void {
+    this.#logger.warn('Failed to fetch metadata snapshot; retrying', {
+      event: 'metadata.snapshot_fetch_failed',
+      error,
+    });
+    if (error instanceof DiskError) this.#onWriteFailed(error);
+  }
+}

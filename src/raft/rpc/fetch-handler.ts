@@ -1,0 +1,173 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { METADATA_TOPIC_ID } from '../../base/uuid.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
+import {
+  validateLeaderOnlyRequest,
+  hasValidClusterId,
+  leaderNodeEndpoints,
+  METADATA_TOPIC_NAME,
+  singlePartition,
+} from './message-validation.ts';
+import type { FetchValidation } from '../log-state.ts';
+import type { Quorum } from '../quorum.ts';
+import type { RaftApis, RaftRequest, RecordsToRead } from '../raft-api.ts';
+import type { LeaderState, DelayedFetch } from '../role-states.ts';
+import { recordFetch } from '../roles/leader.ts';
+import { MAX_FETCH_BYTES } from '../timeouts.ts';
+
+/** Maximum delayed fetches on a leader. Further fetches get an immediate response. */
+const MAX_DELAYED_FETCHES = 10_000;
+
+type FetchResponseBody = RaftApis[typeof ApiKey.FETCH]['responseInput'];
+type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]['partitions'][number];
+
+/**
+ * Handles a Fetch of the metadata log. The response is delayed until there is new data or `maxWaitMs`
+ * expires.
+ */
+export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.FETCH>): void {
+  const { body, requestId } = request;
+  if (!hasValidClusterId(quorum, body.clusterId)) {
+    return respond(quorum, requestId, {
+      errorCode: ErrorCode.INCONSISTENT_CLUSTER_ID,
+      responses: [],
+    });
+  }
+  const hasTopicIds = request.apiVersion >= 13;
+  const partition = singlePartition<FetchPartition>(
+    body.topics,
+    (i) => (hasTopicIds ? body.topics[i]?.topicId : body.topics[i]?.topic) ?? '',
+    (partitionData) => partitionData.partition,
+  );
+  if (partition === null) {
+    return respond(quorum, requestId, { errorCode: ErrorCode.INVALID_REQUEST, responses: [] });
+  }
+  const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch } = partition;
+  const replicaId = request.apiVersion >= 15 ? body.replicaState.replicaId : body.replicaId;
+  const isValid =
+    body.maxWaitMs >= 0 &&
+    fetchOffset >= 0 &&
+    lastFetchedEpoch >= 0 &&
+    lastFetchedEpoch <= currentLeaderEpoch;
+  if (!isValid || replicaId === quorum.options.nodeId) {
+    return respond(quorum, requestId, buildFetchResponse(quorum, ErrorCode.INVALID_REQUEST));
+  }
+  const errorCode = validateLeaderOnlyRequest(quorum, currentLeaderEpoch);
+  const state = quorum.leaderState;
+  if (errorCode !== ErrorCode.NONE || state === null) {
+    respond(quorum, requestId, buildFetchResponse(quorum, errorCode));
+    const hasNewerEpoch = errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH && state !== null;
+    if (hasNewerEpoch && replicaId >= 0 && body.clusterId !== null)
+      stepDownToEpoch(quorum, currentLeaderEpoch);
+    return;
+  }
+  const fetch: DelayedFetch = {
+    requestId,
+    deadlineMs: quorum.nowMs + body.maxWaitMs,
+    replica: { id: replicaId, directoryId: partition.replicaDirectoryId },
+    fetchOffset,
+    lastFetchedEpoch,
+    highWatermark: partition.highWatermark,
+    maxBytes: Math.min(Math.max(body.maxBytes, 0), MAX_FETCH_BYTES),
+  };
+  const validation = quorum.log.validateFetchOffset(fetchOffset, lastFetchedEpoch);
+  // A diverged replica must not count toward the high watermark.
+  if (validation.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, fetch.replica, fetchOffset);
+  const respondNow = validation.kind !== 'valid' || hasNewData(quorum, state, fetch) || body.maxWaitMs === 0;
+  if (respondNow || state.delayedFetches.length >= MAX_DELAYED_FETCHES)
+    return completeFetch(quorum, fetch, validation);
+  state.delayedFetches.push(fetch);
+}
+
+/**
+ * Called when a replica fetches with a newer epoch than this leader's. The candidate of that epoch may be
+ * gone and a replica never returns to an older epoch, so an observer, which cannot start an election, would
+ * be stuck until the next one. The leader therefore steps down, as standard Raft does for any request with a
+ * higher term. A voter could force the same through Vote. Apache Kafka leaves the observer waiting.
+ */
+function stepDownToEpoch(quorum: Quorum, epoch: number): void {
+  quorum.becomeUnattached(epoch);
+}
+
+/** Completes the delayed fetches that have new data or have expired. */
+export function completeDelayedFetches(quorum: Quorum, state: LeaderState): void {
+  if (state.delayedFetches.length === 0) return;
+  const due = state.delayedFetches.filter(
+    (fetch) => fetch.deadlineMs <= quorum.nowMs || hasNewData(quorum, state, fetch),
+  );
+  if (due.length === 0) return;
+  state.delayedFetches = state.delayedFetches.filter((fetch) => !due.includes(fetch));
+  for (const fetch of due) {
+    completeFetch(quorum, fetch, quorum.log.validateFetchOffset(fetch.fetchOffset, fetch.lastFetchedEpoch));
+  }
+}
+
+/** Fails the delayed fetches after this node loses leadership. */
+export function failDelayedFetches(quorum: Quorum, state: LeaderState): void {
+  for (const { requestId } of state.delayedFetches) {
+    respond(quorum, requestId, buildFetchResponse(quorum, ErrorCode.NOT_LEADER_OR_FOLLOWER));
+  }
+  state.delayedFetches = [];
+}
+
+/**
+ * The high watermark to report in responses. It is -1 until the leader has committed a record in its own
+ * epoch.
+ */
+export function reportableHighWatermark(quorum: Quorum): number {
+  return quorum.leaderState?.hasHighWatermark === true ? quorum.highWatermark : -1;
+}
+
+function hasNewData(quorum: Quorum, state: LeaderState, fetch: DelayedFetch): boolean {
+  if (fetch.fetchOffset < quorum.log.endOffset) return true;
+  return state.hasHighWatermark && fetch.highWatermark < quorum.highWatermark;
+}
+
+function completeFetch(quorum: Quorum, fetch: DelayedFetch, validation: FetchValidation): void {
+  const { log } = quorum;
+  const hasRecords = validation.kind === 'valid' && fetch.fetchOffset < log.endOffset;
+  const records: RecordsToRead | null = hasRecords
+    ? { fromOffset: fetch.fetchOffset, endOffset: log.endOffset, maxBytes: fetch.maxBytes }
+    : null;
+  respond(quorum, fetch.requestId, buildFetchResponse(quorum, ErrorCode.NONE, validation), records);
+}
+
+function respond(
+  quorum: Quorum,
+  requestId: number,
+  body: FetchResponseBody,
+  records: RecordsToRead | null = null,
+): void {
+  quorum.emitMessage({ type: 'answer', requestId, apiKey: ApiKey.FETCH, body, records, snapshot: null });
+}
+
+function buildFetchResponse(
+  quorum: Quorum,
+  errorCode: ErrorCode,
+  validation: FetchValidation = { kind: 'valid' },
+): FetchResponseBody {
+  const { leaderId, epoch: leaderEpoch } = quorum;
+  return {
+    errorCode: ErrorCode.NONE,
+    responses: [
+      {
+        topic: METADATA_TOPIC_NAME,
+        topicId: METADATA_TOPIC_ID,
+        partitions: [
+          {
+            partitionIndex: 0,
+            errorCode,
+            logStartOffset: quorum.log.startOffset,
+            highWatermark: errorCode === ErrorCode.NONE ? reportableHighWatermark(quorum) : -1,
+            currentLeader: { leaderId, leaderEpoch },
+            ...(validation.kind === 'diverging' && { divergingEpoch: validation.end }),
+            ...(validation.kind === 'snapshot' && { snapshotId: validation.id }),
+            abortedTransactions: null,
+            records: null,
+          },
+        ],
+      },
+    ],
+    nodeEndpoints: leaderNodeEndpoints(quorum).map((node) => ({ ...node, rack: null })),
+  };
+}

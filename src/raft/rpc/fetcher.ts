@@ -1,0 +1,170 @@
+import { ErrorCode } from '../../base/errors.ts';
+import { METADATA_TOPIC_ID } from '../../base/uuid.ts';
+import { ApiKey } from '../../protocol/api-keys.ts';
+import {
+  METADATA_TOPIC_NAME,
+  singlePartition,
+  handlePartitionResponse,
+  type CommonResponseResult,
+} from './message-validation.ts';
+import type { Quorum } from '../quorum.ts';
+import type { Destination, FetchedBatch, RaftApis } from '../raft-api.ts';
+import type { SentRequest } from '../request-manager.ts';
+import type { FollowerState } from '../role-states.ts';
+import { readyBootstrapServers, send } from './send-request.ts';
+import { sendFetchSnapshot } from './snapshot-fetcher.ts';
+import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from '../timeouts.ts';
+
+type FetchedPartition = RaftApis[typeof ApiKey.FETCH]['response']['responses'][number]['partitions'][number];
+
+/** Fetches from a bootstrap server in order to discover the leader. */
+export function fetchFromBootstrap(quorum: Quorum): void {
+  for (const server of readyBootstrapServers(quorum)) {
+    if (canFetch(quorum))
+      send(quorum, server, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
+  }
+}
+
+/** Fetches the next records from the leader, or the next chunk if a snapshot download is in progress. */
+export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Destination): void {
+  if (role.download !== null) return sendFetchSnapshot(quorum, role.download, leader);
+  if (canFetch(quorum))
+    send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
+}
+
+/**
+ * A voter's fetch offset acknowledges all earlier records as durable, so it must flush first. An observer
+ * need not.
+ */
+function canFetch(quorum: Quorum): boolean {
+  if (quorum.nowMs < quorum.fetchResumeMs) return false;
+  return !quorum.options.canBecomeVoter || quorum.log.flushedOffset === quorum.log.endOffset;
+}
+
+function fetchRequest(quorum: Quorum): RaftApis[typeof ApiKey.FETCH]['requestInput'] {
+  const { options, log } = quorum;
+  return {
+    clusterId: options.clusterId,
+    replicaState: { replicaId: options.nodeId, replicaEpoch: -1 },
+    maxWaitMs: FETCH_MAX_WAIT_MS,
+    minBytes: 0,
+    maxBytes: MAX_FETCH_BYTES,
+    topics: [
+      {
+        topic: METADATA_TOPIC_NAME,
+        topicId: METADATA_TOPIC_ID,
+        partitions: [
+          {
+            partition: 0,
+            currentLeaderEpoch: quorum.epoch,
+            fetchOffset: log.endOffset,
+            lastFetchedEpoch: log.lastEpoch,
+            partitionMaxBytes: MAX_FETCH_BYTES,
+            replicaDirectoryId: options.directoryId,
+            highWatermark: quorum.highWatermark,
+          },
+        ],
+      },
+    ],
+    forgottenTopicsData: [],
+  };
+}
+
+/**
+ * Handles a Fetch response, which carries records, a diverging epoch or a snapshot ID. `batches` holds its
+ * complete, valid batches.
+ */
+export function handleFetchResponse(
+  quorum: Quorum,
+  sent: SentRequest,
+  body: RaftApis[typeof ApiKey.FETCH]['response'],
+  batches: readonly FetchedBatch[],
+): CommonResponseResult {
+  if (body.errorCode !== ErrorCode.NONE) return 'failed';
+  const partition = singlePartition<FetchedPartition>(
+    body.responses,
+    // Depending on the version, either the topic name or the topic ID is set.
+    (i) => body.responses[i]?.topic || body.responses[i]?.topicId || '',
+    (partitionData) => partitionData.partitionIndex,
+  );
+  if (partition === null) return 'failed';
+  const { errorCode, currentLeader } = partition;
+  const result = handlePartitionResponse(quorum, errorCode, currentLeader, body.nodeEndpoints);
+  if (result !== 'read') return result;
+  const { role, log } = quorum;
+  if (errorCode !== ErrorCode.NONE) return 'failed';
+  if (role.name !== 'follower') return 'done';
+  const isCurrent =
+    sent.epoch === quorum.epoch &&
+    sent.logEndOffset === log.endOffset &&
+    sent.logGeneration === log.generation;
+  if (!isCurrent || role.download !== null) return 'done';
+  if (!applyFetchedPartition(quorum, role, partition, { correlationId: sent.correlationId, batches }))
+    return 'failed';
+  recordSuccessfulFetch(quorum, role);
+  // Back off if nothing was appended, because the leader would resend the same corrupt or out-of-order batch.
+  const hasRecords = batches.length > 0 || (partition.records?.length ?? 0) > 0;
+  return hasRecords && log.endOffset === sent.logEndOffset ? 'failed' : 'done';
+}
+
+/** Resets the fetch timeout after a successful response from the leader. */
+export function recordSuccessfulFetch(quorum: Quorum, role: FollowerState): void {
+  role.hasFetched = true;
+  role.canTimeOutEarly = true;
+  quorum.isPresumedVoter = false;
+  role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
+}
+
+function applyFetchedPartition(
+  quorum: Quorum,
+  role: FollowerState,
+  partition: FetchedPartition,
+  records: { readonly correlationId: number; readonly batches: readonly FetchedBatch[] },
+): boolean {
+  const { divergingEpoch, snapshotId } = partition;
+  quorum.leaderHighWatermark = Math.max(quorum.leaderHighWatermark, partition.highWatermark);
+  if (divergingEpoch.epoch >= 0) {
+    if (divergingEpoch.endOffset < quorum.highWatermark) return quorum.truncate(divergingEpoch.endOffset);
+    const offset = quorum.log.truncationOffset(divergingEpoch);
+    return quorum.truncate(Math.max(offset, quorum.log.startOffset));
+  }
+  if (snapshotId.epoch >= 0 || snapshotId.endOffset >= 0) {
+    if (snapshotId.epoch < 0 || snapshotId.endOffset < 0) return false;
+    const id = { endOffset: snapshotId.endOffset, epoch: snapshotId.epoch };
+    if (!quorum.log.isBehind(id)) return false;
+    role.download = { id, position: 0, isFreezing: false, nextKeepAliveMs: 0 };
+    quorum.emit({ type: 'begin-snapshot', id });
+    return true;
+  }
+  appendFetched(quorum, records.correlationId, records.batches);
+  const { highWatermark } = partition;
+  if (highWatermark >= 0) quorum.advanceHighWatermark(Math.min(highWatermark, quorum.log.endOffset));
+  return true;
+}
+
+/** Appends the fetched batches, stopping at the first one that is not contiguous with the log. */
+function appendFetched(quorum: Quorum, correlationId: number, batches: readonly FetchedBatch[]): void {
+  const { log } = quorum;
+  const baseOffset = log.endOffset;
+  for (const batch of batches) {
+    const isContiguous =
+      batch.baseOffset === log.endOffset &&
+      batch.endOffset > batch.baseOffset &&
+      batch.epoch >= log.lastEpoch &&
+      batch.epoch <= quorum.epoch;
+    if (!isContiguous) {
+      quorum.warn('Leader sent a batch that is not contiguous with the local log', {
+        event: 'raft.unexpected_batch',
+        baseOffset: batch.baseOffset,
+        batchEpoch: batch.epoch,
+        logEndOffset: log.endOffset,
+        lastEpoch: log.lastEpoch,
+      });
+      break;
+    }
+    log.append(batch.epoch, batch.endOffset - batch.baseOffset);
+    for (const { offset, record } of batch.controlRecords) quorum.replay(offset, record);
+  }
+  if (log.endOffset === baseOffset) return;
+  quorum.emit({ type: 'append-fetched', baseOffset, endOffset: log.endOffset, correlationId });
+}

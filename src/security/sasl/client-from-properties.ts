@@ -1,0 +1,34 @@
+import { BrokerError } from '../../base/broker-error.ts';
+import { clientEntryFor, type JaasFile } from '../../config/sources/jaas-file.ts';
+import { configError } from '../../config/settings.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
+import { ClientSettings } from './oauth/settings-reader.ts';
+import { CLIENT_MECHANISMS, type SaslClientFactory, createSaslClientFactory } from './client-factory.ts';
+
+/**
+ * Builds a SASL client factory from a client's `sasl.mechanism` and `sasl.jaas.config`, interpreted as in
+ * Kafka's clients. Call it only if `security.protocol` uses SASL.
+ * @throws BrokerError `CONFIG_INVALID`. The message names the property and contains no secrets.
+ */
+export function saslClientFromProperties(
+  ports: SecurityPorts,
+  properties: ReadonlyMap<string, string>,
+  jaasFile: JaasFile | null = null,
+): SaslClientFactory {
+  const mechanism = properties.get('sasl.mechanism')?.trim() ?? 'GSSAPI';
+  if (mechanism === 'GSSAPI')
+    throw configError([
+      'sasl.mechanism is GSSAPI (the default), but Kerberos is not supported; allowed: ' +
+        `${CLIENT_MECHANISMS.join(', ')}`,
+    ]);
+  const jaas =
+    properties.get('sasl.jaas.config') ?? clientEntryFor(jaasFile?.section('KafkaClient') ?? [], mechanism);
+  if (jaas === null) throw configError([`sasl.jaas.config must be set for ${mechanism}`]);
+  try {
+    return createSaslClientFactory(ports, mechanism, jaas, new ClientSettings(properties));
+  } catch (error) {
+    if (error instanceof BrokerError) throw error;
+    const problem = error instanceof Error ? error.message : String(error);
+    throw configError([`sasl.jaas.config or sasl.mechanism is not valid: ${problem}`]);
+  }
+}

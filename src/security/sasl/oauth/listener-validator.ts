@@ -1,0 +1,67 @@
+import { configError } from '../../../config/settings.ts';
+import type { SecurityPorts } from '../../../io/secrets.ts';
+import type { MechanismSettings } from '../mechanism-settings.ts';
+import { KeySet } from './key-set.ts';
+import { providerRequest } from './settings-reader.ts';
+import { createSignedValidator } from './signed-validator.ts';
+import type { TokenValidator } from './token-validator.ts';
+import { createUnsecuredValidator } from './unsecured-validator.ts';
+
+const JWKS_ENDPOINT = 'sasl.oauthbearer.jwks.endpoint.url';
+const HANDLER = 'sasl.server.callback.handler.class';
+const VALIDATOR = 'sasl.oauthbearer.jwt.validator.class';
+const PACKAGE = 'org.apache.kafka.common.security.oauthbearer.';
+const SIGNED_HANDLER = `${PACKAGE}OAuthBearerValidatorCallbackHandler`;
+const UNSECURED_HANDLER = `${PACKAGE}internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`;
+const VALIDATORS = [`${PACKAGE}DefaultJwtValidator`, `${PACKAGE}BrokerJwtValidator`];
+/** How often a key set file is reloaded. */
+const FILE_REFRESH_MS = 1000;
+
+/**
+ * Creates a listener's token validator. It verifies signatures against the provider's keys if a JWKS endpoint
+ * is configured, and accepts unsecured tokens otherwise.
+ * @param onProblem called whenever the keys cannot be fetched.
+ * @throws BrokerError `CONFIG_INVALID`
+ */
+export function createListenerValidator(
+  ports: SecurityPorts,
+  settings: MechanismSettings,
+  onProblem: (problem: string) => void,
+): TokenValidator {
+  const handler = settings.get(HANDLER);
+  const loginModule = settings.serverLoginModule();
+  const request = providerRequest(settings, JWKS_ENDPOINT, loginModule?.options ?? new Map());
+  if (handler !== null && handler !== SIGNED_HANDLER && handler !== UNSECURED_HANDLER)
+    throw configError([`${settings.nameOf(HANDLER)} names an unsupported class; allowed: ${SIGNED_HANDLER}`]);
+  if (request === null) {
+    if (handler === SIGNED_HANDLER)
+      throw configError([
+        `${JWKS_ENDPOINT} must be set because ${settings.nameOf(HANDLER)} verifies tokens with its keys`,
+      ]);
+    if (loginModule === null)
+      throw configError([
+        `${JWKS_ENDPOINT} must be set to verify OAUTHBEARER tokens. For development, set ` +
+          `${settings.jaasConfigName} to an OAuthBearerLoginModule to accept unsigned tokens`,
+      ]);
+    return settings.withJaasErrorContext(() => createUnsecuredValidator(ports.clock, loginModule.options));
+  }
+  if (handler === UNSECURED_HANDLER)
+    throw configError([
+      `${settings.nameOf(HANDLER)} accepts unsigned tokens, but ${JWKS_ENDPOINT} is set; remove one of them`,
+    ]);
+  if (!VALIDATORS.includes(settings.get(VALIDATOR)))
+    throw configError([
+      `${settings.nameOf(VALIDATOR)} names an unsupported class; allowed: ${VALIDATORS.join(', ')}`,
+    ]);
+  const isFile = request.url.startsWith('file:');
+  const problem = isFile ? ports.resources.fileProblem(request.url) : null;
+  if (problem !== null) throw configError([`${settings.nameOf(JWKS_ENDPOINT)} cannot be read: ${problem}`]);
+  const refreshMs = isFile ? FILE_REFRESH_MS : settings.get('sasl.oauthbearer.jwks.endpoint.refresh.ms');
+  return createSignedValidator(ports.clock, new KeySet(ports, { request, refreshMs, onProblem }), {
+    expectedAudience: settings.get('sasl.oauthbearer.expected.audience'),
+    expectedIssuer: settings.get('sasl.oauthbearer.expected.issuer'),
+    clockSkewSeconds: settings.get('sasl.oauthbearer.clock.skew.seconds'),
+    scopeClaimName: settings.get('sasl.oauthbearer.scope.claim.name'),
+    subClaimName: settings.get('sasl.oauthbearer.sub.claim.name'),
+  });
+}

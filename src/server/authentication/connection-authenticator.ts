@@ -1,0 +1,87 @@
+import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { ListenerEndpoint } from '../../config/endpoints.ts';
+import type { Peer } from '../../io/network.ts';
+import type { SecurityPorts } from '../../io/secrets.ts';
+import { createListenerSasl } from '../../security/sasl/listener-sasl.ts';
+import { createPrincipalMapper } from '../../security/tls/principals.ts';
+import type { Connection } from '../connections/connection.ts';
+import type { SaslServices } from './sasl-services.ts';
+import { SaslSession } from './sasl-session.ts';
+
+export interface ConnectionAuthenticatorOptions
+  extends Omit<SaslServices, 'sasl' | 'maxTokenBytes' | 'failureDelayMs'> {
+  readonly config: BrokerConfig;
+  readonly securityPorts: SecurityPorts;
+}
+
+type ListenerAuthenticator = (connection: Connection, peer: Peer) => boolean;
+
+/**
+ * Establishes the principal of a new connection, from its client certificate or by starting a SASL session.
+ */
+export class ConnectionAuthenticator {
+  readonly #options: ConnectionAuthenticatorOptions;
+  /** Has entries only for listeners that authenticate clients. */
+  readonly #byListener = new Map<string, ListenerAuthenticator>();
+
+  constructor(options: ConnectionAuthenticatorOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Configures authentication for a listener. Returns true if the listener uses SASL.
+   * @throws BrokerError `CONFIG_INVALID`
+   */
+  addListener(endpoint: ListenerEndpoint): boolean {
+    const { config, table, peerLogger, securityPorts } = this.#options;
+    const { listenerName, securityProtocol } = endpoint;
+    const sasl = createListenerSasl(config, endpoint, {
+      ports: securityPorts,
+      image: () => table.metadata,
+      onProblem: (problem) =>
+        peerLogger.warn('Request to the OAuth identity provider failed', {
+          event: 'sasl.identity_provider_failed',
+          problem,
+          listener: listenerName,
+        }),
+    });
+    if (sasl !== null) {
+      const services: SaslServices = {
+        ...this.#options,
+        sasl,
+        maxTokenBytes: config.get('sasl.server.max.receive.size'),
+        failureDelayMs: config.get('connection.failed.authentication.delay.ms'),
+      };
+      this.#byListener.set(listenerName, (connection) => {
+        const session = new SaslSession(services, connection);
+        connection.sasl = session;
+        connection.dispatcher = session;
+        return true;
+      });
+    } else if (securityProtocol === 'SSL') {
+      const principal = createPrincipalMapper(config, listenerName);
+      this.#byListener.set(listenerName, (connection, { subject }) => {
+        const mapped = principal(subject);
+        if (mapped === null) {
+          this.#logUnmappedCertificate(connection, subject);
+          return false;
+        }
+        connection.principal = mapped;
+        return true;
+      });
+    }
+    return sasl !== null;
+  }
+
+  /** Starts authenticating a new connection. Returns false if it must be closed. */
+  authenticate(connection: Connection, peer: Peer): boolean {
+    return this.#byListener.get(connection.listener)?.(connection, peer) ?? true;
+  }
+
+  #logUnmappedCertificate({ listener, peerHost, peerPort }: Connection, subject: string | undefined): void {
+    this.#options.peerLogger.warn(
+      'Rejected connection: no rule in ssl.principal.mapping.rules matches the client certificate',
+      { event: 'tls.principal_mapping_failed', subject, peer: `${peerHost}:${peerPort}`, listener },
+    );
+  }
+}

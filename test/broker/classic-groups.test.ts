@@ -1,0 +1,450 @@
+import assert from 'node:assert/strict';
+import { ErrorCode } from '../../src/base/errors.ts';
+import {
+  CreatePartitionsRequest,
+  CreatePartitionsResponse,
+} from '../../src/protocol/messages/create-partitions.ts';
+import { CreateTopicsRequest, CreateTopicsResponse } from '../../src/protocol/messages/create-topics.ts';
+import { DeleteGroupsRequest, DeleteGroupsResponse } from '../../src/protocol/messages/delete-groups.ts';
+import {
+  DescribeGroupsRequest,
+  DescribeGroupsResponse,
+} from '../../src/protocol/messages/describe-groups.ts';
+import { HeartbeatRequest, HeartbeatResponse } from '../../src/protocol/messages/heartbeat.ts';
+import { JoinGroupRequest, JoinGroupResponse } from '../../src/protocol/messages/join-group.ts';
+import { LeaveGroupRequest, LeaveGroupResponse } from '../../src/protocol/messages/leave-group.ts';
+import { ListGroupsRequest, ListGroupsResponse } from '../../src/protocol/messages/list-groups.ts';
+import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../src/protocol/messages/offset-delete.ts';
+import { SyncGroupRequest, SyncGroupResponse } from '../../src/protocol/messages/sync-group.ts';
+import { FindCoordinator as FIND, OffsetCommit as COMMIT, OffsetFetch as FETCH } from './helpers/apis.ts';
+import type { TestClient } from './helpers/test-client.ts';
+import { type TestWorld, testInWorlds, virtualWorld } from './helpers/worlds.ts';
+import { test } from 'node:test';
+
+const CREATE_PARTITIONS = { request: CreatePartitionsRequest, response: CreatePartitionsResponse };
+const CREATE_TOPICS = { request: CreateTopicsRequest, response: CreateTopicsResponse };
+const DELETE_OFFSETS = { request: OffsetDeleteRequest, response: OffsetDeleteResponse };
+const JOIN = { request: JoinGroupRequest, response: JoinGroupResponse };
+const SYNC = { request: SyncGroupRequest, response: SyncGroupResponse };
+const HEARTBEAT = { request: HeartbeatRequest, response: HeartbeatResponse };
+const LEAVE = { request: LeaveGroupRequest, response: LeaveGroupResponse };
+const LIST = { request: ListGroupsRequest, response: ListGroupsResponse };
+const DESCRIBE = { request: DescribeGroupsRequest, response: DescribeGroupsResponse };
+const DELETE = { request: DeleteGroupsRequest, response: DeleteGroupsResponse };
+
+const SETTINGS = { 'group.initial.rebalance.delay.ms': '0', 'offsets.topic.num.partitions': '4' };
+
+/** Starts a broker and creates the offsets topic and topic `t` with four partitions. */
+async function start(world: TestWorld, settings: Readonly<Record<string, string>> = {}) {
+  const broker = await world.start({ ...SETTINGS, ...settings });
+  const client = await world.connect(broker);
+  const topics = [{ name: 't', numPartitions: 4, replicationFactor: 1, assignments: [], configs: [] }];
+  const created = await world.wait(
+    client.call(CREATE_TOPICS, 7, { topics, timeoutMs: 10_000, validateOnly: false }),
+  );
+  await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: ['g'] }));
+  return { broker, client, topicId: created.topics[0]?.topicId ?? '' };
+}
+
+function commit(client: TestClient, groupId: string, partition: number, offset: number, metadata = 'm') {
+  return client.call(COMMIT, 9, {
+    groupId,
+    memberId: '',
+    topics: [
+      {
+        name: 't',
+        partitions: [
+          {
+            partitionIndex: partition,
+            committedOffset: offset,
+            committedLeaderEpoch: 3,
+            committedMetadata: metadata,
+          },
+        ],
+      },
+    ],
+  });
+}
+
+/** Fetches a group's committed offsets, retrying while the coordinator is loading. */
+async function fetchCommitted(world: TestWorld, client: TestClient, groupId: string) {
+  const fetchOffsets = () => world.wait(client.call(FETCH, 8, { groups: [{ groupId, topics: null }] }));
+  let { groups } = await fetchOffsets();
+  while (groups[0]?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) {
+    await world.advance(10);
+    ({ groups } = await fetchOffsets());
+  }
+  const offsets: Record<string, number> = {};
+  for (const { name, partitions } of groups[0]?.topics ?? []) {
+    for (const { partitionIndex, committedOffset } of partitions)
+      offsets[`${name}-${partitionIndex}`] = committedOffset;
+  }
+  return offsets;
+}
+
+function join(client: TestClient, memberId: string, fields: Partial<JoinGroupRequest> = {}, version = 9) {
+  return client.call(JOIN, version, {
+    groupId: 'g',
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 20_000,
+    memberId,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata: Buffer.from('0001000000010001740000000000000000', 'hex') }],
+    ...fields,
+  });
+}
+
+/** Joins as a new member, using the member ID that the coordinator assigns. */
+async function joinNew(world: TestWorld, client: TestClient) {
+  const first = await world.wait(join(client, ''));
+  assert.equal(first.errorCode, ErrorCode.MEMBER_ID_REQUIRED);
+  return await world.wait(join(client, first.memberId));
+}
+
+function sync(
+  client: TestClient,
+  memberId: string,
+  generationId: number,
+  assignments: Record<string, string> = {},
+) {
+  return client.call(SYNC, 5, {
+    groupId: 'g',
+    generationId,
+    memberId,
+    protocolType: 'consumer',
+    protocolName: 'range',
+    assignments: Object.entries(assignments).map(([member, text]) => ({
+      memberId: member,
+      assignment: Buffer.from(text),
+    })),
+  });
+}
+
+testInWorlds(
+  'every FindCoordinator version creates the offsets topic and returns the group coordinator',
+  async (world) => {
+    const broker = await world.start(SETTINGS);
+    const client = await world.connect(broker);
+    for (let version = 0; version <= 6; version++) {
+      const request = version >= 4 ? { keyType: 0, coordinatorKeys: ['a', 'b'] } : { key: 'a', keyType: 0 };
+      const response = await world.wait(client.call(FIND, version, request));
+      const found = version >= 4 ? response.coordinators : [response];
+      assert.deepEqual(
+        found.map(({ errorCode, nodeId, port }) => [errorCode, nodeId, port]),
+        found.map(() => [ErrorCode.NONE, 1, broker.addresses[0]?.port]),
+      );
+    }
+  },
+);
+
+testInWorlds("FindCoordinator returns the leader of the transactional ID's partition", async (world) => {
+  const broker = await world.start(SETTINGS);
+  const port = broker.addresses[0]?.port;
+  const client = await world.connect(broker);
+  const [found] = (await world.wait(client.call(FIND, 4, { keyType: 1, coordinatorKeys: ['x'] })))
+    .coordinators;
+  assert.deepEqual([found?.errorCode, found?.port], [ErrorCode.NONE, port]);
+  const legacy = await world.wait(client.call(FIND, 2, { keyType: 1, key: 'x' }));
+  assert.deepEqual([legacy.errorCode, legacy.port], [ErrorCode.NONE, port]);
+});
+
+testInWorlds('committed offsets can be fetched with every version and after a restart', async (world) => {
+  const { broker, client } = await start(world);
+  assert.equal(
+    (await world.wait(commit(client, 'g', 0, 42))).topics[0]?.partitions[0]?.errorCode,
+    ErrorCode.NONE,
+  );
+  await world.wait(commit(client, 'g', 3, 7));
+  for (let version = 1; version <= 7; version++) {
+    const topics = [{ name: 't', partitionIndexes: [0, 1] }];
+    const response = await world.wait(client.call(FETCH, version, { groupId: 'g', topics }));
+    const partitions = response.topics[0]?.partitions;
+    assert.deepEqual(
+      partitions?.map(({ committedOffset, metadata, errorCode }) => [committedOffset, metadata, errorCode]),
+      [
+        [42, 'm', ErrorCode.NONE],
+        [-1, '', ErrorCode.NONE],
+      ],
+    );
+  }
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), { 't-0': 42, 't-3': 7 });
+  assert.deepEqual(await fetchCommitted(world, client, 'unknown'), {});
+  await world.wait(broker.close());
+  const reconnected = await world.connect(await world.start(SETTINGS));
+  assert.deepEqual(await fetchCommitted(world, reconnected, 'g'), { 't-0': 42, 't-3': 7 });
+});
+
+testInWorlds(
+  'committed offsets survive an attempt to add partitions to __consumer_offsets',
+  async (world) => {
+    const { broker, client } = await start(world);
+    const groups = Array.from({ length: 20 }, (_, i) => `g${i}`);
+    for (const group of groups) await world.wait(commit(client, group, 0, 42));
+    const topics = [{ name: '__consumer_offsets', count: 7, assignments: null }];
+    const request = { topics, timeoutMs: 10_000, validateOnly: false };
+    const response = await world.wait(client.call(CREATE_PARTITIONS, 3, request));
+    assert.equal(response.results[0]?.errorCode, ErrorCode.INVALID_PARTITIONS);
+    for (const group of groups) assert.deepEqual(await fetchCommitted(world, client, group), { 't-0': 42 });
+    await world.wait(broker.close());
+    const reconnected = await world.connect(await world.start(SETTINGS));
+    for (const group of groups)
+      assert.deepEqual(await fetchCommitted(world, reconnected, group), { 't-0': 42 });
+  },
+);
+
+test('acknowledged commits survive a broker kill', async () => {
+  const world = virtualWorld();
+  try {
+    const { client } = await start(world);
+    for (let offset = 1; offset <= 20; offset++) await world.wait(commit(client, 'g', offset % 4, offset));
+    world.kill();
+    const reconnected = await world.connect(await world.start(SETTINGS));
+    assert.deepEqual(await fetchCommitted(world, reconnected, 'g'), {
+      't-0': 20,
+      't-1': 17,
+      't-2': 18,
+      't-3': 19,
+    });
+  } finally {
+    await world.end();
+  }
+});
+
+testInWorlds('invalid commits are rejected and change nothing', async (world) => {
+  const { client } = await start(world, { 'offset.metadata.max.bytes': '5' });
+  const large = await world.wait(commit(client, 'g', 0, 1, 'abcdef'));
+  assert.equal(large.topics[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_METADATA_TOO_LARGE);
+  const missing = await world.wait(commit(client, 'g', 9, 1));
+  assert.equal(missing.topics[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  for (const [version, expected] of [
+    [8, ErrorCode.ILLEGAL_GENERATION],
+    [9, ErrorCode.GROUP_ID_NOT_FOUND],
+  ] as const) {
+    const response = await world.wait(
+      client.call(COMMIT, version, {
+        groupId: 'nobody',
+        memberId: 'm',
+        generationIdOrMemberEpoch: 4,
+        topics: [
+          { name: 't', partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: null }] },
+        ],
+      }),
+    );
+    assert.equal(response.topics[0]?.partitions[0]?.errorCode, expected);
+  }
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), {});
+});
+
+testInWorlds('an OffsetFetch response with thousands of partitions is complete', async (world) => {
+  const { client } = await start(world);
+  for (const partition of [0, 3]) await world.wait(commit(client, 'g', partition, 7));
+  const wide = [{ name: 't', partitionIndexes: Array.from({ length: 5000 }, (_, i) => i) }];
+  const many = Array.from({ length: 2500 }, (_, i) => ({
+    name: i === 0 ? 't' : `t${i}`,
+    partitionIndexes: [0, 3],
+  }));
+  for (const topics of [wide, many]) {
+    for (const requireStable of [false, true]) {
+      const singleGroup = await world.wait(client.call(FETCH, 7, { groupId: 'g', topics, requireStable }));
+      const groups = ['g', 'h'].map((groupId) => ({ groupId, topics }));
+      const { groups: groupResponses } = await world.wait(client.call(FETCH, 8, { groups, requireStable }));
+      for (const [response, count] of [
+        [singleGroup, 2],
+        [groupResponses[0], 2],
+        [groupResponses[1], 0],
+      ] as const) {
+        const returned = (response?.topics ?? []).map(({ name, partitions }) => ({
+          name,
+          partitionIndexes: partitions.map(({ partitionIndex }) => partitionIndex),
+        }));
+        assert.deepEqual(returned, topics);
+        const found = response?.topics.flatMap(({ partitions }) => partitions) ?? [];
+        assert.equal(found.filter(({ committedOffset }) => committedOffset === 7).length, count);
+      }
+    }
+  }
+});
+
+testInWorlds('offsets can be committed and fetched by topic ID', async (world) => {
+  const { client, topicId } = await start(world);
+  const topics = [
+    { topicId, partitions: [{ partitionIndex: 1, committedOffset: 5, committedMetadata: null }] },
+    {
+      topicId: 'AAAAAAAAAAAAAAAAAAAABQ',
+      partitions: [{ partitionIndex: 1, committedOffset: 5, committedMetadata: null }],
+    },
+  ];
+  const response = await world.wait(client.call(COMMIT, 10, { groupId: 'g', memberId: '', topics }));
+  const codes = new Map(response.topics.map((topic) => [topic.topicId, topic.partitions[0]?.errorCode]));
+  assert.equal(codes.get(topicId), ErrorCode.NONE);
+  assert.equal(codes.get('AAAAAAAAAAAAAAAAAAAABQ'), ErrorCode.UNKNOWN_TOPIC_ID);
+  const fetched = await world.wait(
+    client.call(FETCH, 10, { groups: [{ groupId: 'g', topics: [{ topicId, partitionIndexes: [1] }] }] }),
+  );
+  assert.equal(fetched.groups[0]?.topics[0]?.partitions[0]?.committedOffset, 5);
+});
+
+testInWorlds('offsets can be deleted individually or with their group', async (world) => {
+  const { client } = await start(world);
+  for (const partition of [0, 1, 2]) await world.wait(commit(client, 'g', partition, 10 + partition));
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 1 }, { partitionIndex: 3 }] }];
+  const deleted = await world.wait(client.call(DELETE_OFFSETS, 0, { groupId: 'g', topics }));
+  assert.deepEqual(
+    deleted.topics[0]?.partitions.map(({ errorCode }) => errorCode),
+    [ErrorCode.NONE, ErrorCode.NONE],
+  );
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), { 't-0': 10, 't-2': 12 });
+  const unknown = await world.wait(client.call(DELETE_OFFSETS, 0, { groupId: 'nobody', topics }));
+  assert.equal(unknown.errorCode, ErrorCode.GROUP_ID_NOT_FOUND);
+  const groupDeletion = await world.wait(client.call(DELETE, 2, { groupsNames: ['g', 'nobody'] }));
+  assert.deepEqual(
+    new Map(groupDeletion.results.map(({ groupId, errorCode }) => [groupId, errorCode])),
+    new Map([
+      ['g', ErrorCode.NONE],
+      ['nobody', ErrorCode.GROUP_ID_NOT_FOUND],
+    ]),
+  );
+  assert.deepEqual(await fetchCommitted(world, client, 'g'), {});
+  assert.deepEqual(
+    (await world.wait(client.call(LIST, 5, { statesFilter: [], typesFilter: [] }))).groups,
+    [],
+  );
+});
+
+testInWorlds('two members join, rebalance, receive assignments and leave', async (world) => {
+  const { broker, client } = await start(world);
+  const leader = await joinNew(world, client);
+  assert.equal(leader.errorCode, ErrorCode.NONE);
+  assert.equal(leader.leader, leader.memberId);
+  assert.equal(leader.generationId, 1);
+  const firstSync = await world.wait(sync(client, leader.memberId, 1, { [leader.memberId]: 'all' }));
+  assert.equal(firstSync.assignment.toString(), 'all');
+
+  const other = await world.connect(broker);
+  const { memberId } = await world.wait(join(other, ''));
+  const joining = join(other, memberId);
+  await world.advance(50);
+  const heartbeat = { groupId: 'g', generationId: 1, memberId: leader.memberId };
+  assert.equal(
+    (await world.wait(client.call(HEARTBEAT, 4, heartbeat))).errorCode,
+    ErrorCode.REBALANCE_IN_PROGRESS,
+  );
+  const [second, follower] = await world.wait(Promise.all([join(client, leader.memberId), joining]));
+  assert.equal(second?.generationId, 2);
+  assert.deepEqual(
+    second?.members.map((member) => member.memberId).sort(),
+    [leader.memberId, memberId].sort(),
+  );
+  assert.deepEqual(follower?.members, []);
+  const waiting = sync(other, memberId, 2);
+  const leaderSync = await world.wait(
+    sync(client, leader.memberId, 2, { [leader.memberId]: 'one', [memberId]: 'two' }),
+  );
+  assert.equal(leaderSync.assignment.toString(), 'one');
+  assert.equal((await world.wait(waiting)).assignment.toString(), 'two');
+
+  const described = await world.wait(
+    client.call(DESCRIBE, 6, { groups: ['g'], includeAuthorizedOperations: true }),
+  );
+  assert.equal(described.groups[0]?.groupState, 'Stable');
+  assert.equal(described.groups[0]?.authorizedOperations, 0xd48);
+  assert.equal(described.groups[0]?.protocolData, 'range');
+  assert.deepEqual(
+    described.groups[0]?.members.map(({ memberAssignment }) => memberAssignment.toString()).sort(),
+    ['one', 'two'],
+  );
+  const nonEmpty = await world.wait(client.call(DELETE, 2, { groupsNames: ['g'] }));
+  assert.equal(nonEmpty.results[0]?.errorCode, ErrorCode.NON_EMPTY_GROUP);
+
+  const members = [{ memberId: leader.memberId }, { memberId }];
+  const leaveResponse = await world.wait(client.call(LEAVE, 5, { groupId: 'g', members }));
+  assert.deepEqual(
+    leaveResponse.members.map(({ errorCode }) => errorCode),
+    [ErrorCode.NONE, ErrorCode.NONE],
+  );
+  const listed = await world.wait(
+    client.call(LIST, 5, { statesFilter: ['empty'], typesFilter: ['Classic'] }),
+  );
+  assert.deepEqual(listed.groups, [
+    { groupId: 'g', protocolType: 'consumer', groupState: 'Empty', groupType: 'classic' },
+  ]);
+});
+
+testInWorlds('the size limit on member metadata applies to each protocol separately', async (world) => {
+  const { client } = await start(world);
+  const joinWith = (...sizes: readonly number[]) =>
+    join(
+      client,
+      '',
+      { protocols: sizes.map((bytes, i) => ({ name: `p${i}`, metadata: Buffer.alloc(bytes) })) },
+      3,
+    );
+  const large = await world.wait(joinWith(1000, (1 << 20) + 1));
+  assert.equal(large.errorCode, ErrorCode.GROUP_MAX_SIZE_REACHED);
+  assert.equal((await world.wait(joinWith(700_000, 700_000))).errorCode, ErrorCode.NONE);
+});
+
+testInWorlds('a member that lists a protocol twice can join and rebalance', async (world) => {
+  const { broker, client } = await start(world);
+  const metadata = Buffer.from('0001000000010001740000000000000000', 'hex');
+  const protocols = ['range', 'range', 'other'].map((name) => ({ name, metadata }));
+  const first = await world.wait(join(client, '', { protocols }, 3));
+  assert.equal(first.errorCode, ErrorCode.NONE);
+  assert.equal(first.protocolName, 'range');
+  const secondClient = await world.connect(broker);
+  const second = join(secondClient, '', { protocols: protocols.slice(1) }, 3);
+  await world.advance(20);
+  const rejoined = await world.wait(join(client, first.memberId, { protocols }, 3));
+  assert.deepEqual(
+    [rejoined.errorCode, (await world.wait(second)).errorCode],
+    [ErrorCode.NONE, ErrorCode.NONE],
+  );
+  assert.equal(rejoined.members.length, 2);
+});
+
+test('after a kill during a rebalance, the group recovers within a session timeout and keeps its offsets', async () => {
+  const world = virtualWorld();
+  try {
+    const { broker, client } = await start(world);
+    const leader = await joinNew(world, client);
+    await world.wait(sync(client, leader.memberId, 1, { [leader.memberId]: 'all' }));
+    await world.wait(commit(client, 'other', 0, 9));
+    const secondClient = await world.connect(broker);
+    const { memberId } = await world.wait(join(secondClient, ''));
+    join(secondClient, memberId).catch(() => undefined);
+    await world.advance(20);
+    world.kill();
+
+    const restarted = await world.start(SETTINGS);
+    const survivor = await world.connect(restarted);
+    const newcomer = await world.connect(restarted);
+    assert.deepEqual(await fetchCommitted(world, survivor, 'other'), { 't-0': 9 });
+    const first = await world.wait(join(newcomer, ''));
+    const startMs = world.nowMs();
+    // The old leader never rejoins, so its session expires and the new member becomes leader.
+    const joined = await world.wait(join(newcomer, first.memberId));
+    assert.equal(joined.errorCode, ErrorCode.NONE);
+    assert.equal(joined.leader, first.memberId);
+    assert.ok(world.nowMs() - startMs <= 20_000, 'within one session timeout and one rebalance');
+    const synced = await world.wait(
+      sync(newcomer, first.memberId, joined.generationId, { [first.memberId]: 'all' }),
+    );
+    assert.equal(synced.errorCode, ErrorCode.NONE);
+  } finally {
+    await world.end();
+  }
+});
+
+testInWorlds('a delayed JoinGroup does not block shutdown', async (world) => {
+  const { broker, client } = await start(world);
+  const leader = await joinNew(world, client);
+  await world.wait(sync(client, leader.memberId, leader.generationId, { [leader.memberId]: 'all' }));
+  const other = await world.connect(broker);
+  const { memberId } = await world.wait(join(other, ''));
+  const delayedJoin = join(other, memberId);
+  await world.advance(20);
+  const startMs = world.nowMs();
+  const [response] = await world.wait(Promise.all([delayedJoin, broker.close()]));
+  assert.equal(response?.errorCode, ErrorCode.NOT_COORDINATOR);
+  assert.ok(world.nowMs() - startMs < 5_000);
+});

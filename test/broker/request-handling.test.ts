@@ -1,0 +1,321 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { ApiKey } from '../../src/protocol/api-keys.ts';
+import { codecOf } from '../../src/protocol/codec.ts';
+import { readCorrelationId } from '../../src/protocol/headers.ts';
+import {
+  ApiVersions,
+  DescribeCluster,
+  DescribeConfigs,
+  IncrementalAlterConfigs,
+  Metadata,
+  SaslAuthenticate,
+  SaslHandshake,
+} from './helpers/apis.ts';
+import { batchOf, BrokerHarness } from './helpers/broker-harness.ts';
+import { testInWorlds } from './helpers/worlds.ts';
+
+const SOFTWARE = { clientSoftwareName: 'test', clientSoftwareVersion: '1.0' };
+
+testInWorlds('ApiVersions lists the supported APIs, versions and features', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  const response = await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE));
+  assert.equal(response.errorCode, ErrorCode.NONE);
+  const ranges = new Map(
+    response.apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, [minVersion, maxVersion]]),
+  );
+  assert.deepEqual(ranges.get(ApiKey.PRODUCE), [0, 13]);
+  assert.deepEqual(ranges.get(ApiKey.FETCH), [4, 18]);
+  assert.deepEqual(ranges.get(ApiKey.METADATA), [0, 13]);
+  assert.deepEqual(ranges.get(ApiKey.API_VERSIONS), [0, 4]);
+  assert.deepEqual(ranges.get(ApiKey.OFFSET_FETCH), [1, 10]);
+  assert.deepEqual(ranges.get(ApiKey.JOIN_GROUP), [0, 9]);
+  assert.deepEqual(ranges.get(ApiKey.INIT_PRODUCER_ID), [0, 5]);
+  assert.deepEqual(
+    [...ranges.keys()],
+    [...ranges.keys()].sort((a, b) => a - b),
+  );
+  for (const absent of [ApiKey.GET_TELEMETRY_SUBSCRIPTIONS])
+    assert.equal(ranges.has(absent), false, `API ${absent}`);
+  assert.ok(response.finalizedFeaturesEpoch > 0);
+  const levels = new Map(
+    response.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
+  );
+  assert.equal(levels.get('metadata.version'), 29);
+  assert.ok(response.supportedFeatures.some(({ minVersion }) => minVersion === 0));
+  const older = await world.wait(harness.client.call(ApiVersions, 3, SOFTWARE));
+  assert.ok(older.supportedFeatures.every(({ minVersion }) => minVersion > 0));
+  for (const version of [0, 1, 2]) {
+    const plain = await world.wait(harness.client.call(ApiVersions, version, {}));
+    assert.equal(plain.apiKeys.length, response.apiKeys.length);
+  }
+});
+
+testInWorlds('SASL requests on a non-SASL listener return ILLEGAL_SASL_STATE', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  for (const version of [0, 1]) {
+    const handshake = await world.wait(harness.client.call(SaslHandshake, version, { mechanism: 'PLAIN' }));
+    assert.deepEqual([handshake.errorCode, handshake.mechanisms], [ErrorCode.ILLEGAL_SASL_STATE, []]);
+  }
+  for (const version of [0, 1, 2]) {
+    const authBytes = Buffer.from('\0user\0secret');
+    const response = await world.wait(harness.client.call(SaslAuthenticate, version, { authBytes }));
+    assert.equal(response.errorCode, ErrorCode.ILLEGAL_SASL_STATE);
+  }
+});
+
+testInWorlds('ApiVersions validates the client software name and version', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  const errorCodeOf = async (clientSoftwareName: string, clientSoftwareVersion: string) =>
+    (await world.wait(harness.client.call(ApiVersions, 3, { clientSoftwareName, clientSoftwareVersion })))
+      .errorCode;
+  assert.equal(await errorCodeOf('apache-kafka-java', '4.2.1'), ErrorCode.NONE);
+  assert.equal(await errorCodeOf('-x', '1'), ErrorCode.INVALID_REQUEST);
+  assert.equal(await errorCodeOf('x', ''), ErrorCode.INVALID_REQUEST);
+  assert.equal(await errorCodeOf('x y', '1'), ErrorCode.INVALID_REQUEST);
+});
+
+testInWorlds(
+  'an unsupported ApiVersions version gets the same response bytes as from Kafka',
+  async (world) => {
+    const harness = await BrokerHarness.open(world);
+    const path = join(import.meta.dirname, '../../testdata/protocol/frames.jsonl');
+    const frames = readFileSync(path, 'utf8')
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { case: string; requestHex: string; responseHex: string });
+    const vector = frames.find((frame) => frame.case === 'ApiVersions-unsupported-version');
+    assert.ok(vector);
+    const expected = Buffer.from(vector.responseHex, 'hex').subarray(4);
+    const response = harness.client.expectResponse(readCorrelationId(expected, 0, expected.length));
+    harness.client.sendRaw(Buffer.from(vector.requestHex, 'hex'));
+    assert.equal((await world.wait(response)).toString('hex'), expected.toString('hex'));
+    assert.equal((await world.wait(harness.client.call(ApiVersions, 4, SOFTWARE))).errorCode, ErrorCode.NONE);
+  },
+);
+
+testInWorlds('a malformed frame closes only its own connection', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  const withSizePrefix = (body: Buffer) => {
+    const size = Buffer.alloc(4);
+    size.writeInt32BE(body.length);
+    return Buffer.concat([size, body]);
+  };
+  const cases: [string, Buffer][] = [
+    ['a negative size', Buffer.from('ffffffff00000000', 'hex')],
+    ['a size over the limit', Buffer.from('7fffffff00000000', 'hex')],
+    ['an empty frame', withSizePrefix(Buffer.alloc(0))],
+    ['an unknown API', withSizePrefix(Buffer.from('7fff0000000000010000', 'hex'))],
+    ['a removed API', withSizePrefix(Buffer.from('00040001000000010000', 'hex'))],
+    [
+      'a Produce version that is advertised but not supported',
+      withSizePrefix(Buffer.from('00000002000000010000', 'hex')),
+    ],
+    ['an unreleased version', withSizePrefix(Buffer.from('001600060000000100000000', 'hex'))],
+    ['an HTTP request', Buffer.from('GET / HTTP/1.1\r\nHost: x\r\n\r\n')],
+    [
+      'a body with an array length past the end',
+      withSizePrefix(Buffer.from('000300000000000100007fffffff', 'hex')),
+    ],
+  ];
+  for (const [description, bytes] of cases) {
+    const badClient = await world.connect(harness.broker);
+    const before = world.lines.length;
+    badClient.sendRaw(bytes);
+    await world.wait(badClient.ended());
+    assert.ok(
+      badClient.closeReason === 'peer' || badClient.closeReason === 'reset',
+      `${description}: ${badClient.closeReason}`,
+    );
+    await world.advance(5);
+    assert.equal(world.lines.slice(before).filter(({ level }) => level !== 'debug').length, 1, description);
+  }
+  assert.equal((await harness.produce('t', batchOf(['still here']))).errorCode, ErrorCode.NONE);
+  assert.equal(harness.broker.counters.handlerFailures, 0);
+});
+
+testInWorlds('bytes after the end of a request are ignored and counted', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  const codec = codecOf(Metadata.request, 0);
+  const body = codec.encode({ topics: [] });
+  const header = Buffer.from('00030000000000630000', 'hex');
+  const frame = Buffer.concat([Buffer.alloc(4), header, body, Buffer.from('trailing')]);
+  frame.writeInt32BE(frame.length - 4);
+  const response = harness.client.expectResponse(0x63);
+  harness.client.sendRaw(frame);
+  await world.wait(response);
+  assert.equal(harness.broker.counters.trailingBytes, 8);
+});
+
+testInWorlds('each listener advertises its own address', async (world) => {
+  const host = world.name === 'virtual' ? 'broker' : '127.0.0.1';
+  const [plaintextPort, internalPort] = world.name === 'virtual' ? [9092, 9093] : [0, 0];
+  const harness = await BrokerHarness.open(world, {
+    listeners: `PLAINTEXT://${host}:${plaintextPort},INTERNAL://${host}:${internalPort}`,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'advertised.listeners': `PLAINTEXT://outside.example:19092,INTERNAL://${host}:0`,
+    'inter.broker.listener.name': 'INTERNAL',
+  });
+  const ports = new Map(harness.broker.addresses.map(({ listenerName, port }) => [listenerName, port]));
+  const advertisedTo = async (client: BrokerHarness['client']) => {
+    const { brokers } = await world.wait(client.call(Metadata, 12, { topics: [] }));
+    return brokers.map((broker) => `${broker.host}:${broker.port}`);
+  };
+  assert.deepEqual(await advertisedTo(harness.client), ['outside.example:19092']);
+  const internalClient = await world.connect(harness.broker, 'INTERNAL');
+  assert.deepEqual(await advertisedTo(internalClient), [`${host}:${ports.get('INTERNAL')}`]);
+});
+
+testInWorlds("DescribeCluster returns the brokers on the client's listener", async (world) => {
+  const harness = await BrokerHarness.open(world);
+  for (let version = 0; version <= 2; version++) {
+    const response = await world.wait(
+      harness.client.call(DescribeCluster, version, { includeClusterAuthorizedOperations: true }),
+    );
+    assert.equal(response.clusterId, harness.broker.clusterId);
+    assert.deepEqual(
+      response.brokers.map(({ brokerId, isFenced }) => [brokerId, isFenced]),
+      [[1, false]],
+    );
+    assert.ok(response.clusterAuthorizedOperations > 0);
+  }
+  const controllers = await world.wait(
+    harness.client.call(DescribeCluster, 1, { includeClusterAuthorizedOperations: false, endpointType: 2 }),
+  );
+  assert.equal(controllers.errorCode, ErrorCode.MISMATCHED_ENDPOINT_TYPE);
+  assert.match(controllers.errorMessage ?? '', /endpoint type CONTROLLER, .* of type BROKER/);
+  assert.equal(
+    controllers.endpointType,
+    1,
+    'the response has the actual endpoint type, not the requested one',
+  );
+});
+
+testInWorlds(
+  'topic and broker configs can be described and altered, and changes take effect',
+  async (world) => {
+    const harness = await BrokerHarness.open(world, { 'log.retention.hours': '5' });
+    await harness.createTopic('t', 1, { 'segment.bytes': '2000000' });
+    const describe = async (resourceType: number, resourceName: string, keys: string[] | null) => {
+      const response = await world.wait(
+        harness.client.call(DescribeConfigs, 4, {
+          resources: [{ resourceType, resourceName, configurationKeys: keys }],
+          includeSynonyms: true,
+          includeDocumentation: true,
+        }),
+      );
+      const [result] = response.results;
+      assert.ok(result);
+      return result;
+    };
+    const topic = await describe(2, 't', ['segment.bytes', 'retention.ms', 'max.message.bytes']);
+    const values = topic.configs
+      .map(({ name, value, configSource }) => `${name} ${value} ${configSource}`)
+      .sort();
+    // As in Kafka, a static log.retention.hours is not reported as the source of retention.ms.
+    assert.deepEqual(values, [
+      'max.message.bytes 1048588 5',
+      'retention.ms 18000000 5',
+      'segment.bytes 2000000 1',
+    ]);
+    assert.ok(topic.configs.every(({ documentation }) => (documentation?.length ?? 0) > 10));
+    assert.ok((await describe(2, 't', null)).configs.length > 20);
+    const broker = await describe(4, '1', ['log.retention.hours', 'num.partitions']);
+    assert.deepEqual(
+      broker.configs.map(({ name, value, configSource }) => `${name} ${value} ${configSource}`).sort(),
+      ['log.retention.hours 5 4', 'num.partitions 1 5'],
+    );
+    assert.equal((await describe(2, 'unknown', null)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    assert.equal((await describe(4, '7', null)).errorCode, ErrorCode.INVALID_REQUEST);
+    const altered = await world.wait(
+      harness.client.call(IncrementalAlterConfigs, 1, {
+        resources: [
+          {
+            resourceType: 2,
+            resourceName: 't',
+            configs: [{ name: 'max.message.bytes', configOperation: 0, value: '500' }],
+          },
+        ],
+        validateOnly: false,
+      }),
+    );
+    assert.equal(altered.responses[0]?.errorCode, ErrorCode.NONE);
+    const tooLarge = await harness.produce('t', batchOf(['x'.repeat(600)]));
+    assert.equal(tooLarge.errorCode, ErrorCode.MESSAGE_TOO_LARGE);
+    await harness.restart();
+    assert.equal(
+      (await harness.produce('t', batchOf(['x'.repeat(600)]))).errorCode,
+      ErrorCode.MESSAGE_TOO_LARGE,
+    );
+  },
+);
+
+testInWorlds('a dynamic broker config applies to topics that do not override it', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('plain');
+  await harness.createTopic('own', 1, { 'max.message.bytes': '1000' });
+  const alter = (resourceName: string, value: string) =>
+    world.wait(
+      harness.client.call(IncrementalAlterConfigs, 1, {
+        resources: [
+          {
+            resourceType: 4,
+            resourceName,
+            configs: [{ name: 'message.max.bytes', configOperation: 0, value }],
+          },
+        ],
+        validateOnly: false,
+      }),
+    );
+  const accepts = async (topic: string, length: number) =>
+    (await harness.produce(topic, batchOf(['x'.repeat(length)]))).errorCode === ErrorCode.NONE;
+  assert.equal((await alter('', '500')).responses[0]?.errorCode, ErrorCode.NONE);
+  assert.deepEqual([await accepts('plain', 600), await accepts('own', 600)], [false, true]);
+  const described = await world.wait(
+    harness.client.call(DescribeConfigs, 4, {
+      resources: ['plain', 'own'].map((resourceName) => ({
+        resourceType: 2,
+        resourceName,
+        configurationKeys: ['max.message.bytes'],
+      })),
+      includeSynonyms: true,
+    }),
+  );
+  assert.deepEqual(
+    described.results.map(({ configs }) =>
+      configs.map(({ value, configSource, synonyms }) => [value, configSource, synonyms.length]),
+    ),
+    [[['500', 3, 2]], [['1000', 1, 3]]],
+  );
+  assert.equal((await alter('1', '2000')).responses[0]?.errorCode, ErrorCode.NONE);
+  assert.deepEqual([await accepts('plain', 600), await accepts('own', 1100)], [true, false]);
+});
+
+testInWorlds('the admin port serves health checks and metrics', async (world) => {
+  const harness = await BrokerHarness.open(world, { 'odradek.admin.port': '0' });
+  await harness.createTopic('t');
+  await harness.produce('t', batchOf(['a', 'b']));
+  const health = await world.http(harness.broker, '/healthz');
+  assert.deepEqual([health.status, health.body], [200, 'ok\n']);
+  const metrics = await world.http(harness.broker, '/metrics');
+  assert.equal(metrics.status, 200);
+  assert.match(metrics.contentType, /^text\/plain/);
+  assert.match(metrics.body, /^odradek_appended_records_total 2$/m);
+  assert.match(metrics.body, /^odradek_requests_total\{api="Produce"\} 1$/m);
+  assert.match(metrics.body, /^odradek_leader_partitions 1$/m);
+  assert.match((await world.http(harness.broker, '/metrics')).body, /^odradek_appended_records_total 2$/m);
+  assert.equal((await world.http(harness.broker, '/other')).status, 404);
+});
+
+testInWorlds('startup fails if the directory belongs to another node or cluster', async (world) => {
+  const harness = await BrokerHarness.open(world);
+  await harness.createTopic('t');
+  await world.wait(harness.broker.close());
+  await assert.rejects(world.start({ 'node.id': '2' }), { code: 'DIRECTORY_MISMATCH' });
+  await assert.rejects(world.start({ 'odradek.cluster.id': 'other' }), { code: 'DIRECTORY_MISMATCH' });
+  await harness.startAgain({ 'odradek.auto.format': 'false' });
+  assert.equal((await harness.metadata(['t'])).topics[0]?.errorCode, ErrorCode.NONE);
+});

@@ -1,0 +1,268 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cli, CliCase } from '../../harness/clients/cli.ts';
+import { temporaryDirectory } from '../../harness/temporary.ts';
+import { eventually } from '../../harness/wait.ts';
+import { startCommand } from './records-cases.ts';
+
+interface Group {
+  readonly groupId: string;
+  readonly type: string;
+  readonly state: string;
+  readonly assignor: string;
+  readonly members: readonly {
+    readonly clientId: string;
+    readonly host: string;
+    readonly assignment: readonly { readonly topic: string; readonly partition: number }[];
+  }[];
+  readonly offsets: readonly {
+    readonly topic: string;
+    readonly partition: number;
+    readonly committedOffset: number | null;
+    readonly logEndOffset: number;
+    readonly lag: number | null;
+    readonly memberId: string | null;
+  }[];
+}
+
+async function describe(cli: Cli, groupId: string): Promise<Group> {
+  const [group] = (await cli.json(['groups', 'describe', groupId])) as Group[];
+  assert.ok(group !== undefined);
+  return group;
+}
+
+const committedOffsets = async (cli: Cli, groupId: string) =>
+  (await describe(cli, groupId)).offsets.map(({ committedOffset }) => committedOffset);
+
+/** Creates a topic with two partitions of five records each and consumes it with a group of the same name. */
+async function createAndConsume(cli: Cli, name: string): Promise<void> {
+  await cli.text(['topics', 'create', name, '-p', '2']);
+  for (const partition of ['0', '1'])
+    await cli.text(['produce', name, '-p', partition], { input: '1\n2\n3\n4\n5\n' });
+  await cli.text(['consume', name, '-g', name]);
+}
+
+/** Test cases for `odradek groups`. */
+export const groupsCases: readonly CliCase[] = [
+  {
+    title: 'lists and describes a group with its active members',
+    async run(cli) {
+      await createAndConsume(cli, 'seen');
+      const member = await startCommand(cli, ['consume', 'seen', '-g', 'seen', '--follow']);
+      await eventually('the group is stable', async () => (await describe(cli, 'seen')).state === 'Stable', {
+        timeoutMs: 30_000,
+      });
+      const group = await describe(cli, 'seen');
+      assert.deepEqual([group.type, group.assignor], ['classic', 'range']);
+      assert.deepEqual(
+        group.members.map(({ clientId, host, assignment }) => [clientId, host, assignment]),
+        [['odradek-cli', '127.0.0.1', [0, 1].map((partition) => ({ topic: 'seen', partition }))]],
+      );
+      assert.deepEqual(
+        group.offsets.map(({ committedOffset, logEndOffset, lag, memberId }) => [
+          committedOffset,
+          logEndOffset,
+          lag,
+          memberId !== null,
+        ]),
+        [
+          [5, 5, 0, true],
+          [5, 5, 0, true],
+        ],
+      );
+      const text = await cli.text(['groups', 'describe', 'seen']);
+      assert.match(text, /^seen {2}classic group, Stable, assignor range, 1 member, lag 0\n/);
+      assert.match(
+        text,
+        /^ +TOPIC +PARTITION +COMMITTED +END +LAG +MEMBER\n +seen +0 +5 +5 +0 +odradek-cli-/m,
+      );
+      assert.match(text, /odradek-cli +127\.0\.0\.1 +seen\(0,1\)$/m);
+      assert.match(await cli.text(['groups', 'list']), /^seen +classic +Stable +consumer +1$/m);
+      assert.match(
+        await cli.text(['groups', 'list', '--state', 'stable,empty', '--type', 'classic']),
+        /^seen /m,
+      );
+      assert.doesNotMatch(await cli.text(['groups', 'list', '--state', 'Empty']), /^seen /m);
+      await assertRejectedWhileActive(cli);
+      assert.equal(await member.end('SIGINT'), 0);
+      assert.equal((await describe(cli, 'seen')).state, 'Empty');
+    },
+  },
+  {
+    title: 'reset-offsets defaults to a dry run and supports every reset strategy',
+    async run(cli, t) {
+      await createAndConsume(cli, 'moved');
+      const reset = (...args: string[]) => cli.text(['groups', 'reset-offsets', 'moved', ...args]);
+      const dryRun = await cli.call(['groups', 'reset-offsets', 'moved', '--all-topics', '--to-earliest']);
+      assert.match(
+        dryRun.stdout,
+        /^TOPIC +PARTITION +CURRENT +NEW +CHANGE\nmoved +0 +5 +0 +-5\nmoved +1 +5 +0 +-5\n$/,
+      );
+      assert.equal(dryRun.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
+      assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 5]);
+      const resets: readonly (readonly [string[], number[]])[] = [
+        [
+          ['--topic', 'moved', '--to-earliest'],
+          [0, 0],
+        ],
+        [
+          ['--topic', 'moved:1', '--to-offset', '3'],
+          [0, 3],
+        ],
+        [
+          ['--topic', 'moved', '--shift-by', '1'],
+          [1, 4],
+        ],
+        [
+          ['--topic', 'moved:0,1', '--shift-by=-2'],
+          [0, 2],
+        ],
+        [
+          ['--all-topics', '--to-current'],
+          [0, 2],
+        ],
+        [
+          ['--all-topics', '--to-latest'],
+          [5, 5],
+        ],
+        [
+          ['--all-topics', '--by-duration', '1h'],
+          [0, 0],
+        ],
+        [
+          ['--all-topics', '--by-duration', 'PT0S'],
+          [5, 5],
+        ],
+        [
+          ['--all-topics', '--to-datetime', '2020-01-01T00:00:00.000'],
+          [0, 0],
+        ],
+        [
+          ['--all-topics', '--to-offset', '99'],
+          [5, 5],
+        ],
+      ];
+      for (const [args, expected] of resets) {
+        await reset(...args, '--execute');
+        assert.deepEqual(await committedOffsets(cli, 'moved'), expected, args.join(' '));
+      }
+      const directory = temporaryDirectory('reset');
+      t.after(() => directory.remove());
+      const file = join(directory.path, 'offsets.csv');
+      writeFileSync(file, await reset('--topic', 'moved:1', '--to-offset', '2', '--export'));
+      await reset('--from-file', file, '--execute');
+      assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 2]);
+      const preview = await cli.json([
+        'groups',
+        'reset-offsets',
+        'moved',
+        '--topic',
+        'moved:1',
+        '--to-latest',
+      ]);
+      assert.deepEqual(preview, {
+        executed: false,
+        offsets: [{ topic: 'moved', partition: 1, current: 2, offset: 5 }],
+      });
+    },
+  },
+  {
+    title: 'reset-offsets sets offsets for a group that has never committed',
+    async run(cli) {
+      await cli.text(['topics', 'create', 'unread', '-p', '1']);
+      await cli.text(['produce', 'unread'], { input: '1\n2\n' });
+      await cli.text(['groups', 'reset-offsets', 'newcomer', '-t', 'unread', '--to-latest', '--execute']);
+      assert.deepEqual(await committedOffsets(cli, 'newcomer'), [2]);
+      const unknown = await cli.failure([
+        'groups',
+        'reset-offsets',
+        'other',
+        '-t',
+        'unread',
+        '--shift-by',
+        '1',
+      ]);
+      assert.deepEqual(unknown, {
+        code: 1,
+        stderr: 'odradek: cannot shift unread-0: the group has no committed offset for this partition\n',
+      });
+    },
+  },
+  {
+    title: 'deletes offsets by topic or partition, and deletes groups with their offsets',
+    async run(cli) {
+      await createAndConsume(cli, 'forgot');
+      const deleteOffsets = ['groups', 'delete-offsets', 'forgot', '--yes', '--topic'];
+      assert.match(await cli.text([...deleteOffsets, 'forgot:1']), /^forgot +1 +forgotten$/m);
+      assert.deepEqual(await committedOffsets(cli, 'forgot'), [5]);
+      assert.deepEqual(await cli.json([...deleteOffsets, 'forgot']), [
+        { topic: 'forgot', partition: 0, deleted: true, error: null },
+        { topic: 'forgot', partition: 1, deleted: true, error: null },
+      ]);
+      await createAndConsume(cli, 'deleted');
+      const unconfirmed = await cli.failure(['groups', 'delete', 'deleted']);
+      assert.equal(unconfirmed.code, 2);
+      assert.match(unconfirmed.stderr, /Delete group deleted and all committed offsets\? .*--yes/);
+      const { code, stdout, stderr } = await cli.call(['groups', 'delete', 'deleted', 'never', '--yes']);
+      assert.deepEqual([code, stdout], [1, 'Deleted group deleted.\n']);
+      assert.equal(stderr, 'odradek: delete group never: GROUP_ID_NOT_FOUND\n');
+      const notFound = await cli.failure(['groups', 'describe', 'deleted']);
+      assert.equal(notFound.code, 1);
+      assert.match(notFound.stderr, /^odradek: describe group deleted: GROUP_ID_NOT_FOUND/);
+    },
+  },
+  {
+    title: 'reset-offsets requires existing partitions and exactly one reset strategy',
+    async run(cli) {
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['groups', 'reset-offsets', 'g', ...args]);
+        return [code, stderr.slice(0, 40)];
+      };
+      assert.deepEqual(await failure('--to-earliest'), [2, 'odradek: no partitions specified; use --']);
+      assert.deepEqual(await failure('-t', 'x'), [2, 'odradek: specify exactly one of --to-ear']);
+      assert.deepEqual(await failure('-t', 'nowhere', '--to-latest'), [
+        1,
+        'odradek: topic nowhere: UNKNOWN_TOPIC_OR',
+      ]);
+    },
+  },
+  {
+    title: 'an unknown state or type is rejected with the list of valid values',
+    async run(cli) {
+      const state = await cli.failure(['groups', 'list', '--state', 'stable,idle']);
+      assert.deepEqual(
+        [state.code, state.stderr.slice(0, 51)],
+        [2, 'odradek: invalid --state "idle": expected one of Em'],
+      );
+      const type = await cli.failure(['groups', 'list', '--type', 'modern']);
+      assert.equal(
+        type.stderr.trim(),
+        'odradek: invalid --type "modern": expected one of classic, consumer, share, streams',
+      );
+    },
+  },
+];
+
+/** Asserts that an active group cannot be deleted and that its offsets cannot be reset or deleted. */
+async function assertRejectedWhileActive(cli: Cli): Promise<void> {
+  const reset = await cli.failure([
+    'groups',
+    'reset-offsets',
+    'seen',
+    '--all-topics',
+    '--to-earliest',
+    '--execute',
+  ]);
+  assert.deepEqual(reset, {
+    code: 1,
+    stderr: 'odradek: cannot reset offsets: group seen is Stable with 1 member; stop its consumers first\n',
+  });
+  const deleted = await cli.failure(['groups', 'delete', 'seen', '--yes']);
+  assert.equal(deleted.code, 1);
+  assert.match(deleted.stderr, /^odradek: delete group seen: NON_EMPTY_GROUP.*; stop the group's consumers/);
+  const offsetsDeleted = await cli.failure(['groups', 'delete-offsets', 'seen', '-t', 'seen:0', '--yes']);
+  assert.equal(offsetsDeleted.code, 1);
+  assert.match(offsetsDeleted.stderr, /delete offset of seen-0 in group seen: GROUP_SUBSCRIBED_TO_TOPIC/);
+  assert.deepEqual(await committedOffsets(cli, 'seen'), [5, 5]);
+}

@@ -1,0 +1,135 @@
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Cli, CliCase } from '../../harness/clients/cli.ts';
+import { temporaryDirectory } from '../../harness/temporary.ts';
+
+interface TopicDescription {
+  readonly partitions: readonly { readonly earliest: number; readonly latest: number }[];
+}
+
+/** Returns the earliest offset of each partition of the topic. */
+async function earliest(cli: Cli, topic: string): Promise<number[]> {
+  const [description] = (await cli.json(['topics', 'describe', topic])) as TopicDescription[];
+  return description?.partitions.map((partition) => partition.earliest) ?? [];
+}
+
+/** Produces one record per timestamp to the partition. */
+async function write(cli: Cli, topic: string, partition: number, timestampsMs: readonly number[]) {
+  const lines = timestampsMs.map((timestampMs) => JSON.stringify({ value: 'x', timestampMs }));
+  await cli.text(['produce', topic, '-p', String(partition), '--json'], { input: `${lines.join('\n')}\n` });
+}
+
+/** Test cases for `odradek topics trim`. */
+export const trimCases: readonly CliCase[] = [
+  {
+    title: 'deletes records before an offset in one or all partitions, at most up to the end offset',
+    async run(cli) {
+      await cli.text(['topics', 'create', 'trimmed', '-p', '3']);
+      const now = Date.now();
+      await write(cli, 'trimmed', 0, [now, now, now, now, now]);
+      await write(cli, 'trimmed', 1, [now, now]);
+      const trim = async (...args: string[]) => await cli.text(['topics', 'trim', ...args, '--yes']);
+      const plan = await cli.text(['topics', 'trim', 'trimmed', '--offset', '3', '--dry-run']);
+      assert.match(plan, /^trimmed +0 +0 +3 +5 +3\ntrimmed +1 +0 +2 +2 +2\ntrimmed +2 +0 +0 +0 +0$/m);
+      assert.deepEqual(await earliest(cli, 'trimmed'), [0, 0, 0]);
+      assert.equal(
+        await trim('trimmed:0', '--offset', '2'),
+        'Deleted up to 2 records from 1 partition of trimmed.\n',
+      );
+      assert.deepEqual(await earliest(cli, 'trimmed'), [2, 0, 0]);
+      assert.match(await trim('trimmed', '--offset', '3'), /^Deleted up to 3 records from 2 partitions/);
+      assert.deepEqual(await earliest(cli, 'trimmed'), [3, 2, 0]);
+      assert.match(await trim('trimmed', '--all'), /^Deleted up to 2 records from 1 partition /);
+      assert.deepEqual(await earliest(cli, 'trimmed'), [5, 2, 0]);
+      assert.equal(await trim('trimmed', '--all'), 'No records to delete.\n');
+    },
+  },
+  {
+    title: 'trims every partition of a topic that has more partitions than fit in one request',
+    async run(cli) {
+      const count = 201;
+      await cli.text(['topics', 'create', 'wide', '-p', String(count)]);
+      const lines = Array.from({ length: count }, (_, partition) =>
+        JSON.stringify({ value: 'x', partition }),
+      );
+      await cli.text(['produce', 'wide', '--json'], { input: `${lines.join('\n')}\n` });
+      assert.equal(
+        await cli.text(['topics', 'trim', 'wide', '--all', '--yes']),
+        `Deleted up to ${count} records from ${count} partitions of wide.\n`,
+      );
+      assert.deepEqual(await earliest(cli, 'wide'), Array<number>(count).fill(1));
+      await cli.text(['topics', 'delete', 'wide', '--yes']);
+    },
+  },
+  {
+    title: '--before deletes older records and keeps those at exactly that timestamp',
+    async run(cli) {
+      await cli.text(['topics', 'create', 'aged', '-p', '2']);
+      const now = Date.now();
+      const hoursAgo = (count: number) => now - count * 3_600_000;
+      await write(cli, 'aged', 0, [hoursAgo(9), hoursAgo(8), hoursAgo(1)]);
+      await write(cli, 'aged', 1, [hoursAgo(9), hoursAgo(8)]);
+      const trim = async (time: string) => await cli.text(['topics', 'trim', 'aged', '--before', time, '-y']);
+      await trim(String(hoursAgo(8)));
+      assert.deepEqual(await earliest(cli, 'aged'), [1, 1]);
+      await trim('2h');
+      assert.deepEqual(await earliest(cli, 'aged'), [2, 2]);
+      assert.equal(await trim(new Date(hoursAgo(3)).toISOString()), 'No records to delete.\n');
+    },
+  },
+  {
+    title: "--from-file reads offsets from CSV or from Apache Kafka's JSON format",
+    async run(cli, t) {
+      const directory = temporaryDirectory('trim');
+      t.after(() => directory.remove());
+      const path = join(directory.path, 'offsets');
+      await cli.text(['topics', 'create', 'filed-away', '-p', '2']);
+      for (const partition of [0, 1])
+        await write(
+          cli,
+          'filed-away',
+          partition,
+          [1, 2, 3, 4].map(() => Date.now()),
+        );
+      const trim = async (content: string) => {
+        writeFileSync(path, content);
+        return await cli.text(['topics', 'trim', '--from-file', path, '--yes']);
+      };
+      await trim('filed-away,1,1\n');
+      assert.deepEqual(await earliest(cli, 'filed-away'), [0, 1]);
+      await trim(
+        JSON.stringify({ partitions: [{ topic: 'filed-away', partition: 0, offset: 3 }], version: 1 }),
+      );
+      assert.deepEqual(await earliest(cli, 'filed-away'), [3, 1]);
+    },
+  },
+  {
+    title: 'a rejected trim deletes nothing and explains the error',
+    async run(cli) {
+      await cli.text(['topics', 'create', 'compacted', '-c', 'cleanup.policy=compact']);
+      await cli.text(['produce', 'compacted', '--key', 'k'], { input: 'v\n' });
+      const failure = async (...args: string[]) => {
+        const { code, stderr } = await cli.failure(['topics', 'trim', ...args]);
+        return `${code} ${stderr}`;
+      };
+      assert.match(
+        await failure('compacted', '--all', '--yes'),
+        /^1 odradek: delete records from compacted-0: POLICY_VIOLATION: .*cleanup\.policy/,
+      );
+      assert.match(await failure('compacted', '--all'), /^2 odradek: Delete up to 1 record .*--yes/);
+      assert.deepEqual(await earliest(cli, 'compacted'), [0]);
+      assert.match(
+        await failure('compactd', '--all'),
+        /UNKNOWN_TOPIC_OR_PARTITION \(did you mean compacted\?\)/,
+      );
+      assert.match(await failure('compacted:3', '--all'), /^2 odradek: .*has partitions 0 to 0/);
+      assert.match(await failure('compacted'), /^2 odradek: specify exactly one of --offset/);
+      assert.match(
+        await failure('compacted', '--all', '--offset', '3'),
+        /^2 odradek: specify exactly one of --offset/,
+      );
+      assert.match(await failure('--all'), /^2 odradek: no topics specified/);
+    },
+  },
+];

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { VirtualClock } from '../../../sim/virtual/clock.ts';
+import type { World } from './world.ts';
+
+/** Returns a `World` in virtual time, which advances only while the test waits. */
+export function virtualWorld(): World & { readonly clock: VirtualClock } {
+  const clock = new VirtualClock();
+  return {
+    clock,
+    until: async (condition, what) => {
+      assert.ok(await clock.driveUntilTrue(condition, 60_000), `timed out waiting for ${what}`);
+    },
+    advance: async (durationMs) => {
+      const endMs = clock.monotonicMs() + durationMs;
+      await clock.driveUntilTrue(() => false, durationMs);
+      clock.runUntil(endMs);
+    },
+  };
+}

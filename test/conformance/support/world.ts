@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import type { Clock } from '../../../src/io/clock.ts';
+
+/**
+ * The environment of a conformance test. It hides whether the implementation under test runs in real or
+ * virtual time.
+ */
+export interface World {
+  readonly clock: Clock;
+  /** Waits until the condition holds, and fails the test on timeout. */
+  until(condition: () => boolean, what: string): Promise<void>;
+  /** Waits for `durationMs` of real or virtual time. */
+  advance(durationMs: number): Promise<void>;
+}
+
+/**
+ * Starts a callback-style operation and returns its result. Fails the test if the callback is called twice.
+ */
+export async function awaitCallback<T>(world: World, start: (done: (value: T) => void) => void): Promise<T> {
+  const values: T[] = [];
+  start((value) => {
+    values.push(value);
+    assert.equal(values.length, 1, 'the callback is called once');
+  });
+  await world.until(() => values.length > 0, 'a callback');
+  return values[0] as T;
+}
+
+/** Returns position-dependent bytes, so that any shifted or interleaved data is detected. */
+export function pattern(lengthBytes: number, seed = 0): Buffer {
+  const bytes = Buffer.alloc(lengthBytes);
+  for (let i = 0; i < lengthBytes; i++) bytes[i] = (i * 31 + (i >> 8) * 7 + seed * 101) & 0xff;
+  return bytes;
+}

@@ -1,0 +1,110 @@
+// Tests requests to a controller that is unresponsive or busy.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ErrorCode } from '../../src/base/errors.ts';
+import { encodeRequest } from '../../src/protocol/headers.ts';
+import { CreateTopics } from '../broker/helpers/apis.ts';
+import { produce, createTopicsRequest, type VirtualNode, VirtualNodes } from './virtual-nodes.ts';
+
+const COMBINED = { brokers: [1, 2, 3], controllers: [1, 2, 3] };
+const DEDICATED = { brokers: [1, 2, 3], controllers: [7, 8, 9] };
+
+/** Returns a function that lists which of `ids` the observer has seen fenced since this call. */
+function watchFencing(observer: VirtualNode, ids: readonly number[]): () => number[] {
+  const from = observer.images.length;
+  return () => ids.filter((id) => observer.images.slice(from).some(({ cluster }) => !cluster.isUnfenced(id)));
+}
+
+async function activeAndOthers(cluster: VirtualNodes): Promise<[VirtualNode, VirtualNode, VirtualNode]> {
+  const active = await cluster.activeController();
+  const [first, second] = cluster.nodes.filter((node) => node !== active);
+  assert.ok(first && second);
+  return [active, first, second];
+}
+
+for (const [name, topology] of Object.entries({ combined: COMBINED, dedicated: DEDICATED })) {
+  test(`no healthy broker is fenced when the active controller freezes (${name})`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [active, first, second] = await activeAndOthers(cluster);
+    const fenced = watchFencing(first, [first.id, second.id]);
+    active.freeze();
+    await cluster.advance(20_000);
+    assert.deepEqual(fenced(), []);
+  });
+
+  test(`a forwarded request is retried on the new quorum leader (${name})`, async () => {
+    const cluster = await VirtualNodes.start(topology);
+    const [active, first] = await activeAndOthers(cluster);
+    active.freeze();
+    assert.ok((await cluster.timed(cluster.createTopic('t', [first.id]))) < 5000);
+  });
+}
+
+test('writes resume within 7 s when the leader of a partition is the frozen active controller', async () => {
+  const cluster = await VirtualNodes.start(COMBINED);
+  const [active, first, second] = await activeAndOthers(cluster);
+  await cluster.createTopic('t', [active.id, first.id, second.id]);
+  const client = await cluster.connect(first.id);
+  active.freeze();
+  await cluster.until(() => first.image.topics.byName('t')?.partition(0)?.leader === first.id, 7000);
+  assert.ok((await cluster.timed(produce(client, 't'))) < 500);
+});
+
+test('heartbeats are not blocked by forwarded requests', async () => {
+  const settings = { 'broker.heartbeat.interval.ms': '100', 'broker.session.timeout.ms': '450' };
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9], settings });
+  const fenced = watchFencing(cluster.node(9), [1]);
+  const clients = [];
+  for (let i = 0; i < 200; i++) clients.push(await cluster.connect(1));
+  const creations = clients.map((client, i) =>
+    client.call(CreateTopics, 7, createTopicsRequest(`t${i}`, [1])),
+  );
+  assert.ok(
+    (await cluster.timed(Promise.all(creations))) > 450,
+    'the queue takes longer than a session timeout to drain',
+  );
+  assert.deepEqual(fenced(), []);
+});
+
+test('a forwarded request fails at its own timeout and is not retried afterward', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1], controllers: [9] });
+  const client = await cluster.connect(1);
+  cluster.node(9).kill();
+  const creation = client.call(CreateTopics, 7, createTopicsRequest('t', [1], 3000));
+  assert.ok((await cluster.timed(creation)) < 3100);
+  assert.equal((await creation).topics[0]?.errorCode, ErrorCode.REQUEST_TIMED_OUT);
+  await cluster.wait(cluster.node(9).start());
+  await cluster.advance(3000);
+  assert.equal(cluster.node(9).image.topics.byName('t'), undefined);
+});
+
+// The outcome depends on how the brokers' fetch timeouts and the election interleave.
+for (const seed of [1, 2, 3])
+  test(`brokers find the successor of a frozen quorum leader as soon as it is elected (seed ${seed})`, async () => {
+    const cluster = await VirtualNodes.start({ brokers: [1, 2, 3, 4, 5, 6], controllers: [7, 8, 9], seed });
+    const active = await cluster.activeController();
+    const epoch = active.image.provenance.epoch;
+    const follows = ({ image }: VirtualNode): boolean => image.provenance.epoch > epoch;
+    active.freeze();
+    await cluster.until(() => cluster.nodes.some(follows));
+    await cluster.until(() => cluster.nodes.every((node) => node === active || follows(node)), 300);
+  });
+
+test('a request that cannot be re-encoded fails without retries on every broker', async () => {
+  const cluster = await VirtualNodes.start({ brokers: [1, 2], controllers: [1] });
+  const value = 'v'.repeat(20_000);
+  const configs = [{ name: 'cleanup.policy', value }];
+  const topics = [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs }];
+  const frame = Buffer.concat(encodeRequest(CreateTopics, 4, 99, 'test', { topics }) as Buffer[]);
+  // Each invalid byte decodes to U+FFFD, which re-encodes to three bytes and exceeds the maximum string
+  // length.
+  const start = frame.indexOf(value);
+  frame.fill(0xff, start, start + value.length);
+  for (const node of cluster.nodes) {
+    const client = await cluster.connect(node.id);
+    const response = client.expectResponse(99);
+    client.sendRaw(frame);
+    assert.ok((await cluster.timed(response)) < 100);
+    assert.ok(node.logged('warn').includes('broker.controller_request_failed'));
+  }
+});

@@ -1,0 +1,55 @@
+/** Builds corruptions that target a specific field, for regression tests. */
+import assert from 'node:assert/strict';
+import { BatchField, BatchView } from '../../src/records/batch.ts';
+import type { Corruption, DirectoryImage } from './corruptions.ts';
+import { DATA } from './sample.ts';
+
+/** A batch header field, or the start of the records. */
+export type BatchPart = keyof typeof BatchField | 'records';
+
+/** Corrupts byte `byte` of a field in the batch of `topic` that contains `offset`. */
+export function corruptBatchField(
+  image: DirectoryImage,
+  topic: string,
+  offset: number,
+  part: BatchPart,
+  change: Partial<Corruption> & { readonly byte?: number } = {},
+): Corruption {
+  const view = new BatchView();
+  for (const [path, content] of image) {
+    if (!path.startsWith(`${DATA}/${topic}-0/`) || !path.endsWith('.log')) continue;
+    for (let at = 0; at < content.length; at += view.sizeBytes) {
+      view.at(content, at);
+      if (view.baseOffset > offset || view.lastOffset < offset) continue;
+      const start = at + (part === 'records' ? BatchField.recordCount + 4 : BatchField[part]);
+      return { path, kind: 'inverted', bit: 0, ...change, position: start + (change.byte ?? 0) };
+    }
+  }
+  return assert.fail(`${topic} has no batch at offset ${offset}`);
+}
+
+/** Corrupts byte `byte` of the last entry in the topic's last non-empty file with the given suffix. */
+export function corruptLastEntry(
+  image: DirectoryImage,
+  topic: string,
+  suffix: string,
+  entryBytes: number,
+  byte: number,
+): Corruption {
+  const [path, content] =
+    [...image].findLast(
+      ([name, { length }]) => name.startsWith(`${DATA}/${topic}-0/`) && name.endsWith(suffix) && length > 0,
+    ) ?? assert.fail(`${topic} has no entries in ${suffix}`);
+  return { path, kind: 'inverted', position: content.length - entryBytes + byte, bit: 0 };
+}
+
+/** Corrupts one byte of a committed offset. */
+export function corruptCommittedOffset(image: DirectoryImage, offset: number): Corruption {
+  const value = Buffer.alloc(8);
+  value.writeBigInt64BE(BigInt(offset));
+  for (const [path, content] of image) {
+    const position = path.includes('/__consumer_offsets-0/') ? content.indexOf(value) : -1;
+    if (position >= 0) return { path, kind: 'inverted', position: position + 4, bit: 0 };
+  }
+  return assert.fail(`${offset} was not committed`);
+}

@@ -1,0 +1,131 @@
+/** Checks how a broker starts on a data directory that has one corrupt file. */
+import assert from 'node:assert/strict';
+import { BrokerError } from '../../src/base/broker-error.ts';
+import { BATCH_HEADER_BYTES } from '../../src/records/batch.ts';
+import { BrokerHarness } from '../broker/helpers/broker-harness.ts';
+import { type LoggedLine, type VirtualTestWorld, virtualWorld } from '../broker/helpers/worlds.ts';
+import { isEvent } from '../harness/logged-events.ts';
+import { applyCorruption, type Corruption, type DirectoryImage } from './corruptions.ts';
+import { assertWritable } from './topic-checks.ts';
+import type { Dataset, Outcome } from './dataset.ts';
+import { SETTINGS, type Sample } from './sample.ts';
+
+/** Events that recur at every startup until an operator intervenes. */
+const isRecurring = isEvent(
+  'replica.corrupt',
+  'replica.unrepairable',
+  'log.records_missing_in_segment',
+  'log.records_missing_at_end',
+  'log.records_missing_between_segments',
+  'log.offset_gap',
+  'index.rebuild_failed',
+  'coordinator.load_failed',
+);
+/** Leading bytes of a batch that the CRC does not cover: base offset, length, leader epoch and magic. */
+const UNCOVERED_BYTES = 17;
+
+/**
+ * Starts a broker on the corrupt directory and reads all data, then repeats this after a clean restart.
+ * @throws AssertionError if the broker serves data that was not written, loses data silently, fails to start
+ * without naming the file, or has not finished its repairs by the second startup
+ */
+export async function verifyStartup(sample: Sample, corruption: Corruption): Promise<Outcome | 'rejected'> {
+  const world = virtualWorld(9);
+  const content = sample.image.get(corruption.path) as Buffer;
+  await restore(world, new Map([...sample.image, [corruption.path, applyCorruption(content, corruption)]]));
+  let bench: BrokerHarness;
+  try {
+    bench = await BrokerHarness.open(world, SETTINGS);
+  } catch (error) {
+    checkStartupError(error, corruption, world.lines);
+    return 'rejected';
+  }
+  const outcome = await readAll(bench, sample, corruption);
+  // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
+  // directory.
+  if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
+    assert.ok(world.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
+  for (const { topic } of affectedDatasets(sample, corruption)) {
+    if (!topic.startsWith('__')) await assertWritable(bench, topic);
+  }
+  bench.broker.checkInvariants();
+  await world.wait(bench.broker.close());
+  const before = world.lines.length;
+  await bench.startAgain(SETTINGS);
+  const secondOutcome = await readAll(bench, sample, corruption);
+  // After a directory id change, the replicas must first be reassigned to the new directory.
+  if (!corruption.path.endsWith('/meta.properties'))
+    assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
+  const warnings = world.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
+  assert.deepEqual(warnings.map(lineText), [], 'the second startup must not log new warnings or errors');
+  bench.broker.checkInvariants();
+  world.kill();
+  return outcome;
+}
+
+function checkStartupError(error: unknown, { path }: Corruption, lines: readonly LoggedLine[]): void {
+  assert.ok(error instanceof BrokerError, `expected a BrokerError, got ${String((error as Error).stack)}`);
+  const text = `${error.message} ${String((error.cause as Error | undefined)?.message ?? '')}`;
+  const name = path.slice(path.lastIndexOf('/') + 1);
+  assert.ok(
+    `${text} ${lines.map(lineText).join(' ')}`.includes(name),
+    `the startup error must name ${name}: ${text}`,
+  );
+}
+
+async function readAll(bench: BrokerHarness, sample: Sample, corruption: Corruption): Promise<Outcome> {
+  let outcome: Outcome = 'complete';
+  for (const dataset of affectedDatasets(sample, corruption)) {
+    const isAffected = corruption.path.includes(`/${dataset.topic}-0/`);
+    const mayHaveBadHeader = sample.isTrusted(corruption.path) || dataset.isCompacted;
+    const result = await dataset.check(
+      bench,
+      isAffected && mayHaveBadHeader && isOutsideCrc(sample, corruption),
+    );
+    if (result === 'detectable')
+      assert.ok(
+        isAffected && sample.isTrusted(corruption.path),
+        `${dataset.topic}: only a segment that skipped recovery may return corrupt data`,
+      );
+    if (result !== 'complete') outcome = result;
+  }
+  return outcome;
+}
+
+/** Returns the datasets that the corruption can affect. A partition's files affect only that partition. */
+function affectedDatasets({ datasets }: Sample, { path }: Corruption): readonly Dataset[] {
+  const affected = datasets.filter(({ topic }) => path.includes(`/${topic}-0/`));
+  return affected.length > 0 ? affected : datasets;
+}
+
+/**
+ * Whether the corruption is in the leading bytes of a batch, which the CRC does not cover. As in Kafka, these
+ * bytes are not verified in a trusted segment (ADR 14).
+ */
+function isOutsideCrc(sample: Sample, { path, kind, position }: Corruption): boolean {
+  const content = sample.image.get(path) as Buffer;
+  if (kind === 'cut' || !path.endsWith('.log')) return false;
+  let at = 0;
+  while (at + BATCH_HEADER_BYTES <= content.length && at + content.readInt32BE(at + 8) + 12 <= position)
+    at += content.readInt32BE(at + 8) + 12;
+  return position - at < UNCOVERED_BYTES;
+}
+
+/** Writes the image to the virtual disk, as if left behind by a broker process that has exited. */
+export async function restore(world: VirtualTestWorld, image: DirectoryImage): Promise<void> {
+  for (const [path, content] of image) {
+    world.disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));
+    const file = world.disk.open(path, 'create');
+    if (content.length > 0) file.append([content], (error) => assert.equal(error, null));
+  }
+  await world.advance(1000);
+  world.disk.crash('process');
+}
+
+function isWarningOrError({ level }: LoggedLine): boolean {
+  return level === 'warn' || level === 'error';
+}
+
+function lineText({ message, fields }: LoggedLine): string {
+  return `${message} ${Object.values(fields).map(String).join(' ')}`;
+}

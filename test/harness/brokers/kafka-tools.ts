@@ -1,0 +1,136 @@
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import type { TestContext } from 'node:test';
+import { findTool, IN_CI, ROOT_DIRECTORY, skipOrFail, toolOrSkip } from '../environment.ts';
+import { type RunOptions, type RunResult, run } from '../run.ts';
+
+const JAVA_DIRECTORY = join(ROOT_DIRECTORY, 'test', 'java');
+
+/** The Maven goal that copies jars, pinned for reproducibility. */
+const COPY_GOAL = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
+
+/** A cold cache requires a download of about 55 MB. */
+const DOWNLOAD_TIMEOUT_MS = 600_000;
+
+/** Covers running a tool once and writing its class data archive. */
+const ARCHIVE_TIMEOUT_MS = 120_000;
+
+/** A small heap and no C2 compiler, because the tools are short-lived. */
+const TOOL_FLAGS = ['-Xmx256m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xshare:auto'];
+
+/** Runs Apache Kafka's Java programs by main class. */
+export class KafkaTools {
+  /** Path of the `java` executable. */
+  readonly java: string;
+  readonly #jarDirectory: string;
+
+  private constructor(java: string, jarDirectory: string) {
+    this.java = java;
+    this.#jarDirectory = jarDirectory;
+  }
+
+  /**
+   * Returns the tools, downloading them on first use (see `provideJars`). If Java or the jars are
+   * unavailable, skips the test and returns null.
+   * @param pom the file that lists the jars.
+   * @throws Error in CI instead of skipping.
+   */
+  static async orSkip(
+    t: TestContext,
+    pom: 'pom.xml' | 'streams.xml' = 'pom.xml',
+  ): Promise<KafkaTools | null> {
+    const java = toolOrSkip(t, 'java');
+    if (java === null) return null;
+    try {
+      return new KafkaTools(java, await provideJars(pom));
+    } catch (error) {
+      if (IN_CI) throw error;
+      skipOrFail(
+        t,
+        `cannot download Apache Kafka's jars: ${error instanceof Error ? error.message : String(error)}`,
+      );
+      return null;
+    }
+  }
+
+  /**
+   * Returns the tools for use outside a test.
+   * @throws Error if Java or the jars are unavailable.
+   */
+  static async provide(): Promise<KafkaTools> {
+    const java = findTool('java');
+    if (java === null) throw new Error('java is not installed');
+    return new KafkaTools(java, await provideJars('pom.xml'));
+  }
+
+  /** Returns the `java` arguments that run a main class with all Kafka jars on the class path. */
+  javaArguments(mainClass: string, args: readonly string[], flags: readonly string[] = TOOL_FLAGS): string[] {
+    return [
+      ...flags,
+      `-Dlog4j2.configurationFile=${join(JAVA_DIRECTORY, 'log4j2.xml')}`,
+      '-cp',
+      join(this.#jarDirectory, '*'),
+      mainClass,
+      ...args,
+    ];
+  }
+
+  /**
+   * Runs a main class to completion.
+   * @param archive a file written by `archiveClasses`.
+   * @throws Error under the same conditions as `run`.
+   */
+  async run(
+    mainClass: string,
+    args: readonly string[],
+    options: RunOptions,
+    archive?: string,
+  ): Promise<RunResult> {
+    const flags = archive === undefined ? TOOL_FLAGS : [...TOOL_FLAGS, `-XX:SharedArchiveFile=${archive}`];
+    return await run(this.java, this.javaArguments(mainClass, args, flags), options);
+  }
+
+  /**
+   * Runs a main class once and writes a class data sharing archive, which makes later runs start much faster.
+   * @throws Error under the same conditions as `run`.
+   */
+  async archiveClasses(archive: string, mainClass: string, args: readonly string[]): Promise<void> {
+    const flags = [...TOOL_FLAGS, `-XX:ArchiveClassesAtExit=${archive}`];
+    await run(this.java, this.javaArguments(mainClass, args, flags), { timeoutMs: ARCHIVE_TIMEOUT_MS });
+  }
+}
+
+/**
+ * Returns a directory with the jars listed in a POM in `test/java`, downloading them with Maven if necessary.
+ * It is cached in `$ODRADEK_CACHE` or `~/.cache/odradek`, keyed by the POM's hash. The directory is renamed
+ * into place, so it is complete if it exists.
+ */
+async function provideJars(name: string): Promise<string> {
+  const pom = join(JAVA_DIRECTORY, name);
+  const content = readFileSync(pom);
+  const version = /<kafka\.version>([^<]+)</.exec(content.toString())?.[1] ?? 'unknown';
+  const digest = createHash('sha256').update(content).digest('hex').slice(0, 8);
+  const cache = process.env['ODRADEK_CACHE'] ?? join(homedir(), '.cache', 'odradek');
+  const directory = join(cache, `kafka-${version}-${digest}`);
+  if (existsSync(directory)) return directory;
+
+  const maven = findTool('mvn');
+  if (maven === null) throw new Error(`mvn is not installed and ${directory} does not exist`);
+  const partial = `${directory}.${process.pid}`;
+  mkdirSync(partial, { recursive: true });
+  try {
+    await run(
+      maven,
+      ['-B', '-q', '-f', pom, COPY_GOAL, '-DincludeScope=runtime', `-DoutputDirectory=${partial}`],
+      { timeoutMs: DOWNLOAD_TIMEOUT_MS },
+    );
+    writeFileSync(join(partial, 'jars.txt'), `${readdirSync(partial).sort().join('\n')}\n`);
+    if (!existsSync(directory)) renameSync(partial, directory);
+  } finally {
+    rmSync(partial, { recursive: true, force: true });
+  }
+  return directory;
+}
