@@ -19,7 +19,7 @@ const HELP = `npm run sim:raft -- [options]
   --scenario S    ${RAFT_SCENARIOS.join(', ')} (default: chosen by the seed)
   --nodes K       initial number of voters (default: 3 or 5, chosen by the seed)
   --events N      events to run before healing all faults (default ${DEFAULT_EVENTS})
-  --without A,B   disable these faults; "weather" disables the background network faults
+  --without A,B   disable these faults; "network-noise" disables the background network faults
   --trace         print the full trace
   --bail          stop at the first failing seed
   --until TEXT    stop at the first seed whose failure message contains TEXT
@@ -82,7 +82,7 @@ function parseScenario(text: string | undefined): RaftScenarioName | undefined {
 
 function parseFaults(text: string | undefined): readonly string[] {
   const names = text?.split(',') ?? [];
-  const unknown = names.find((name) => name !== 'weather' && !isFaultName(name));
+  const unknown = names.find((name) => name !== 'network-noise' && !isFaultName(name));
   if (unknown !== undefined) fail(`unknown fault "${unknown}"`);
   return names;
 }

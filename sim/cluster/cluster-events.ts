@@ -16,7 +16,7 @@ export type MetadataChange =
 /** Events emitted by the clients and nodes of a cluster. */
 export type ClusterEvent =
   /** A client is about to request a change from a broker. */
-  | { readonly kind: 'change-asked'; readonly change: MetadataChange; readonly broker: string }
+  | { readonly kind: 'change-request'; readonly change: MetadataChange; readonly broker: string }
   /** A broker acknowledged the change. */
   | { readonly kind: 'change-acknowledged'; readonly change: MetadataChange; readonly broker: string }
   /** A node begins startup. */
@@ -36,7 +36,7 @@ export type ClusterEvent =
 /** Formats an event as a trace line. */
 export function describeClusterEvent(event: ClusterEvent): string {
   switch (event.kind) {
-    case 'change-asked':
+    case 'change-request':
       return `request to ${event.broker}: ${describeChange(event.change)}`;
     case 'change-acknowledged':
       return `${event.broker} acknowledged: ${describeChange(event.change)}`;

@@ -218,7 +218,7 @@ export class MetadataClient {
   }
 
   #emitRequested(change: MetadataChange, broker: string): void {
-    this.#options.world.emit({ kind: 'change-asked', change, broker });
+    this.#options.world.emit({ kind: 'change-request', change, broker });
   }
 
   #emitAcknowledged(change: MetadataChange, broker: string): void {

@@ -137,12 +137,12 @@ export class World {
 
 function describeEvent(event: SimulationEvent): string {
   switch (event.kind) {
-    case 'group-asked':
-    case 'group-told':
+    case 'group-request':
+    case 'group-response':
     case 'revoked':
     case 'broker-started':
       return describeGroupEvent(event);
-    case 'change-asked':
+    case 'change-request':
     case 'change-acknowledged':
     case 'node-starts':
     case 'image':
@@ -154,10 +154,10 @@ function describeEvent(event: SimulationEvent): string {
     case 'write-pending':
       return describeAvailabilityEvent(event);
     case 'replicas':
-    case 'read-on':
+    case 'sequential-read':
       return describeReplicationEvent(event);
-    case 'commit-asked':
-    case 'commit-told':
+    case 'commit-request':
+    case 'commit-response':
     case 'offsets-audited':
       return describeTransactionEvent(event);
     case 'acknowledged':

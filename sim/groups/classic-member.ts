@@ -30,7 +30,7 @@ const STALE_REQUEST_PROBABILITY = 0.1;
  * the way Kafka's consumer does.
  *
  * States: `finding` → `joining` → `syncing` → `stable`, and back to `joining` on a rebalance. Any state moves
- * to `gone` when the member stops, leaves or is fenced.
+ * to `stopped` when the member stops, leaves or is fenced.
  */
 export class ClassicMember extends Member {
   generation = -1;
@@ -48,11 +48,11 @@ export class ClassicMember extends Member {
 
   /** Leaves the group cleanly, then stops. */
   leave(): void {
-    if (this.state === 'gone' || this.paused) return;
+    if (this.state === 'stopped' || this.paused) return;
     const { memberId, plan } = this;
     this.revoke(null);
     this.round++;
-    this.state = 'gone';
+    this.state = 'stopped';
     const { group: groupId, instanceId: groupInstanceId } = plan;
     const caller = { api: 'leave' as const, group: groupId, actor: this.actor, memberId };
     const sent =
@@ -111,7 +111,7 @@ export class ClassicMember extends Member {
   // Joining
 
   #tick(): void {
-    if (this.state === 'gone') return;
+    if (this.state === 'stopped') return;
     this.peer.schedule(RETRY_MS, () => this.#tick());
     if (this.requestInFlight || this.paused) return;
     if (this.state === 'finding') this.findCoordinator();
@@ -126,7 +126,7 @@ export class ClassicMember extends Member {
   }
 
   #rejoin(): void {
-    if (this.state === 'gone') return;
+    if (this.state === 'stopped') return;
     if (this.peer.ports.random.chance(COMMIT_BEFORE_JOIN_PROBABILITY)) this.commit();
     if (!this.#isCooperative) this.revoke(null);
     this.round++;
@@ -326,7 +326,7 @@ export class ClassicMember extends Member {
   // Heartbeats and error handling
 
   #heartbeat(): void {
-    if (this.state === 'gone') return;
+    if (this.state === 'stopped') return;
     this.peer.schedule(this.plan.heartbeatMs, () => this.deliver(() => this.#heartbeat()));
     if (this.state !== 'stable' || this.paused || this.#heartbeatInFlight) return;
     const { plan, memberId, generation } = this;

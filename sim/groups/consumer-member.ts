@@ -25,7 +25,7 @@ const STATIC_LEAVE_EPOCH = -2;
  * new ones, and reporting what it owns.
  *
  * States: `finding` → `joining` → `stable` ⇄ `reconciling`. A fenced member returns to `joining`. Any state
- * moves to `gone` when the member stops or leaves.
+ * moves to `stopped` when the member stops or leaves.
  */
 export class ConsumerMember extends Member {
   /** The member epoch, or 0 when joining. */
@@ -53,10 +53,10 @@ export class ConsumerMember extends Member {
   }
 
   leave(): void {
-    if (this.state === 'gone' || this.paused) return;
+    if (this.state === 'stopped' || this.paused) return;
     this.revoke(null);
     this.round++;
-    this.state = 'gone';
+    this.state = 'stopped';
     const { group: groupId, instanceId } = this.plan;
     const { memberId, generation } = this;
     const memberEpoch = instanceId === null ? LEAVE_EPOCH : STATIC_LEAVE_EPOCH;
@@ -79,7 +79,7 @@ export class ConsumerMember extends Member {
   // Heartbeats
 
   #tick(): void {
-    if (this.state === 'gone') return;
+    if (this.state === 'stopped') return;
     const isUrgent = this.state !== 'stable' && !this.requestInFlight;
     this.peer.schedule(isUrgent ? ACKNOWLEDGE_MS : this.plan.heartbeatMs, () => this.#tick());
     if (this.requestInFlight || this.paused) return;
@@ -113,7 +113,7 @@ export class ConsumerMember extends Member {
       { maxVersion: plan.versions.join },
       (response) =>
         this.deliver(() => {
-          const isCurrent = round === this.round && this.state !== 'gone';
+          const isCurrent = round === this.round && this.state !== 'stopped';
           if (isCurrent) this.requestInFlight = false;
           this.#onHeartbeatResponse(
             request as GroupRequest,

@@ -10,8 +10,8 @@ const FAULT_DURATIONS_MS = [10, 40, 300] as const;
  * Disk faults on the `__consumer_offsets` logs. A flush failure can take part of the broker's storage
  * offline.
  */
-const FAULTS: Readonly<Record<'no-room' | 'append' | 'flush', DiskFault>> = {
-  'no-room': { operation: 'append', pathPrefix: OFFSETS_LOG_PREFIX, code: 'ENOSPC' },
+const FAULTS: Readonly<Record<'no-space' | 'append' | 'flush', DiskFault>> = {
+  'no-space': { operation: 'append', pathPrefix: OFFSETS_LOG_PREFIX, code: 'ENOSPC' },
   append: { operation: 'append', pathPrefix: OFFSETS_LOG_PREFIX, probability: 0.5 },
   flush: { operation: 'flush', pathPrefix: OFFSETS_LOG_PREFIX, probability: 0.5, times: 1 },
 };
@@ -30,8 +30,8 @@ export function injectGroupDiskFault(
   const { clock } = world;
   const kind = random.pick(
     allowsFlushFailure
-      ? (['full', 'no-room', 'append', 'flush'] as const)
-      : (['full', 'no-room', 'append'] as const),
+      ? (['full', 'no-space', 'append', 'flush'] as const)
+      : (['full', 'no-space', 'append'] as const),
   );
   world.note(`disk fault: ${kind}`);
   node.hadDiskFault = true;

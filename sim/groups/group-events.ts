@@ -39,13 +39,13 @@ export interface GroupRequest {
  * What the client can conclude from a response: the request took effect, it never will, or the outcome is
  * unknown.
  */
-export type GroupOutcome = 'accepted' | 'refused' | 'unknown';
+export type GroupOutcome = 'accepted' | 'rejected' | 'unknown';
 
 /** An action or observation of a group client. */
 export type GroupEvent =
-  | { readonly kind: 'group-asked'; readonly request: GroupRequest }
+  | { readonly kind: 'group-request'; readonly request: GroupRequest }
   | {
-      readonly kind: 'group-told';
+      readonly kind: 'group-response';
       readonly request: GroupRequest;
       readonly seq: number;
       readonly atMs: number;
@@ -82,14 +82,14 @@ export type GroupEvent =
 /** Formats an event as a trace line. */
 export function describeGroupEvent(event: GroupEvent): string {
   switch (event.kind) {
-    case 'group-asked': {
+    case 'group-request': {
       const { seq, api, group, actor, memberId, generation, values } = event.request;
       return (
         `#${seq} ${actor} sends ${api} to ${group}: member ${memberId || 'none'}, generation ` +
         `${generation}${formatValues(values)}`
       );
     }
-    case 'group-told': {
+    case 'group-response': {
       const { request, outcome, error, generation, memberId, assigned, found } = event;
       const assignment = assigned === null ? '' : ` assigned ${assigned.join(' ') || 'nothing'}`;
       return (

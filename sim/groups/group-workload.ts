@@ -87,7 +87,7 @@ export class GroupWorkload {
 
   /** All running member incarnations. */
   get activeMembers(): Member[] {
-    return [...this.#incarnations.values()].flat().filter(({ state }) => state !== 'gone');
+    return [...this.#incarnations.values()].flat().filter(({ state }) => state !== 'stopped');
   }
 
   /** Starts all members and standalone consumers. */
@@ -106,7 +106,7 @@ export class GroupWorkload {
       topics,
       portsFor(plan.name),
     );
-    const others = (this.#incarnations.get(plan) ?? []).filter(({ state }) => state !== 'gone');
+    const others = (this.#incarnations.get(plan) ?? []).filter(({ state }) => state !== 'stopped');
     this.#incarnations.set(plan, [...others, member]);
     member.start();
   }
@@ -123,7 +123,7 @@ export class GroupWorkload {
     if (this.#idle) return;
     const { random } = this.#options;
     const plan = random.pick(this.#scenario.members);
-    const member = (this.#incarnations.get(plan) ?? []).findLast(({ state }) => state !== 'gone');
+    const member = (this.#incarnations.get(plan) ?? []).findLast(({ state }) => state !== 'stopped');
     if (member === undefined) return this.#startMember(plan);
     switch (random.pick(['leave', 'die', 'die', 'pause', 'pause', 'drop', 'again'] as const)) {
       case 'leave':
@@ -146,7 +146,8 @@ export class GroupWorkload {
   }
 
   #ensureRunning(plan: MemberPlan): void {
-    if ((this.#incarnations.get(plan) ?? []).every(({ state }) => state === 'gone')) this.#startMember(plan);
+    if ((this.#incarnations.get(plan) ?? []).every(({ state }) => state === 'stopped'))
+      this.#startMember(plan);
   }
 
   /**
@@ -156,7 +157,7 @@ export class GroupWorkload {
   stopChurn(): void {
     this.#churnStopped = true;
     for (const plan of this.#scenario.members) {
-      const activeMembers = (this.#incarnations.get(plan) ?? []).filter(({ state }) => state !== 'gone');
+      const activeMembers = (this.#incarnations.get(plan) ?? []).filter(({ state }) => state !== 'stopped');
       for (const member of activeMembers) member.resume();
       for (const member of activeMembers.slice(0, -1)) member.crash();
       if (

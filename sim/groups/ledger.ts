@@ -8,7 +8,7 @@ import type {
   GroupEvent,
 } from './group-events.ts';
 
-type ResponseEvent = Extract<GroupEvent, { kind: 'group-told' }>;
+type ResponseEvent = Extract<GroupEvent, { kind: 'group-response' }>;
 
 const NO_VALUES: ReadonlyMap<GroupPartition, CommittedValue> = new Map();
 /**
@@ -46,7 +46,7 @@ export class GroupLedger {
       seq: ++this.#seq,
       atMs: this.world.clock.monotonicMs(),
     };
-    this.world.emit({ kind: 'group-asked', request });
+    this.world.emit({ kind: 'group-request', request });
     return request;
   }
 
@@ -62,7 +62,7 @@ export class GroupLedger {
     > = {},
   ): void {
     this.world.emit({
-      kind: 'group-told',
+      kind: 'group-response',
       request,
       seq: ++this.#seq,
       atMs: this.world.clock.monotonicMs(),
@@ -101,7 +101,7 @@ function confirmsMembership({ api }: GroupRequest, errorCode: ErrorCode | null):
 
 export function outcomeOf(errorCode: ErrorCode | null): GroupOutcome {
   if (errorCode === null || AMBIGUOUS_ERRORS.has(errorCode)) return 'unknown';
-  return errorCode === ErrorCode.NONE ? 'accepted' : 'refused';
+  return errorCode === ErrorCode.NONE ? 'accepted' : 'rejected';
 }
 
 /** Formats a committed offset for the checkers. Returns null if there is no offset. */

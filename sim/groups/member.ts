@@ -11,8 +11,8 @@ const FIRST_BATCH_FIND_COORDINATOR_VERSION = 4;
 /** Maximum number of in-flight commits per member. */
 const MAX_IN_FLIGHT_COMMITS = 2;
 
-/** Member states for both protocols. A `stable` member owns its assignment, and `gone` is terminal. */
-export type MemberState = 'finding' | 'joining' | 'syncing' | 'reconciling' | 'stable' | 'gone';
+/** Member states for both protocols. A `stable` member owns its assignment, and `stopped` is terminal. */
+export type MemberState = 'finding' | 'joining' | 'syncing' | 'reconciling' | 'stable' | 'stopped';
 
 /**
  * Base class for one incarnation of a group member under either protocol. Handles the connection, pauses,
@@ -82,7 +82,7 @@ export abstract class Member {
   /** Stops without leaving the group. */
   crash(): void {
     this.revoke(null);
-    this.state = 'gone';
+    this.state = 'stopped';
     this.peer.stop();
   }
 
@@ -135,7 +135,7 @@ export abstract class Member {
   }
 
   protected commitPeriodically(): void {
-    if (this.state === 'gone') return;
+    if (this.state === 'stopped') return;
     this.peer.schedule(this.plan.commitEveryMs, () => this.deliver(() => this.commitPeriodically()));
     if (!this.#paused) this.commit();
   }

@@ -15,7 +15,7 @@ export interface Batch extends FetchedBatch {
 export interface Snapshot {
   readonly id: SnapshotId;
   readonly sizeBytes: number;
-  readonly facts: QuorumInfo;
+  readonly quorumInfo: QuorumInfo;
   /** See `applyBatch`. */
   readonly image: number;
 }

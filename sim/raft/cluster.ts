@@ -29,7 +29,7 @@ import { Disk } from './disk.ts';
 import { EventQueue } from './event-queue.ts';
 import { allInvariants } from './invariants/all.ts';
 import type { ClusterState, Invariant } from './invariants/invariant.ts';
-import { DiskSpeed } from './lanes.ts';
+import { DiskSpeed } from './disk-writers.ts';
 import { requestedVote, isSuccessfulFetch, senderEpoch } from './messages.ts';
 import { Network } from './network.ts';
 import { NodeClock } from './node-clock.ts';
@@ -98,13 +98,13 @@ export class Cluster implements ClusterState, SimWorld {
     this.network = new Network(this.random.fork());
     const isDynamic = plan.kraftVersion === 1;
     const voters = isDynamic ? new VoterSet(this.initialVoterIds.map((id) => voterOf(id))) : null;
-    const facts = { kraftVersion: plan.kraftVersion, voters };
-    this.committed = new CommittedLog(facts);
+    const quorumInfo = { kraftVersion: plan.kraftVersion, voters };
+    this.committed = new CommittedLog(quorumInfo);
     this.#invariants = allInvariants(this);
     for (let id = 1; id <= plan.voters + plan.spares + plan.observers; id++) {
       const disk = this.#newDisk(id);
       if (isDynamic && id <= plan.voters) {
-        disk.snapshots = [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, facts, image: EMPTY_IMAGE }];
+        disk.snapshots = [{ id: { endOffset: 0, epoch: 0 }, sizeBytes: 10, quorumInfo, image: EMPTY_IMAGE }];
       }
       const clock = new NodeClock(0);
       this.nodes.set(id, {

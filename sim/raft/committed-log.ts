@@ -10,7 +10,7 @@ export interface CommittedState {
   /** Epoch of the leader that committed the batch. */
   readonly commitEpoch: number;
   readonly image: number;
-  readonly facts: QuorumInfo;
+  readonly quorumInfo: QuorumInfo;
 }
 
 /**
@@ -23,7 +23,7 @@ export class CommittedLog {
 
   /** @param initial the quorum state that the nodes are formatted with */
   constructor(initial: QuorumInfo) {
-    this.#states.set(0, { epoch: 0, commitEpoch: 0, image: EMPTY_IMAGE, facts: initial });
+    this.#states.set(0, { epoch: 0, commitEpoch: 0, image: EMPTY_IMAGE, quorumInfo: initial });
   }
 
   get endOffset(): number {
@@ -37,15 +37,15 @@ export class CommittedLog {
 
   add(batch: Batch, commitEpoch: number): void {
     const previous = this.#states.get(this.endOffset) as CommittedState;
-    let { facts } = previous;
+    let { quorumInfo } = previous;
     for (const { record } of batch.controlRecords) {
-      facts =
+      quorumInfo =
         record.type === 'KRAFT_VERSION'
-          ? { ...facts, kraftVersion: record.kraftVersion }
-          : { ...facts, voters: new VoterSet(record.voters) };
+          ? { ...quorumInfo, kraftVersion: record.kraftVersion }
+          : { ...quorumInfo, voters: new VoterSet(record.voters) };
     }
     this.log.batches.push(batch);
     const image = applyBatch(previous.image, batch);
-    this.#states.set(batch.endOffset, { epoch: batch.epoch, commitEpoch, image, facts });
+    this.#states.set(batch.endOffset, { epoch: batch.epoch, commitEpoch, image, quorumInfo });
   }
 }

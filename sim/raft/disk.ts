@@ -135,7 +135,7 @@ function readStartState(disk: Disk): RaftInitialState {
   return {
     election,
     log,
-    snapshot: snapshot && { id: snapshot.id, quorumInfo: snapshot.facts },
+    snapshot: snapshot && { id: snapshot.id, quorumInfo: snapshot.quorumInfo },
     controlRecords,
   };
 }

@@ -15,8 +15,8 @@ type FaultAction = (cluster: Cluster, random: Random) => void;
  */
 export const FAULTS = {
   // Network
-  cut: (cluster, random) => cluster.network.isolate(randomNodeId(cluster, random), cluster.nodes.keys()),
-  'cut-leader': (cluster, random) => {
+  isolate: (cluster, random) => cluster.network.isolate(randomNodeId(cluster, random), cluster.nodes.keys()),
+  'isolate-leader': (cluster, random) => {
     const id = cluster.leader?.id ?? randomNodeId(cluster, random);
     cluster.network.isolate(id, cluster.nodes.keys());
   },
@@ -48,7 +48,7 @@ export const FAULTS = {
     for (const id of cluster.nodes.keys()) if (random.chance(0.8)) cluster.crash(id, true);
   },
   /** A node loses power and restarts immediately. */
-  blink: (cluster, random) => {
+  'power-cycle': (cluster, random) => {
     const id = randomNodeId(cluster, random);
     cluster.crash(id, true);
     cluster.start(id);
@@ -99,7 +99,7 @@ export const FAULTS = {
   'failing-disk': (cluster, random) => {
     randomNode(cluster, random).speed.failureProbability = 0.1;
   },
-  'mend-disks': (cluster) => {
+  'heal-disks': (cluster) => {
     for (const { speed } of cluster.nodes.values()) speed.reset();
   },
   'lose-disk': (cluster, random) => loseDisk(cluster, randomNodeId(cluster, random), random),

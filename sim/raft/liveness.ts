@@ -72,7 +72,7 @@ function converge(cluster: Cluster): void {
     () => cluster.leader !== null && establishedLeader(cluster) !== null,
   );
   commitEverywhere(cluster);
-  if (cluster.committed.at(cluster.committed.endOffset)?.facts.kraftVersion === 1) {
+  if (cluster.committed.at(cluster.committed.endOffset)?.quorumInfo.kraftVersion === 1) {
     changeVoters(cluster);
     commitEverywhere(cluster);
   }

@@ -15,7 +15,7 @@ import { type Batch, EMPTY_IMAGE, applyBatch, type Snapshot } from './batch.ts';
 import type { Disk } from './disk.ts';
 import type { MemoryLog } from './memory-log.ts';
 import type { NodeClock } from './node-clock.ts';
-import { type DiskSpeed, ElectionLane, LogLane } from './lanes.ts';
+import { type DiskSpeed, ElectionWriter, LogWriter } from './disk-writers.ts';
 
 /** A vote or pre-vote that was sent to another node. */
 export interface CastVote {
@@ -140,8 +140,8 @@ export class SimProcess {
   /** Virtual time of the next scheduled tick. */
   nextTickMs = Infinity;
   readonly #world: SimWorld;
-  readonly #log: LogLane;
-  readonly #elections: ElectionLane;
+  readonly #log: LogWriter;
+  readonly #elections: ElectionWriter;
   #payload: ResponsePayload | null = null;
   #downloaded: Snapshot | null = null;
   /** Incremented whenever a snapshot download begins or is discarded. */
@@ -161,8 +161,8 @@ export class SimProcess {
     this.publishedOffset = snapshot?.id.endOffset ?? 0;
     this.image = snapshot?.image ?? EMPTY_IMAGE;
     const schedule = (delayMs: number, run: () => void): void => world.scheduleOn(this, delayMs, run);
-    this.#log = new LogLane(this, world.random, schedule);
-    this.#elections = new ElectionLane(this, world.random, schedule);
+    this.#log = new LogWriter(this, world.random, schedule);
+    this.#elections = new ElectionWriter(this, world.random, schedule);
     this.machine = new RaftMachine(options, start, this.localMs);
   }
 
@@ -220,7 +220,7 @@ export class SimProcess {
     const snapshot: Snapshot = {
       id,
       sizeBytes: 30 + (endOffset % 30),
-      facts: machine.quorumInfoAt(endOffset),
+      quorumInfo: machine.quorumInfoAt(endOffset),
       image,
     };
     this.#isWritingSnapshot = true;
@@ -339,7 +339,7 @@ export class SimProcess {
         // The snapshot file exists from this point, even though it has not yet replaced the log.
         if (frozen !== null) this.disk.addSnapshot(frozen);
         this.drive((machine, nowMs) =>
-          machine.onSnapshotFrozen(frozen && { snapshot: frozen, quorumInfo: frozen.facts }, nowMs),
+          machine.onSnapshotFrozen(frozen && { snapshot: frozen, quorumInfo: frozen.quorumInfo }, nowMs),
         );
       },
     });
@@ -367,7 +367,7 @@ export class SimProcess {
           this.leaderContact.onFetchSent(effect.correlationId, this.view.endOffset, deadlineMs);
         }
         return world.send(this, effect);
-      case 'answer':
+      case 'respond':
         return world.sendResponse(this, effect);
       case 'persist-election':
         return this.#elections.push(effect.ticket, effect.state);

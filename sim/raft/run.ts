@@ -19,7 +19,7 @@ export interface RaftRun {
   /** Initial number of voters. */
   readonly nodes?: number | undefined;
   readonly events?: number | undefined;
-  /** Names of faults to disable. `weather` disables message loss, duplication and delay. */
+  /** Names of faults to disable. `network-noise` disables message loss, duplication and delay. */
   readonly without?: readonly string[] | undefined;
   /** Receives every trace line. */
   readonly print?: ((line: string) => void) | undefined;
@@ -88,7 +88,7 @@ function describeNode({ member, isPaused, disk }: SimNode): string {
 function runScenario(cluster: Cluster, scenario: RaftScenario, run: RaftRun, random: Random): boolean {
   const without = new Set(run.without);
   const faultPhase = { isActive: true };
-  cluster.network.conditions = without.has('weather') ? RELIABLE_NETWORK : scenario.networkConditions;
+  cluster.network.conditions = without.has('network-noise') ? RELIABLE_NETWORK : scenario.networkConditions;
   scheduleFaults(cluster, scenario, { random: random.fork(), without, faultPhase });
   scheduleAppends(cluster, scenario, random.fork(), faultPhase);
   const { events = DEFAULT_EVENTS } = run;

@@ -38,8 +38,8 @@ const LOSSY: NetworkConditions = { dropChance: 0.02, duplicateChance: 0.02, late
 
 const LOG: Weights = { snapshot: 3, 'drop-start': 2, burst: 2 };
 const NETWORK: Weights = {
-  cut: 2,
-  'cut-leader': 3,
+  isolate: 2,
+  'isolate-leader': 3,
   'cut-one-way': 3,
   'cut-link': 3,
   split: 2,
@@ -51,7 +51,7 @@ const POWER: Weights = {
   power: 2,
   'power-leader': 2,
   'power-everywhere': 1,
-  blink: 3,
+  'power-cycle': 3,
   'trap-candidate': 1,
   'trap-leader': 1,
   start: 6,
@@ -62,10 +62,10 @@ const DISK: Weights = {
   'slow-disk': 3,
   'slow-log': 3,
   'failing-disk': 1,
-  'mend-disks': 3,
+  'heal-disks': 3,
   'lose-disk': 2,
   start: 3,
-  blink: 2,
+  'power-cycle': 2,
 };
 const MEMBERSHIP: Weights = {
   'add-voter': 6,
@@ -85,12 +85,12 @@ const RECIPES = {
   crash: { faults: merge(LOG, CRASH), networkConditions: LOSSY },
   power: { faults: merge(LOG, POWER), networkConditions: LOSSY },
   pause: { faults: merge(LOG, PAUSE, { crash: 1, start: 2 }) },
-  skew: { faults: merge(LOG, SKEW, { 'cut-leader': 1, 'heal-network': 2 }), networkConditions: LOSSY },
+  skew: { faults: merge(LOG, SKEW, { 'isolate-leader': 1, 'heal-network': 2 }), networkConditions: LOSSY },
   disk: { faults: merge(LOG, DISK), kraftVersion: 1, networkConditions: LOSSY },
   membership: {
     faults: merge(LOG, MEMBERSHIP, {
       'crash-leader': 1,
-      blink: 1,
+      'power-cycle': 1,
       start: 3,
       'cut-link': 1,
       'heal-network': 2,
@@ -100,7 +100,7 @@ const RECIPES = {
   snapshots: {
     faults: merge(
       { snapshot: 12, 'drop-start': 10, burst: 6 },
-      { cut: 3, 'heal-network': 4, blink: 2, resign: 1 },
+      { isolate: 3, 'heal-network': 4, 'power-cycle': 2, resign: 1 },
     ),
     networkConditions: LOSSY,
   },
@@ -112,7 +112,7 @@ const RECIPES = {
   'figure-eight': {
     faults: {
       'power-leader': 4,
-      'cut-leader': 3,
+      'isolate-leader': 3,
       'cut-link': 6,
       split: 3,
       burst: 5,
@@ -129,7 +129,7 @@ const RECIPES = {
     faults: {
       'change-voters': 8,
       'add-voter': 6,
-      'cut-leader': 4,
+      'isolate-leader': 4,
       split: 2,
       'heal-network': 5,
       'crash-leader': 2,
@@ -147,7 +147,7 @@ const RECIPES = {
       'add-voter': 8,
       'cut-link': 6,
       'heal-network': 3,
-      blink: 2,
+      'power-cycle': 2,
       start: 2,
     },
     kraftVersion: 1,
@@ -155,13 +155,13 @@ const RECIPES = {
   /** A voter loses power right after voting and is asked for its vote again. */
   'double-vote': {
     faults: {
-      blink: 4,
+      'power-cycle': 4,
       'trap-candidate': 6,
       'trap-leader': 2,
       resign: 3,
-      'cut-leader': 2,
+      'isolate-leader': 2,
       'slow-disk': 2,
-      'mend-disks': 2,
+      'heal-disks': 2,
       'heal-network': 3,
     },
   },
@@ -170,7 +170,7 @@ const RECIPES = {
     faults: {
       'trap-candidate': 8,
       'slow-log': 10,
-      'mend-disks': 1,
+      'heal-disks': 1,
       'crash-leader': 8,
       start: 10,
     },
@@ -192,7 +192,7 @@ const RECIPES = {
       'add-voter': 5,
       'remove-voter': 3,
       'crash-leader': 2,
-      'cut-leader': 2,
+      'isolate-leader': 2,
       start: 5,
       'heal-network': 4,
     },
@@ -201,7 +201,7 @@ const RECIPES = {
   },
   /** Only observers learn a candidate's epoch before it is lost, while the old leader keeps its majority. */
   'lost-candidate': {
-    faults: { 'strand-candidate': 8, burst: 1, blink: 1, start: 1 },
+    faults: { 'strand-candidate': 8, burst: 1, 'power-cycle': 1, start: 1 },
     kraftVersion: 1,
     faultEveryMs: 5000,
     // A follower wins pre-votes only if it has missed no append.
@@ -213,13 +213,13 @@ const RECIPES = {
       snapshot: 10,
       'drop-start': 10,
       burst: 6,
-      cut: 4,
+      isolate: 4,
       'heal-network': 5,
       resign: 3,
       'slow-link': 2,
       'slow-disk': 2,
-      'mend-disks': 2,
-      blink: 2,
+      'heal-disks': 2,
+      'power-cycle': 2,
     },
     faultEveryMs: 150,
   },
@@ -228,7 +228,7 @@ const RECIPES = {
    * the case where another voter is down.
    */
   'huge-snapshots': {
-    faults: { snapshot: 24, 'drop-start': 24, burst: 4, cut: 2, 'heal-network': 1, crash: 2, start: 1 },
+    faults: { snapshot: 24, 'drop-start': 24, burst: 4, isolate: 2, 'heal-network': 1, crash: 2, start: 1 },
     faultEveryMs: 100,
     freezeMs: 4000,
   },
@@ -238,14 +238,14 @@ const RECIPES = {
    */
   'half-installed': {
     faults: {
-      'cut-leader': 8,
+      'isolate-leader': 8,
       burst: 14,
       snapshot: 12,
       'drop-start': 12,
       'trap-install': 8,
       'heal-network': 5,
       'slow-disk': 2,
-      'mend-disks': 1,
+      'heal-disks': 1,
     },
     faultEveryMs: 250,
   },
@@ -253,8 +253,8 @@ const RECIPES = {
    * Logs diverge and responses from former leaders arrive late, so a deposed leader may ask a follower to
    * truncate.
    */
-  'late-answers': {
-    faults: { 'cut-leader': 4, 'slow-link': 8, 'heal-network': 4, resign: 4, burst: 6, blink: 2 },
+  'late-responses': {
+    faults: { 'isolate-leader': 4, 'slow-link': 8, 'heal-network': 4, resign: 4, burst: 6, 'power-cycle': 2 },
     faultEveryMs: 250,
     networkConditions: { dropChance: 0.02, duplicateChance: 0.2, lateChance: 0.25, lateMs: 1900 },
   },
@@ -263,7 +263,7 @@ const RECIPES = {
    * must be rejected, even during other faults.
    */
   nonsense: {
-    faults: merge(NETWORK, { nonsense: 40, resign: 2, blink: 2, start: 2, burst: 2 }),
+    faults: merge(NETWORK, { nonsense: 40, resign: 2, 'power-cycle': 2, start: 2, burst: 2 }),
     faultEveryMs: 60,
     networkConditions: LOSSY,
   },

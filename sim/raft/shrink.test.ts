@@ -24,7 +24,7 @@ test('the shrinker disables irrelevant faults and finds the fewest events that r
   assert.equal(smaller.events, 137);
   assert.equal(smaller.scenario, 'skew');
   assert.ok(!smaller.without?.includes('jump'), 'the required fault must stay enabled');
-  for (const kind of ['weather', 'skew', 'burst', 'cut-leader', 'snapshot']) {
+  for (const kind of ['network-noise', 'skew', 'burst', 'isolate-leader', 'snapshot']) {
     assert.ok(smaller.without?.includes(kind), `${kind} must be disabled`);
   }
   assert.ok(notes.some((line) => line.includes('137 events')));

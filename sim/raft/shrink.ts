@@ -28,7 +28,7 @@ export function shrink(
     fewestEvents = Math.min(fewestEvents, smaller.events ?? fewestEvents, result.events);
     return true;
   };
-  for (const kind of ['weather', ...Object.keys(failed.scenario.faults)]) {
+  for (const kind of ['network-noise', ...Object.keys(failed.scenario.faults)]) {
     const without = [...(best.without ?? []), kind];
     if (attempt({ ...best, without })) note(`fails without ${without.join(', ')}`);
   }

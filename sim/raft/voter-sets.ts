@@ -49,7 +49,7 @@ function hasMajority(voters: VoterSet, predicate: (voter: Voter) => boolean): bo
 /** Returns the last committed voter set and every set appended after it on any node. */
 function latestVoterSets(cluster: Cluster): readonly VoterSet[] {
   const { committed } = cluster;
-  const quorumInfo = committed.at(committed.endOffset)?.facts;
+  const quorumInfo = committed.at(committed.endOffset)?.quorumInfo;
   const committedVoters = quorumInfo?.voters ?? cluster.configuredVoters;
   return [committedVoters, ...loggedVoterSets(cluster, committed.endOffset)];
 }
@@ -59,7 +59,7 @@ function allVoterSets(cluster: Cluster): readonly VoterSet[] {
   const sets: VoterSet[] = [cluster.configuredVoters, ...loggedVoterSets(cluster, 0)];
   for (const { disk, member } of cluster.nodes.values()) {
     const snapshot = disk.latestSnapshot;
-    if (snapshot !== null && snapshot.facts.voters !== null) sets.push(snapshot.facts.voters);
+    if (snapshot !== null && snapshot.quorumInfo.voters !== null) sets.push(snapshot.quorumInfo.voters);
     if (member !== null && member.machine.voters !== null) sets.push(member.machine.voters);
   }
   return sets;

@@ -134,7 +134,7 @@ export function reportRead(
   const first = records[0]?.offset ?? position;
   const end = (records.at(-1)?.offset ?? position - 1) + 1;
   const count = records.length;
-  world.emit({ kind: 'read-on', reader, partition, position, first, end, count, highWatermark });
+  world.emit({ kind: 'sequential-read', reader, partition, position, first, end, count, highWatermark });
 }
 
 function identifyRecords(

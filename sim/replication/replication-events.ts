@@ -43,7 +43,7 @@ export type ReplicationEvent =
     }
   /** A reader at `position` received the records in `[first, end)`. */
   | {
-      readonly kind: 'read-on';
+      readonly kind: 'sequential-read';
       readonly reader: string;
       readonly partition: PartitionName;
       readonly position: number;
@@ -57,7 +57,7 @@ export type ReplicationEvent =
 
 /** Formats an event as a trace line. */
 export function describeReplicationEvent(event: ReplicationEvent): string {
-  if (event.kind === 'read-on') {
+  if (event.kind === 'sequential-read') {
     const { reader, partition, position, first, end } = event;
     return `${reader} at ${partition}@${position} received offsets ${first} to ${end}`;
   }

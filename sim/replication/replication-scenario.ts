@@ -40,9 +40,9 @@ const OFFSETS_TOPIC = '__consumer_offsets';
  * What nodes can lose in a run, which determines the durability guarantee.
  * - `kills`: unlimited process kills. No acknowledged record may be lost.
  * - `losses`: also unflushed data or whole disks, within `FaultBudget`. No acknowledged record may be lost.
- * - `ruin`: unlimited data loss. The cluster only has to recover.
+ * - `unbounded-loss`: unlimited data loss. The cluster only has to recover.
  */
-export type LossModel = 'kills' | 'losses' | 'ruin';
+export type LossModel = 'kills' | 'losses' | 'unbounded-loss';
 
 export interface ReplicatedTopicPlan {
   readonly name: string;
@@ -105,7 +105,7 @@ export function durableTopicsOf(scenario: ReplicationScenario): Map<string, numb
  * @param brokers at least `REPLICATION_FACTOR`; chosen at random if undefined
  */
 function drawReplicationScenario(brokers: number | undefined, random: Random): ReplicationScenario {
-  const losses = random.pick(['kills', 'kills', 'losses', 'losses', 'ruin'] as const);
+  const losses = random.pick(['kills', 'kills', 'losses', 'losses', 'unbounded-loss'] as const);
   const hasElr = random.chance(0.7);
   const replicationFactor = REPLICATION_FACTOR;
   // If nodes can lose data, a single in-sync replica is not enough.

@@ -20,11 +20,11 @@ export type TransactionEvent =
   /**
    * A producer is about to request a commit. No record of the transaction may be visible before this event.
    */
-  | { readonly kind: 'commit-asked'; readonly transaction: TransactionSummary }
+  | { readonly kind: 'commit-request'; readonly transaction: TransactionSummary }
   /**
    * The coordinator confirmed the commit, or rejected its first attempt, in which case it can never commit.
    */
-  | { readonly kind: 'commit-told'; readonly id: number; readonly isCommitted: boolean }
+  | { readonly kind: 'commit-response'; readonly id: number; readonly isCommitted: boolean }
   /**
    * Each group's committed offset (0 if none), emitted after all partitions have been read at the end of the
    * run.
@@ -33,7 +33,7 @@ export type TransactionEvent =
 
 /** Formats an event as a trace line. */
 export function describeTransactionEvent(event: TransactionEvent): string {
-  if (event.kind === 'commit-told')
+  if (event.kind === 'commit-response')
     return `commit of transaction ${event.id} ${event.isCommitted ? 'succeeded' : 'was rejected'}`;
   if (event.kind === 'offsets-audited')
     return `committed offsets: ${[...event.groups].map(([group, offset]) => `${group}@${offset}`).join(' ')}`;

@@ -339,17 +339,17 @@ export class Transactor {
     const { world } = this.#host;
     const id = this.#context.nextId();
     const records = written.map(({ partition, record }) => ({ partition, key: recordKey(record) }));
-    world.emit({ kind: 'commit-asked', transaction: { id, records, consumed } });
+    world.emit({ kind: 'commit-request', transaction: { id, records, consumed } });
     const { transactionalId, commitRetryTimeoutMs } = this.plan;
     this.#context.onCommit(transactionalId, 'requested');
     try {
       await session.end(true, commitRetryTimeoutMs);
     } catch (error) {
       if (error instanceof RequestFailedError && error.isFirstAttempt)
-        world.emit({ kind: 'commit-told', id, isCommitted: false });
+        world.emit({ kind: 'commit-response', id, isCommitted: false });
       throw error;
     }
-    world.emit({ kind: 'commit-told', id, isCommitted: true });
+    world.emit({ kind: 'commit-response', id, isCommitted: true });
     this.#context.onCommit(transactionalId, 'decided');
     this.committed++;
     this.#failures = 0;

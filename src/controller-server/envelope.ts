@@ -88,7 +88,7 @@ class EnvelopeSink implements ResponseSink {
   }
 
   onCompleted({ outcome, parts }: RequestContext): void {
-    if (outcome !== 'answered') return this.#outer.closeConnection();
+    if (outcome !== 'responded') return this.#outer.closeConnection();
     // The broker retries with another controller only if the envelope itself carries NOT_CONTROLLER.
     if (this.#isMisdirected)
       return this.#outer.respond({ responseData: null, errorCode: ErrorCode.NOT_CONTROLLER });

@@ -36,7 +36,7 @@ export class LocalForwarding {
     const sink: ResponseSink = {
       encode: (context, body) => this.#table.encode(context, body),
       onCompleted: ({ outcome, parts }) =>
-        done(outcome === 'answered' ? Buffer.concat(parts as Buffer[]) : null),
+        done(outcome === 'responded' ? Buffer.concat(parts as Buffer[]) : null),
       onFailed: (_context, error) => fail(error),
       onFrameReleased: () => undefined,
       onUnblocked: () => undefined,

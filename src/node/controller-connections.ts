@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger.ts';
 import { limitRepeats } from '../base/repeat-limiter.ts';
-import type { ControllerLanes } from '../broker/cluster/controller-link.ts';
+import type { ControllerChannels } from '../broker/cluster/controller-link.ts';
 import {
   type ControllerLocation,
   ControllerRequestSender,
@@ -23,7 +23,7 @@ export interface ControllerConnectionsOptions {
  * A node's connections to the active controller. The controller handles the requests of a connection one at a
  * time, so each kind of traffic has a separate connection with a suitable timeout.
  */
-export class ControllerConnections implements ControllerLanes {
+export class ControllerConnections implements ControllerChannels {
   readonly heartbeats: ControllerRequestSender;
   readonly internal: ControllerRequestSender;
   readonly forwarding: ControllerRequestSender;
@@ -36,7 +36,7 @@ export class ControllerConnections implements ControllerLanes {
       monotonicMs: () => clock.monotonicMs(),
     }).logger;
     this.logger = limited;
-    const lane = (purpose: string, attemptMs: number, timeoutMs: number): ControllerRequestSender =>
+    const channel = (purpose: string, attemptMs: number, timeoutMs: number): ControllerRequestSender =>
       new ControllerRequestSender({
         leader,
         clock,
@@ -48,17 +48,17 @@ export class ControllerConnections implements ControllerLanes {
     const requestMs = config.get('request.timeout.ms');
     // A very short interval must still leave time to connect, authenticate and commit.
     const heartbeatMs = Math.max(config.get('broker.heartbeat.interval.ms'), sessionMs / 5);
-    this.heartbeats = lane('heartbeat', heartbeatMs, heartbeatMs);
-    this.internal = lane('alter-partition', Math.min(requestMs, 2 * heartbeatMs), requestMs);
-    this.forwarding = lane('forwarding', requestMs, requestMs);
+    this.heartbeats = channel('heartbeat', heartbeatMs, heartbeatMs);
+    this.internal = channel('alter-partition', Math.min(requestMs, 2 * heartbeatMs), requestMs);
+    this.forwarding = channel('forwarding', requestMs, requestMs);
   }
 
   /** See `ControllerRequestSender.followLeader`. */
   followLeader(): void {
-    for (const lane of [this.heartbeats, this.internal, this.forwarding]) lane.checkLeaderChange();
+    for (const channel of [this.heartbeats, this.internal, this.forwarding]) channel.checkLeaderChange();
   }
 
   close(): void {
-    for (const lane of [this.heartbeats, this.internal, this.forwarding]) lane.close();
+    for (const channel of [this.heartbeats, this.internal, this.forwarding]) channel.close();
   }
 }

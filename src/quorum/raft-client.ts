@@ -303,7 +303,7 @@ export class RaftClient {
         return this.#raftLog.restartAt(effect.id.endOffset);
       case 'send':
         return this.#send(effect);
-      case 'answer':
+      case 'respond':
         return this.#respond(effect);
       default:
         return this.#notifyListener(effect);

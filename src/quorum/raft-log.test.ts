@@ -26,12 +26,12 @@ function openRaftLog(seed: number, latency: DiskLatency = SSD_LATENCY) {
     raftLog.append({ buffer, baseOffset, endOffset: baseOffset + 1, epoch, origin: 'replica', nowMs: 0 });
   };
   const offsetsAndEpochs = (): string[] => readAll(log).map(({ offset, epoch }) => `${offset}@${epoch}`);
-  return { harness, log, raftLog, append, places: offsetsAndEpochs, failures, flushed };
+  return { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed };
 }
 
 test('appends queued after a truncation are kept, even if the truncation waits for a flush', () => {
   for (let seed = 1; seed <= 30; seed++) {
-    const { harness, raftLog, append, places: offsetsAndEpochs, flushed } = openRaftLog(seed);
+    const { harness, raftLog, append, offsetsAndEpochs, flushed } = openRaftLog(seed);
     for (const offset of [0, 1, 2]) append(offset, 1);
     raftLog.flush(3, 1);
     harness.clock.runFor(harness.random.below(3));
@@ -49,15 +49,7 @@ test('appends queued after a truncation are kept, even if the truncation waits f
 test('an append that fails before a truncation does not leave a gap', () => {
   expectErrors('log.append_failed');
   for (const truncationOffset of [1, 2]) {
-    const {
-      harness,
-      log,
-      raftLog,
-      append,
-      places: offsetsAndEpochs,
-      failures,
-      flushed,
-    } = openRaftLog(1, DEFERRED);
+    const { harness, log, raftLog, append, offsetsAndEpochs, failures, flushed } = openRaftLog(1, DEFERRED);
     append(0, 1);
     harness.whenIdle(log);
     harness.disk.faults.add({ operation: 'append', code: 'ENOSPC', times: 1 });

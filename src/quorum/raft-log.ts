@@ -35,7 +35,7 @@ export interface RaftAppend {
 
 /** A truncation to `endOffset`, or a reset that empties the log and restarts it at `endOffset`. */
 interface Truncation {
-  readonly type: 'cut';
+  readonly type: 'truncate';
   readonly endOffset: number;
   readonly isReset: boolean;
   isStarted: boolean;
@@ -72,7 +72,7 @@ export class RaftLog {
   get writtenEndOffset(): number {
     let endOffset = this.#writtenEndOffset;
     for (const operation of this.#queue) {
-      if (operation.type === 'cut')
+      if (operation.type === 'truncate')
         endOffset = Math.min(endOffset, operation.isReset ? 0 : operation.endOffset);
     }
     return endOffset;
@@ -118,14 +118,14 @@ export class RaftLog {
 
   #enqueueTruncation(endOffset: number, isReset: boolean): void {
     this.#pendingFlush = null;
-    this.#queue.push({ type: 'cut', endOffset, isReset, isStarted: false });
+    this.#queue.push({ type: 'truncate', endOffset, isReset, isStarted: false });
     if (this.#queue.length === 1) this.#processQueue();
   }
 
   /** Starts the queued appends up to the next truncation, and then that truncation. */
   #processQueue(): void {
     for (let [next] = this.#queue; next !== undefined; [next] = this.#queue) {
-      if (next.type === 'cut') return this.#startTruncation(next);
+      if (next.type === 'truncate') return this.#startTruncation(next);
       this.#queue.shift();
       this.#append(next.append);
     }
@@ -170,9 +170,11 @@ export class RaftLog {
    */
   #discardOrphanedAppends(endOffset: number): boolean {
     const last = this.#queue.findLastIndex(
-      (operation) => operation.type === 'cut' && (operation.isReset || operation.endOffset <= endOffset),
+      (operation) => operation.type === 'truncate' && (operation.isReset || operation.endOffset <= endOffset),
     );
-    this.#queue = this.#queue.filter((operation, i) => operation.type === 'cut' || (last >= 0 && i > last));
+    this.#queue = this.#queue.filter(
+      (operation, i) => operation.type === 'truncate' || (last >= 0 && i > last),
+    );
     return last >= 0;
   }
 

@@ -403,7 +403,7 @@ export class Quorum {
       // The role has changed since, so the request is obsolete.
       if (effect.type === 'send' && !this.requests.isInFlight(effect.correlationId)) continue;
       // The log was truncated in the meantime, so these offsets may now hold different records.
-      const isStale = effect.type === 'answer' && generation !== this.log.generation;
+      const isStale = effect.type === 'respond' && generation !== this.log.generation;
       this.#effects.push(isStale ? { ...effect, records: null } : effect);
     }
     this.#countOwnVote();

@@ -162,7 +162,7 @@ export type OutboundRequest = {
 /** A response to an inbound request. */
 export type OutboundResponse = {
   [K in ServedApiKey]: {
-    readonly type: 'answer';
+    readonly type: 'respond';
     readonly requestId: number;
     readonly apiKey: K;
     readonly body: RaftApis[K]['responseInput'];

@@ -228,7 +228,7 @@ class Cluster {
 
   #onEffect(node: HarnessNode, effect: RaftEffect): void {
     if (effect.type === 'send') this.#send(node, effect);
-    else if (effect.type === 'answer') this.#deliverResponse(node, effect);
+    else if (effect.type === 'respond') this.#deliverResponse(node, effect);
     else if (effect.type === 'lead') {
       const other = this.#leaders.get(effect.epoch);
       assert.equal(other ?? node.nodeId, node.nodeId, `two leaders in epoch ${effect.epoch}`);

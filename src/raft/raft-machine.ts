@@ -54,7 +54,7 @@ const MAX_TRANSITIONS_PER_EVENT = 8;
  * be called at `nextDeadlineMs`, or immediately if that time has passed.
  *
  *     tick                 time has passed
- *     onRequest            a request arrived; exactly one `answer` effect follows, now or later
+ *     onRequest            a request arrived; exactly one `respond` effect follows, now or later
  *     onResponse           a `send` received a response; `batches` are the valid batches of a Fetch response
  *     onRequestFailed      a `send` received no response: BROKER_NOT_AVAILABLE if the connection failed,
  *                          REQUEST_TIMED_OUT on a timeout, UNSUPPORTED_VERSION if the peer lacks `minVersion`
@@ -87,7 +87,7 @@ const MAX_TRANSITIONS_PER_EVENT = 8;
  *     discard-snapshot  delete the downloaded file
  *     send              send a request in a mutually supported version of at least `minVersion`, then call
  *                       `onResponse` or `onRequestFailed`
- *     answer            send a response, first reading `records` (at least one full batch) or `snapshot`
+ *     respond           send a response, first reading `records` (at least one full batch) or `snapshot`
  *     high-watermark    all records below `offset` are committed; they may be published once the earlier log
  *                       effects have completed
  *     leader            the leader or epoch changed; the leader is -1 if unknown

@@ -75,7 +75,7 @@ export interface ValidationResources {
 const NO_RECORD_ERRORS: readonly RecordError[] = [];
 
 /**
- * Validates one batch at a time and keeps the result in its fields until the next call. Each append lane
+ * Validates one batch at a time and keeps the result in its fields until the next call. Each append pipeline
  * reuses one instance, so a valid uncompressed batch causes no allocation.
  */
 export class ProduceValidator {

@@ -41,28 +41,28 @@ test('a corrupt replica gives up leadership, is repaired, and is restored once i
     'report',
     'a corrupt replica must not stay in the ISR',
   );
-  assert.equal(nextCorruptionStep(REPAIRED, 1, inSync), 'return');
+  assert.equal(nextCorruptionStep(REPAIRED, 1, inSync), 'restore');
   assert.equal(nextCorruptionStep(REPAIRED, 1, partition({ leader: 2 })), 'done');
 });
 
 test('the only in-sync replica keeps serving, and is reported once another replica has caught up', () => {
-  assert.equal(nextCorruptionStep(CORRUPT, 1, partition({ isr: [1] })), 'alone');
+  assert.equal(nextCorruptionStep(CORRUPT, 1, partition({ isr: [1] })), 'serve');
   assert.equal(nextCorruptionStep(CORRUPT, 1, partition({ isr: [1, 3] })), 'report');
 });
 
 test('without a leader, a corrupt replica becomes electable if no other is more likely to be complete', () => {
   const leaderless = partition({ isLost: true, leader: NO_LEADER, isr: [], elr: [1, 2] });
   const incomplete: CorruptLogState = { isComplete: false, mayLackRecords: true };
-  assert.equal(nextCorruptionStep(CORRUPT, 1, leaderless), 'return');
+  assert.equal(nextCorruptionStep(CORRUPT, 1, leaderless), 'restore');
   assert.equal(nextCorruptionStep(incomplete, 1, leaderless), 'wait');
-  assert.equal(nextCorruptionStep(incomplete, 1, { ...leaderless, elr: [1] }), 'return');
+  assert.equal(nextCorruptionStep(incomplete, 1, { ...leaderless, elr: [1] }), 'restore');
   assert.equal(
     nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [2] }),
     'wait',
     'the replica is not eligible',
   );
-  assert.equal(nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [], lastKnownElr: [1] }), 'return');
-  assert.equal(nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [], isr: [1] }), 'return');
+  assert.equal(nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [], lastKnownElr: [1] }), 'restore');
+  assert.equal(nextCorruptionStep(CORRUPT, 1, { ...leaderless, elr: [], isr: [1] }), 'restore');
 });
 
 test('a replica that may lack records never becomes electable while another may have them', () => {
@@ -78,7 +78,7 @@ test('a replica that may lack records never becomes electable while another may 
     fc.property(cases, ({ isr, elr, leader, isComplete, mayLackRecords }) => {
       const registration = partition({ isLost: true, isr, elr, leader });
       const step = nextCorruptionStep({ isComplete, mayLackRecords }, 1, registration);
-      if (step !== 'return') return;
+      if (step !== 'restore') return;
       const others = [...isr, ...elr].filter((id) => id !== 1);
       assert.ok(isComplete || leader === NO_LEADER);
       assert.ok(leader === NO_LEADER ? !mayLackRecords || others.length === 0 : isr.includes(1));

@@ -1,15 +1,15 @@
 /**
  * Decides how to handle a replica with a corrupt log, based on the partition's metadata. Pure.
  *
- *     directory  partition state          log                step    action
- *     assigned   other replicas in ISR    corrupt            report  report LOST to leave the ISR and resign
- *     assigned   no other replica in ISR  corrupt            alone   keep serving the valid records
- *     LOST       has leader, not in ISR   corrupt            repair  fetch valid batches from the leader
- *     LOST       has leader, in ISR       corrupt            report  report LOST again
- *     LOST       has leader, not in ISR   repaired           wait    wait to rejoin the ISR
- *     LOST       has leader, in ISR       repaired           return  report the real directory
- *     LOST       no leader                has all records    return  report the real directory for election
- *     LOST       no leader                may lack records   wait    wait for a replica that has all records
+ *     directory  partition state          log                step     action
+ *     assigned   other replicas in ISR    corrupt            report   report LOST to leave the ISR and resign
+ *     assigned   no other replica in ISR  corrupt            serve    keep serving the valid records
+ *     LOST       has leader, not in ISR   corrupt            repair   fetch valid batches from the leader
+ *     LOST       has leader, in ISR       corrupt            report   report LOST again
+ *     LOST       has leader, not in ISR   repaired           wait     wait to rejoin the ISR
+ *     LOST       has leader, in ISR       repaired           restore  report   the real directory
+ *     LOST       no leader                has all records    restore  report   the real directory for election
+ *     LOST       no leader                may lack records   wait     wait for a replica that has all records
  *     assigned   any                      repaired           done
  *
  * The controller never elects a replica whose directory is LOST, and this state survives a broker crash.
@@ -23,7 +23,7 @@ import {
 } from '../metadata/topics/partition-registration.ts';
 
 /** See the table at the top of the file. */
-export type CorruptionStep = 'report' | 'alone' | 'repair' | 'wait' | 'return' | 'done';
+export type CorruptionStep = 'report' | 'serve' | 'repair' | 'wait' | 'restore' | 'done';
 
 export interface CorruptLogState {
   /** Whether the log has no repairable corruption left. */
@@ -42,10 +42,10 @@ export function nextCorruptionStep(
   const isInSync = isr.includes(localId);
   if (!isLost(directoryOf(registration, localId))) {
     if (log.isComplete) return 'done';
-    return leader !== NO_LEADER && isr.some((id) => id !== localId) ? 'report' : 'alone';
+    return leader !== NO_LEADER && isr.some((id) => id !== localId) ? 'report' : 'serve';
   }
-  if (leader === NO_LEADER) return mayHaveToLead(log, localId, registration) ? 'return' : 'wait';
-  if (log.isComplete) return isInSync ? 'return' : 'wait';
+  if (leader === NO_LEADER) return mayHaveToLead(log, localId, registration) ? 'restore' : 'wait';
+  if (log.isComplete) return isInSync ? 'restore' : 'wait';
   return isInSync ? 'report' : 'repair';
 }
 

@@ -5,7 +5,7 @@ import type { IsrMember, ReplicaRules } from './leader-state.ts';
 /** The controller's response to an ISR proposal: the new ISR and partition epoch, or a rejection. */
 export type IsrProposalResult =
   | { readonly kind: 'changed'; readonly isr: readonly number[]; readonly partitionEpoch: number }
-  | { readonly kind: 'refused' };
+  | { readonly kind: 'rejected' };
 
 /** An ISR change that a leader requests with AlterPartition. */
 export interface IsrProposal {

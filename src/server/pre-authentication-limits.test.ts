@@ -97,10 +97,10 @@ function startServer(t: TestContext, prefer: 'addon' | 'portable') {
   const [saslPlaintextPort = 0, saslSslPort = 0, sslPort = 0] = bound.map(({ port }) => port);
   return {
     server,
-    plain: saslPlaintextPort,
-    secured: saslSslPort,
-    certified: sslPort,
-    listened: listenerLimits,
+    saslPlaintextPort,
+    saslSslPort,
+    sslPort,
+    listenerLimits,
   };
 }
 
@@ -153,7 +153,7 @@ function largeRequest(sizeBytes: number) {
 
 for (const prefer of ['addon', 'portable'] as const)
   test(`${prefer}: before authentication, an oversized size prefix closes the connection without waiting for the body`, async (t) => {
-    const { plain: saslPlaintextPort, secured: saslSslPort } = startServer(t, prefer);
+    const { saslPlaintextPort, saslSslPort } = startServer(t, prefer);
     for (const [port, security] of [
       [saslPlaintextPort, null],
       [saslSslPort, {}],
@@ -177,11 +177,7 @@ for (const prefer of ['addon', 'portable'] as const)
 
 for (const prefer of ['addon', 'portable'] as const)
   test(`${prefer}: authenticated clients can send large requests while unauthenticated peers exhaust their budget`, async (t) => {
-    const {
-      plain: saslPlaintextPort,
-      secured: saslSslPort,
-      listened: listenerLimits,
-    } = startServer(t, prefer);
+    const { saslPlaintextPort, saslSslPort, listenerLimits } = startServer(t, prefer);
     const peers = Array.from(
       { length: 60 },
       (_, i) => new Client(i % 2 === 0 ? saslPlaintextPort : saslSslPort, i % 2 === 0 ? null : {}),
@@ -220,7 +216,7 @@ for (const prefer of ['addon', 'portable'] as const)
   });
 
 test('a client authenticated by certificate can send large requests immediately', async (t) => {
-  const { certified: sslPort } = startServer(t, 'addon');
+  const { sslPort } = startServer(t, 'addon');
   const anna = certificateFor('anna');
   const client = new Client(sslPort, { key: anna.key, cert: anna.certificate });
   await client.request(METADATA, largeRequest(1_000_000));

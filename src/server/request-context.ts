@@ -59,7 +59,7 @@ export interface ResponseSink {
 }
 
 /** With `silent`, no response is sent. With `close`, the connection is closed after the response, if any. */
-export type Outcome = 'pending' | 'answered' | 'silent' | 'close';
+export type Outcome = 'pending' | 'responded' | 'silent' | 'close';
 
 /**
  * An in-flight request. The handler must complete it exactly once, synchronously or later, with `respond`,
@@ -118,7 +118,7 @@ export class RequestContext<Response extends object = object> {
    * closed.
    */
   respond(body: Response): void {
-    this.#respond(body, 'answered');
+    this.#respond(body, 'responded');
   }
 
   /** Like `respond`, but closes the connection once the response has been sent. */
@@ -141,7 +141,7 @@ export class RequestContext<Response extends object = object> {
   respondEncoded(parts: SendPart[]): void {
     if (this.outcome !== 'pending') throw new Error(`duplicate response to a request of API ${this.apiKey}`);
     this.parts = parts;
-    this.#complete('answered');
+    this.#complete('responded');
   }
 
   /** Used for Produce with acks=0. */

@@ -25,11 +25,11 @@ testInWorlds('after a clean shutdown, every partition is available from the firs
 test('a topic deleted right after a clean restart leaves no files behind', async () => {
   const world = virtualWorld();
   const harness = await BrokerHarness.open(world);
-  await harness.createTopic('doomed', PARTITIONS, { 'file.delete.delay.ms': '1000' });
+  await harness.createTopic('removed', PARTITIONS, { 'file.delete.delay.ms': '1000' });
   await harness.restart();
-  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['doomed'], timeoutMs: 5000 }));
+  await world.wait(harness.client.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 }));
   await world.advance(60_000);
-  const remaining = world.disk.list('/data').filter(({ name }) => name.startsWith('doomed'));
+  const remaining = world.disk.list('/data').filter(({ name }) => name.startsWith('removed'));
   assert.deepEqual(remaining, []);
   await world.end();
 });

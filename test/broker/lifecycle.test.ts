@@ -169,7 +169,7 @@ test('controlled shutdown completes when the controller allows it', () => {
   clock.advance(101);
   controller.respondToHeartbeat({ isFenced: true, shouldShutDown: true });
   assert.equal(completed, true);
-  assert.equal(lifecycle.state, 'gone');
+  assert.equal(lifecycle.state, 'stopped');
   clock.advance(60_000);
   assert.equal(controller.heartbeats.length, 0);
 });

@@ -12,13 +12,13 @@ testInWorlds(
   'clients of a deleted topic get errors, while clients of other topics are unaffected',
   async (world) => {
     const harness = await BrokerHarness.open(world);
-    await harness.createTopic('doomed', 2, { 'internal.segment.bytes': '3000' });
+    await harness.createTopic('removed', 2, { 'internal.segment.bytes': '3000' });
     await harness.createTopic('kept', 2, { 'internal.segment.bytes': '3000' });
-    const codes = { doomed: [] as string[], kept: [] as string[] };
+    const codes = { removed: [] as string[], kept: [] as string[] };
     let deleted = false;
-    const write = async (topic: 'doomed' | 'kept', partition: number): Promise<void> => {
+    const write = async (topic: 'removed' | 'kept', partition: number): Promise<void> => {
       const client = await world.connect(harness.broker);
-      // Writers of the doomed topic continue until they get an error.
+      // Writers of the removed topic continue until they get an error.
       let last = 'NONE';
       for (let i = 0; topic === 'kept' ? i < ROUNDS : last === 'NONE'; i++) {
         const response = await harness.sendProduce(topic, batchOf(['v'.repeat(200)]), { partition }, client);
@@ -26,10 +26,10 @@ testInWorlds(
         codes[topic].push(last);
       }
     };
-    const read = async (topic: 'doomed' | 'kept'): Promise<string[]> => {
+    const read = async (topic: 'removed' | 'kept'): Promise<string[]> => {
       const client = await world.connect(harness.broker);
       const errors: string[] = [];
-      for (let offset = 0; topic === 'doomed' || offset < ROUNDS * (WRITERS / 2); ) {
+      for (let offset = 0; topic === 'removed' || offset < ROUNDS * (WRITERS / 2); ) {
         const response = await harness.sendFetch(topic, offset, { maxWaitMs: 500 }, client);
         const data = response.responses[0]?.partitions[0];
         errors.push(errorName(data?.errorCode ?? -1));
@@ -39,25 +39,25 @@ testInWorlds(
       return errors;
     };
     const remove = async (): Promise<void> => {
-      while (codes.doomed.length < ROUNDS)
+      while (codes.removed.length < ROUNDS)
         await harness.sendProduce('kept', batchOf(['x']), { partition: 1 });
-      await harness.client.call(DeleteTopics, 4, { topicNames: ['doomed'], timeoutMs: 5000 });
+      await harness.client.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 });
       deleted = true;
     };
     const all = Promise.all([
-      read('doomed'),
+      read('removed'),
       read('kept'),
       remove(),
-      ...Array.from({ length: WRITERS }, (_, i) => write('doomed', i % 2)),
+      ...Array.from({ length: WRITERS }, (_, i) => write('removed', i % 2)),
       ...Array.from({ length: WRITERS }, (_, i) => write('kept', i % 2)),
     ]);
     const [doomedFetchErrors, keptFetchErrors] = await world.wait(all);
     assert.ok(deleted);
     assert.deepEqual([...new Set(codes.kept)], ['NONE']);
     assert.deepEqual([...new Set(keptFetchErrors)], ['NONE']);
-    assert.deepEqual([...new Set(codes.doomed)], ['NONE', 'UNKNOWN_TOPIC_OR_PARTITION']);
+    assert.deepEqual([...new Set(codes.removed)], ['NONE', 'UNKNOWN_TOPIC_OR_PARTITION']);
     assert.equal(doomedFetchErrors.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
-    assert.equal(codes.doomed.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
+    assert.equal(codes.removed.at(-1), 'UNKNOWN_TOPIC_OR_PARTITION');
     assert.equal((await harness.readAll('kept')).length, ROUNDS * (WRITERS / 2));
     harness.broker.checkInvariants();
   },
@@ -101,11 +101,11 @@ test('partition directories are created off the event loop, and a concurrent del
       });
     // Both requests reach the controller before the first directory exists.
     const remover = await world.connect(harness.broker);
-    const creating = create('doomed');
+    const creating = create('removed');
     let deleted = false;
     while (!deleted) {
       const response = await world.wait(
-        remover.call(DeleteTopics, 4, { topicNames: ['doomed'], timeoutMs: 5000 }),
+        remover.call(DeleteTopics, 4, { topicNames: ['removed'], timeoutMs: 5000 }),
       );
       deleted = response.responses[0]?.errorCode === ErrorCode.NONE;
     }
@@ -114,7 +114,7 @@ test('partition directories are created off the event loop, and a concurrent del
     const directories = disk.list('/data').filter(({ kind }) => kind === 'directory');
     assert.equal(directories.filter(({ name }) => name.startsWith('kept-')).length, 100);
     assert.deepEqual(
-      directories.filter(({ name }) => name.startsWith('doomed')),
+      directories.filter(({ name }) => name.startsWith('removed')),
       [],
     );
     harness.broker.checkInvariants();

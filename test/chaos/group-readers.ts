@@ -149,7 +149,7 @@ export class GroupReaders {
       generation: -1,
       values,
     };
-    history.emit({ kind: 'group-asked', request });
+    history.emit({ kind: 'group-request', request });
     return request;
   }
 
@@ -160,7 +160,7 @@ export class GroupReaders {
   ): void {
     const { history } = this.#context;
     history.emit({
-      kind: 'group-told',
+      kind: 'group-response',
       request,
       seq: history.nextSequence(),
       atMs: performance.now(),

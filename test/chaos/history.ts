@@ -90,7 +90,7 @@ export class History {
       this.#observedCount++;
       this.#seenProducers.add(event.record.producer);
     }
-    if (event.kind === 'group-told' && event.request.api === 'commit' && event.outcome === 'accepted')
+    if (event.kind === 'group-response' && event.request.api === 'commit' && event.outcome === 'accepted')
       this.#commitCount++;
     for (const checker of this.#checkers) this.#collectViolation(() => checker.on(event));
     if (event.kind === 'audit')

@@ -16,18 +16,18 @@ const UNVERIFIED_PRODUCE = 11;
 test('odradek transactions lists and describes transactions, and finds and aborts hanging ones', async (t) => {
   const world = realWorld('portable');
   t.after(() => world.end());
-  const bench = await BrokerHarness.open(world, {
+  const harness = await BrokerHarness.open(world, {
     'transaction.partition.verification.enable': 'false',
     'odradek.admin.port': '0',
   });
-  const cli = new Cli(`127.0.0.1:${bench.broker.addresses[0]?.port}`);
+  const cli = new Cli(`127.0.0.1:${harness.broker.addresses[0]?.port}`);
   assert.equal((await cli.call(['transactions', 'list'])).stderr, 'No transactions found.\n');
-  for (const topic of ['orders', 'bills']) await bench.createTopic(topic, 2);
+  for (const topic of ['orders', 'bills']) await harness.createTopic(topic, 2);
 
-  const shop = await TransactionalProducer.open(bench, 'shop-1', 600_000);
+  const shop = await TransactionalProducer.open(harness, 'shop-1', 600_000);
   assert.equal(await shop.write('orders', 'a', TRANSACTION_V2.produce), ErrorCode.NONE);
   // Write without adding the partition to a transaction on the coordinator, as a buggy client would.
-  const buggy = await TransactionalProducer.open(bench, 'lost-1');
+  const buggy = await TransactionalProducer.open(harness, 'lost-1');
   assert.equal(await buggy.write('bills', 'b', UNVERIFIED_PRODUCE), ErrorCode.NONE);
 
   const table = await cli.text(['transactions', 'list']);
@@ -48,7 +48,7 @@ test('odradek transactions lists and describes transactions, and finds and abort
   assert.deepEqual([invalidState.code, unknown.code], [2, 1]);
   assert.match(unknown.stderr, /unknown-id/);
 
-  const { body: metrics } = await world.http(bench.broker, '/metrics');
+  const { body: metrics } = await world.http(harness.broker, '/metrics');
   assert.match(metrics, /^odradek_transactional_ids 2$/m);
   assert.match(metrics, /^odradek_open_transactions 1$/m);
   assert.match(metrics, /^odradek_partitions_with_late_transactions_count 0$/m);

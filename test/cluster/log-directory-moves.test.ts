@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { test, type TestContext } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextIteration } from 'node:timers/promises';
 import { ErrorCode } from '../../src/base/errors.ts';
 import { AlterReplicaLogDirs } from '../broker/helpers/apis.ts';
 import { AcknowledgedLoad } from '../harness/cluster/acknowledged-load.ts';
@@ -105,7 +105,7 @@ test('a broker killed at any step of a move ends up with the complete replica in
       const deadlineMs = performance.now() + CLUSTER_WAIT.timeoutMs;
       while (!isAtStep()) {
         assert.ok(performance.now() < deadlineMs, step);
-        await nextTurn();
+        await nextIteration();
       }
       await process.kill();
       await moving;

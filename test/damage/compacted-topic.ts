@@ -21,10 +21,10 @@ export class CompactedTopic implements Dataset {
   /** The newest `key=value` of each key. */
   readonly #newest = new Map<string, string>();
 
-  async write(bench: BrokerHarness, half: number): Promise<void> {
+  async write(harness: BrokerHarness, half: number): Promise<void> {
     if (half === 0) {
       const configs = { 'cleanup.policy': 'compact', 'segment.ms': '3000', 'index.interval.bytes': '150' };
-      await bench.createTopic(this.topic, 1, configs);
+      await harness.createTopic(this.topic, 1, configs);
     }
     for (let n = half * BATCHES; n < (half + 1) * BATCHES; n++) {
       const timestampMs = START_MS + n * 1000;
@@ -34,7 +34,7 @@ export class CompactedTopic implements Dataset {
         value: Buffer.from(value as string),
         timestampMs,
       }));
-      const result = await bench.produce(this.topic, buildBatch({ records }, compute));
+      const result = await harness.produce(this.topic, buildBatch({ records }, compute));
       assert.equal(result.errorCode, 0, result.errorMessage ?? '');
       for (const [k, [key, value]] of texts.entries()) {
         this.#written.set(Number(result.baseOffset) + k, `${key}=${value}`);
@@ -43,10 +43,10 @@ export class CompactedTopic implements Dataset {
     }
   }
 
-  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
+  async check(harness: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     const seen = new Set<string>();
     const known = new Set(this.#written.values());
-    const outcome = await readTopic(bench, this.topic, {}, (view, bytes, position) => {
+    const outcome = await readTopic(harness, this.topic, {}, (view, bytes, position) => {
       for (const { offset, key, value } of recordsIn(bytes.subarray(position, position + view.sizeBytes))) {
         const text = `${String(key)}=${String(value)}`;
         if (allowsBadHeader) assert.ok(known.has(text), `${text} was never written`);

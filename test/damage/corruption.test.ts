@@ -194,11 +194,11 @@ test('groups resume from the remaining data after a corrupt offsets segment is d
   const { path } = corruptCommittedOffset(image, LAST_COMMIT);
   const world = virtualWorld();
   await restore(world, new Map([...image].filter(([name]) => name !== path)));
-  const bench = await BrokerHarness.open(world, SETTINGS);
-  assert.equal(await groups.check(bench), 'incomplete');
+  const harness = await BrokerHarness.open(world, SETTINGS);
+  assert.equal(await groups.check(harness), 'incomplete');
   assert.ok(!world.lines.some(isEvent('coordinator.load_failed')));
-  await groups.write(bench, 1);
-  assert.equal(await groups.check(bench), 'complete');
+  await groups.write(harness, 1);
+  assert.equal(await groups.check(harness), 'complete');
   await world.end();
 });
 

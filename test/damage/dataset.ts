@@ -17,11 +17,11 @@ export interface Dataset {
   /** If true, offset gaps are expected. */
   readonly isCompacted: boolean;
   /** Writes half 0 or half 1 of the data. The broker is restarted between the halves. */
-  write(bench: BrokerHarness, half: number): Promise<void>;
+  write(harness: BrokerHarness, half: number): Promise<void>;
   /**
    * Reads all the data as a client would.
    * @param allowsBadHeader whether a header field outside the CRC may be corrupt without the broker noticing
    * @throws AssertionError if it reads anything that was not written
    */
-  check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome>;
+  check(harness: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome>;
 }

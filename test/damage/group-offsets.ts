@@ -36,11 +36,11 @@ export class GroupOffsets implements Dataset {
   /** The committed offsets of each group, oldest first. */
   readonly #committed = new Map<string, number[]>(GROUPS.map((group) => [group, []]));
 
-  async write(bench: BrokerHarness, half: number): Promise<void> {
-    const { world, client } = bench;
+  async write(harness: BrokerHarness, half: number): Promise<void> {
+    const { world, client } = harness;
     await world.wait(client.call(FIND, 4, { keyType: 0, coordinatorKeys: [...GROUPS] }));
     for (let n = half * COMMITS; n < (half + 1) * COMMITS; n++) {
-      for (const [i, group] of GROUPS.entries()) await this.#commit(bench, group, 1000 * (i + 1) + n);
+      for (const [i, group] of GROUPS.entries()) await this.#commit(harness, group, 1000 * (i + 1) + n);
       await world.advance(COMMIT_EVERY_MS);
     }
     const joined = await world.wait(
@@ -56,11 +56,11 @@ export class GroupOffsets implements Dataset {
     assert.equal(joined.errorCode, ErrorCode.NONE, joined.errorMessage ?? '');
   }
 
-  async #commit(bench: BrokerHarness, group: string, committedOffset: number): Promise<void> {
+  async #commit(harness: BrokerHarness, group: string, committedOffset: number): Promise<void> {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }];
     for (let tries = 0; ; tries++) {
-      const response = await bench.world.wait(
-        bench.client.call(COMMIT, 8, {
+      const response = await harness.world.wait(
+        harness.client.call(COMMIT, 8, {
           groupId: group,
           memberId: '',
           topics: [{ name: 'plain', partitions }],
@@ -69,15 +69,15 @@ export class GroupOffsets implements Dataset {
       const errorCode = response.topics[0]?.partitions[0]?.errorCode ?? -1;
       if (errorCode === ErrorCode.NONE) break;
       assert.ok(LOADING.has(errorCode) && tries < MAX_TRIES, `commit ${committedOffset}: error ${errorCode}`);
-      await bench.world.advance(RETRY_MS);
+      await harness.world.advance(RETRY_MS);
     }
     this.#committed.get(group)?.push(committedOffset);
   }
 
-  async check(bench: BrokerHarness): Promise<Outcome> {
+  async check(harness: BrokerHarness): Promise<Outcome> {
     let outcome: Outcome = 'complete';
     for (const [group, offsets] of this.#committed) {
-      const fetched = await offsetOf(bench, group);
+      const fetched = await offsetOf(harness, group);
       if (fetched === offsets.at(-1)) continue;
       assert.ok(
         fetched < 0 || offsets.includes(fetched),
@@ -90,10 +90,10 @@ export class GroupOffsets implements Dataset {
 }
 
 /** Returns the group's committed offset, or -1 if there is none or the coordinator is unavailable. */
-async function offsetOf(bench: BrokerHarness, groupId: string): Promise<number> {
+async function offsetOf(harness: BrokerHarness, groupId: string): Promise<number> {
   for (let tries = 0; tries < MAX_TRIES; tries++) {
-    const response = await bench.world.wait(
-      bench.client.call(FETCH, 8, {
+    const response = await harness.world.wait(
+      harness.client.call(FETCH, 8, {
         groups: [{ groupId, topics: [{ name: 'plain', partitionIndexes: [0] }] }],
         requireStable: true,
       }),
@@ -101,7 +101,7 @@ async function offsetOf(bench: BrokerHarness, groupId: string): Promise<number> 
     const [group] = response.groups;
     if (group?.errorCode === ErrorCode.NONE) return Number(group.topics[0]?.partitions[0]?.committedOffset);
     assert.ok(LOADING.has(group?.errorCode ?? -1), `offsets of ${groupId}: error ${group?.errorCode}`);
-    await bench.world.advance(RETRY_MS);
+    await harness.world.advance(RETRY_MS);
   }
   return -1;
 }

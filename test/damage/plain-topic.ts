@@ -64,14 +64,14 @@ export class PlainTopic implements Dataset {
     return new PlainTopic({ topic: 'large', codec: 0, producerId: 7, valueBytes });
   }
 
-  async write(bench: BrokerHarness, half: number): Promise<void> {
+  async write(harness: BrokerHarness, half: number): Promise<void> {
     const { topic } = this;
     if (half === 0)
-      await bench.createTopic(topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
+      await harness.createTopic(topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
     for (let n = half * BATCHES; n < (half + 1) * BATCHES; n++) {
       const timestampMs = START_MS + n * 1000;
       const batch = await this.#batch(n, timestampMs);
-      const result = await bench.produce(topic, batch);
+      const result = await harness.produce(topic, batch);
       assert.equal(result.errorCode, 0, result.errorMessage ?? '');
       const baseOffset = Number(result.baseOffset);
       const lastOffset = baseOffset + RECORDS - 1;
@@ -94,9 +94,9 @@ export class PlainTopic implements Dataset {
     });
   }
 
-  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
+  async check(harness: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     const seen = new Set<string>();
-    const outcome = await readTopic(bench, this.topic, {}, (view, bytes, position) => {
+    const outcome = await readTopic(harness, this.topic, {}, (view, bytes, position) => {
       const covered = coveredBytes(bytes, position);
       const known = this.#batches.get(view.baseOffset);
       // With a corrupt header the batch may appear at another offset, but its contents must have been
@@ -112,23 +112,23 @@ export class PlainTopic implements Dataset {
     });
     if (outcome !== 'complete') return outcome;
     if (seen.size < this.#batches.size) return 'incomplete';
-    if (!allowsBadHeader) await this.#checkLookups(bench);
+    if (!allowsBadHeader) await this.#checkLookups(harness);
     return 'complete';
   }
 
   /** Checks that every batch is found by offset and by timestamp. */
-  async #checkLookups(bench: BrokerHarness): Promise<void> {
+  async #checkLookups(harness: BrokerHarness): Promise<void> {
     const { topic } = this;
     for (const [baseOffset, { lastOffset, timestampMs }] of this.#batches) {
-      const { records } = await bench.fetch(topic, lastOffset, { maxBytes: 1 });
+      const { records } = await harness.fetch(topic, lastOffset, { maxBytes: 1 });
       assert.ok(
         records !== null && records.length > 0,
         `a fetch at offset ${lastOffset} of ${topic} returned no records`,
       );
       assert.equal(new BatchView().at(records, 0).baseOffset, baseOffset);
       const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp: timestampMs }];
-      const response = await bench.world.wait(
-        bench.client.call(ListOffsets, 5, {
+      const response = await harness.world.wait(
+        harness.client.call(ListOffsets, 5, {
           replicaId: -1,
           isolationLevel: 0,
           topics: [{ name: topic, partitions }],

@@ -55,17 +55,17 @@ export async function makeSample(
 ): Promise<Sample> {
   const world = virtualWorld(5 + SHUTDOWN_MODES.indexOf(mode));
   const settings = { ...WRITE_SETTINGS, 'log.initial.task.delay.ms': mode === 'crash' ? '3600000' : '500' };
-  const bench = await BrokerHarness.open(world, settings);
+  const harness = await BrokerHarness.open(world, settings);
   for (const half of [0, 1]) {
-    for (const dataset of datasets) await dataset.write(bench, half);
+    for (const dataset of datasets) await dataset.write(harness, half);
     await world.advance(10_000);
     if (half === 1) break;
     if (mode === 'crash') {
       world.kill();
-      await bench.startAgain(settings);
-    } else await bench.restart(settings);
+      await harness.startAgain(settings);
+    } else await harness.restart(settings);
   }
-  if (mode === 'clean stop') await world.wait(bench.broker.close());
+  if (mode === 'clean stop') await world.wait(harness.broker.close());
   else world.kill();
   const image = new Map<string, Buffer>();
   collect(world.disk, DATA, image);

@@ -41,22 +41,22 @@ export type OnBatch = (
  * @throws AssertionError if the end is not reached within `MAX_FETCHES`
  */
 export async function readTopic(
-  bench: BrokerHarness,
+  harness: BrokerHarness,
   topic: string,
   options: FetchOptions,
   onBatch: OnBatch,
 ): Promise<Outcome> {
-  let first = await bench.fetch(topic, 0, options);
+  let first = await harness.fetch(topic, 0, options);
   // A lazy log is recovered on first access, and clients retry until that completes.
   for (let tries = 0; first.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER && tries < MAX_TRIES; tries++) {
-    await bench.world.advance(RETRY_MS);
-    first = await bench.fetch(topic, 0, options);
+    await harness.world.advance(RETRY_MS);
+    first = await harness.fetch(topic, 0, options);
   }
   if (NOT_SERVED.has(first.errorCode)) return 'incomplete';
   let next = Math.max(0, Number(first.logStartOffset));
   const view = new BatchView();
   for (let fetches = 0; fetches < MAX_FETCHES; fetches++) {
-    const data = await bench.fetch(topic, next, options);
+    const data = await harness.fetch(topic, next, options);
     const { errorCode, records } = data;
     const end = options.isolationLevel === 1 ? data.lastStableOffset : data.highWatermark;
     if (NOT_SERVED.has(errorCode)) return 'incomplete';
@@ -80,13 +80,13 @@ export async function readTopic(
 }
 
 /** Checks that the log still accepts a record and returns it at the acknowledged offset. */
-export async function assertWritable(bench: BrokerHarness, topic: string): Promise<void> {
-  const timestampMs = bench.world.wallMs();
+export async function assertWritable(harness: BrokerHarness, topic: string): Promise<void> {
+  const timestampMs = harness.world.wallMs();
   const records = [{ key: POST_RECOVERY_KEY, value: Buffer.from(`at ${timestampMs}`), timestampMs }];
-  const { errorCode, baseOffset } = await bench.produce(topic, buildBatch({ records }, compute));
+  const { errorCode, baseOffset } = await harness.produce(topic, buildBatch({ records }, compute));
   if (NOT_SERVED.has(errorCode)) return;
   assert.equal(errorCode, ErrorCode.NONE, `${topic} rejected a write after recovery`);
-  const data = await bench.fetch(topic, Number(baseOffset));
+  const data = await harness.fetch(topic, Number(baseOffset));
   const [record] = recordsIn(data.records, Number(baseOffset));
   assert.deepEqual(
     record?.key,

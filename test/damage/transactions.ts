@@ -26,35 +26,36 @@ export class Transactions implements Dataset {
   /** Values of the committed transactions. */
   readonly #committed = new Set<string>();
 
-  async write(bench: BrokerHarness, half: number): Promise<void> {
+  async write(harness: BrokerHarness, half: number): Promise<void> {
     if (half === 0)
-      await bench.createTopic(this.topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
+      await harness.createTopic(this.topic, 1, { 'segment.ms': '3000', 'index.interval.bytes': '150' });
     for (let i = half * TRANSACTIONS; i < (half + 1) * TRANSACTIONS; i++) {
       const timestampMs = START_MS + i * 1000;
       const value = `${typeOf(i)} ${i} xxxxxxxx`;
       const from = { producerId: producerOf(i), producerEpoch: 0, baseSequence: Math.floor(i / 2) };
-      await this.#append(bench, batchOf([value], { ...from, transactional: true }, timestampMs));
+      await this.#append(harness, batchOf([value], { ...from, transactional: true }, timestampMs));
       // Each marker follows the start of the other producer's next transaction, so one transaction stays open
       // across the restart.
-      if (i > 0) await this.#appendMarker(bench, i - 1, timestampMs);
+      if (i > 0) await this.#appendMarker(harness, i - 1, timestampMs);
       if (typeOf(i) === 'COMMIT') this.#committed.add(value);
     }
-    if (half === 1) await this.#appendMarker(bench, 2 * TRANSACTIONS - 1, START_MS + 2 * TRANSACTIONS * 1000);
+    if (half === 1)
+      await this.#appendMarker(harness, 2 * TRANSACTIONS - 1, START_MS + 2 * TRANSACTIONS * 1000);
   }
 
-  #appendMarker(bench: BrokerHarness, i: number, timestampMs: number): Promise<void> {
+  #appendMarker(harness: BrokerHarness, i: number, timestampMs: number): Promise<void> {
     const records = [{ type: typeOf(i), coordinatorEpoch: 0 }];
     const marker = { records, timestampMs, producerId: producerOf(i), producerEpoch: 0 };
-    return this.#append(bench, buildControlBatch(marker, compute));
+    return this.#append(harness, buildControlBatch(marker, compute));
   }
 
   /** Appends directly to the partition, as a coordinator does. */
-  async #append(bench: BrokerHarness, buffer: Buffer): Promise<void> {
-    const partition = bench.broker.partition(this.topic, 0);
+  async #append(harness: BrokerHarness, buffer: Buffer): Promise<void> {
+    const partition = harness.broker.partition(this.topic, 0);
     assert.ok(partition !== null);
-    const nowMs = bench.world.wallMs();
+    const nowMs = harness.world.wallMs();
     const from = { origin: 'coordinator', produceVersion: 0, nowMs, acks: 1 } as const;
-    await bench.world.wait(
+    await harness.world.wait(
       new Promise<void>((resolve) => {
         const code = partition.append({ buffer, start: 0, end: buffer.length, ...from }, (outcome) => {
           assert.equal(outcome.errorCode, ErrorCode.NONE);
@@ -65,14 +66,14 @@ export class Transactions implements Dataset {
     );
   }
 
-  async check(bench: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
+  async check(harness: BrokerHarness, allowsBadHeader: boolean): Promise<Outcome> {
     // Batches are matched to transactions by offset, which a corrupt header invalidates.
     if (allowsBadHeader) return 'detectable';
     const seen = new Set<string>();
     let currentResponse: unknown = null;
     let filter = new AbortedTransactionFilter([]);
     const outcome = await readTopic(
-      bench,
+      harness,
       this.topic,
       { isolationLevel: READ_COMMITTED },
       (view, bytes, position, aborted) => {

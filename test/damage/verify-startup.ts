@@ -33,32 +33,32 @@ export async function verifyStartup(sample: Sample, corruption: Corruption): Pro
   const world = virtualWorld(9);
   const content = sample.image.get(corruption.path) as Buffer;
   await restore(world, new Map([...sample.image, [corruption.path, applyCorruption(content, corruption)]]));
-  let bench: BrokerHarness;
+  let harness: BrokerHarness;
   try {
-    bench = await BrokerHarness.open(world, SETTINGS);
+    harness = await BrokerHarness.open(world, SETTINGS);
   } catch (error) {
     checkStartupError(error, corruption, world.lines);
     return 'rejected';
   }
-  const outcome = await readAll(bench, sample, corruption);
+  const outcome = await readAll(harness, sample, corruption);
   // A different but well-formed directory id is accepted, and the replicas then appear to belong to another
   // directory.
   if (outcome === 'incomplete' && !corruption.path.endsWith('/meta.properties'))
     assert.ok(world.lines.some(isWarningOrError), 'data loss must be logged as a warning or error');
   for (const { topic } of affectedDatasets(sample, corruption)) {
-    if (!topic.startsWith('__')) await assertWritable(bench, topic);
+    if (!topic.startsWith('__')) await assertWritable(harness, topic);
   }
-  bench.broker.checkInvariants();
-  await world.wait(bench.broker.close());
+  harness.broker.checkInvariants();
+  await world.wait(harness.broker.close());
   const before = world.lines.length;
-  await bench.startAgain(SETTINGS);
-  const secondOutcome = await readAll(bench, sample, corruption);
+  await harness.startAgain(SETTINGS);
+  const secondOutcome = await readAll(harness, sample, corruption);
   // After a directory id change, the replicas must first be reassigned to the new directory.
   if (!corruption.path.endsWith('/meta.properties'))
     assert.equal(secondOutcome, outcome, 'the second startup must serve the same data as the first');
   const warnings = world.lines.slice(before).filter((line) => isWarningOrError(line) && !isRecurring(line));
   assert.deepEqual(warnings.map(lineText), [], 'the second startup must not log new warnings or errors');
-  bench.broker.checkInvariants();
+  harness.broker.checkInvariants();
   world.kill();
   return outcome;
 }
@@ -73,13 +73,13 @@ function checkStartupError(error: unknown, { path }: Corruption, lines: readonly
   );
 }
 
-async function readAll(bench: BrokerHarness, sample: Sample, corruption: Corruption): Promise<Outcome> {
+async function readAll(harness: BrokerHarness, sample: Sample, corruption: Corruption): Promise<Outcome> {
   let outcome: Outcome = 'complete';
   for (const dataset of affectedDatasets(sample, corruption)) {
     const isAffected = corruption.path.includes(`/${dataset.topic}-0/`);
     const mayHaveBadHeader = sample.isTrusted(corruption.path) || dataset.isCompacted;
     const result = await dataset.check(
-      bench,
+      harness,
       isAffected && mayHaveBadHeader && isOutsideCrc(sample, corruption),
     );
     if (result === 'detectable')

@@ -116,9 +116,9 @@ export class TransactionWorker {
       records: written.map(({ partition, record }) => ({ partition, key: recordKey(record) })),
       consumed: { group: this.group, from, to: from + 1 },
     };
-    history.emit({ kind: 'commit-asked', transaction });
+    history.emit({ kind: 'commit-request', transaction });
     await this.#withRetries(() => this.#producer.commit());
-    history.emit({ kind: 'commit-told', id: transaction.id, isCommitted: true });
+    history.emit({ kind: 'commit-response', id: transaction.id, isCommitted: true });
     for (const { partition, record, offset } of written)
       if (offset < 0) history.acknowledgedWithoutOffset(partition, record);
       else history.emit({ kind: 'acknowledged', partition, offset, record, durable: true });

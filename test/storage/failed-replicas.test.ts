@@ -36,7 +36,7 @@ async function withTopic(replicas: number[], minInsyncReplicas: number, features
   const isr = (): number[] => cluster.partition('t').isr.toSorted((a, b) => a - b);
   const waitForRecovery = (): Promise<void> =>
     cluster.until('all replicas are back', () => isr().length === replicas.length && !replicas.some(isLost));
-  return { cluster, send, isLost, isr, healed: waitForRecovery };
+  return { cluster, send, isLost, isr, waitForRecovery };
 }
 
 function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () => void {
@@ -46,7 +46,7 @@ function failWrites(cluster: VirtualBrokers, id: number, code = 'ENOSPC'): () =>
 }
 
 test('a leader whose partition directory is removed gives up leadership and loses no record', async () => {
-  const { cluster, send, isr, healed: waitForRecovery } = await withTopic([1, 2, 3], 1);
+  const { cluster, send, isr, waitForRecovery } = await withTopic([1, 2, 3], 1);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
   await cluster.until('another replica leads', () => cluster.partition('t').leader === 2, 10_000);
@@ -60,7 +60,7 @@ test('a leader whose partition directory is removed gives up leadership and lose
 });
 
 test('a replica whose log went offline is not an eligible leader after a graceful restart', async () => {
-  const { cluster, send, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, waitForRecovery } = await withTopic([1, 2], 2);
   cluster.disk(1).removeTree(`${LOG_DIR}/t-0`);
   await cluster.wait(send());
   await cluster.until('the replica is lost', () => isLost(1), 10_000);
@@ -103,7 +103,7 @@ for (const code of ['ENOSPC', 'EIO'])
     ['follower', 3],
   ] as const)
     test(`a ${role} whose writes fail with ${code} leaves the ISR and rejoins automatically`, async () => {
-      const { cluster, send, isr, isLost, healed: waitForRecovery } = await withTopic([1, 2, 3], 2);
+      const { cluster, send, isr, isLost, waitForRecovery } = await withTopic([1, 2, 3], 2);
       const clearFault = failWrites(cluster, id, code);
       assert.equal((await cluster.wait(send(), FAILOVER_MS)).offset, 1);
       const { partitionEpoch } = cluster.partition('t');
@@ -117,7 +117,7 @@ for (const code of ['ENOSPC', 'EIO'])
     });
 
 test('a follower that cannot write does not rejoin the ISR while the high watermark is stalled', async () => {
-  const { cluster, send, isr, healed: waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isr, waitForRecovery } = await withTopic([1, 2], 2);
   const clearFault = failWrites(cluster, 2);
   const sending = send();
   await cluster.until('the follower has left the ISR', () => isr().length === 1, FAILOVER_MS);
@@ -144,7 +144,7 @@ test('when every disk is full, one replica stays leader until the first replica 
 });
 
 test('an in-sync replica is not eligible for leadership until its disk has free space', async () => {
-  const { cluster, send, isr, isLost, healed: waitForRecovery } = await withTopic([1, 2, 3], 2);
+  const { cluster, send, isr, isLost, waitForRecovery } = await withTopic([1, 2, 3], 2);
   const disk = cluster.disk(1);
   disk.faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   disk.freeBytes = () => 1024 * 1024;
@@ -192,7 +192,7 @@ test('a follower that cannot write still deletes the records that its leader has
 });
 
 test('a leader that runs out of file descriptors while loading its log gives up leadership', async () => {
-  const { cluster, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, isLost, waitForRecovery } = await withTopic([1, 2], 2);
   await cluster.stopNode(2);
   await cluster.stopNode(1);
   const clearFault = cluster
@@ -237,7 +237,7 @@ for (const topic of ['__transaction_state', '__consumer_offsets'])
   });
 
 test('a replica that gave up leadership and is deleted while its broker is down is not an eligible leader', async () => {
-  const { cluster, send, isLost, healed: waitForRecovery } = await withTopic([1, 2], 2);
+  const { cluster, send, isLost, waitForRecovery } = await withTopic([1, 2], 2);
   cluster.disk(1).faults.add({ operation: 'append', pathPrefix: `${LOG_DIR}/t-0`, code: 'ENOSPC', times: 1 });
   await cluster.wait(send());
   await cluster.stopNode(1);

@@ -1,4 +1,4 @@
-// Tests of code that uses Kafka, as a Node developer writes them against an embedded broker.
+// Example application tests that run against an embedded broker.
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Kafka, logLevel } from 'kafkajs';
@@ -38,19 +38,19 @@ async function read(topic, groupId, count) {
   return values;
 }
 
-test('an order reaches the invoices once', async () => {
+test('the invoices group consumes an order', async () => {
   await send('orders', [{ key: 'a-1', value: JSON.stringify({ items: 3 }) }]);
   assert.deepEqual((await read('orders', 'invoices', 1)).map(String), ['{"items":3}']);
 });
 
-test('a scan of a megabyte arrives as it was sent', async () => {
+test('a 1 MB record is consumed unchanged', async () => {
   const scan = Buffer.alloc(1_000_000, 'odradek');
   await send('scans', [{ value: scan }]);
   const [received] = await read('scans', 'archive', 1);
   assert.ok(scan.equals(received));
 });
 
-test('a topic has the partitions that it was made with', async () => {
+test('a new topic has the requested number of partitions', async () => {
   const admin = kafka.admin();
   await admin.connect();
   await admin.createTopics({ topics: [{ topic: 'payments', numPartitions: 4 }] });

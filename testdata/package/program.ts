@@ -6,5 +6,5 @@ void broker.failed.then((error: BrokerError) => console.error(error.message));
 console.log(`listens on ${broker.bootstrapServers}, port ${broker.port.toFixed()}`);
 await broker.close();
 
-// @ts-expect-error: a port is a number
+// @ts-expect-error: the port must be a number
 void ((): Promise<Broker> => Broker.start({ port: '9092' }));

@@ -62,7 +62,7 @@ const published = (node: string, image: MetadataImage, atMs = 0): SimulationEven
 });
 const nodeStarted = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starts', node, atMs });
 const requested = (change: MetadataChange): SimulationEvent => ({
-  kind: 'change-asked',
+  kind: 'change-request',
   change,
   broker: 'n1',
 });

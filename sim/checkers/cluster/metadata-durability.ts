@@ -25,7 +25,7 @@ export class MetadataDurabilityChecker implements Checker {
   #latestImage: MetadataImage | null = null;
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'change-asked' && event.change.type === 'delete')
+    if (event.kind === 'change-request' && event.change.type === 'delete')
       this.#deletionRequested.add(event.change.topicId);
     else if (event.kind === 'change-acknowledged') this.#onAcknowledged(event.change);
     else if (event.kind === 'image') this.#onImage(event.image, event.node);

@@ -17,7 +17,7 @@ export class MetadataVisibilityChecker implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind === 'healed') this.#isHealed = true;
     else if (event.kind === 'image') this.#images.set(event.node, event.image);
-    else if (event.kind === 'change-asked' && event.change.type === 'delete')
+    else if (event.kind === 'change-request' && event.change.type === 'delete')
       this.#deletionRequested.add(event.change.topicId);
     else if (event.kind === 'change-acknowledged' && this.#isHealed) {
       const { broker, change } = event;

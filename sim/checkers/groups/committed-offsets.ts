@@ -2,7 +2,7 @@ import type { SimulationEvent } from '../../core/events.ts';
 import type { CommittedValue, GroupRequest, GroupPartition } from '../../groups/group-events.ts';
 import { type Checker, Violation } from '../checker.ts';
 
-type ResponseEvent = Extract<SimulationEvent, { kind: 'group-told' }>;
+type ResponseEvent = Extract<SimulationEvent, { kind: 'group-response' }>;
 
 /**
  * An offset commit, or a deletion if `value` is null. It takes effect between `requestSeq` and
@@ -35,8 +35,8 @@ export class CommittedOffsetsChecker implements Checker {
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'group-asked') this.#onRequest(event.request);
-    if (event.kind === 'group-told') this.#onResponse(event);
+    if (event.kind === 'group-request') this.#onRequest(event.request);
+    if (event.kind === 'group-response') this.#onResponse(event);
   }
 
   #onRequest({ api, seq, atMs, group, values }: GroupRequest): void {
@@ -65,7 +65,7 @@ export class CommittedOffsetsChecker implements Checker {
       const partitionOutcome = partitions.get(partition) ?? outcome;
       if (write !== undefined && partitionOutcome === 'accepted')
         write.completedSeq = Math.min(write.completedSeq, seq);
-      if (write !== undefined && partitionOutcome === 'refused') write.rejected = true;
+      if (write !== undefined && partitionOutcome === 'rejected') write.rejected = true;
     }
     if (request.api === 'fetch')
       for (const [partition, value] of found) this.#checkRead(event, partition, value);

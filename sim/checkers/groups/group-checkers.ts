@@ -22,7 +22,7 @@ export function groupCheckers({ retentionMs, onAccepted }: GroupCheckerOptions):
     {
       invariant: 'accepted requests are counted',
       on: (event) => {
-        if (event.kind === 'group-told' && event.outcome === 'accepted') onAccepted(event.request.api);
+        if (event.kind === 'group-response' && event.outcome === 'accepted') onAccepted(event.request.api);
       },
     },
   ];

@@ -33,19 +33,19 @@ export class GroupGenerationChecker implements Checker {
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'group-asked' && event.request.api === 'consumer-heartbeat')
+    if (event.kind === 'group-request' && event.request.api === 'consumer-heartbeat')
       this.#stateOf(event.request).hasConsumerMembers = true;
-    if (event.kind === 'group-asked' && event.request.api === 'join')
+    if (event.kind === 'group-request' && event.request.api === 'join')
       this.#stateOf(event.request).hasClassicMembers = true;
-    if (event.kind === 'group-asked' && event.request.api === 'delete-group')
+    if (event.kind === 'group-request' && event.request.api === 'delete-group')
       this.#stateOf(event.request).pendingDeletions++;
-    if (event.kind !== 'group-told' || this.#groupsExpire) return;
+    if (event.kind !== 'group-response' || this.#groupsExpire) return;
     const { request, seq, atMs, outcome, generation } = event;
     const state = this.#stateOf(request);
     if (request.api === 'delete-group') {
       state.pendingDeletions--;
       if (outcome === 'unknown') state.uncertainUntilMs = atMs + UNCERTAIN_DELETION_MS;
-      if (outcome !== 'refused') {
+      if (outcome !== 'rejected') {
         state.stable.length = 0;
         state.deletedSeq = seq;
       }
@@ -84,7 +84,7 @@ export class GroupGenerationChecker implements Checker {
 
   /** A member's epoch never decreases, and a joining member receives at least the latest known epoch. */
   #checkEpoch(
-    { request, seq, generation }: Extract<SimulationEvent, { kind: 'group-told' }>,
+    { request, seq, generation }: Extract<SimulationEvent, { kind: 'group-response' }>,
     state: GroupState,
   ): void {
     const stableGeneration = state.stable.findLast((entry) => entry.seq < request.seq)?.generation ?? -1;

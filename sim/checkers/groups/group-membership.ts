@@ -34,9 +34,9 @@ export class GroupMembershipChecker implements Checker {
       this.#guaranteedMembers.clear();
     }
     // Once the request is sent, the affected member may be removed at any time.
-    if (event.kind === 'group-asked' && event.request.api === 'leave') this.#onLeaveRequest(event.request);
-    if (event.kind === 'group-asked' && event.request.api === 'join') this.#onJoinRequest(event.request);
-    if (event.kind !== 'group-told') return;
+    if (event.kind === 'group-request' && event.request.api === 'leave') this.#onLeaveRequest(event.request);
+    if (event.kind === 'group-request' && event.request.api === 'join') this.#onJoinRequest(event.request);
+    if (event.kind !== 'group-response') return;
     const { request, seq, outcome } = event;
     if (outcome !== 'accepted' || request.seq < this.#startedSeq) return;
     if (request.api === 'leave') {
@@ -65,7 +65,7 @@ export class GroupMembershipChecker implements Checker {
     }
   }
 
-  #onStaticJoin({ request, seq, memberId }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
+  #onStaticJoin({ request, seq, memberId }: Extract<SimulationEvent, { kind: 'group-response' }>): void {
     const instanceKey = `${request.group} ${request.instanceId}`;
     const current = this.#staticMembers.get(instanceKey);
     // Concurrent joins with the same instance ID may have been processed in either order.
@@ -98,7 +98,7 @@ export class GroupMembershipChecker implements Checker {
         this.#guaranteedMembers.delete(member);
   }
 
-  #checkNonMemberCommit({ request, atMs }: Extract<SimulationEvent, { kind: 'group-told' }>): void {
+  #checkNonMemberCommit({ request, atMs }: Extract<SimulationEvent, { kind: 'group-response' }>): void {
     for (const [member, { group, fromSeq, untilMs }] of this.#guaranteedMembers) {
       if (group === request.group && fromSeq < request.seq && untilMs > atMs)
         throw new Violation(

@@ -2,7 +2,7 @@ import type { SimulationEvent } from '../../core/events.ts';
 import type { GroupRequest, GroupPartition } from '../../groups/group-events.ts';
 import { type Checker, Violation } from '../checker.ts';
 
-type ResponseEvent = Extract<SimulationEvent, { kind: 'group-told' }>;
+type ResponseEvent = Extract<SimulationEvent, { kind: 'group-response' }>;
 
 interface Owner {
   readonly actor: string;
@@ -40,16 +40,16 @@ export class PartitionOwnershipChecker implements Checker {
 
   on(event: SimulationEvent): void {
     if (event.kind === 'revoked') this.#revoke(event.group, event.actor, event.partitions);
-    if (event.kind === 'group-asked') {
+    if (event.kind === 'group-request') {
       if (event.request.api === 'consumer-heartbeat') this.#consumerProtocolGroups.add(event.request.group);
       if (event.request.api === 'delete-topic') this.#onTopicDeletion(event.request);
       if (isEviction(event.request)) this.#evict(event.request);
     }
-    if (event.kind !== 'group-told') return;
+    if (event.kind !== 'group-response') return;
     const { request, outcome, guaranteedMembershipMs } = event;
     if (outcome !== 'unknown' && isEviction(request))
       this.#evictionsOf(request).set(request.actor, event.seq);
-    if (request.api === 'delete-group' && outcome !== 'refused') this.#clearGroup(request.group);
+    if (request.api === 'delete-group' && outcome !== 'rejected') this.#clearGroup(request.group);
     if (outcome !== 'accepted') return;
     if (guaranteedMembershipMs > 0) {
       const memberUntilMs = this.#memberUntilMs.get(request.actor) ?? 0;

@@ -9,7 +9,7 @@ export class ReadContinuityChecker implements Checker {
   readonly invariant = 'consumers neither repeat nor skip records';
 
   on(event: SimulationEvent): void {
-    if (event.kind !== 'read-on') return;
+    if (event.kind !== 'sequential-read') return;
     const { reader, partition, position, first, end, count } = event;
     if (first === position && end - first === count) return;
     throw new Violation(

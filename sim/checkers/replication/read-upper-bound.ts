@@ -6,7 +6,7 @@ export class ReadUpperBoundChecker implements Checker {
   readonly invariant = 'consumers never read past the high watermark';
 
   on(event: SimulationEvent): void {
-    if (event.kind !== 'read-on') return;
+    if (event.kind !== 'sequential-read') return;
     const { reader, partition, end, highWatermark } = event;
     if (end <= highWatermark) return;
     throw new Violation(

@@ -128,7 +128,7 @@ suite('replication checkers', () => {
 
   test('detect a consumer that repeats records, skips ahead or misses a record', () => {
     const read = (first: number, end: number, count = end - first): SimulationEvent => ({
-      kind: 'read-on',
+      kind: 'sequential-read',
       reader: 'r',
       partition: 't-0',
       position: 5,
@@ -146,7 +146,7 @@ suite('replication checkers', () => {
   test('detect a consumer that reads past the high watermark', () => {
     const read = (end: number): SimulationEvent => {
       const common = { reader: 'r', partition: 't-0', position: 5, first: 5 };
-      return { kind: 'read-on', ...common, end, count: end - 5, highWatermark: 8 };
+      return { kind: 'sequential-read', ...common, end, count: end - 5, highWatermark: 8 };
     };
     assertHolds(new ReadUpperBoundChecker(), read(8));
     assertViolated(new ReadUpperBoundChecker(), read(9));

@@ -17,10 +17,10 @@ export class ReadCommittedChecker implements Checker {
   readonly #rejected = new Set<number>();
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'commit-asked')
+    if (event.kind === 'commit-request')
       for (const { partition, key } of event.transaction.records)
         this.#transactionByRecord.set(`${partition} ${key}`, event.transaction.id);
-    if (event.kind === 'commit-told' && !event.isCommitted) this.#rejected.add(event.id);
+    if (event.kind === 'commit-response' && !event.isCommitted) this.#rejected.add(event.id);
     if (event.kind === 'observed') this.#checkRecord(event.partition, event.offset, event.record);
     if (event.kind === 'audit')
       for (const { offset, record } of event.records) this.#checkRecord(event.partition, offset, record);

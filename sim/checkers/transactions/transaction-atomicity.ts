@@ -13,8 +13,8 @@ export class TransactionAtomicityChecker implements Checker {
   readonly #auditedRecords = new Set<string>();
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'commit-asked') this.#transactions.set(event.transaction.id, event.transaction);
-    if (event.kind === 'commit-told' && event.isCommitted) this.#committed.add(event.id);
+    if (event.kind === 'commit-request') this.#transactions.set(event.transaction.id, event.transaction);
+    if (event.kind === 'commit-response' && event.isCommitted) this.#committed.add(event.id);
     if (event.kind === 'audit')
       for (const { record } of event.records)
         this.#auditedRecords.add(`${event.partition} ${recordKey(record)}`);

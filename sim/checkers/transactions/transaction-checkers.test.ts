@@ -15,11 +15,11 @@ function commitRequested(id: number, consumed: ConsumedRange | null = null): Sim
     { partition: 'a-0', key: recordKey(A) },
     { partition: 'b-0', key: recordKey(B) },
   ];
-  return { kind: 'commit-asked', transaction: { id, records, consumed } };
+  return { kind: 'commit-request', transaction: { id, records, consumed } };
 }
 
 function commitCompleted(id: number, isCommitted: boolean): SimulationEvent {
-  return { kind: 'commit-told', id, isCommitted };
+  return { kind: 'commit-response', id, isCommitted };
 }
 
 function audit(partition: string, ...records: RecordIdentity[]): SimulationEvent {

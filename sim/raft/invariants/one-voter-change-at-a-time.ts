@@ -51,7 +51,7 @@ export class OneVoterChangeAtATime implements Invariant {
         return { voters: new VoterSet(record.voters), baseOffset: candidate.baseOffset };
     }
     const start = batches[0]?.baseOffset ?? 0;
-    return { voters: this.#cluster.committed.at(start)?.facts.voters ?? null, baseOffset: -1 };
+    return { voters: this.#cluster.committed.at(start)?.quorumInfo.voters ?? null, baseOffset: -1 };
   }
 }
 

@@ -22,7 +22,7 @@ export class SnapshotMatchesReplay implements Invariant {
     this.#check(node, snapshot);
   }
 
-  #check(node: SimNode, { id, facts: quorum, image }: Snapshot): void {
+  #check(node: SimNode, { id, quorumInfo, image }: Snapshot): void {
     const name = `snapshot ${id.endOffset}-${id.epoch} of node ${node.id}`;
     const state = this.#cluster.committed.at(id.endOffset);
     const fail = (problem: string): never => {
@@ -31,9 +31,11 @@ export class SnapshotMatchesReplay implements Invariant {
     if (state === null) return fail('does not end at a committed batch boundary');
     if (state.epoch !== id.epoch) fail(`does not match the committed epoch ${state.epoch}`);
     if (state.image !== image) fail('does not match a replay of the log');
-    if (state.facts.kraftVersion !== quorum.kraftVersion) fail(`has kraft.version ${quorum.kraftVersion}`);
-    const expected = state.facts.voters;
-    const votersMatch = expected === null ? quorum.voters === null : quorum.voters?.equals(expected) === true;
-    if (!votersMatch) fail(`has voters ${quorum.voters?.toString()}; expected ${expected?.toString()}`);
+    if (state.quorumInfo.kraftVersion !== quorumInfo.kraftVersion)
+      fail(`has kraft.version ${quorumInfo.kraftVersion}`);
+    const expected = state.quorumInfo.voters;
+    const votersMatch =
+      expected === null ? quorumInfo.voters === null : quorumInfo.voters?.equals(expected) === true;
+    if (!votersMatch) fail(`has voters ${quorumInfo.voters?.toString()}; expected ${expected?.toString()}`);
   }
 }

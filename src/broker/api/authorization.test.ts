@@ -85,11 +85,11 @@ async function setUp() {
     group: 'group-a',
     transaction: 'transaction-a',
   };
-  return { world, broker, ask: send, allowed, viewer, stranger: unauthorized, there: existing };
+  return { world, broker, send, allowed, viewer, unauthorized, existing };
 }
 
 test('every API denies unauthorized clients without revealing which resources exist', async () => {
-  const { world, ask: send, allowed, viewer, stranger: unauthorized, there: existing } = await setUp();
+  const { world, send, allowed, viewer, unauthorized, existing } = await setUp();
   const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
     3,
@@ -126,7 +126,7 @@ test('every API denies unauthorized clients without revealing which resources ex
 });
 
 test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
-  const { world, ask: send, stranger: unauthorized, allowed, there: existing } = await setUp();
+  const { world, send, unauthorized, allowed, existing } = await setUp();
   const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
   assert.match(response, /"errorCode":29/);
   const init: AclRequest = [
@@ -142,7 +142,7 @@ test('an unauthorized client cannot fetch as a follower or add partitions to a t
 });
 
 test('a restarted broker loads its ACLs before serving the first client', async () => {
-  const { world, broker, stranger: unauthorized, ask: send, there: existing } = await setUp();
+  const { world, broker, unauthorized, send, existing } = await setUp();
   const deniedResponse = await send(unauthorized, request('ListOffsets', existing));
   assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
   await world.wait(broker.close());

@@ -59,7 +59,7 @@ export interface BrokerLifecycleOptions {
 }
 
 /** See the transition table at the top of the file. */
-export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'gone';
+export type LifecycleState = 'starting' | 'registered' | 'active' | 'shutting-down' | 'stopped';
 
 export class BrokerLifecycle implements MetadataPublisher {
   readonly #options: BrokerLifecycleOptions;
@@ -133,7 +133,7 @@ export class BrokerLifecycle implements MetadataPublisher {
    * its argument is false if the shutdown ended without the controller's approval.
    */
   beginControlledShutdown(done: (isComplete: boolean) => void): void {
-    if (this.#state === 'starting' || this.#state === 'gone') {
+    if (this.#state === 'starting' || this.#state === 'stopped') {
       this.stop();
       done(false);
       return;
@@ -163,7 +163,7 @@ export class BrokerLifecycle implements MetadataPublisher {
   }
 
   #end(isComplete: boolean): void {
-    this.#state = 'gone';
+    this.#state = 'stopped';
     this.#options.wheel.cancel(this.#timer);
     const done = this.#onShutdown;
     this.#onShutdown = null;
@@ -262,7 +262,7 @@ export class BrokerLifecycle implements MetadataPublisher {
       wheel.schedule(this.#timer, nowMs + RETRY_MS);
       return;
     }
-    this.#state = 'gone';
+    this.#state = 'stopped';
     const advice =
       code === ErrorCode.DUPLICATE_BROKER_REGISTRATION
         ? `; another broker with node.id ${this.#options.brokerId} is running, and each node needs a ` +
@@ -275,7 +275,7 @@ export class BrokerLifecycle implements MetadataPublisher {
   #tick(): void {
     if (this.#state === 'starting') this.#register();
     else if (this.#state === 'shutting-down') this.#continueShutdown();
-    else if (this.#state !== 'gone') this.#heartbeat();
+    else if (this.#state !== 'stopped') this.#heartbeat();
   }
 
   #continueShutdown(): void {
@@ -321,7 +321,7 @@ export class BrokerLifecycle implements MetadataPublisher {
     const sentMs = this.#options.monotonicMs();
     this.#options.channel.heartbeat(request, (errorCode, response) => {
       this.#heartbeatInFlight = false;
-      if (this.#state === 'gone') return;
+      if (this.#state === 'stopped') return;
       const code = response?.errorCode ?? errorCode;
       if (code !== ErrorCode.NONE || response === null) {
         if (code !== this.#lastError)

@@ -130,7 +130,7 @@ const CATCH_UP_MS = 5_000;
 const CATCH_UP_RETRY_MS = 50;
 
 /** Separate connections to the controller, one per kind of traffic. */
-export interface ControllerLanes {
+export interface ControllerChannels {
   /** Broker registration and heartbeats. */
   readonly heartbeats: ControllerRequestSender;
   /** AlterPartition and the other requests that a node sends on its own behalf. */
@@ -140,7 +140,7 @@ export interface ControllerLanes {
 }
 
 export interface ControllerLinkOptions {
-  readonly connections: ControllerLanes;
+  readonly connections: ControllerChannels;
   /** The controller in this process, or null on a broker-only node. */
   readonly local: ControllerChannel | null;
   /** The local controller's request handlers, or null on a broker-only node. */

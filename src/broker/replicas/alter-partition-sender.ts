@@ -109,7 +109,7 @@ export class AlterPartitionSender {
       }
       if (this.#pending.get(key) === proposal) this.#pending.delete(key);
       if (result.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
-      if (REJECTION_ERRORS.has(result.errorCode)) proposal.onResult({ kind: 'refused' });
+      if (REJECTION_ERRORS.has(result.errorCode)) proposal.onResult({ kind: 'rejected' });
       // A new leader epoch or any other error means that the metadata has changed. The metadata update
       // supersedes the proposal.
       else if (result.errorCode === ErrorCode.NONE && result.leaderEpoch === proposal.leaderEpoch)

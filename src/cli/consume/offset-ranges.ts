@@ -22,7 +22,7 @@ export type StartPosition =
   /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
   /** `ms` milliseconds before the current time. */
-  | { readonly kind: 'ago'; readonly ms: number };
+  | { readonly kind: 'relative'; readonly ms: number };
 
 /** Returns null if no start option is set. @throws UsageError */
 export function parseStartPosition({ offset, newest, since }: StartPositionFlags): StartPosition | null {
@@ -32,7 +32,7 @@ export function parseStartPosition({ offset, newest, since }: StartPositionFlags
   if (newest !== undefined) return { kind: 'newest', count: parseInteger('--newest', newest) };
   if (since !== undefined) {
     return /^\d+(\.\d+)?(ms|s|m|h|d)$/.test(since)
-      ? { kind: 'ago', ms: parseDurationMs('--since', since) }
+      ? { kind: 'relative', ms: parseDurationMs('--since', since) }
       : { kind: 'time', timeMs: parseTimestampMs('--since', since) };
   }
   if (offset === undefined) return null;
@@ -122,7 +122,7 @@ async function fetchStartOffsets(
       return ends.map((end, i) => (end === null ? null : Math.max(earliest[i] ?? 0, end - start.count)));
     }
     case 'time':
-    case 'ago': {
+    case 'relative': {
       const sinceMs = start.kind === 'time' ? start.timeMs : session.ports.clock.wallMs() - start.ms;
       const results = await fetchOffsets(session, partitions, sinceMs);
       // If no record is at or after the timestamp, start at the end of the partition.

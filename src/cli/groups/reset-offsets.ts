@@ -77,7 +77,7 @@ async function planReset(
   const timeMs =
     target.kind === 'time'
       ? target.timeMs
-      : target.kind === 'ago'
+      : target.kind === 'relative'
         ? session.ports.clock.wallMs() - target.ms
         : null;
   const byTime = timeMs === null ? null : await fetchOffsets(timeMs);
@@ -141,7 +141,7 @@ function targetOffset(
         `cannot shift ${key}: the group has no committed offset for this partition`,
       );
     case 'time':
-    case 'ago':
+    case 'relative':
       return offsetForTime < 0 ? endOffset : offsetForTime;
     case 'file':
       return fileOffset;

@@ -6,7 +6,7 @@ import { parseAnyDurationMs, parseOffsetFile, parseResetTarget, parseTimestampMs
 test('requires exactly one reset target', () => {
   assert.deepEqual(parseResetTarget({ toEarliest: true }), { kind: 'earliest' });
   assert.deepEqual(parseResetTarget({ shiftBy: '-10' }), { kind: 'shift', count: -10 });
-  assert.deepEqual(parseResetTarget({ byDuration: 'PT1H30M' }), { kind: 'ago', ms: 5_400_000 });
+  assert.deepEqual(parseResetTarget({ byDuration: 'PT1H30M' }), { kind: 'relative', ms: 5_400_000 });
   assert.throws(() => parseResetTarget({}), UsageError);
   assert.throws(() => parseResetTarget({ toEarliest: true, toOffset: '1' }), UsageError);
   assert.throws(() => parseResetTarget({ toOffset: 'x' }), UsageError);

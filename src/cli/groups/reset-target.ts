@@ -20,7 +20,7 @@ export type ResetTarget =
   /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
   /** `ms` milliseconds before the current time. */
-  | { readonly kind: 'ago'; readonly ms: number }
+  | { readonly kind: 'relative'; readonly ms: number }
   | { readonly kind: 'file'; readonly path: string };
 
 const TARGET_OPTIONS =
@@ -41,7 +41,7 @@ export function parseResetTarget(flags: ResetFlags): ResetTarget {
   if (toDatetime !== undefined)
     targets.push({ kind: 'time', timeMs: parseTimestampMs('--to-datetime', toDatetime) });
   if (byDuration !== undefined)
-    targets.push({ kind: 'ago', ms: parseAnyDurationMs('--by-duration', byDuration) });
+    targets.push({ kind: 'relative', ms: parseAnyDurationMs('--by-duration', byDuration) });
   if (fromFile !== undefined) targets.push({ kind: 'file', path: fromFile });
   const [target] = targets;
   if (target === undefined || targets.length > 1)
@@ -74,12 +74,12 @@ export type PointInTime =
   /** An absolute time, in milliseconds since the Unix epoch. */
   | { readonly kind: 'time'; readonly timeMs: number }
   /** `ms` milliseconds before the current time. */
-  | { readonly kind: 'ago'; readonly ms: number };
+  | { readonly kind: 'relative'; readonly ms: number };
 
 /** Parses either a timestamp or a duration before the current time. @throws UsageError */
 export function parsePointInTime(option: string, text: string): PointInTime {
   return /^(\d+(\.\d+)?(ms|s|m|h|d)|P.*)$/i.test(text)
-    ? { kind: 'ago', ms: parseAnyDurationMs(option, text) }
+    ? { kind: 'relative', ms: parseAnyDurationMs(option, text) }
     : { kind: 'time', timeMs: parseTimestampMs(option, text) };
 }
 

@@ -75,7 +75,7 @@ test('rejects invalid records with a descriptive error', () => {
     ['{"key":"k"}', /^has no value field; add "value":"text", or "value":null for a tombstone$/],
     ['{"key":"k","val":"v"}', /unknown field "val"; did you mean "value"\?$/],
     ['{"key":"k","payload":"v"}', /did you mean "value"\?$/],
-    ['{"value":"v","colour":"v"}', /unknown field "colour"; valid fields are topic, /],
+    ['{"value":"v","color":"v"}', /unknown field "color"; valid fields are topic, /],
     ['{"value":"v","__proto__":{"a":1}}', /unknown field "__proto__"/],
     ['{"value":"v","value":"w"}', /^has a duplicate field "value"$/],
     ['{"value":"v","\\u0076alue" : "w"}', /^has a duplicate field "value"$/],

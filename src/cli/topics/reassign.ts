@@ -8,7 +8,7 @@ import {
 } from '../../client/admin/placement-plan.ts';
 import {
   alterReassignments,
-  movesUnderWay,
+  listOngoingReassignments,
   type OngoingReassignment,
   type PartitionReassignment,
 } from '../../client/admin/reassignments.ts';
@@ -68,7 +68,7 @@ export async function reassignTopics(args: readonly string[], flags: ReassignFla
     );
   return await withSession(flags, async (session) => {
     const selected = args.length === 0 ? null : await resolveTopicArguments(session, args);
-    if (status) printReassignments(session, await movesOf(session, selected));
+    if (status) printReassignments(session, await selectedReassignments(session, selected));
     else if (cancel) await cancelReassignments(session, selected, dryRun);
     else await executeReassignment(session, selected, flags);
     if ((status || cancel) && !dryRun) await revertThrottleIfIdle(session);
@@ -79,12 +79,12 @@ export async function reassignTopics(args: readonly string[], flags: ReassignFla
  * Lists the reassignments in progress for the selected partitions, or for all partitions if `selected` is
  * null.
  */
-async function movesOf(
+async function selectedReassignments(
   session: Session,
   selected: readonly TopicPartition[] | null,
 ): Promise<readonly OngoingReassignment[]> {
   const keys = selected && new Set(selected.map(partitionKey));
-  const reassignments = await movesUnderWay(session.admin);
+  const reassignments = await listOngoingReassignments(session.admin);
   return reassignments
     .filter((entry) => keys === null || keys.has(partitionKey(entry)))
     .sort(compareTopicPartitions);
@@ -113,7 +113,7 @@ async function cancelReassignments(
   selected: readonly TopicPartition[] | null,
   isDryRun: boolean,
 ): Promise<void> {
-  const reassignments = (await movesOf(session, selected)).map(({ topic, partition }) => ({
+  const reassignments = (await selectedReassignments(session, selected)).map(({ topic, partition }) => ({
     topic,
     partition,
   }));
@@ -144,7 +144,7 @@ async function executeReassignment(
   if (flags.dryRun !== true) {
     const journal = rate === null ? undefined : await startThrottle(session, plan, rate);
     // The plan assumes that earlier reassignments will complete, so wait for them too.
-    const earlier = (await movesOf(session, selected)).filter(
+    const earlier = (await selectedReassignments(session, selected)).filter(
       ({ topic }) => flags.internal !== true || isInternalTopic(topic),
     );
     const accepted = new Set((await submitReassignments(session, plan)).map(partitionKey));
@@ -159,7 +159,7 @@ async function executeReassignment(
   }
   if (session.json) return session.out(JSON.stringify(plan, null, 2));
   if (plan.length === 0) {
-    const inProgress = (await movesOf(session, selected)).length;
+    const inProgress = (await selectedReassignments(session, selected)).length;
     if (inProgress === 0) return session.note('No reassignment needed.');
     return session.note(
       `No new reassignment needed; still in progress: ${pluralize(inProgress, 'partition')}. Use --status ` +
@@ -247,7 +247,7 @@ async function fetchAssignments(
 ): Promise<PartitionPlacement[]> {
   const keys = selected && new Set(selected.map(partitionKey));
   const inProgress = new Map(
-    (await movesUnderWay(session.admin)).map((entry) => [partitionKey(entry), entry.replicas]),
+    (await listOngoingReassignments(session.admin)).map((entry) => [partitionKey(entry), entry.replicas]),
   );
   const topics = await session.admin.describeTopics(
     selected && [...new Set(selected.map(({ topic }) => topic))],
@@ -271,7 +271,7 @@ async function waitForReassignments(
 ): Promise<boolean> {
   const shutdown = new ShutdownSignal();
   for (;;) {
-    const remaining = (await movesOf(session, inProgress)).length;
+    const remaining = (await selectedReassignments(session, inProgress)).length;
     if (remaining === 0) return true;
     showProgress(
       `${inProgress.length - remaining} of ${pluralize(inProgress.length, 'partition')} reassigned`,

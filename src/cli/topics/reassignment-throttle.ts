@@ -1,6 +1,6 @@
 /** Sets and removes the replication throttle of `topics reassign`. */
 import type { PartitionPlacement } from '../../client/admin/placement-plan.ts';
-import { movesUnderWay } from '../../client/admin/reassignments.ts';
+import { listOngoingReassignments } from '../../client/admin/reassignments.ts';
 import {
   applyThrottle,
   listReplicaMoves,
@@ -31,7 +31,7 @@ export async function startThrottle(
 export async function revertThrottleIfIdle(session: Session, openJournal?: ThrottleJournal): Promise<void> {
   const { admin } = session;
   const journal = openJournal ?? (await ThrottleJournal.open(session));
-  const isReassigning = (await movesUnderWay(admin)).length > 0;
+  const isReassigning = (await listOngoingReassignments(admin)).length > 0;
   if (journal.configs.length === 0) {
     if (!isReassigning && (await throttledBrokers(admin)).length > 0)
       session.note(

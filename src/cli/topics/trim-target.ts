@@ -138,7 +138,7 @@ async function resolveTargetOffsets(
       );
     }
     case 'time':
-    case 'ago': {
+    case 'relative': {
       const results = await fetchOffsets(toEpochMs(target, session.ports.clock.wallMs()));
       return results.map((offset) => (offset < 0 ? null : offset));
     }

@@ -88,12 +88,12 @@ function printPlan(session: Session, trims: readonly (TopicPartition & PlannedTr
     session.out(JSON.stringify(trims, null, 2));
     return;
   }
-  const rows = trims.map(({ topic, partition, first, offset, end: shutdown }) => [
+  const rows = trims.map(({ topic, partition, first, offset, end }) => [
     topic,
     partition,
     first,
     offset,
-    shutdown,
+    end,
     offset - first,
   ]);
   const header = ['TOPIC', 'PARTITION', 'EARLIEST', 'NEW EARLIEST', 'LATEST', column];

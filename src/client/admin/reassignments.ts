@@ -85,7 +85,7 @@ export async function alterReassignments(
  * Lists the reassignments in progress.
  * @throws ClientError
  */
-export async function movesUnderWay(admin: Admin): Promise<OngoingReassignment[]> {
+export async function listOngoingReassignments(admin: Admin): Promise<OngoingReassignment[]> {
   const { topics } = await admin.requestController(
     LIST_REASSIGNMENTS,
     () => ({ timeoutMs: TIMEOUT_MS, topics: null }),

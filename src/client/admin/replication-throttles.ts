@@ -8,7 +8,7 @@ import {
   ResourceType,
 } from './configs.ts';
 import type { TopicPartition } from '../consumer-protocol.ts';
-import { movesUnderWay } from './reassignments.ts';
+import { listOngoingReassignments } from './reassignments.ts';
 
 const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
 const REPLICA_CONFIGS = [
@@ -36,7 +36,7 @@ export async function listReplicaMoves(
   planned: readonly (TopicPartition & { readonly replicas: readonly number[] })[],
 ): Promise<ReplicaMove[]> {
   const moves = new Map<string, ReplicaMove>();
-  for (const { topic, partition, replicas, adding, removing } of await movesUnderWay(admin)) {
+  for (const { topic, partition, replicas, adding, removing } of await listOngoingReassignments(admin)) {
     const from = [...replicas.filter((id) => !adding.includes(id)), ...removing];
     moves.set(`${topic}-${partition}`, { topic, partition, from, to: adding });
   }

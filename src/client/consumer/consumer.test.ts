@@ -118,7 +118,7 @@ test('neither loses nor repeats records after disconnects, evicted sessions and 
   await writeNumbers(world, 300);
   const script: InjectedFault[] = [
     null,
-    'lose-answer',
+    'lose-response',
     null,
     'lose-request',
     { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER },

@@ -90,7 +90,7 @@ test('an idempotent producer never loses, duplicates or reorders records when re
     null,
     null,
     'lose-request',
-    'lose-answer',
+    'lose-response',
     { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER },
     { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS },
   );
@@ -121,7 +121,7 @@ test('an idempotent producer never loses, duplicates or reorders records when re
         [
           {
             script: [
-              'lose-answer',
+              'lose-response',
               { errorCode: ErrorCode.NOT_ENOUGH_REPLICAS },
               null,
               null,
@@ -157,7 +157,7 @@ test('a permanently rejected batch fails alone, and later batches are written wi
 test('fails records after the delivery timeout and gets a new producer ID before sending more', () => {
   const world = createClientFixture();
   const producer = newProducer(world, { deliveryTimeoutMs: 2_000, requestTimeoutMs: 500 });
-  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-answer' : null);
+  world.broker.injectFault = ({ apiKey }) => (apiKey === ApiKey.PRODUCE ? 'lose-response' : null);
   const results = produceNumbers(producer, 5);
   world.clock.runUntilTrue(() => producer.outstandingCount === 0);
   assert.deepEqual(

@@ -13,7 +13,7 @@ controller.listener.names=CONTROLLER
 `;
 
 /** The state on disk: unformatted, formatted, or formatted with a single-node quorum. */
-type DiskState = 'blank' | 'formatted' | 'alone';
+type DiskState = 'blank' | 'formatted' | 'sole-voter';
 
 /**
  * Runs `checkMembership` on the host `kafka-1`. The name `alias` resolves to it, and `gone` does not resolve.
@@ -25,7 +25,7 @@ async function check(file: string, diskState: DiskState = 'blank'): Promise<stri
   });
   return checkMembership(config, {
     isFormatted: (directory) => diskState !== 'blank' && directory !== '/new-disk',
-    hasSoleVoter: () => diskState === 'alone',
+    hasSoleVoter: () => diskState === 'sole-voter',
     isLocalHost: (host) => Promise.resolve(host === 'gone' ? null : host === 'alias'),
   });
 }
@@ -127,13 +127,13 @@ test('inconsistent voters and roles are rejected', async () => {
 
 test('a node with a single-node cluster starts with a warning when its settings name other controllers', async () => {
   for (const formatSettings of ['', AUTO_FORMAT]) {
-    const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formatSettings, 'alone');
+    const [warning = ''] = await check(servers('localhost:9093,kafka-2:9093') + formatSettings, 'sole-voter');
     assert.match(warning, /^controller\.quorum\.bootstrap\.servers: kafka-2:9093 .* will not join another$/);
-    assert.deepEqual(await check(servers('gone:9093') + formatSettings, 'alone'), []);
+    assert.deepEqual(await check(servers('gone:9093') + formatSettings, 'sole-voter'), []);
   }
   // No warning once the node is reconfigured as a broker only or as one of several static voters.
-  assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'alone'), []);
-  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'alone'), []);
+  assert.deepEqual(await check(`${OBSERVER}controller.quorum.bootstrap.servers=a:9093\n`, 'sole-voter'), []);
+  assert.deepEqual(await check(`${COMBINED}controller.quorum.voters=1@a:9093,2@b:9093\n`, 'sole-voter'), []);
 });
 
 test('a malformed bootstrap server is rejected', async () => {

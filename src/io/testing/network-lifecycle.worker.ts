@@ -17,7 +17,7 @@ const network = new AddonNetwork({ binding });
 const handler = new Recorder();
 handler.whenOpen = (connection) => network.setCredits(connection, 10);
 handler.whenFrame = (connection) => {
-  network.send(connection, [framed('answer'), pattern(4_000_000)]);
+  network.send(connection, [framed('response'), pattern(4_000_000)]);
   if (workerData === 'exit') process.exit(0);
 };
 const operations = new AddonFileOperations(binding);

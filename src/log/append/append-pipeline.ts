@@ -262,7 +262,7 @@ export class AppendPipeline implements GatedPipeline {
         ? this.#producers.check(view, checkSequence, guard)
         : this.#producers.checkMarker(view, marker, transactionVersion);
     if (result.kind === 'accepted') return true;
-    if (result.kind === 'refused') {
+    if (result.kind === 'rejected') {
       this.#reject(entry, result.errorCode, result.message);
     } else if (result.kind === 'pending') {
       entry.attachTo(result.ticket);

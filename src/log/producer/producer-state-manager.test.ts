@@ -44,7 +44,7 @@ function marker(
 
 function checkResult(state: ProducerStateManager<string>, view: BatchView, checkSequence = true): string {
   const result = state.check(view, checkSequence);
-  if (result.kind === 'refused') return errorName(result.errorCode);
+  if (result.kind === 'rejected') return errorName(result.errorCode);
   if (result.kind === 'pending') return `pending duplicate of ${result.ticket}`;
   return result.kind === 'duplicate'
     ? `duplicate of ${result.batch.lastOffset - result.batch.offsetDelta}`

@@ -38,7 +38,7 @@ export type ProducerCheckResult<Ticket> =
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch }
   /** The batch is a retry of a pending append, and must share its result. */
   | { readonly kind: 'pending'; readonly ticket: Ticket }
-  | { readonly kind: 'refused'; readonly errorCode: ErrorCode; readonly message: string };
+  | { readonly kind: 'rejected'; readonly errorCode: ErrorCode; readonly message: string };
 
 /** Shared placeholder for an empty map. Never modified. */
 const NO_ENTRIES = new Map<number, never>();
@@ -127,7 +127,7 @@ export class ProducerStateManager<Ticket> {
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
     const result = this.#validate(batch, checkSequence, guard);
     const isOutOfOrder =
-      result.kind === 'refused' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
+      result.kind === 'rejected' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
       return result;
     return rejected(
@@ -467,7 +467,7 @@ function hasSequenceRange(
 }
 
 function rejected(errorCode: ErrorCode, message: string): ProducerCheckResult<never> {
-  return { kind: 'refused', errorCode, message };
+  return { kind: 'rejected', errorCode, message };
 }
 
 function checkGuard(

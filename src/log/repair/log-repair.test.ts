@@ -216,7 +216,7 @@ test('background verification reports a batch with an invalid checksum', () => {
   const pair = new ReplicaPair(5, 20_000);
   for (let i = 0; i < 10; i++) pair.write(1_000);
   const found: CorruptionReport[] = [];
-  pair.harness.manager?.onCorruption((damage) => found.push(damage));
+  pair.harness.manager?.onCorruption((corruption) => found.push(corruption));
   for (let offset = 0; offset <= 10; offset++) pair.follower.corruption.verifyInBackground(offset, 5_000);
   pair.harness.clock.runFor(10);
   assert.deepEqual(found, []);

@@ -24,7 +24,7 @@ export function handleDescribeQuorum(
   const withDirectories = request.apiVersion >= FIRST_VERSION_WITH_DIRECTORIES;
   const respond = (responseBody: DescribeQuorumResponseBody): void =>
     quorum.emitMessage({
-      type: 'answer',
+      type: 'respond',
       requestId,
       apiKey: ApiKey.DESCRIBE_QUORUM,
       body: responseBody,

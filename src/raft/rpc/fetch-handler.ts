@@ -138,7 +138,7 @@ function respond(
   body: FetchResponseBody,
   records: RecordsToRead | null = null,
 ): void {
-  quorum.emitMessage({ type: 'answer', requestId, apiKey: ApiKey.FETCH, body, records, snapshot: null });
+  quorum.emitMessage({ type: 'respond', requestId, apiKey: ApiKey.FETCH, body, records, snapshot: null });
 }
 
 function buildFetchResponse(

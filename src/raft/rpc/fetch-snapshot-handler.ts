@@ -25,7 +25,7 @@ export function handleFetchSnapshot(
   const { body, requestId } = request;
   const respond = (responseBody: FetchSnapshotResponseBody, snapshot: SnapshotToRead | null = null): void =>
     quorum.emitMessage({
-      type: 'answer',
+      type: 'respond',
       requestId,
       apiKey: ApiKey.FETCH_SNAPSHOT,
       body: responseBody,

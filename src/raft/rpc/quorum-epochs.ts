@@ -88,7 +88,7 @@ function handleEpochRequest<P extends BeginEpochPartition | EndEpochPartition>(
 ): void {
   const { requestId, apiKey, body } = request;
   const response = processEpochRequest(quorum, body, handlePartition);
-  quorum.emitMessage({ type: 'answer', requestId, apiKey, body: response, records: null, snapshot: null });
+  quorum.emitMessage({ type: 'respond', requestId, apiKey, body: response, records: null, snapshot: null });
 }
 
 function processEpochRequest<P extends BeginEpochPartition | EndEpochPartition>(

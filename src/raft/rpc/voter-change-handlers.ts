@@ -200,7 +200,7 @@ export function handleUpdateVoter(
     port: node?.port ?? 0,
   };
   quorum.emitMessage({
-    type: 'answer',
+    type: 'respond',
     requestId,
     apiKey: ApiKey.UPDATE_RAFT_VOTER,
     body: { throttleTimeMs: 0, errorCode, currentLeader },
@@ -336,5 +336,5 @@ function respondToVoterChange(
   outcome: VoterChangeResult,
 ): void {
   const body = { throttleTimeMs: 0, ...outcome };
-  quorum.emitMessage({ type: 'answer', requestId, apiKey, body, records: null, snapshot: null });
+  quorum.emitMessage({ type: 'respond', requestId, apiKey, body, records: null, snapshot: null });
 }

@@ -24,7 +24,7 @@ type VoteResponseBody = RaftApis[typeof ApiKey.VOTE]['responseInput'];
 export function handleVote(quorum: Quorum, request: RaftRequest<typeof ApiKey.VOTE>): void {
   const body = processVoteRequest(quorum, request.body);
   quorum.emitMessage({
-    type: 'answer',
+    type: 'respond',
     requestId: request.requestId,
     apiKey: ApiKey.VOTE,
     body,

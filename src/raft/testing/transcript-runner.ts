@@ -209,7 +209,7 @@ class TranscriptRunner {
       }
       case 'send':
         return formatRequest(effect);
-      case 'answer':
+      case 'respond':
         return formatResponse(effect);
       case 'append-control': {
         const records = effect.records.map((record) =>

@@ -19,7 +19,7 @@ function setUp() {
   const advance = (durationMs: number): void => {
     nowMs += durationMs;
   };
-  return { lines, audit, pass: advance };
+  return { lines, audit, advance };
 }
 
 const ANNA: Requester = {
@@ -54,7 +54,7 @@ test('logs a denial as one line with the principal, host, operation, resource an
 });
 
 test('logs identical entries once a minute and reports how many were suppressed', () => {
-  const { lines, audit, pass: advance } = setUp();
+  const { lines, audit, advance } = setUp();
   for (let i = 0; i < 5; i++) audit.write(ANNA, denial('orders'));
   audit.write(ANNA, denial('news'));
   assert.equal(lines.length, 2);
@@ -79,7 +79,7 @@ test('truncates long resource names before logging and deduplicating them', () =
 });
 
 test('one client cannot flood the log with distinct resource names', () => {
-  const { lines, audit, pass: advance } = setUp();
+  const { lines, audit, advance } = setUp();
   for (let i = 0; i < 2_000; i++) audit.write(ANNA, denial(`topic-${i}`));
   assert.equal(lines.length, 500);
   advance(MINUTE_MS);

@@ -130,7 +130,7 @@ export class ScramServer implements ServerMechanism {
       nonce === challenge.nonce &&
       Buffer.from(binding, 'base64').toString() === header;
     if (nonce.endsWith(challenge.nonce) && nonce !== challenge.nonce)
-      return { kind: 'refused', message: null, detail: DUPLICATED_NONCE_DETAIL };
+      return { kind: 'rejected', message: null, detail: DUPLICATED_NONCE_DETAIL };
     if (!isProofValid || !isWellFormed || account === null) return rejected();
     const token = Buffer.from(`v=${secrets.hmac(hash, credential.serverKey, message).toString('base64')}`);
     return { kind: 'complete', token, identity: account.identity };

@@ -42,7 +42,7 @@ async function exchange(server: ScramServer, client: SaslClient): Promise<Server
   let token = client.initialResponse();
   for (;;) {
     const step = runStep(server, token);
-    if (step.kind === 'refused') return step;
+    if (step.kind === 'rejected') return step;
     const response = await respondTo(client, step.token);
     if (response instanceof Error) return response;
     if (response === null) return step;
@@ -73,8 +73,8 @@ test('an unknown user is rejected at the same step and with the same message as 
     steps.push(runStep(server, proof as Buffer));
   }
   assert.deepEqual(steps, [
-    { kind: 'refused', message: null },
-    { kind: 'refused', message: null },
+    { kind: 'rejected', message: null },
+    { kind: 'rejected', message: null },
   ]);
 });
 
@@ -117,7 +117,7 @@ test('the client-final message must repeat the combined nonce and the GS2 header
     });
     const challenge = runStep(server, client.initialResponse()) as { readonly token: Buffer };
     const proof = (await respondTo(client, challenge.token)) as Buffer;
-    assert.equal(runStep(server, mutate(proof.toString())).kind, 'refused', String(mutate));
+    assert.equal(runStep(server, mutate(proof.toString())).kind, 'rejected', String(mutate));
   }
 });
 
@@ -130,7 +130,7 @@ test('rejects a different authorization ID and malformed client-first messages',
     'challenge',
   );
   for (const text of ['y,,n=anna,r=abc', 'p=tls-unique,,n=anna,r=abc', 'n,,n=anna', '', 'n,,n=a=b,r=abc'])
-    assert.equal(runStep(new ScramServer(nodeSecrets, SHA_256, findAccount), text).kind, 'refused', text);
+    assert.equal(runStep(new ScramServer(nodeSecrets, SHA_256, findAccount), text).kind, 'rejected', text);
 });
 
 test('the client rejects a bad nonce, too few iterations and an invalid server signature', async () => {

@@ -21,7 +21,7 @@ export type ServerStep =
     }
   | { readonly kind: 'complete'; readonly token: Buffer; readonly identity: Identity }
   | {
-      readonly kind: 'refused';
+      readonly kind: 'rejected';
       readonly message: string | null;
       /** For the log only. */
       readonly detail?: string;
@@ -34,7 +34,7 @@ export interface ServerMechanism {
 }
 
 export function rejected(message: string | null = null): ServerStep {
-  return { kind: 'refused', message };
+  return { kind: 'rejected', message };
 }
 
 /** Returns the successful result for a user authenticated by password. */

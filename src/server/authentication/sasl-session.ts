@@ -200,7 +200,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const onStep = (step: ServerStep) => {
       this.#failure = step.kind === 'challenge' ? (step.failure ?? null) : null;
       if (step.kind === 'challenge') return responder.proceed(step.token, 0);
-      if (step.kind === 'refused')
+      if (step.kind === 'rejected')
         return responder.reject(step.message ?? this.#defaultFailureMessage(attempt), step.detail);
       const principalError = this.#checkPrincipalUnchanged(step.identity);
       return principalError === null

@@ -11,7 +11,7 @@ export const TRANSACTION_V2 = { produce: 12, endTxn: 5 };
 
 /** A transactional producer that writes to partition 0 of each topic. */
 export class TransactionalProducer {
-  readonly #bench: BrokerHarness;
+  readonly #harness: BrokerHarness;
   readonly #client: TestClient;
   readonly transactionalId: string;
   producerId = -1;
@@ -20,7 +20,7 @@ export class TransactionalProducer {
   readonly #sequences = new Map<string, number>();
 
   private constructor(harness: BrokerHarness, client: TestClient, transactionalId: string) {
-    this.#bench = harness;
+    this.#harness = harness;
     this.#client = client;
     this.transactionalId = transactionalId;
   }
@@ -48,7 +48,7 @@ export class TransactionalProducer {
   }
 
   async addPartition(topic: string): Promise<ErrorCode> {
-    const response = await this.#bench.world.wait(
+    const response = await this.#harness.world.wait(
       this.#client.call(AddPartitionsToTxn, 3, {
         v3AndBelowTransactionalId: this.transactionalId,
         v3AndBelowProducerId: this.producerId,
@@ -65,7 +65,7 @@ export class TransactionalProducer {
     const baseSequence = this.#sequences.get(topic) ?? 0;
     this.#sequences.set(topic, baseSequence + 1);
     const batch = { producerId, producerEpoch, baseSequence, transactional: true };
-    const records = batchOf([value], batch, this.#bench.world.wallMs());
+    const records = batchOf([value], batch, this.#harness.world.wallMs());
     const response = await this.#client.call(Produce, version, {
       transactionalId,
       acks: -1,

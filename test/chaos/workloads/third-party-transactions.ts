@@ -138,12 +138,13 @@ export class ThirdPartyTransactions {
       });
       const commits = !random.chance(ABORT_CHANCE);
       const id = producer * 1_000_000 + this.committedCount;
-      if (commits) this.#history.emit({ kind: 'commit-asked', transaction: { id, records, consumed: null } });
+      if (commits)
+        this.#history.emit({ kind: 'commit-request', transaction: { id, records, consumed: null } });
       stdin.write(commits ? 'commit\n' : 'abort\n');
       await new Promise<void>((resolve) => (this.#endTransaction = resolve));
       this.#endTransaction = null;
       if (!commits) continue;
-      this.#history.emit({ kind: 'commit-told', id, isCommitted: true });
+      this.#history.emit({ kind: 'commit-response', id, isCommitted: true });
       this.#committed.push(...records.map(({ partition, key }) => `${partition} ${key}`));
       this.committedCount++;
     }

@@ -209,6 +209,6 @@ function formatOptionsFor(layouts: readonly NodeLayout[], { voters }: ClusterPla
     if (voters === 'configured') return { voters };
     if (!controllers.includes(spec)) return { voters: 'unknown' };
     if (voters === 'initial') return { voters: 'listed', initial };
-    return { voters: spec === controllers[0] ? 'itself' : 'unknown' };
+    return { voters: spec === controllers[0] ? 'standalone' : 'unknown' };
   });
 }

@@ -8,7 +8,7 @@ export type FormatOptions =
   /** A static quorum, defined by `controller.quorum.voters` (kraft.version 0). */
   | { readonly voters: 'configured' }
   /** The node is the only voter of a new quorum (kraft.version 1). */
-  | { readonly voters: 'itself' }
+  | { readonly voters: 'standalone' }
   /** The node is one of several initial voters. `initial` uses Kafka's syntax: `1@127.0.0.1:9093:ID,…`. */
   | { readonly voters: 'listed'; readonly initial: string }
   /** The node discovers an existing quorum. */
@@ -72,7 +72,7 @@ function storageToolOptions(formatOptions: FormatOptions): readonly string[] {
   switch (formatOptions.voters) {
     case 'configured':
       return [];
-    case 'itself':
+    case 'standalone':
       return ['--standalone'];
     case 'listed':
       return ['--initial-controllers', formatOptions.initial];

@@ -24,14 +24,14 @@ export interface ReceivedRequest {
  *
  * - null: none
  * - `lose-request`: close the connection without handling the request
- * - `lose-answer`: handle the request, then close the connection
+ * - `lose-response`: handle the request, then close the connection
  * - `silence`: handle the request but never respond
  * - an error code: return it for each Produce or Fetch partition; `isAppended` appends the batch anyway
  */
 export type InjectedFault =
   | null
   | 'lose-request'
-  | 'lose-answer'
+  | 'lose-response'
   | 'silence'
   | { readonly errorCode: number; readonly isAppended?: boolean };
 
@@ -148,11 +148,11 @@ export class MockBroker {
     const request = { apiKey, apiVersion, body };
     this.requests.push(request);
     const fault = this.injectFault(request);
-    if (fault === 'lose-request') return 'hang-up';
+    if (fault === 'lose-request') return 'disconnect';
     const { errorCode, isAppended } = isError(fault) ? fault : { errorCode: 0 };
     if (isAppended === true) this.#handle(apiKey, body, 0);
     const response = this.#handle(apiKey, body, errorCode);
-    if (fault === 'lose-answer') return 'hang-up';
+    if (fault === 'lose-response') return 'disconnect';
     if (fault === 'silence' || response === null) return 'silence';
     return frameOf(encodeResponse(api, apiVersion, correlationId, response as object));
   };

@@ -18,7 +18,7 @@ export interface ScriptedRequest {
  * A scripted broker's reaction to a request: a response frame (without the size prefix), no response, or a
  * disconnect.
  */
-export type Reaction = Buffer | 'silence' | 'hang-up';
+export type Reaction = Buffer | 'silence' | 'disconnect';
 
 /** Handles the requests sent to one port. */
 export type ScriptedHost = (request: ScriptedRequest) => Reaction;
@@ -137,7 +137,7 @@ export class ScriptedNetwork implements Network {
     const host = endpoint && this.#hosts.get(endpoint.port);
     if (endpoint === undefined || host === undefined) return;
     const reaction = host({ connection, frame });
-    if (reaction === 'hang-up') this.#disconnect(connection, 'peer', 'hung up');
+    if (reaction === 'disconnect') this.#disconnect(connection, 'peer', 'hung up');
     if (!Buffer.isBuffer(reaction)) return;
     this.#afterLatency(() => {
       endpoint.responses.push(reaction);

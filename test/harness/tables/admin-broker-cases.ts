@@ -210,11 +210,11 @@ const OTHER_CASES: Readonly<Record<string, AdminCase>> = {
       alter(BROKER, name),
       describe(BROKER, name, ['log.retention.ms']),
     ]),
-  'a broker id with a sign or a zero before it': () => [
+  'a broker ID with a sign or a leading zero': () => [
     alter(BROKER, '01', ['log.retention.ms', '1000000']),
     alter(BROKER, '+1', ['log.retention.ms', '1000000']),
   ],
-  'APPEND to a setting that nobody knows': () => [alter(BROKER, '', ['no.such', '1', APPEND])],
+  'APPEND to an unknown config': () => [alter(BROKER, '', ['no.such', '1', APPEND])],
   'interdependent configs': () => [
     alter(BROKER, '', ['log.local.retention.ms', '1000'], ['log.retention.ms', '500']),
     alter(BROKER, '', ['log.cleaner.threads', '2'], ['log.cleaner.dedupe.buffer.size', '2000000']),

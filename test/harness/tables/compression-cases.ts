@@ -72,9 +72,9 @@ function gzipStreams(body: Buffer): Record<string, Buffer> {
     'gzip: an empty member at the end': Buffer.concat([complete, gzipSync('')]),
     'gzip: a trailing member header': Buffer.concat([complete, complete.subarray(0, 10)]),
     'gzip: a partial trailing member header': Buffer.concat([complete, complete.subarray(0, 5)]),
-    'gzip: a damaged member behind the last': Buffer.concat([complete, complete.subarray(0, 10), JUNK]),
+    'gzip: a corrupt trailing member': Buffer.concat([complete, complete.subarray(0, 10), JUNK]),
     'gzip: a wrong checksum': Buffer.concat([complete.subarray(0, -8), Buffer.alloc(8)]),
-    'gzip: cut short': complete.subarray(0, -9),
+    'gzip: truncated': complete.subarray(0, -9),
     'gzip: no trailer': complete.subarray(0, -8),
   };
 }
@@ -90,8 +90,8 @@ function snappyStreams(body: Buffer): Record<string, Buffer> {
     'snappy: two blocks': Buffer.concat([first, second.subarray(SNAPPY_HEADER_BYTES)]),
     'snappy: an extra stream with records': Buffer.concat([complete, complete]),
     'snappy: a trailing stream header': Buffer.concat([complete, complete.subarray(0, SNAPPY_HEADER_BYTES)]),
-    'snappy: cut short': complete.subarray(0, -1),
-    'raw snappy: cut short': raw.subarray(0, -1),
+    'snappy: truncated': complete.subarray(0, -1),
+    'raw snappy: truncated': raw.subarray(0, -1),
   };
 }
 
@@ -106,7 +106,7 @@ function lz4Streams(body: Buffer): Record<string, Buffer> {
     'lz4: a skippable frame after': Buffer.concat([complete, skippableFrame()]),
     'lz4: a skippable frame before': Buffer.concat([skippableFrame(), complete]),
     'lz4: no end mark': complete.subarray(0, -4),
-    'lz4: cut short': complete.subarray(0, -5),
+    'lz4: truncated': complete.subarray(0, -5),
   };
 }
 
@@ -123,7 +123,7 @@ function zstdStreams(body: Buffer): Record<string, Buffer> {
     'zstd: a skippable frame after': Buffer.concat([complete, skippableFrame()]),
     'zstd: a skippable frame before': Buffer.concat([skippableFrame(), complete]),
     'zstd: a skippable frame between': Buffer.concat([first, skippableFrame(), second]),
-    'zstd: cut short': complete.subarray(0, -1),
+    'zstd: truncated': complete.subarray(0, -1),
   };
 }
 

@@ -395,13 +395,13 @@ export const CONSUMER_TABLE_PROBES: Readonly<Record<string, Probe>> = {
   'classic join, instance ID of an existing static member': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ groupInstanceId: 's' }),
   ),
-  'classic member: join, gives nothing up': request(JOIN_GROUP, 5, (group) =>
+  'classic member: join, revokes no partitions': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ memberId: group.idOf('C') }, ALL_PARTITIONS),
   ),
   'classic member: join, owns nothing': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ memberId: group.idOf('C') }),
   ),
-  'classic member: join, gives half up': request(JOIN_GROUP, 5, (group) =>
+  'classic member: join, revokes half of its partitions': request(JOIN_GROUP, 5, (group) =>
     group.classicBody({ memberId: group.idOf('C') }, ALL_PARTITIONS.slice(0, ALL_PARTITIONS.length / 2)),
   ),
   'classic member: join, no protocol in common': request(JOIN_GROUP, 5, (group) =>

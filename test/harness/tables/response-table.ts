@@ -39,7 +39,7 @@ export interface ResponseTable {
 export async function compareTable(t: TestContext, table: ResponseTable): Promise<void> {
   const tools = await KafkaTools.orSkip(t);
   if (tools === null) return;
-  const directory = temporaryDirectory('answer-table');
+  const directory = temporaryDirectory('response-table');
   t.after(directory.remove);
   const { settings, leaderless } = table;
   const odradek =

@@ -40,9 +40,9 @@ const CONSUMER: ResponseTable = {
   entry: (broker, state, request) =>
     consumerTableEntry(broker, state as (typeof CONSUMER_TABLE_STATES)[number], request),
   deviations: {
-    'Empty | classic member: join, gives nothing up': EMPTY_GROUP_DROPPED,
+    'Empty | classic member: join, revokes no partitions': EMPTY_GROUP_DROPPED,
     'Empty | classic member: join, owns nothing': EMPTY_GROUP_DROPPED,
-    'Empty | classic member: join, gives half up': EMPTY_GROUP_DROPPED,
+    'Empty | classic member: join, revokes half of its partitions': EMPTY_GROUP_DROPPED,
     'Empty | classic member: join, no protocol in common': EMPTY_GROUP_DROPPED,
   },
 };

@@ -10,7 +10,7 @@ import type { ClientPorts } from '../../../src/client/cluster.ts';
 import { electLeaders } from '../../../src/client/admin/elections.ts';
 import { GroupAdmin } from '../../../src/client/admin/group-admin.ts';
 import { Producer } from '../../../src/client/producer/producer.ts';
-import { movesUnderWay } from '../../../src/client/admin/reassignments.ts';
+import { listOngoingReassignments } from '../../../src/client/admin/reassignments.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { toolOrSkip } from '../../harness/environment.ts';
@@ -233,7 +233,7 @@ class TestCluster {
   async waitForReassignments(): Promise<void> {
     await this.#waitFor(
       'all reassignments have completed',
-      async () => (await movesUnderWay(this.#admin)).length === 0,
+      async () => (await listOngoingReassignments(this.#admin)).length === 0,
     );
   }
 

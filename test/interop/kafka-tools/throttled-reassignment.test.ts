@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Admin } from '../../../src/client/admin/admin.ts';
 import { Producer } from '../../../src/client/producer/producer.ts';
-import { movesUnderWay } from '../../../src/client/admin/reassignments.ts';
+import { listOngoingReassignments } from '../../../src/client/admin/reassignments.ts';
 import { NodeCluster } from '../../harness/cluster/node-cluster.ts';
 import { kafkaProgram, type NodeProgram, ODRADEK_NODE } from '../../harness/cluster/node-program.ts';
 import { KafkaTools } from '../../harness/brokers/kafka-tools.ts';
@@ -108,7 +108,7 @@ async function startCluster(t: TestContext, program: NodeProgram): Promise<TestC
   const waitForReassignment = async (): Promise<void> => {
     await eventually(
       `${program.name}: the reassignment has completed`,
-      async () => (await movesUnderWay(admin)).length === 0,
+      async () => (await listOngoingReassignments(admin)).length === 0,
       WAIT,
     );
   };

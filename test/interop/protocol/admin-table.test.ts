@@ -26,12 +26,12 @@ const SETTINGS = { 'offsets.topic.num.partitions': '1' };
 /** Known differences from Kafka and their reasons, keyed by case name. */
 const DEVIATIONS: Readonly<Record<string, string>> = {
   'IncrementalAlterConfigs: an unknown operation': 'Kafka fails with UNKNOWN_SERVER_ERROR',
-  'APPEND to a setting that nobody knows': 'Kafka fails with UNKNOWN_SERVER_ERROR',
+  'APPEND to an unknown config': 'Kafka fails with UNKNOWN_SERVER_ERROR',
   'AlterConfigs: one topic twice': 'Kafka never responds',
   'Produce: one partition twice': 'Kafka silently drops all but the last batch for the partition',
   'Fetch: one partition twice': 'Kafka uses only the last entry; Odradek responds to each',
   'UpdateFeatures: one feature twice': 'Kafka uses the last level; Odradek rejects conflicting levels',
-  'a broker id with a sign or a zero before it': 'Kafka stores the config under a name that no broker reads',
+  'a broker ID with a sign or a leading zero': 'Kafka stores the config under a name that no broker reads',
   'all brokers: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: config.providers=x': 'providers are loaded at startup, so a change would have no effect',
   'one broker: sasl.enabled.mechanisms=PLAIN':
@@ -64,13 +64,13 @@ test('Odradek responds to admin requests the same way as Apache Kafka', async (t
       responses.map((response, i) => ({
         name,
         number: i + 1,
-        answer: response,
+        response,
         ours: actual.get(name)?.[i],
       })),
     )
-    .filter(({ answer: response, ours }) => response !== ours)
+    .filter(({ response, ours }) => response !== ours)
     .map(
-      ({ name, number, answer: response, ours }) =>
+      ({ name, number, response, ours }) =>
         `${name}, ${number}\n    Kafka   ${response}\n    Odradek ${ours}`,
     );
   assert.deepEqual(unexpected, [], unexpected.join('\n'));

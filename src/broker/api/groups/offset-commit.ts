@@ -32,7 +32,7 @@ export function offsetCommitApi(services: Services, groups: GroupCoordinator): A
         });
         return;
       }
-      const { allowed, refused: rejected } = validateTopics(services, context, request.topics);
+      const { allowed, rejected } = validateTopics(services, context, request.topics);
       if (allowed.length === 0) {
         reply({ topics: rejected });
         return;
@@ -79,7 +79,7 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
       }
     }
   }
-  return { allowed, refused: rejected };
+  return { allowed, rejected };
 }
 
 function topicError({ name, topicId, partitions }: Topic, errorCode: ErrorCode): TopicResponse {

@@ -32,7 +32,7 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
         reply({ errorCode: ErrorCode.INVALID_GROUP_ID, topics: [] });
         return;
       }
-      const { allowed, refused: rejected } = validateTopics(services, context, request.topics);
+      const { allowed, rejected } = validateTopics(services, context, request.topics);
       groups.write(
         groupId,
         (shard) => shard.deleteOffsets({ groupId, topics: allowed }),
@@ -63,7 +63,7 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
       partitions: missing.map(({ partitionIndex }) => ({ partitionIndex, errorCode: code })),
     });
   }
-  return { allowed, refused: rejected };
+  return { allowed, rejected };
 }
 
 function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {

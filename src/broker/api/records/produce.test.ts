@@ -72,7 +72,7 @@ function startProduce() {
   const recordsRef = new WeakRef(records);
   produceApi(services, {} as ProduceVerification).handle(context, produceRequest(records));
   records = null;
-  return { state, held: recordsRef };
+  return { state, recordsRef };
 }
 
 function produceRequest(records: Buffer): ProduceRequest {
@@ -87,7 +87,7 @@ function produceRequest(records: Buffer): ProduceRequest {
 test('a request waiting for acknowledgment does not retain its records', async () => {
   setFlagsFromString('--expose-gc');
   const collectGarbage = runInNewContext('gc') as () => void;
-  const { state, held: recordsRef } = startProduce();
+  const { state, recordsRef } = startProduce();
   state.appended?.(APPENDED);
   state.appended = null;
   await nextIteration();

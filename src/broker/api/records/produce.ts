@@ -2,7 +2,7 @@
  * Produce, versions 3–13. Like Kafka, ApiVersions advertises 0–13 for old librdkafka clients, but 0–2 are
  * rejected.
  *
- * A request has two phases. In the ordered phase, each batch is submitted to its partition's append lane. In
+ * A request has two phases. In the ordered phase, each batch is submitted to its partition's append pipeline. In
  * the waiting phase, an acks=all request waits for the high watermark; it retains only offsets, and the
  * request frame is released as soon as the appends complete.
  *

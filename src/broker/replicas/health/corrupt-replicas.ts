@@ -171,10 +171,10 @@ export class CorruptReplicas {
       corrupt.isUnrepairable = false;
       partition.withhold(corrupt.offset);
       this.#assign(partition, LOST_DIRECTORY);
-    } else if (step === 'report' || step === 'alone')
+    } else if (step === 'report' || step === 'serve')
       this.#serveWithoutRepair(partition, corrupt, registration);
     else if (step === 'repair') partition.repair(corrupt.task);
-    else if (step === 'return') {
+    else if (step === 'restore') {
       partition.log?.corruption.acceptLogEnd();
       this.#assign(partition, partition.log?.directoryId);
     } else if (step === 'done') {

@@ -29,7 +29,7 @@ test('an outgoing connection exchanges frames with a listener, and both sides re
   const { network, recorder, port } = startServer(t, binding);
   const client = new Recorder();
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
-  recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
+  recorder.whenFrame = (connection) => network.send(connection, [framed('response')]);
   client.whenOpen = (connection) => network.setCredits(connection, 10);
   const connection = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   assert.equal(client.opened.length, 0, 'onOpen is asynchronous');
@@ -106,7 +106,7 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
     network.setCredits(connection, 2);
   };
   recorder.whenFrame = (connection, _, i) => {
-    network.send(connection, [framed('answer')]);
+    network.send(connection, [framed('response')]);
     if (i % 3 === 0) network.close(connection, i % 2 === 0 ? 'now' : 'drain');
     network.setCredits(connection, 2);
     network.send(connection, [framed('late')]);
@@ -207,7 +207,7 @@ test('serves a thousand connections and batches their frames', { skip }, async (
   assert.ok(binding);
   const { network, recorder, port } = startServer(t, binding);
   recorder.whenOpen = (connection) => network.setCredits(connection, 10);
-  recorder.whenFrame = (connection) => network.send(connection, [framed('answer')]);
+  recorder.whenFrame = (connection) => network.send(connection, [framed('response')]);
   const clients: Client[] = [];
   for (let i = 0; i < 1000; i += 50) {
     clients.push(...(await Promise.all(Array.from({ length: 50 }, () => connectClient(t, port)))));

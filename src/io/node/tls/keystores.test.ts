@@ -91,7 +91,7 @@ test('errors name the config and the file', () => {
 test('a corrupt store is either rejected or yields the original key', () => {
   for (const name of ['ec.p12', 'ec.jks'] as const) {
     const original = Buffer.from(STORES[name], 'base64');
-    const corrupt = { ...store(name, 'secret1', 'secret2'), path: join(directory.path, `damaged-${name}`) };
+    const corrupt = { ...store(name, 'secret1', 'secret2'), path: join(directory.path, `corrupt-${name}`) };
     const { key } = readIdentity(store(name, 'secret1', 'secret2'));
     let rejected = 0;
     for (let position = 0; position < original.length; position += 37) {

@@ -19,7 +19,7 @@ export class OAuthServer implements ServerMechanism {
   step(bytes: Buffer, done: (step: ServerStep) => void): void {
     if (this.#rejection !== null) return done(this.#rejection);
     const message = parseClientMessage(bytes);
-    if (typeof message === 'string') return done({ kind: 'refused', message: null, detail: message });
+    if (typeof message === 'string') return done({ kind: 'rejected', message: null, detail: message });
     return this.#validateToken(message.token, (result) => {
       done('status' in result ? this.#reject(result) : accept(result, message.authorizationId));
     });
@@ -31,7 +31,7 @@ export class OAuthServer implements ServerMechanism {
       ...(scope === undefined ? [] : [`"scope":${JSON.stringify(scope)}`]),
     ];
     const message = `{${fields.join(', ')}}`;
-    this.#rejection = { kind: 'refused', message, detail };
+    this.#rejection = { kind: 'rejected', message, detail };
     return { kind: 'challenge', token: Buffer.from(message), failure: detail };
   }
 }

@@ -48,7 +48,7 @@ async function serve(t: TestContext, status: number, responseBody: string) {
   });
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/token?key=geheim`,
-    asked: requests,
+    requests,
   };
 }
 
@@ -77,7 +77,7 @@ async function initialResponseOf(client: SaslClient): Promise<string> {
 
 test('a client fetches one token with its ID and secret and shares it across connections', async (t) => {
   const token = createToken(600_000);
-  const { url, asked: requests } = await serve(t, 200, JSON.stringify({ access_token: token }));
+  const { url, requests } = await serve(t, 200, JSON.stringify({ access_token: token }));
   const fromProperties = clientFactory({
     [ENDPOINT]: url,
     'sasl.oauthbearer.client.credentials.client.id': 'anna',
@@ -135,11 +135,7 @@ test('a client sends a signed assertion when the jwt-bearer retriever is configu
   const { privateKey, publicKey } = await generateKeyPair('ES256', { extractable: true });
   const path = join(directory.path, 'key.pem');
   writeFileSync(path, await exportPKCS8(privateKey));
-  const { url, asked: requests } = await serve(
-    t,
-    200,
-    JSON.stringify({ access_token: createToken(600_000) }),
-  );
+  const { url, requests } = await serve(t, 200, JSON.stringify({ access_token: createToken(600_000) }));
   const createClient = clientFactory({
     [ENDPOINT]: url,
     'sasl.oauthbearer.jwt.retriever.class':

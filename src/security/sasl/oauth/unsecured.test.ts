@@ -75,7 +75,7 @@ test('reports a rejected token in a JSON challenge and fails on the next respons
       failure: 'the token has expired',
     });
     assert.deepEqual(runStep(server, response), {
-      kind: 'refused',
+      kind: 'rejected',
       message: json,
       detail: 'the token has expired',
     });
@@ -130,7 +130,7 @@ test('immediately rejects a malformed message or a mismatched authorization ID',
   ];
   for (const message of cases) {
     const step = runStep(createServer(), message);
-    assert.ok(step.kind === 'refused' && step.message === null, message);
+    assert.ok(step.kind === 'rejected' && step.message === null, message);
   }
   assert.equal(runStep(createServer(), clientMessage(token, 'n,a=anna,')).kind, 'complete');
   const other = runStep(createServer(), clientMessage(token, 'n,a=ben,'));

@@ -41,8 +41,8 @@ export class DiskSpeed {
 
 type Scheduler = (delayMs: number, run: () => void) => void;
 
-/** The process on whose behalf a lane does disk work. */
-export interface LaneOwner {
+/** The process on whose behalf a writer does disk work. */
+export interface WriterOwner {
   readonly node: { readonly speed: DiskSpeed };
   readonly disk: Disk;
   drive(event: (machine: RaftMachine, localMs: number) => void): void;
@@ -60,14 +60,14 @@ type LogOperation =
   | { readonly kind: 'publish'; readonly offset: number };
 
 /** Runs log and snapshot operations sequentially, each with a simulated latency. */
-export class LogLane {
-  readonly #owner: LaneOwner;
+export class LogWriter {
+  readonly #owner: WriterOwner;
   readonly #random: Random;
   readonly #schedule: Scheduler;
   readonly #queue: LogOperation[] = [];
   #isBusy = false;
 
-  constructor(owner: LaneOwner, random: Random, schedule: Scheduler) {
+  constructor(owner: WriterOwner, random: Random, schedule: Scheduler) {
     this.#owner = owner;
     this.#random = random;
     this.#schedule = schedule;
@@ -150,13 +150,13 @@ export class LogLane {
  * Writes `quorum-state` atomically and durably, one write at a time. Queued writes may be coalesced into the
  * latest one.
  */
-export class ElectionLane {
-  readonly #owner: LaneOwner;
+export class ElectionWriter {
+  readonly #owner: WriterOwner;
   readonly #random: Random;
   readonly #schedule: Scheduler;
   #pending: { readonly ticket: number; readonly state: ElectionState }[] = [];
 
-  constructor(owner: LaneOwner, random: Random, schedule: Scheduler) {
+  constructor(owner: WriterOwner, random: Random, schedule: Scheduler) {
     this.#owner = owner;
     this.#random = random;
     this.#schedule = schedule;
