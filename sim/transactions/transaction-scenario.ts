@@ -72,6 +72,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
     minInsyncReplicas,
     hasUncleanElections: false,
   }));
+  const durableNames = [INPUT, OUTPUT, ...STATE_TOPICS, ...newTopics.map(({ name }) => name)];
   const statePartitions = random.pick([1, 3]);
   const transactors = drawTransactors(topics, version, random);
   const scenario: TransactionScenario = {
@@ -90,12 +91,7 @@ export function drawTransactionScenario(brokers: number | undefined, random: Ran
       'transaction.abort.timed.out.transaction.cleanup.interval.ms': random.pick(['100', '1000']),
     },
     topics,
-    durableTopics: new Map(
-      [INPUT, OUTPUT, ...STATE_TOPICS, ...newTopics.map(({ name }) => name)].map((name) => [
-        name,
-        minInsyncReplicas,
-      ]),
-    ),
+    durableTopics: new Map(durableNames.map((name) => [name, minInsyncReplicas])),
     requestTimeoutMs: random.pick([1_000, 3_000]),
     transactors,
     newTopics: {

@@ -215,7 +215,7 @@ export class RaftMachine {
         consider(role.checkQuorumDeadlineMs);
         consider(role.beginQuorumDeadlineMs);
         consider(role.pendingVoterChange?.deadlineMs ?? Infinity);
-        for (const fetch of role.delayedFetches) consider(fetch.deadlineMs);
+        for (const delayed of role.delayedFetches) consider(delayed.deadlineMs);
         break;
       case 'follower':
         if (this.#quorum.isShuttingDown) break;

@@ -7,8 +7,8 @@
  *     LOST       has leader, not in ISR   corrupt            repair   fetch valid batches from the leader
  *     LOST       has leader, in ISR       corrupt            report   report LOST again
  *     LOST       has leader, not in ISR   repaired           wait     wait to rejoin the ISR
- *     LOST       has leader, in ISR       repaired           restore  report   the real directory
- *     LOST       no leader                has all records    restore  report   the real directory for election
+ *     LOST       has leader, in ISR       repaired           restore  report the real directory
+ *     LOST       no leader                has all records    restore  report the real directory for election
  *     LOST       no leader                may lack records   wait     wait for a replica that has all records
  *     assigned   any                      repaired           done
  *

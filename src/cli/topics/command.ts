@@ -98,6 +98,16 @@ export function topicsCommand(): Command {
     .option('--regex', REGEX_HELP)
     .option('--if-exists', 'do not fail if a topic does not exist')
     .action(alterTopics);
+  addTrimCommand(topics);
+  withConfirmationOption(withConnectionOptions(topics.command('delete <name...>')))
+    .description('Delete topics and all their records.')
+    .option('--regex', REGEX_HELP)
+    .option('--if-exists', 'do not fail if a topic does not exist')
+    .action(deleteTopics);
+  return withExamples(topics, EXAMPLES);
+}
+
+function addTrimCommand(topics: Command): void {
   withConfirmationOption(withConnectionOptions(topics.command('trim [topic...]')))
     .description('Delete records from the beginning of topics. Use topic:0,1 to select partitions.')
     .option('-o, --offset <offset>', 'delete records before this offset')
@@ -113,12 +123,6 @@ export function topicsCommand(): Command {
     )
     .option('--dry-run', 'show what would be deleted without deleting it')
     .action(trimTopics);
-  withConfirmationOption(withConnectionOptions(topics.command('delete <name...>')))
-    .description('Delete topics and all their records.')
-    .option('--regex', REGEX_HELP)
-    .option('--if-exists', 'do not fail if a topic does not exist')
-    .action(deleteTopics);
-  return withExamples(topics, EXAMPLES);
 }
 
 function addReassignCommand(topics: Command): void {

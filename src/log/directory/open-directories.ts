@@ -135,13 +135,22 @@ function* openAll(
       path,
       error: cause,
     });
-    const unknown = { hadCleanShutdown: false, markerBrokerEpoch: -1, mayHaveLostWrites: true };
-    const properties: DirectoryProperties = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
-    const directory = new LogDirectory(properties, locks.get(path) ?? { release: () => undefined });
-    directory.fail(cause);
-    directories.push(directory);
+    directories.push(offlineDirectory(path, clusterId, locks.get(path), cause));
   }
   return directories;
+}
+
+function offlineDirectory(
+  path: string,
+  clusterId: DirectoryProperties['clusterId'],
+  lock: DiskLock | undefined,
+  cause: DiskError,
+): LogDirectory {
+  const unknown = { hadCleanShutdown: false, markerBrokerEpoch: -1, mayHaveLostWrites: true };
+  const properties: DirectoryProperties = { path, directoryId: ZERO_UUID, clusterId, ...unknown };
+  const directory = new LogDirectory(properties, lock ?? { release: () => undefined });
+  directory.fail(cause);
+  return directory;
 }
 
 /**

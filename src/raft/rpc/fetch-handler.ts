@@ -61,7 +61,7 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
       stepDownToEpoch(quorum, currentLeaderEpoch);
     return;
   }
-  const fetch: DelayedFetch = {
+  const pending: DelayedFetch = {
     requestId,
     deadlineMs: quorum.nowMs + body.maxWaitMs,
     replica: { id: replicaId, directoryId: partition.replicaDirectoryId },
@@ -72,11 +72,12 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
   };
   const validation = quorum.log.validateFetchOffset(fetchOffset, lastFetchedEpoch);
   // A diverged replica must not count toward the high watermark.
-  if (validation.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, fetch.replica, fetchOffset);
-  const respondNow = validation.kind !== 'valid' || hasNewData(quorum, state, fetch) || body.maxWaitMs === 0;
+  if (validation.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, pending.replica, fetchOffset);
+  const respondNow =
+    validation.kind !== 'valid' || hasNewData(quorum, state, pending) || body.maxWaitMs === 0;
   if (respondNow || state.delayedFetches.length >= MAX_DELAYED_FETCHES)
-    return completeFetch(quorum, fetch, validation);
-  state.delayedFetches.push(fetch);
+    return completeFetch(quorum, pending, validation);
+  state.delayedFetches.push(pending);
 }
 
 /**
@@ -93,12 +94,16 @@ function stepDownToEpoch(quorum: Quorum, epoch: number): void {
 export function completeDelayedFetches(quorum: Quorum, state: LeaderState): void {
   if (state.delayedFetches.length === 0) return;
   const due = state.delayedFetches.filter(
-    (fetch) => fetch.deadlineMs <= quorum.nowMs || hasNewData(quorum, state, fetch),
+    (pending) => pending.deadlineMs <= quorum.nowMs || hasNewData(quorum, state, pending),
   );
   if (due.length === 0) return;
-  state.delayedFetches = state.delayedFetches.filter((fetch) => !due.includes(fetch));
-  for (const fetch of due) {
-    completeFetch(quorum, fetch, quorum.log.validateFetchOffset(fetch.fetchOffset, fetch.lastFetchedEpoch));
+  state.delayedFetches = state.delayedFetches.filter((pending) => !due.includes(pending));
+  for (const pending of due) {
+    completeFetch(
+      quorum,
+      pending,
+      quorum.log.validateFetchOffset(pending.fetchOffset, pending.lastFetchedEpoch),
+    );
   }
 }
 
@@ -118,18 +123,18 @@ export function reportableHighWatermark(quorum: Quorum): number {
   return quorum.leaderState?.hasHighWatermark === true ? quorum.highWatermark : -1;
 }
 
-function hasNewData(quorum: Quorum, state: LeaderState, fetch: DelayedFetch): boolean {
-  if (fetch.fetchOffset < quorum.log.endOffset) return true;
-  return state.hasHighWatermark && fetch.highWatermark < quorum.highWatermark;
+function hasNewData(quorum: Quorum, state: LeaderState, pending: DelayedFetch): boolean {
+  if (pending.fetchOffset < quorum.log.endOffset) return true;
+  return state.hasHighWatermark && pending.highWatermark < quorum.highWatermark;
 }
 
-function completeFetch(quorum: Quorum, fetch: DelayedFetch, validation: FetchValidation): void {
+function completeFetch(quorum: Quorum, pending: DelayedFetch, validation: FetchValidation): void {
   const { log } = quorum;
-  const hasRecords = validation.kind === 'valid' && fetch.fetchOffset < log.endOffset;
+  const hasRecords = validation.kind === 'valid' && pending.fetchOffset < log.endOffset;
   const records: RecordsToRead | null = hasRecords
-    ? { fromOffset: fetch.fetchOffset, endOffset: log.endOffset, maxBytes: fetch.maxBytes }
+    ? { fromOffset: pending.fetchOffset, endOffset: log.endOffset, maxBytes: pending.maxBytes }
     : null;
-  respond(quorum, fetch.requestId, buildFetchResponse(quorum, ErrorCode.NONE, validation), records);
+  respond(quorum, pending.requestId, buildFetchResponse(quorum, ErrorCode.NONE, validation), records);
 }
 
 function respond(

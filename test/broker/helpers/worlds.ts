@@ -184,15 +184,8 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
     },
     async start(settings = {}) {
       hostClock = clock.forHost();
-      const ports: BrokerPorts = {
-        clock: hostClock,
-        disk,
-        network: internet.host('broker'),
-        compute: new VirtualCompute(hostClock),
-        ...virtualSecurityPorts(hostClock, 'broker'),
-        http,
-        random: random.fork(),
-      };
+      const network = internet.host('broker');
+      const ports = virtualPorts(hostClock, { disk, network, http, random: random.fork() });
       const starting = Broker.start({
         config: virtualConfig(settings),
         ports,
@@ -230,6 +223,13 @@ export function virtualWorld(seed = 1, latency = SSD_LATENCY): VirtualTestWorld 
       if (broker !== null) await clock.drive(broker.close(), 120_000);
     },
   };
+}
+
+function virtualPorts(
+  clock: ReturnType<VirtualClock['forHost']>,
+  shared: Pick<BrokerPorts, 'disk' | 'network' | 'http' | 'random'>,
+): BrokerPorts {
+  return { clock, compute: new VirtualCompute(clock), ...virtualSecurityPorts(clock, 'broker'), ...shared };
 }
 
 /** Creates a world with real I/O, using a temporary directory and an ephemeral port. */

@@ -6,6 +6,20 @@ import { temporaryDirectory } from '../../harness/temporary.ts';
 import { eventually } from '../../harness/wait.ts';
 import { startCommand } from './records-cases.ts';
 
+/** `reset-offsets` arguments, applied in order, and the committed offsets of both partitions afterwards. */
+const RESETS: readonly { readonly args: string[]; readonly expected: number[] }[] = [
+  { args: ['--topic', 'moved', '--to-earliest'], expected: [0, 0] },
+  { args: ['--topic', 'moved:1', '--to-offset', '3'], expected: [0, 3] },
+  { args: ['--topic', 'moved', '--shift-by', '1'], expected: [1, 4] },
+  { args: ['--topic', 'moved:0,1', '--shift-by=-2'], expected: [0, 2] },
+  { args: ['--all-topics', '--to-current'], expected: [0, 2] },
+  { args: ['--all-topics', '--to-latest'], expected: [5, 5] },
+  { args: ['--all-topics', '--by-duration', '1h'], expected: [0, 0] },
+  { args: ['--all-topics', '--by-duration', 'PT0S'], expected: [5, 5] },
+  { args: ['--all-topics', '--to-datetime', '2020-01-01T00:00:00.000'], expected: [0, 0] },
+  { args: ['--all-topics', '--to-offset', '99'], expected: [5, 5] },
+];
+
 interface Group {
   readonly groupId: string;
   readonly type: string;
@@ -101,49 +115,7 @@ export const groupsCases: readonly CliCase[] = [
       );
       assert.equal(dryRun.stderr, 'Dry run: no offsets were changed. Add --execute to apply the reset.\n');
       assert.deepEqual(await committedOffsets(cli, 'moved'), [5, 5]);
-      const resets: readonly (readonly [string[], number[]])[] = [
-        [
-          ['--topic', 'moved', '--to-earliest'],
-          [0, 0],
-        ],
-        [
-          ['--topic', 'moved:1', '--to-offset', '3'],
-          [0, 3],
-        ],
-        [
-          ['--topic', 'moved', '--shift-by', '1'],
-          [1, 4],
-        ],
-        [
-          ['--topic', 'moved:0,1', '--shift-by=-2'],
-          [0, 2],
-        ],
-        [
-          ['--all-topics', '--to-current'],
-          [0, 2],
-        ],
-        [
-          ['--all-topics', '--to-latest'],
-          [5, 5],
-        ],
-        [
-          ['--all-topics', '--by-duration', '1h'],
-          [0, 0],
-        ],
-        [
-          ['--all-topics', '--by-duration', 'PT0S'],
-          [5, 5],
-        ],
-        [
-          ['--all-topics', '--to-datetime', '2020-01-01T00:00:00.000'],
-          [0, 0],
-        ],
-        [
-          ['--all-topics', '--to-offset', '99'],
-          [5, 5],
-        ],
-      ];
-      for (const [args, expected] of resets) {
+      for (const { args, expected } of RESETS) {
         await reset(...args, '--execute');
         assert.deepEqual(await committedOffsets(cli, 'moved'), expected, args.join(' '));
       }

@@ -39,14 +39,8 @@ export async function reassignByCommand(t: TestContext, program: NodeProgram): P
   const load = new BackgroundProducer(cluster.bootstrap);
   t.after(() => load.close());
 
-  const planned = (await cli.json([
-    'topics',
-    'reassign',
-    'orders',
-    '--brokers',
-    '3,4,5',
-    '--dry-run',
-  ])) as unknown[];
+  const dryRun = ['topics', 'reassign', 'orders', '--brokers', '3,4,5', '--dry-run'];
+  const planned = (await cli.json(dryRun)) as unknown[];
   await load.waitForRecords(100);
   const table = await cli.text(['topics', 'reassign', 'orders', '--away-from', '2']);
   assert.match(table, /^TOPIC +PARTITION +REPLICAS\norders +\d +\d,\d,\d$/m);

@@ -67,11 +67,8 @@ test('Odradek and Kafka nodes form a cluster over SASL_SSL', async (t) => {
   const clis = cluster.nodes.map(({ process: node }) => new Cli(node.bootstrap));
   const [first, second] = clis as [Cli, Cli];
   const create = ['topics', 'create', 'lines', '--partitions', '3', ...config];
-  await eventually(
-    'all three brokers are available',
-    async () => (await first.call(create)).code === 0,
-    WAIT,
-  );
+  const canCreateTopic = async () => (await first.call(create)).code === 0;
+  await eventually('all three brokers are available', canCreateTopic, WAIT);
   // Each broker leads one partition, and min.insync.replicas=3 requires both followers to replicate every
   // write.
   for (const [i, cli] of clis.entries())

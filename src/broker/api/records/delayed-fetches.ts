@@ -22,17 +22,17 @@ export class DelayedFetches {
     return this.#stopped;
   }
 
-  add(fetch: DelayedFetch): void {
-    this.#fetches.add(fetch);
+  add(delayed: DelayedFetch): void {
+    this.#fetches.add(delayed);
   }
 
-  delete(fetch: DelayedFetch): void {
-    this.#fetches.delete(fetch);
+  delete(delayed: DelayedFetch): void {
+    this.#fetches.delete(delayed);
   }
 
   /** Completes all delayed fetches with the data available, and prevents new fetches from waiting. */
   stopWaiting(): void {
     this.#stopped = true;
-    for (const fetch of this.#fetches) fetch.onDeadline();
+    for (const delayed of this.#fetches) delayed.onDeadline();
   }
 }

@@ -234,8 +234,8 @@ test('rejects all tokens, in bounded time and memory, if the provider returns no
       (response) => response.end(Buffer.alloc(MAX_RESOURCE_BYTES + 1, 32)),
       /has more than 1048576 bytes/,
     ],
-    ['an endless response', (response) => response.write('{'), /does not answer in time/],
-    ['no response', () => undefined, /does not answer in time/],
+    ['an endless response', (response) => response.write('{'), /did not respond in time/],
+    ['no response', () => undefined, /did not respond in time/],
     ['a closed connection', (response) => response.destroy(), /socket hang up/],
   ];
   const token = await sign(claims());
