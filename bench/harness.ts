@@ -270,7 +270,7 @@ export interface HeldConnections {
 
 /**
  * Opens connections and sends one frame on each.
- * @param expectResponses true to wait for the responses; false if the server is expected to delay them
+ * @param options.expectResponses true to wait for the responses; false if the server should delay them
  */
 export async function holdConnections(
   port: number,

@@ -136,7 +136,8 @@ test('a snapshot that is corrupt or truncated at any byte is rejected', () => {
   for (let byteIndex = 0; byteIndex < good.length; byteIndex++) {
     const bad = Buffer.from(good);
     bad[byteIndex] = (bad[byteIndex] as number) ^ 0x10;
-    // The CRC does not cover the partition leader epoch, and no other check detects a change to it.
+    // The CRC does not cover the partition leader epoch, and no other check detects a change to it
+    // (docs/formats.md §5).
     const view = new BatchView();
     let start = 0;
     for (view.at(good, 0); start + view.sizeBytes <= byteIndex; view.at(good, start)) start += view.sizeBytes;

@@ -2,7 +2,7 @@ import type { Compute, CompressionCodec } from '../io/compute.ts';
 import { fromHalves, readInt64, writeInt64 } from './int64.ts';
 
 /**
- * Record batch format (magic 2). The header is 61 bytes, big-endian:
+ * Record batch format (magic 2). The header is 61 bytes, big-endian (docs/formats.md §5):
  *
  * ```
  *  0 baseOffset           int64   21 attributes      int16   43 producerId     int64

@@ -1,7 +1,8 @@
 import { readVarint, readVarlong, readVarlongWide, varintEnd } from '../base/varint.ts';
 
 /**
- * Iterates over uncompressed magic 2 records and checks that they are well formed. The record format is:
+ * Iterates over uncompressed magic 2 records and checks that they are well formed. The record format is
+ * (docs/formats.md §5):
  *
  * ```
  * length varint | attributes int8 | timestampDelta varlong | offsetDelta varint

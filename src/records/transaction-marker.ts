@@ -3,7 +3,10 @@ import { ControlType, decodeControlRecord } from './control-records.ts';
 import { RecordFormatError } from './reader.ts';
 import { RecordCursor } from './record-cursor.ts';
 
-/** A marker that ends a transaction in a partition. The producer ID and epoch are in the batch header. */
+/**
+ * A marker that ends a transaction in a partition. The producer ID and epoch are in the batch header. See
+ * docs/formats.md §7.
+ */
 export interface TransactionMarker {
   readonly type: 'ABORT' | 'COMMIT';
   readonly coordinatorEpoch: number;

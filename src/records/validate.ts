@@ -22,7 +22,7 @@ import { inspectRecords, renumberOffsets } from './record-inspection.ts';
 /**
  * Validates a produced batch before the leader appends it, and applies in-place edits. The fast path makes
  * one pass for the CRC and one for the records. A third pass is needed only for batches that may be rejected
- * or that have timestamps beyond 2^53.
+ * or that have timestamps beyond 2^53. See docs/formats.md §9.
  */
 
 /** A topic's validation rules for produced batches, built once per config change. */

@@ -89,7 +89,7 @@ export class DispatchTable implements Dispatcher {
   readonly #requestTimeoutMs: number;
   readonly #config: BrokerConfig | undefined;
 
-  /** @param deadlineMs how long a client is assumed to wait for a response (`request.timeout.ms`). */
+  /** @param options.deadlineMs how long a client is assumed to wait for a response (`request.timeout.ms`). */
   constructor(options: {
     counters: Counters;
     monotonicMs: () => number;

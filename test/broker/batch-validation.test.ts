@@ -1,6 +1,6 @@
 /**
  * Produce validation on a single node. Each invalid batch must get Kafka's error code and leave the log
- * byte-for-byte unchanged. Producer sequences are covered by `sequences.test.ts`.
+ * byte-for-byte unchanged. Producer sequences are covered by `sequences.test.ts`. See docs/formats.md §9.
  */
 import assert from 'node:assert/strict';
 import { ErrorCode, errorName } from '../../src/base/errors.ts';

@@ -2,7 +2,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { NewTopicSettings } from '../cluster/topic-creation.ts';
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from '../../metadata/topics/internal-topics.ts';
 
-/** Returns the settings for creating `__consumer_offsets`. */
+/** Returns the settings for creating `__consumer_offsets` (docs/formats.md §18). */
 export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: GROUP_METADATA_TOPIC,
@@ -16,7 +16,7 @@ export function offsetsTopicSettings(config: BrokerConfig): NewTopicSettings {
   };
 }
 
-/** Returns the settings for creating `__transaction_state`. */
+/** Returns the settings for creating `__transaction_state` (docs/formats.md §18). */
 export function transactionTopicSettings(config: BrokerConfig): NewTopicSettings {
   return {
     name: TRANSACTION_STATE_TOPIC,

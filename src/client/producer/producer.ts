@@ -85,7 +85,7 @@ interface PendingRecord {
   readonly done: DeliveryCallback;
 }
 
-/** Maximum encoded size of a record excluding its key, value and headers. */
+/** Maximum encoded size of a record excluding its key, value and headers (docs/formats.md §5). */
 const MAX_RECORD_OVERHEAD_BYTES = 21;
 
 export class Producer {

@@ -23,7 +23,10 @@ type PartitionRequest = Request['topics'][number]['partitions'][number];
 type PartitionResponse =
   ControllerApis[typeof ApiKey.ALTER_PARTITION]['response']['topics'][number]['partitions'][number];
 
-/** Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions. */
+/**
+ * Handles AlterPartition (KIP-497), with which a leader proposes new ISRs for its partitions
+ * (docs/formats.md §27).
+ */
 export function alterPartition(
   context: ControllerContext,
   request: Request,

@@ -19,7 +19,7 @@ import { type Steps } from '../../base/steps.ts';
  * A `.log.swap` file is therefore always complete and indexed, and while it exists, files with the final
  * names belong to the sources. `completeInterruptedOperations` finishes the swap after a crash. Reads use the
  * cleaned segment from step 3 on, and leases on the sources stay valid.
- * @param check throws if the sources have changed
+ * @param swap.check throws if the sources have changed
  * @throws DiskError
  */
 export function* swapSegments(

@@ -139,7 +139,10 @@ export abstract class ReadableLog {
     return this.#core.epochs.latestEpoch;
   }
 
-  /** The largest known epoch <= `epoch` and its end offset. Null if `epoch` is above all known epochs. */
+  /**
+   * The largest known epoch <= `epoch` and its end offset. Null if `epoch` is above all known epochs. See
+   * docs/formats.md §25.
+   */
   endOffsetForEpoch(epoch: number): EpochEnd | null {
     return this.#core.epochs.endOffsetFor(epoch, this.logEndOffset);
   }

@@ -1,6 +1,6 @@
 import { type Acl, PatternType, WILDCARD } from './acl-index.ts';
 
-/** Filter code that matches any resource type, operation or permission type. */
+/** Filter code that matches any resource type, operation or permission type (docs/formats.md §30). */
 export const ANY = 1;
 export const MAX_RESOURCE_TYPE = 7;
 export const MAX_OPERATION = 15;

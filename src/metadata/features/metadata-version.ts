@@ -1,4 +1,4 @@
-/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 29 (4.2-IV1). */
+/** A level of the `metadata.version` feature, from 7 (3.3-IV3) to 29 (4.2-IV1). See docs/formats.md §31. */
 export type MetadataVersion = number;
 
 /** The feature that determines the format of metadata records. */

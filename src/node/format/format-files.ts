@@ -1,5 +1,6 @@
 /**
- * The files of a formatted log directory, as written by Apache Kafka's StorageTool:
+ * The files of a formatted log directory, as written by Apache Kafka's StorageTool
+ * (docs/formats.md §13, §16):
  * - `bootstrap.checkpoint`: the cluster's initial records
  * - `__cluster_metadata-0/00000000000000000000-0000000000.checkpoint`: the initial voters of a dynamic
  *   quorum, in the metadata log directory only

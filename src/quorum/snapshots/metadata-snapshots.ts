@@ -109,9 +109,10 @@ export class MetadataSnapshots {
   #closed = false;
 
   /**
-   * @param content returns the state to snapshot, or null if none is available; it may be no newer than the
-   * latest snapshot
-   * @param onChanged called after a snapshot is written, or old snapshots and their log prefix are deleted
+   * @param options.content returns the state to snapshot, or null if none is available; it may be no newer
+   * than the latest snapshot
+   * @param options.onChanged called after a snapshot is written, or old snapshots and their log prefix are
+   * deleted
    * @throws DiskError if the directory cannot be read
    */
   constructor(options: {

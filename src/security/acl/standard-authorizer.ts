@@ -8,7 +8,7 @@ import { isSameHost } from './hosts.ts';
 
 /** The wildcard principal, which matches every user. */
 const WILDCARD_PRINCIPAL = 'User:*';
-/** The protocol code of the DENY permission type. */
+/** The protocol code of the DENY permission type (docs/formats.md §30). */
 const DENY = 2;
 /** Maximum number of resources in a connection's permission cache. The cache is cleared when it is full. */
 const MAX_CACHED_RESOURCES = 1_000;

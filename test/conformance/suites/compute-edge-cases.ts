@@ -10,7 +10,7 @@ export function edgeCaseSuite(name: string, makeWorld: () => ComputeWorld): void
   framingSuite(name, makeWorld);
 }
 
-/** Every level that Kafka accepts, or a sample where the range is too large. */
+/** Every level that Kafka accepts, or a sample where the range is too large (docs/formats.md §8). */
 const LEVELS: readonly (readonly [CompressionCodec, string, readonly number[]])[] = [
   [1, 'gzip', [-1, 1, 2, 3, 4, 5, 6, 7, 8, 9]],
   [3, 'lz4', Array.from({ length: 17 }, (_, i) => i + 1)],
