@@ -30,7 +30,7 @@ test('links and paths in the docs refer to existing files', () => {
 test('comments refer only to existing sections of docs/formats.md', () => {
   const code = readCode();
   assert.ok(
-    code.filter(({ text }) => /formats(\.md)? §\d/.test(text)).length > 10,
+    code.filter(({ text }) => /formats(\.md)? §\d/.test(text)).length > 30,
     'too few references to docs/formats.md were found',
   );
   assert.deepEqual(formatsViolations(code, pages), []);
