@@ -1,5 +1,5 @@
-// Checks the list of no-effect settings in `src/config/validation/ignored-configs.ts` against the sources: a setting has an
-// effect only if some code reads it.
+// Checks the list of no-effect settings in `src/config/validation/ignored-configs.ts` against the sources:
+// a setting has an effect only if some code reads it.
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

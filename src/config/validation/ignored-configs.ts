@@ -1,7 +1,7 @@
 /**
  * Configs that are parsed and validated but have no effect in this version. Setting one logs a warning at
- * startup, and docs/configuration.md marks them. tools/tidy/config-usage.test.ts checks this table against the
- * source code, so remove an entry once the config is implemented.
+ * startup, and docs/configuration.md marks them. tools/tidy/config-usage.test.ts checks this table against
+ * the source code, so remove an entry once the config is implemented.
  */
 import type { BrokerConfigName } from '../tables/broker.ts';
 import type { Settings } from '../settings.ts';

@@ -179,7 +179,7 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
         forwarded,
         (errorCode, response) => {
           if (response === null) return reject(errorCode);
-          // The controller state machine has no keys. A response from a remote node already includes the HMAC.
+          // The controller state machine has no keys. A response from a remote node already has the HMAC.
           const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
           const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
           return respond({ ...response, hmac: hmac ?? response.hmac });
