@@ -206,7 +206,7 @@ export interface LoadOptions {
   readonly depth?: number;
   readonly seconds: number;
   /** Stops after this many responses, unless the time limit is reached first. */
-  readonly answers?: number;
+  readonly responses?: number;
   /**
    * Open-loop request rate per second, across all connections. Unless `idle` is set, the client runs at
    * real-time priority where the system permits it.
@@ -220,7 +220,7 @@ export interface LoadOptions {
 
 /** JSON output of the load generator. */
 export interface LoadReport {
-  readonly answers: number;
+  readonly responses: number;
   readonly seconds: number;
   readonly sentBytes: number;
   readonly receivedBytes: number;
@@ -288,7 +288,7 @@ export async function holdConnections(
       `port=${port}`,
       `connections=${connections}`,
       `frames=${path}`,
-      `answers=${expectResponses ? 1 : 0}`,
+      `responses=${expectResponses ? 1 : 0}`,
     ];
     const child = spawn(bareProgram('hold'), args, { stdio: ['pipe', 'pipe', 'inherit'] });
     const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();

@@ -15,7 +15,9 @@ const baselineCommit = positionals[0] === 'against' ? (positionals[1] ?? '') : n
 const names = baselineCommit === null ? positionals : positionals.slice(2);
 const folder = flags.includes('--profile') ? mkdtempSync(join(tmpdir(), 'odradek-profile-')) : null;
 if (folder !== null) process.env.ODRADEK_BENCH_PROFILE = folder;
-const rounds = flags.map((flag) => /^--turns=([1-9]\d*)$/.exec(flag)?.[1]).find((text) => text !== undefined);
+// `--turns` is an alias of `--rounds`.
+const ROUNDS_FLAG = /^--(?:rounds|turns)=([1-9]\d*)$/;
+const rounds = flags.map((flag) => ROUNDS_FLAG.exec(flag)?.[1]).find((text) => text !== undefined);
 if (rounds !== undefined) process.env.ODRADEK_BENCH_TURNS = rounds;
 
 const { BENCHES } = await import('./benchmarks.ts');
@@ -27,14 +29,16 @@ const unknown = [
   ...names.filter((name) => !available.some((bench) => bench.name === name)),
   ...flags.filter(
     (flag) =>
-      flag !== `--turns=${rounds}` && flag !== '--profile' && (flag !== '--write' || baselineCommit !== null),
+      ROUNDS_FLAG.exec(flag)?.[1] !== (rounds ?? '') &&
+      flag !== '--profile' &&
+      (flag !== '--write' || baselineCommit !== null),
   ),
 ];
 if (unknown.length > 0 || baselineCommit === '') {
   const known = available.map((bench) => bench.name).join(', ');
   const problem =
     baselineCommit === '' ? '"against" requires a commit' : `Unknown argument: ${unknown.join(', ')}`;
-  const options = baselineCommit === null ? '--write, --profile, --turns=5' : '--profile, --turns=5';
+  const options = baselineCommit === null ? '--write, --profile, --rounds=5' : '--profile, --rounds=5';
   console.error(`${problem}. Benchmarks: ${known}. Options: ${options}`);
   process.exit(2);
 }

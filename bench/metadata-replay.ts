@@ -94,7 +94,7 @@ function write(source: Iterable<MetadataRecord>): number {
 interface WorkCost {
   readonly ms: number;
   /** Longest event loop delay, including GC pauses. */
-  readonly longestTurnMs: number;
+  readonly longestStallMs: number;
   readonly longestPauseMs: number;
   /** Total GC pause time. */
   readonly pausesMs: number;
@@ -123,7 +123,7 @@ async function measureCost(work: () => Promise<void>): Promise<WorkCost> {
   pauses.disconnect();
   globalThis.gc?.();
   const heapBytes = process.memoryUsage().heapUsed - heapBefore;
-  return { ms, longestTurnMs: delays.max / 1e6, longestPauseMs, pausesMs, heapBytes };
+  return { ms, longestStallMs: delays.max / 1e6, longestPauseMs, pausesMs, heapBytes };
 }
 
 const config = developmentConfig(

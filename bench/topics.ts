@@ -36,15 +36,15 @@ export async function fillTopic(
   totalBytes: number,
 ): Promise<number> {
   const { batch, records } = batchOfSize(batchBytes, 1024);
-  const answers = Math.ceil(totalBytes / batchBytes);
+  const responses = Math.ceil(totalBytes / batchBytes);
   const report = await runLoad(broker.port, {
     frames: [produceFrame(topic, 0, batch)],
     connections: 1,
     depth: 4,
     seconds: 60,
-    answers,
+    responses,
   });
-  if (report.answers !== answers)
-    throw new Error(`only ${report.answers} of ${answers} batches were acknowledged`);
+  if (report.responses !== responses)
+    throw new Error(`only ${report.responses} of ${responses} batches were acknowledged`);
   return records;
 }

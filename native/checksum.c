@@ -123,7 +123,7 @@ static void initialize(void) {
 }
 #endif
 
-crc_function crc32c_by_processor(void) {
+crc_function crc32c_hardware(void) {
   pthread_once(&once, initialize);
   return best_function;
 }

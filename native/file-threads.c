@@ -1,5 +1,5 @@
 // Runs file operations that may block on the device: syncs, reads into the page cache and, on slow disks,
-// writes. Each lane has one lazily started thread per kind of work. JS must keep the buffers of a write alive
+// writes. Each I/O queue has one lazily started thread per kind of work. JS must keep write buffers alive
 // and unmodified until it completes. Results are delivered to JS in one call per wakeup.
 #include "files.h"
 #include "hub.h"
@@ -11,8 +11,8 @@ enum work_kind { WORK_SYNC, WORK_WRITE, WORK_PREFETCH, WORK_KINDS };
 struct file_threads {
   struct hub hub;
   struct completions done;
-  struct worker *(*workers)[WORK_KINDS];  // indexed by lane
-  size_t lane_count;
+  struct worker *(*workers)[WORK_KINDS];  // indexed by queue
+  size_t queue_count;
   double *results;  // shared with JS; each row is id, result, duration in ms
   napi_ref shared;
   bool shut_down, released_by_js, released_by_loop;
@@ -80,9 +80,9 @@ static void on_ready(struct hub *hub) {
 static void threads_shutdown(struct file_threads *threads) {
   if (threads->shut_down) return;
   threads->shut_down = true;
-  for (size_t lane = 0; lane < threads->lane_count; lane++)
+  for (size_t queue = 0; queue < threads->queue_count; queue++)
     for (uint32_t kind = 0; kind < WORK_KINDS; kind++)
-      if (threads->workers[lane][kind]) worker_stop(threads->workers[lane][kind]);
+      if (threads->workers[queue][kind]) worker_stop(threads->workers[queue][kind]);
   free(threads->workers);
   free_jobs(threads, completions_take(&threads->done));
   napi_delete_reference(threads->hub.env, threads->shared);
@@ -135,23 +135,23 @@ static struct file_threads *threads_of(napi_env env, napi_value handle) {
   return NULL;
 }
 
-// Grows the worker table to `count` lanes. Returns false if out of memory.
-static bool reserve_lanes(struct file_threads *threads, size_t count) {
-  if (count <= threads->lane_count) return true;
+// Grows the worker table to `count` queues. Returns false if out of memory.
+static bool reserve_queues(struct file_threads *threads, size_t count) {
+  if (count <= threads->queue_count) return true;
   struct worker *(*workers)[WORK_KINDS] = realloc(threads->workers, count * sizeof *workers);
   if (!workers) return false;
-  memset(workers + threads->lane_count, 0, (count - threads->lane_count) * sizeof *workers);
+  memset(workers + threads->queue_count, 0, (count - threads->queue_count) * sizeof *workers);
   threads->workers = workers;
-  threads->lane_count = count;
+  threads->queue_count = count;
   return true;
 }
 
-// Submits a job to the thread for its lane and kind. Returns 0 or a negative errno; on error the caller still
+// Submits a job to the thread of its queue and kind. Returns 0 or a negative errno; on error the caller still
 // owns the job.
-static int submit(struct file_threads *threads, int64_t lane, enum work_kind kind, struct file_job *work) {
-  if (lane < 0 || lane > INT32_MAX) return -EINVAL;
-  if (!reserve_lanes(threads, (size_t)lane + 1)) return -ENOMEM;
-  struct worker **worker = &threads->workers[lane][kind];
+static int submit(struct file_threads *threads, int64_t queue, enum work_kind kind, struct file_job *work) {
+  if (queue < 0 || queue > INT32_MAX) return -EINVAL;
+  if (!reserve_queues(threads, (size_t)queue + 1)) return -ENOMEM;
+  struct worker **worker = &threads->workers[queue][kind];
   if (!*worker) *worker = worker_start(0);
   if (!*worker) return -EAGAIN;
   static void (*const handlers[WORK_KINDS])(struct job *) = {run_sync, run_write, run_prefetch};
@@ -167,7 +167,7 @@ static napi_value finish_submit(napi_env env, struct file_job *work, int error) 
   return addon_make_number(env, error);
 }
 
-// fileSyncLater(handle, lane, descriptor, id) -> 0
+// fileSyncLater(handle, queueId, descriptor, id) -> 0
 static napi_value sync_async(napi_env env, napi_callback_info info) {
   napi_value arguments[4];
   if (!addon_arguments(env, info, arguments, 4)) return NULL;
@@ -179,7 +179,7 @@ static napi_value sync_async(napi_env env, napi_callback_info info) {
   return finish_submit(env, work, submit(threads, addon_integer(env, arguments[1]), WORK_SYNC, work));
 }
 
-// fileWarmLater(handle, lane, descriptor, position, length, id) -> 0
+// fileWarmLater(handle, queueId, descriptor, position, length, id) -> 0
 static napi_value prefetch_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   if (!addon_arguments(env, info, arguments, 6)) return NULL;
@@ -210,7 +210,7 @@ static bool count_parts(napi_env env, napi_value array, uint32_t *count) {
   return !addon_exception_pending(env);
 }
 
-// fileWriteLater(handle, lane, descriptor, parts, position, id) -> 0
+// fileWriteLater(handle, queueId, descriptor, parts, position, id) -> 0
 static napi_value write_async(napi_env env, napi_callback_info info) {
   napi_value arguments[6];
   uint32_t count = 0;

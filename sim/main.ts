@@ -33,7 +33,7 @@ const HELP = `npm run sim -- [options]        (for the Raft simulator, see npm r
                   ${REPLICATION_SCENARIO}: producers and consumers on replicated partitions;
                   ${REASSIGNMENT_SCENARIO}: replication with partition reassignments;
                   ${DIRECTORY_SCENARIO}: replication with two log directories per broker, one of which may fail;
-                  ${CORRUPTION_SCENARIO}: replication with on-disk record corruption;
+                  ${CORRUPTION_SCENARIO}: replication with on-disk record corruption (alias: damage);
                   ${TRANSACTION_SCENARIO}: transactions on replicated partitions;
                   ${AVAILABILITY_SCENARIO}: long runs with default timeouts, one fault at a time and bounded outages;
                   ${DEFAULT_TIMEOUTS_SCENARIO}: long runs with default timeouts and overlapping faults
@@ -103,7 +103,8 @@ function parseScenario(text: string | undefined): AnyScenarioName | undefined {
     ...CLUSTER_SCENARIOS,
     ...SCENARIOS_WITH_REPLICATION,
   ] as const;
-  const scenario = all.find((name) => name === text);
+  const canonical = text === 'damage' ? CORRUPTION_SCENARIO : text;
+  const scenario = all.find((name) => name === canonical);
   if (text !== undefined && scenario === undefined)
     fail(`unknown scenario "${text}"; expected one of ${all.join(', ')}`);
   return scenario;

@@ -88,7 +88,7 @@ const CLUSTER_SEEDS = [
   {
     title: 'a repair ignores a response from the previous leader epoch',
     seed: 1626463538,
-    scenario: 'damage',
+    scenario: 'corruption',
   },
 ] as const;
 

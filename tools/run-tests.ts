@@ -19,7 +19,7 @@ const { values, positionals: filters } = parseArgs({
     system: flag,
     interop: flag,
     cluster: flag,
-    foreign: flag,
+    'third-party': flag,
     sanitized: flag,
     shard: { type: 'string' },
   },

@@ -1,4 +1,4 @@
-/** Assigns test files to suites. Every test file is in `unit`, `system`, `interop` or `foreign`. */
+/** Assigns test files to suites. Every test file is in `unit`, `system`, `interop` or `third-party`. */
 import { globSync } from 'node:fs';
 import { sep } from 'node:path';
 import { ROOT } from './tidy/source.ts';
@@ -14,7 +14,7 @@ export interface Suite {
 
 /** Tests that start processes or clusters, open data from released versions, or replay many simulations. */
 const SYSTEM = [
-  'test/{cli,cluster,damage,released}/**/*.test.ts',
+  'test/{cli,cluster,corruption,released}/**/*.test.ts',
   'test/embedded/{cluster,manual,types}.test.ts',
   'test/broker/replica-moves.test.ts',
   'sim/**/{coverage,determinism,regressions}.test.ts',
@@ -51,7 +51,7 @@ export const SUITES = {
     concurrency: 2,
     env: { ODRADEK_CLUSTER: '3' },
   },
-  foreign: { patterns: ['test/foreign/*.foreign.ts'], concurrency: 2 },
+  'third-party': { patterns: ['test/third-party/*.third-party.ts'], concurrency: 2 },
   sanitized: {
     patterns: [
       'src/io/node/addon/*.test.ts',

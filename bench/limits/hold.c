@@ -2,10 +2,10 @@
 // another response, prints the first and last arrival times as one JSON line. Exits if stdin closes while it
 // is waiting for responses.
 //
-// Usage: hold port= connections= frames=FILE answers=0|1
+// Usage: hold port= connections= frames=FILE responses=0|1
 //
-// answers=1 waits for the initial responses before printing "held" (idle connections).
-// answers=0 prints "held" immediately and times the initial responses (delayed fetches).
+// responses=1 waits for the initial responses before printing "held" (idle connections).
+// responses=0 prints "held" immediately and times the initial responses (delayed fetches).
 #include "frames.h"
 
 #define MAX_CONNECTIONS 20000
@@ -38,7 +38,7 @@ static void await_responses(int count, double *first_us, double *last_us) {
 
 int main(int argc, char **argv) {
   int port = atoi(option(argc, argv, "port", NULL)), count = atoi(option(argc, argv, "connections", NULL));
-  int await_initial = atoi(option(argc, argv, "answers", NULL));
+  int await_initial = atoi(option(argc, argv, "responses", NULL));
   double first_us = 0, last_us = 0;
   if (count < 1 || count > MAX_CONNECTIONS) return fprintf(stderr, "out of range\n"), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));

@@ -76,7 +76,7 @@ static void accept_all(int listener, int epoll) {
 int main(int argc, char **argv) {
   if (argc != 2) return fprintf(stderr, "ingest DIRECTORY\n"), 2;
   directory = argv[1];
-  crc = crc32c_by_processor();
+  crc = crc32c_hardware();
   int listener = listen_and_print_port(), epoll = epoll_create1(0);
   watch(epoll, listener, EPOLLIN);
   for (;;) {

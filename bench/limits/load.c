@@ -2,7 +2,7 @@
 // per connection or sends at a fixed rate, until a time or response limit is reached. Prints counts, sizes
 // and latencies as one JSON line.
 //
-// Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [answers=N] [rate=PRODUCES_PER_SECOND]
+// Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [responses=N] [rate=PRODUCES_PER_SECOND]
 // [discard=1] [idle=1]
 //
 // FILE contains size-prefixed frames. Connections start at evenly spaced frames and wrap around.
@@ -146,7 +146,7 @@ int main(int argc, char **argv) {
   if (idle && sched_setscheduler(0, SCHED_IDLE, &idle_param) < 0) die("sched_setscheduler");
   const struct sched_param realtime_param = {.sched_priority = 1};
   if (rate > 0 && !idle && sched_setscheduler(0, SCHED_FIFO, &realtime_param) < 0) fprintf(stderr, "real-time priority is unavailable; latencies include client scheduling delay\n");
-  max_responses = strtoull(option(argc, argv, "answers", "18446744073709551615"), NULL, 10);
+  max_responses = strtoull(option(argc, argv, "responses", "18446744073709551615"), NULL, 10);
   if (count < 1 || count > MAX_CONNECTIONS || depth < 1 || depth > MAX_DEPTH) return fprintf(stderr, "out of range\n"), 2;
   frames = read_frames(option(argc, argv, "frames", NULL));
   samples = malloc(MAX_SAMPLES * sizeof *samples);
@@ -173,7 +173,7 @@ int main(int argc, char **argv) {
   double elapsed_seconds = (now_us() - start) / 1e6;
   size_t sample_count = responses < MAX_SAMPLES ? responses : MAX_SAMPLES;
   qsort(samples, sample_count, sizeof *samples, ascending);
-  printf("{\"answers\":%zu,\"seconds\":%.4f,\"sentBytes\":%.0f,\"receivedBytes\":%.0f,\"smallest\":%u,\"largest\":%u,"
+  printf("{\"responses\":%zu,\"seconds\":%.4f,\"sentBytes\":%.0f,\"receivedBytes\":%.0f,\"smallest\":%u,\"largest\":%u,"
          "\"p50Us\":%.1f,\"p99Us\":%.1f,\"maxUs\":%.1f}\n",
          responses, elapsed_seconds, sent_bytes, received_bytes, responses ? smallest : 0, largest, quantile(sample_count, 0.5), quantile(sample_count, 0.99),
          quantile(sample_count, 1));

@@ -37,7 +37,7 @@ export async function clusterRows(): Promise<Row[]> {
   const partitions = (TOPICS * PARTITIONS).toLocaleString('en');
   return [
     row(`${partitions} partitions created over three nodes`, ({ createdMs }) => createdMs),
-    row('restart of one of them, until it serves clients', ({ restartMs }) => restartMs),
+    row('restart of one node, until it serves clients', ({ restartMs }) => restartMs),
     row(
       `no active controller after a kill, median of ${odradek.kills}, all acknowledged topics kept`,
       ({ gapMs }) => gapMs,

@@ -161,7 +161,7 @@ async function runWithReader(
       frames,
       connections: 1,
       seconds: SECONDS,
-      answers: frames.length,
+      responses: frames.length,
       discard: 1,
       idle: 1,
       ...pace,
@@ -191,13 +191,13 @@ function rowsOf({ broker, bare }: Results): Row[] {
     brokerRow(broker, 'paced', `at ${pace}`),
     bareRow(bare, 'paced'),
     {
-      label: 'the cold reader at full speed',
+      label: 'cold reader throughput at full speed',
       measured: `${rate(broker).toFixed(0)} MB/s`,
       reference: `bare sendfile ${rate(bare).toFixed(0)} MB/s`,
       ratio: '',
     },
     {
-      label: 'time for which the host stopped the processors, at full speed',
+      label: 'CPU steal time at full speed',
       measured: stealText(broker, 'full'),
       reference: `bare ${stealText(bare, 'full')}; at ${pace} ${stealText(broker, 'paced')}`,
       ratio: '',
@@ -212,7 +212,7 @@ function brokerRow(rounds: readonly Round[], pace: Pace, paceLabel: string): Row
   const stall = median(rounds.map((round) => round[pace].stallMs));
   const aloneStall = median(rounds.map((round) => round.aloneStallMs));
   return {
-    label: `producer at ${PRODUCES_PER_SECOND}/s, p99 beside a cold reader ${paceLabel}`,
+    label: `producer at ${PRODUCES_PER_SECOND}/s, p99 with a concurrent cold reader ${paceLabel}`,
     measured: latencyText(rounds.map((round) => round[pace].producer)),
     reference: `alone ${latencyText(rounds.map((round) => round.alone))}`,
     ratio: `${factor.toFixed(2)}×`,
@@ -222,7 +222,7 @@ function brokerRow(rounds: readonly Round[], pace: Pace, paceLabel: string): Row
 
 function bareRow(rounds: readonly Round[], pace: Pace): Row {
   return {
-    label: 'the same, two bare programs',
+    label: 'same load, bare reference programs',
     measured: latencyText(rounds.map((round) => round[pace].producer)),
     reference: `alone ${latencyText(rounds.map((round) => round.alone))}`,
     ratio: `${p99Increase(rounds, pace).toFixed(2)}×`,

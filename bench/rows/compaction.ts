@@ -43,14 +43,14 @@ export async function compactionRows(): Promise<Row[]> {
     await createTopic(first, TOPIC, KEYS);
     await waitForOffsets(first);
     const started = performance.now();
-    const { answers } = await runLoad(first.port, {
+    const { responses } = await runLoad(first.port, {
       frames: [commitFrame()],
       connections: 1,
       depth: 4,
       seconds: 120,
-      answers: COMMITS / KEYS,
+      responses: COMMITS / KEYS,
     });
-    if (answers !== COMMITS / KEYS) throw new Error(`only ${answers} requests received a response`);
+    if (responses !== COMMITS / KEYS) throw new Error(`only ${responses} requests received a response`);
     const commitMs = performance.now() - started;
     await first.loop();
     const cleanStartMs = performance.now();
@@ -69,13 +69,13 @@ export async function compactionRows(): Promise<Row[]> {
     return [
       row('a million commits to 1,000 keys', `${(COMMITS / commitMs).toFixed(0)} thousand/s`),
       row(
-        'cleaned after the last of them',
+        'compaction finished after the last commit',
         `${(cleanMs / 1000).toFixed(1)} s, ${(bytes / 1e6).toFixed(1)} MB left`,
         {
           stall: `${longestStallMs.toFixed(1)} ms`,
         },
       ),
-      restartRow('offsets served after a clean stop', afterStop.ms),
+      restartRow('offsets served after a clean shutdown', afterStop.ms),
       restartRow('offsets served after kill -9', afterKill.ms),
     ];
   });

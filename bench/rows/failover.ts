@@ -33,10 +33,10 @@ export async function failoverRows(clusters: readonly [BenchCluster, BenchCluste
   const count = LEADERS.toLocaleString('en');
   return [
     row(
-      `${count} partitions of a killed broker accept writes: from its fencing`,
+      `${count} partitions of a killed broker accept writes, measured from fencing`,
       (item) => item.fromFencingMs,
     ),
-    row('the same, from the kill', (item) => item.fromKillMs),
+    row('same, measured from the kill', (item) => item.fromKillMs),
   ];
 }
 

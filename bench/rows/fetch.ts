@@ -98,10 +98,10 @@ async function row(broker: Side, other: Side, shape: Shape): Promise<Row> {
   const maxBytes = kilobytes * 1024;
   // Every fetch starts and ends on a batch boundary.
   const batches = Array.from({ length: DATA_BYTES / maxBytes }, (_, i) => (i * maxBytes) / BATCH_BYTES);
-  const units = ({ answers, smallest }: LoadReport): number => {
+  const units = ({ responses, smallest }: LoadReport): number => {
     if (smallest < maxBytes)
       throw new Error(`received a ${smallest}-byte response, expected at least ${maxBytes} bytes`);
-    return (answers * maxBytes) / 1e9;
+    return (responses * maxBytes) / 1e9;
   };
   const load = { connections, seconds: SECONDS, depth: 1 };
   const contender = ({ server, frame }: Side) => ({

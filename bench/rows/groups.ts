@@ -172,16 +172,19 @@ function largeGroupRows(): Row[] {
     Math.min(...runs.map(select));
   const label = `${MEMBERS.toLocaleString('en')} members, ${(TOPICS * PARTITIONS_PER_TOPIC).toLocaleString('en')} partitions`;
   return [
-    row(`${label}: all join`, `${(minOf((run) => run.joinedMs) / 1_000).toFixed(1)} s CPU`),
+    row(`${label}: all members join`, `${(minOf((run) => run.joinedMs) / 1_000).toFixed(1)} s CPU`),
     row(
-      `${label}: to a stable assignment`,
+      `${label}: until the assignment is stable`,
       `${minOf((run) => run.rounds)} rounds of heartbeats`,
       `${(minOf((run) => run.stableMs) / 1_000).toFixed(1)} s CPU from the first join`,
     ),
-    iterationRow(`${label}: longest turn`, longestMs(runs.map((run) => run.joinIterations))),
-    row(`${label}: one leaves`, `${minOf((run) => run.leavingRounds)} rounds of heartbeats`),
-    iterationRow(`${label}: longest turn of that`, longestMs(runs.map((run) => run.leaveIterations))),
-    row(`${label}: a heartbeat without news`, `${minOf((run) => run.idleUs).toFixed(1)} µs CPU`),
+    iterationRow(`${label}: longest event loop iteration`, longestMs(runs.map((run) => run.joinIterations))),
+    row(`${label}: one member leaves`, `${minOf((run) => run.leavingRounds)} rounds of heartbeats`),
+    iterationRow(
+      `${label}: longest event loop iteration after the leave`,
+      longestMs(runs.map((run) => run.leaveIterations)),
+    ),
+    row(`${label}: steady-state heartbeat`, `${minOf((run) => run.idleUs).toFixed(1)} µs CPU`),
   ];
 }
 
@@ -271,7 +274,7 @@ function offsetRows(): Row[] {
   const label = `${count.toLocaleString('en')} committed offsets`;
   return [
     row(
-      `${label}: read into a shard`,
+      `${label}: shard load time`,
       `${(loadMs / 1_000).toFixed(2)} s CPU`,
       `${((loadMs * 1_000) / count).toFixed(2)} µs each`,
     ),

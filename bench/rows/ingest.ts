@@ -68,15 +68,15 @@ async function row(directory: string, shape: (typeof SHAPES)[number], baseline?:
     const frames = Array.from({ length: connections }, (_, partition) =>
       produceFrame('taken', partition, batch),
     );
-    const answers = Math.ceil(ROUND_BYTES / batchBytes / connections) * connections;
+    const responses = Math.ceil(ROUND_BYTES / batchBytes / connections) * connections;
     // Both sides receive the same frames the same number of times.
-    const load = { frames, connections, depth, seconds: 20, answers };
+    const load = { frames, connections, depth, seconds: 20, responses };
     let acknowledged = 0;
-    const units = (report: { answers: number }): number => {
-      if (report.answers !== answers)
-        throw new Error(`only ${report.answers} of ${answers} batches were acknowledged`);
-      acknowledged += answers;
-      return (report.answers * batchBytes) / 1e9;
+    const units = (report: { responses: number }): number => {
+      if (report.responses !== responses)
+        throw new Error(`only ${report.responses} of ${responses} batches were acknowledged`);
+      acknowledged += responses;
+      return (report.responses * batchBytes) / 1e9;
     };
     const result = await compare({ server: broker, load, units }, { server: other, load, units });
     let bytes = 0;

@@ -77,14 +77,14 @@ async function waitingRows(): Promise<Row[]> {
     await broker.stop();
     return [
       {
-        label: '10,000 waiting fetches, resident',
+        label: '10,000 delayed fetches, resident',
         measured: `${(bytes / 1e6).toFixed(0)} MB (${(before / 1e6).toFixed(0)} MB before connecting)`,
         reference: '',
         ratio: '',
       },
-      { label: '10,000 waiting fetches, CPU', measured: percent(share), reference: '', ratio: '' },
+      { label: '10,000 delayed fetches, CPU', measured: percent(share), reference: '', ratio: '' },
       {
-        label: '10,000 waiting fetches, all woken',
+        label: '10,000 delayed fetches, all completed',
         measured: `${tookMs.toFixed(0)} ms (${((tookMs * 1000) / CONNECTIONS).toFixed(1)} µs each)`,
         reference: `last at ${(lastUs / 1000).toFixed(0)} ms`,
         ratio: '',
@@ -107,7 +107,7 @@ async function wakeAll(
     produceFrame('waited', partition, batch),
   );
   const startedUs = Number(process.hrtime.bigint()) / 1000;
-  await runLoad(broker.port, { frames, connections: 1, depth: 64, seconds: 20, answers: PARTITIONS });
+  await runLoad(broker.port, { frames, connections: 1, depth: 64, seconds: 20, responses: PARTITIONS });
   const { firstUs, lastUs } = await held.awaitResponses();
   return { tookMs: (lastUs - firstUs) / 1000, lastUs: lastUs - startedUs };
 }

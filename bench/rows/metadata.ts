@@ -29,14 +29,14 @@ export async function metadataRows(): Promise<Row[]> {
         `${loaded.longestPauseMs.toFixed(1)} ms (total ${seconds(loaded.pausesMs)}); snapshot write ` +
         `${seconds(snapshotMs)}`,
       ratio: '',
-      stall: `${loaded.longestTurnMs.toFixed(0)} ms`,
+      stall: `${loaded.longestStallMs.toFixed(0)} ms`,
     });
     rows.push({
       label: `start a node in a cluster of ${count} partitions`,
       measured: `${seconds(started.ms)}, ${megabytes(started.heapBytes)} of heap`,
       reference: `longest GC pause ${started.longestPauseMs.toFixed(1)} ms (total ${seconds(started.pausesMs)})`,
       ratio: '',
-      stall: `${started.longestTurnMs.toFixed(0)} ms`,
+      stall: `${started.longestStallMs.toFixed(0)} ms`,
     });
   }
   return rows;

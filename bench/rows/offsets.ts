@@ -45,7 +45,7 @@ export async function offsetsRows(): Promise<Row[]> {
     await first.stop();
     const rows: Row[] = [];
     const clean = await timeStartup(directory, groups.length);
-    rows.push(startupRow(`${COUNT} offsets served after a clean stop`, clean));
+    rows.push(startupRow(`${COUNT} offsets served after a clean shutdown`, clean));
     const resident = `${(residentBytes(clean.server.pid) / 1e6).toFixed(0)} MB resident`;
     process.kill(clean.server.pid, 'SIGKILL');
     await sleep(300);
@@ -103,14 +103,14 @@ function groupIds(name: string, count: number): string[] {
 }
 
 async function commitAll(server: Server, groups: readonly string[]): Promise<void> {
-  const { answers } = await runLoad(server.port, {
+  const { responses } = await runLoad(server.port, {
     frames: groups.map((groupId, i) => commitFrame(groupId, i < LARGE_GROUPS ? PARTITIONS : 1)),
     connections: 1,
     depth: 4,
     seconds: 120,
-    answers: groups.length,
+    responses: groups.length,
   });
-  if (answers !== groups.length) throw new Error(`only ${answers} requests received a response`);
+  if (responses !== groups.length) throw new Error(`only ${responses} requests received a response`);
 }
 
 function commitFrame(groupId: string, count: number): Buffer {

@@ -63,7 +63,7 @@ const SCENARIOS: readonly Scenario[] = [
     rounds: FREEZES,
     run: (subject) => freeze(subject, 'other'),
   },
-  { label: 'data disk of a leader full', target: 1, rounds: 1, needsRoot: true, run: fillDisk },
+  { label: 'leader data disk full', target: 1, rounds: 1, needsRoot: true, run: fillDisk },
 ];
 
 /** Returns one row per fault. The two clusters run sequentially. */

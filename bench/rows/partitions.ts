@@ -65,15 +65,18 @@ async function countRows(partitions: number): Promise<Row[]> {
     }
     const hasLimit = partitions === 1000;
     return [
-      row(`${name}, made`, `${creation.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
+      row(`${name}, creation`, `${creation.toFixed(0)} ms`, { stall: `${longestStallMs.toFixed(1)} ms` }),
       row(`${name}, resident`, `${(bytes / 1e6).toFixed(0)} MB`),
-      row(`${name}, first answer after a clean stop`, `${median(cleanStartupsMs).toFixed(0)} ms`, {
+      row(`${name}, first response after a clean shutdown`, `${median(cleanStartupsMs).toFixed(0)} ms`, {
         reference: hasLimit ? `at most ${MAX_FIRST_RESPONSE_MS} ms` : '',
         ratio: !hasLimit ? '' : median(cleanStartupsMs) <= MAX_FIRST_RESPONSE_MS ? 'holds' : 'MISSED',
       }),
-      row(`${name}, first record acknowledged after a clean stop`, `${median(firstWritesMs).toFixed(0)} ms`),
-      row(`${name}, first answer after kill -9`, `${median(uncleanStartupsMs).toFixed(0)} ms`),
-      row(`${name}, stop`, `${median(shutdownTimesMs).toFixed(0)} ms`),
+      row(
+        `${name}, first record acknowledged after a clean shutdown`,
+        `${median(firstWritesMs).toFixed(0)} ms`,
+      ),
+      row(`${name}, first response after kill -9`, `${median(uncleanStartupsMs).toFixed(0)} ms`),
+      row(`${name}, shutdown`, `${median(shutdownTimesMs).toFixed(0)} ms`),
     ];
   });
 }

@@ -71,8 +71,8 @@ async function singleVoterRows(): Promise<Row[]> {
     await new Promise<void>((resolve) => driver.close(resolve));
     await new Promise<void>((resolve) => disk.close(resolve));
     return [
-      row('one voter, one request after the other', `${median(latencies).toFixed(2)} ms each`),
-      row(`one voter, ${MAX_IN_FLIGHT} requests under way`, `${perSecond.toFixed(0)} commits/s`),
+      row('one voter, sequential requests', `${median(latencies).toFixed(2)} ms each`),
+      row(`one voter, ${MAX_IN_FLIGHT} requests in flight`, `${perSecond.toFixed(0)} commits/s`),
     ];
   });
 }
@@ -112,12 +112,9 @@ function simulatedRows(): Row[] {
   const { user, system } = process.cpuUsage(cpu);
   const cpuUsPerCommit = (user + system) / CONCURRENT_REQUESTS;
   return [
+    row('three simulated voters, sequential requests', `${median(latencies).toFixed(1)} virtual ms each`),
     row(
-      'three simulated voters, one request after the other',
-      `${median(latencies).toFixed(1)} virtual ms each`,
-    ),
-    row(
-      `three simulated voters, ${MAX_IN_FLIGHT} requests under way`,
+      `three simulated voters, ${MAX_IN_FLIGHT} requests in flight`,
       `${(CONCURRENT_REQUESTS / virtualSeconds).toFixed(0)} commits per virtual second`,
       `${cpuUsPerCommit.toFixed(0)} µs CPU per commit across all three nodes`,
     ),

@@ -104,20 +104,20 @@ async function produceBytes(
   bytes: number,
   batchBytes: number,
 ): Promise<RoundResult> {
-  const answers = Math.ceil(bytes / batchBytes / PARTITIONS);
+  const responses = Math.ceil(bytes / batchBytes / PARTITIONS);
   prefaultMemory(PREFAULT_FACTOR * bytes);
   const startMs = performance.now();
   const before = cluster.cpuSeconds;
   const reports = await Promise.all(
     streams.map(async ({ port, frames }) => {
       const connections = frames.length;
-      const load = { frames, connections, depth: 5, seconds: 300, answers: answers * connections };
+      const load = { frames, connections, depth: 5, seconds: 300, responses: responses * connections };
       return await runLoad(port, load);
     }),
   );
-  const acknowledged = reports.reduce((sum, report) => sum + report.answers, 0);
-  if (acknowledged !== answers * PARTITIONS)
-    throw new Error(`${cluster.name} acknowledged only ${acknowledged} of ${answers * PARTITIONS} batches`);
+  const acknowledged = reports.reduce((sum, report) => sum + report.responses, 0);
+  if (acknowledged !== responses * PARTITIONS)
+    throw new Error(`${cluster.name} acknowledged only ${acknowledged} of ${responses * PARTITIONS} batches`);
   const gigabytes = (acknowledged * batchBytes) / 1e9;
   return {
     cost: (cluster.cpuSeconds - before) / gigabytes,
@@ -139,7 +139,7 @@ async function latencyRow(clusters: readonly [BenchCluster, BenchCluster]): Prom
     for (const [i, cluster] of clusters.entries()) samples[i]?.push(await measureP99Ms(cluster));
   const [odradek, kafka] = samples.map((rounds) => median(rounds)) as [number, number];
   return {
-    label: 'acks=all, 1,000 records of 1 KB a second, from send to the consumer, p99',
+    label: 'acks=all, 1,000 records/s of 1 KB, end-to-end p99',
     measured: `${odradek.toFixed(2)} ms`,
     reference: `Apache Kafka ${kafka.toFixed(2)} ms`,
     ratio: `${(odradek / kafka).toFixed(2)}×`,
@@ -197,9 +197,9 @@ async function followerRow(cluster: BenchCluster): Promise<Row> {
   await cluster.createTopic({ name: 'followed', assignments });
   const { batch } = batchOfSize(FOLLOWER_BATCH_BYTES, 1024);
   const frames = partitions.map((partition) => produceFrame('followed', partition, batch, ACKS_ALL));
-  const answers = Math.ceil(FOLLOWER_ROUND_BYTES / FOLLOWER_BATCH_BYTES / frames.length) * frames.length;
-  const load = { frames, connections: frames.length, depth: 2, seconds: 60, answers };
-  const gigabytes = (answers * FOLLOWER_BATCH_BYTES) / 1e9;
+  const responses = Math.ceil(FOLLOWER_ROUND_BYTES / FOLLOWER_BATCH_BYTES / frames.length) * frames.length;
+  const load = { frames, connections: frames.length, depth: 2, seconds: 60, responses };
+  const gigabytes = (responses * FOLLOWER_BATCH_BYTES) / 1e9;
   return await withDirectory(async (directory) => {
     const bare = await startBare('ingest', [directory]);
     try {

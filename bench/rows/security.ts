@@ -183,7 +183,7 @@ async function handshakeRow(
   };
   const ratio = median(rounds.map((round) => round.odradek.rate / round.kafka.rate));
   return {
-    label: `full TLS handshakes, ${isMutualTls ? 'both sides show certificates' : 'RSA key of 2048 bits'}`,
+    label: `full TLS handshakes, ${isMutualTls ? 'mutual TLS' : '2048-bit RSA key'}`,
     measured: summarize('odradek'),
     reference: `Apache Kafka ${summarize('kafka')}`,
     ratio: `${ratio.toFixed(2)}×${ratio < 1 ? ' MISSED' : ''}`,
@@ -221,8 +221,8 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
     const costs = new Map<Server, number[]>(nodes.map((node) => [node, []]));
     for (let round = -WARM_UP_ROUNDS; round < OVERHEAD_ROUNDS; round++)
       for (const node of round % 2 === 0 ? nodes : nodes.toReversed()) {
-        const { cpuSeconds: seconds, answers } = await measureLoad(node, load);
-        if (round >= 0) costs.get(node)?.push((seconds / answers) * 1e6);
+        const { cpuSeconds: seconds, responses } = await measureLoad(node, load);
+        if (round >= 0) costs.get(node)?.push((seconds / responses) * 1e6);
       }
     const costOf = (side: readonly Server[]): number =>
       side.reduce((sum, node) => sum + median(costs.get(node) ?? []), 0) / side.length;
@@ -230,7 +230,7 @@ async function aclAndQuotaRows(directory: string): Promise<Row[]> {
     const ratio = securedCost / plainCost;
     return [
       {
-        label: 'produce one record, with access rights and quotas',
+        label: 'produce one record, with ACLs and quotas',
         measured: `${securedCost.toFixed(2)} µs CPU`,
         reference: `without ${plainCost.toFixed(2)} µs CPU`,
         ratio: `${ratio.toFixed(2)}×${ratio > MAX_OVERHEAD_RATIO ? ' MISSED' : ''}`,

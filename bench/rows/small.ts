@@ -54,7 +54,7 @@ async function row(
   shape: (typeof SHAPES)[number],
 ): Promise<Row> {
   const load = { ...shape, frames: [frame], seconds: SECONDS };
-  const units = ({ answers }: { answers: number }): number => answers / 1e6;
+  const units = ({ responses }: { responses: number }): number => responses / 1e6;
   const result = await compare({ server: broker, load, units }, { server: other, load, units });
   return {
     label: `${label}, ${shape.connections} connections, depth ${shape.depth}`,

@@ -36,8 +36,8 @@ export async function startRows(): Promise<Row[]> {
     help.push(performance.now() - started);
   }
   return [
-    limitRow('first answer, fresh directory', median(fresh), MAX_FIRST_RESPONSE_MS, 'ms'),
-    limitRow('first answer, after a clean stop', median(restarts), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('first response, fresh directory', median(fresh), MAX_FIRST_RESPONSE_MS, 'ms'),
+    limitRow('first response, after a clean shutdown', median(restarts), MAX_FIRST_RESPONSE_MS, 'ms'),
     limitRow('--help', median(help), MAX_HELP_MS, 'ms'),
     limitRow('idle, resident', median(idle) / 1e6, MAX_IDLE_BYTES / 1e6, 'MB'),
   ];

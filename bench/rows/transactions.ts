@@ -28,13 +28,21 @@ interface Load {
 }
 
 const SINGLE_PRODUCER: Load = {
-  label: 'one producer, a record each',
+  label: 'one producer, one record per transaction',
   producers: 1,
   records: 1,
   isTransactional: true,
 };
-const MANY_PRODUCERS: Load = { ...SINGLE_PRODUCER, label: '100 producers, a record each', producers: 100 };
-const LARGE: Load = { ...SINGLE_PRODUCER, label: 'one producer, 1,000 records of 1 KB each', records: 1_000 };
+const MANY_PRODUCERS: Load = {
+  ...SINGLE_PRODUCER,
+  label: '100 producers, one record per transaction',
+  producers: 100,
+};
+const LARGE: Load = {
+  ...SINGLE_PRODUCER,
+  label: 'one producer, 1,000 records of 1 KB per transaction',
+  records: 1_000,
+};
 const PLAIN: Load = {
   ...LARGE,
   label: '1,000 records of 1 KB without a transaction',
@@ -185,7 +193,7 @@ function overheadRow(resultsByLoad: ResultsByLoad): Row {
   const plain = resultsOf(PLAIN, resultsByLoad);
   const [odradek, kafka] = [large[0].cpuMs - plain[0].cpuMs, large[1].cpuMs - plain[1].cpuMs];
   return {
-    label: 'the last, beyond the same records without a transaction',
+    label: 'transaction overhead for 1,000 records of 1 KB',
     measured: `${odradek.toFixed(2)} ms CPU`,
     reference: `Apache Kafka ${kafka.toFixed(2)} ms CPU`,
     ratio: `${(odradek / kafka).toFixed(2)}×`,

@@ -21,7 +21,7 @@ export const REASSIGNMENT_SCENARIO = 'reassignments' as const;
 export const DIRECTORY_SCENARIO = 'directories' as const;
 
 /** Adds on-disk corruption of records. */
-export const CORRUPTION_SCENARIO = 'damage' as const;
+export const CORRUPTION_SCENARIO = 'corruption' as const;
 
 export const REPLICATION_SCENARIOS = [
   REPLICATION_SCENARIO,

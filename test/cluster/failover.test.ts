@@ -1,4 +1,4 @@
-// Kills active controllers while topics are being created. `npm run bench -- cluster --turns=30` runs more
+// Kills active controllers while topics are being created. `npm run bench -- cluster --rounds=30` runs more
 // rounds and compares the result with Apache Kafka.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -16,7 +16,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
   replication: 500,
   reassignments: 250,
   directories: 250,
-  damage: 250,
+  corruption: 250,
   transactions: 500,
   availability: 500,
   'default-timeouts': 250,
@@ -24,7 +24,7 @@ const SIMULATED_SEEDS: Readonly<Record<string, number>> = {
 /** Limits the work lost when a run is interrupted. */
 const SEEDS_PER_STAGE = 250;
 const INTEROP_SHARDS = 4;
-const DAMAGE_PARTS = 20;
+const CORRUPTION_PARTS = 20;
 
 /**
  * Returns all stages, cheapest first.
@@ -47,14 +47,14 @@ export function soakStages(seed: number): Stage[] {
     { name: 'sim-exhaustive', args: ['sim/main.ts', '--exhaustive', ...seeded, '--jobs', '2', '--quiet'] },
     { name: 'mutants', args: ['tools/run-mutants.ts'] },
     {
-      name: 'damage',
+      name: 'corruption',
       args: [
-        'test/damage/main.ts',
+        'test/corruption/main.ts',
         ...seeded,
         '--jobs',
         '2',
         '--part',
-        `${1 + (seed % DAMAGE_PARTS)}/${DAMAGE_PARTS}`,
+        `${1 + (seed % CORRUPTION_PARTS)}/${CORRUPTION_PARTS}`,
       ],
     },
     ...['own', 'kcat', 'java'].map((client) => ({
@@ -67,8 +67,8 @@ export function soakStages(seed: number): Stage[] {
       }),
     ),
     tests('interop-cluster', ['--cluster']),
-    tests('third-party', ['--foreign']),
-    tests('third-party-cluster', ['--foreign'], { ODRADEK_CLUSTER: '3' }),
+    tests('third-party', ['--third-party']),
+    tests('third-party-cluster', ['--third-party'], { ODRADEK_CLUSTER: '3' }),
     {
       name: 'upgrade-eceb4b5',
       args: ['test/chaos/main.ts', ...seeded, '--from', 'eceb4b5', '--replicas', '1', '--minutes', '2'],

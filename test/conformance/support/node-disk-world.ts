@@ -65,11 +65,11 @@ class FaultyOperations {
       name: real.name,
       open: (path, mode) => real.open(path, mode),
       close: (descriptor) => real.close(descriptor),
-      write: (descriptor, parts, position, lane, done) => {
+      write: (descriptor, parts, position, queueId, done) => {
         const code = this.#takeFault('append');
         if (code !== null) return done(code, 0);
         const short = shortWrites && ++this.#writes % 4 !== 0;
-        real.write(descriptor, short ? firstHalf(parts) : parts, position, lane, done);
+        real.write(descriptor, short ? firstHalf(parts) : parts, position, queueId, done);
       },
       writeSync: (descriptor, data, position) => real.writeSync(descriptor, data, position),
       read: (descriptor, ...rest) => real.read(descriptor, ...rest),
@@ -85,9 +85,9 @@ class FaultyOperations {
         if (code !== null) throw Object.assign(new Error(code), { code });
         real.truncate(descriptor, sizeBytes);
       },
-      sync: (descriptor, lane, done) => {
+      sync: (descriptor, queueId, done) => {
         const code = this.#takeFault('flush');
-        if (code === null) real.sync(descriptor, lane, done);
+        if (code === null) real.sync(descriptor, queueId, done);
         else setImmediate(done, code);
       },
       lock: (path) => real.lock(path),

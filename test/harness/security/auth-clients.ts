@@ -132,7 +132,7 @@ export async function kcatClient(program: string): Promise<AuthClient> {
 }
 
 /**
- * confluent-kafka for Python, which bundles a newer librdkafka. Null until `npm run test:foreign` has
+ * confluent-kafka for Python, which bundles a newer librdkafka. Null until `npm run test:third-party` has
  * installed it.
  */
 export function confluentClient(): AuthClient | null {

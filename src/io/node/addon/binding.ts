@@ -133,10 +133,10 @@ export interface FilesBinding {
    */
   fileThreadsOpen(completed: (rows: number) => void, results: Float64Array): NativeHandle;
   fileThreadsClose(handle: NativeHandle): void;
-  fileSyncLater(handle: NativeHandle, lane: number, descriptor: number, id: number): number;
+  fileSyncLater(handle: NativeHandle, queueId: number, descriptor: number, id: number): number;
   fileWarmLater(
     handle: NativeHandle,
-    lane: number,
+    queueId: number,
     descriptor: number,
     position: number,
     lengthBytes: number,
@@ -144,7 +144,7 @@ export interface FilesBinding {
   ): number;
   fileWriteLater(
     handle: NativeHandle,
-    lane: number,
+    queueId: number,
     descriptor: number,
     parts: readonly Buffer[],
     position: number,

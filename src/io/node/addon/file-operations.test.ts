@@ -101,7 +101,7 @@ test('inline and threaded operations report errors by errno name', { skip }, asy
   operations.close(readOnly);
 });
 
-test('a lane with slow writes switches to its thread without affecting other lanes', { skip }, async () => {
+test('a queue with slow writes switches to its thread without affecting other queues', { skip }, async () => {
   assert.ok(binding);
   const real = binding;
   let slow = true;
@@ -114,24 +114,25 @@ test('a lane with slow writes switches to its thread without affecting other lan
     },
     fileThreadsOpen: () => ({}) as ReturnType<typeof real.fileThreadsOpen>,
     fileThreadsClose: () => {},
-    fileWriteLater: (_, lane) => {
-      threadedWrites.push(`lane ${lane}`);
+    fileWriteLater: (_, queueId) => {
+      threadedWrites.push(`queue ${queueId}`);
       return 0;
     },
   });
-  const writeToLane = (lane: number): void => operations.write(0, [Buffer.from('x')], 0, lane, () => {});
-  writeToLane(0);
+  const writeToQueue = (queueId: number): void =>
+    operations.write(0, [Buffer.from('x')], 0, queueId, () => {});
+  writeToQueue(0);
   slow = false;
-  writeToLane(0);
+  writeToQueue(0);
   assert.deepEqual(threadedWrites, [], 'a single slow write is ignored');
   slow = true;
-  writeToLane(0);
+  writeToQueue(0);
   slow = false;
-  writeToLane(1);
+  writeToQueue(1);
   assert.deepEqual(threadedWrites, []);
-  writeToLane(0);
-  writeToLane(0);
-  assert.deepEqual(threadedWrites, ['lane 0', 'lane 0']);
+  writeToQueue(0);
+  writeToQueue(0);
+  assert.deepEqual(threadedWrites, ['queue 0', 'queue 0']);
 });
 
 test('concurrent syncs of many files each complete once', {

@@ -17,20 +17,20 @@ const MODES: Readonly<Record<OpenMode, number>> = {
 const RESULT_ROWS = 256;
 const RESULT_FIELDS = 3;
 /**
- * Larger writes always go to the lane's thread, because copying them would block the event loop for over a
+ * Larger writes always go to the queue's thread, because copying them would block the event loop for over a
  * millisecond.
  */
 const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
- * Two writes this slow within `SLOW_LANE_MS` indicate that the kernel is throttling writers. A single one may
+ * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. One may
  * be noise.
  */
 const SLOW_WRITE_MS = 4;
-/** How long a throttled lane sends its writes to its thread. Extended while the writes remain slow. */
-const SLOW_LANE_MS = 1000;
+/** How long a throttled queue sends its writes to its thread. Extended while the writes remain slow. */
+const SLOW_QUEUE_MS = 1000;
 
 /**
- * Maximum concurrent syncs per lane, each on its own thread. This keeps a small sync from waiting behind a
+ * Maximum concurrent syncs per queue, each on its own thread. This keeps a small sync from waiting behind a
  * large segment and lets the file system commit concurrent syncs together.
  */
 const SYNC_THREADS = 8;
@@ -45,12 +45,12 @@ const MAX_LISTING_BYTES = 32 << 20;
 interface PendingJob {
   readonly parts: readonly Buffer[] | null;
   readonly done: (code: string | null, writtenBytes: number) => void;
-  readonly lane: number;
+  readonly queueId: number;
 }
 
 /**
  * File system calls through the addon. Calls that only touch the page cache run inline. The rest run on the
- * lane's threads: several for syncs, and one for writes that would block the event loop.
+ * queue's threads: several for syncs, and one for writes that would block the event loop.
  */
 export class AddonFileOperations implements FileOperations {
   readonly name = 'addon';
@@ -62,10 +62,10 @@ export class AddonFileOperations implements FileOperations {
    */
   readonly #pending: (PendingJob | null)[] = [];
   readonly #freeIds: number[] = [];
-  /** Per lane: the time until which writes go to the worker thread, and the time of the last slow write. */
+  /** Per queue: the time until which writes go to the worker thread, and the time of the last slow write. */
   readonly #slowUntilMs: number[] = [];
   readonly #lastSlowMs: number[] = [];
-  /** Indexed by lane. */
+  /** Indexed by queue. */
   readonly #syncs: JobQueue[] = [];
   #threads: NativeHandle | null = null;
 
@@ -85,13 +85,20 @@ export class AddonFileOperations implements FileOperations {
     descriptor: number,
     parts: readonly Buffer[],
     position: number,
-    lane: number,
+    queueId: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void {
     const startedMs = monotonicMs();
-    if (startedMs < (this.#slowUntilMs[lane] ?? 0) || totalBytes(parts) > MAX_INLINE_WRITE_BYTES) {
-      const id = this.#addPending({ parts, done, lane });
-      const error = this.#binding.fileWriteLater(this.#threadPool(), lane, descriptor, parts, position, id);
+    if (startedMs < (this.#slowUntilMs[queueId] ?? 0) || totalBytes(parts) > MAX_INLINE_WRITE_BYTES) {
+      const id = this.#addPending({ parts, done, queueId });
+      const error = this.#binding.fileWriteLater(
+        this.#threadPool(),
+        queueId,
+        descriptor,
+        parts,
+        position,
+        id,
+      );
       if (error < 0) this.#complete(id, error, 0);
       return;
     }
@@ -100,7 +107,7 @@ export class AddonFileOperations implements FileOperations {
       singlePart === undefined
         ? this.#binding.fileWriteParts(descriptor, parts, position)
         : this.#binding.fileWrite(descriptor, singlePart, 0, position);
-    this.#recordWriteDuration(lane, monotonicMs() - startedMs);
+    this.#recordWriteDuration(queueId, monotonicMs() - startedMs);
     if (written < 0) done(errorName(written), 0);
     else done(null, written);
   }
@@ -135,11 +142,11 @@ export class AddonFileOperations implements FileOperations {
     return read < 0 && errorName(read) === 'EAGAIN' ? -1 : checkResult(read, 'read');
   }
 
-  warm(descriptor: number, position: number, lengthBytes: number, lane: number, done: () => void): void {
-    const id = this.#addPending({ parts: null, done, lane });
+  warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void {
+    const id = this.#addPending({ parts: null, done, queueId });
     const error = this.#binding.fileWarmLater(
       this.#threadPool(),
-      lane,
+      queueId,
       descriptor,
       position,
       lengthBytes,
@@ -177,14 +184,14 @@ export class AddonFileOperations implements FileOperations {
     checkResult(this.#binding.fileTruncate(descriptor, sizeBytes), 'truncate');
   }
 
-  sync(descriptor: number, lane: number, done: (code: string | null) => void): void {
-    const queue = (this.#syncs[lane] ??= new JobQueue(SYNC_THREADS));
+  sync(descriptor: number, queueId: number, done: (code: string | null) => void): void {
+    const queue = (this.#syncs[queueId] ??= new JobQueue(SYNC_THREADS));
     queue.run((slot, onSynced) => {
-      const id = this.#addPending({ parts: null, done: onSynced, lane });
-      // Native lanes have one sync thread each.
+      const id = this.#addPending({ parts: null, done: onSynced, queueId });
+      // Native queues have one sync thread each.
       const error = this.#binding.fileSyncLater(
         this.#threadPool(),
-        lane * SYNC_THREADS + slot,
+        queueId * SYNC_THREADS + slot,
         descriptor,
         id,
       );
@@ -227,20 +234,20 @@ export class AddonFileOperations implements FileOperations {
   };
 
   #complete(id: number, result: number, durationMs: number): void {
-    const { done, lane } = this.#pending[id] as PendingJob;
+    const { done, queueId } = this.#pending[id] as PendingJob;
     this.#pending[id] = null;
     this.#freeIds.push(id);
-    this.#recordWriteDuration(lane, durationMs);
+    this.#recordWriteDuration(queueId, durationMs);
     if (result < 0) done(errorName(result), 0);
     else done(null, result);
   }
 
-  #recordWriteDuration(lane: number, durationMs: number): void {
+  #recordWriteDuration(queueId: number, durationMs: number): void {
     if (durationMs < SLOW_WRITE_MS) return;
     const nowMs = monotonicMs();
-    if (nowMs - (this.#lastSlowMs[lane] ?? -Infinity) < SLOW_LANE_MS)
-      this.#slowUntilMs[lane] = nowMs + SLOW_LANE_MS;
-    this.#lastSlowMs[lane] = nowMs;
+    if (nowMs - (this.#lastSlowMs[queueId] ?? -Infinity) < SLOW_QUEUE_MS)
+      this.#slowUntilMs[queueId] = nowMs + SLOW_QUEUE_MS;
+    this.#lastSlowMs[queueId] = nowMs;
   }
 }
 

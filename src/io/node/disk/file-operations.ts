@@ -1,7 +1,7 @@
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
 
-/** Lane for the directories passed to `Disk.prioritize`. Devices use the higher lane numbers. */
-export const PRIORITY_LANE = 0;
+/** I/O queue for the directories passed to `Disk.prioritize`. Devices use the higher queue numbers. */
+export const PRIORITY_QUEUE_ID = 0;
 
 /**
  * The system calls that `NodeDisk` is built on, implemented with either `node:fs` or the addon. Synchronous
@@ -9,8 +9,8 @@ export const PRIORITY_LANE = 0;
  * null. Each callback is called exactly once, synchronously or asynchronously.
  *
  * `NodeDisk` guarantees at most one write and one sync in flight per file (they may overlap), and never
- * closes a descriptor that has a call in flight. A *lane* is a small integer that identifies a device. Calls
- * may block others in the same lane, but never those in another lane.
+ * closes a descriptor that has a call in flight. Each device has an I/O queue, identified by `queueId`. Calls
+ * may block others in the same queue, but never those in another queue.
  */
 export interface FileOperations {
   readonly name: 'addon' | 'portable';
@@ -25,14 +25,14 @@ export interface FileOperations {
 
   /**
    * Writes the parts consecutively at `position`. A successful write may be short but is never empty. The
-   * implementation chooses between writing inline (the usual case) and using the lane's thread. The parts
+   * implementation chooses between writing inline (the usual case) and using the queue's thread. The parts
    * must not be modified until `done` is called.
    */
   write(
     descriptor: number,
     parts: readonly Buffer[],
     position: number,
-    lane: number,
+    queueId: number,
     done: (code: string | null, writtenBytes: number) => void,
   ): void;
 
@@ -69,7 +69,7 @@ export interface FileOperations {
   ): void;
 
   /** Loads a range into the page cache on a worker thread. Calls `done` even on failure. */
-  warm(descriptor: number, position: number, lengthBytes: number, lane: number, done: () => void): void;
+  warm(descriptor: number, position: number, lengthBytes: number, queueId: number, done: () => void): void;
 
   /** Lists a directory in unspecified order. */
   list(path: string): DirectoryEntry[];
@@ -89,7 +89,7 @@ export interface FileOperations {
   truncate(descriptor: number, sizeBytes: number): void;
 
   /** Runs `fdatasync` on a worker thread. */
-  sync(descriptor: number, lane: number, done: (code: string | null) => void): void;
+  sync(descriptor: number, queueId: number, done: (code: string | null) => void): void;
 
   /**
    * Takes an exclusive whole-file lock that conflicts with Apache Kafka's `fcntl` record lock. Creates the
@@ -115,6 +115,6 @@ export interface DescriptorRange {
    * Returns an open descriptor that is valid until the range's last release. The caller must not close it.
    */
   acquireDescriptor(): number;
-  /** Lane of the file's device, for reads that may block. */
-  readonly lane: number;
+  /** I/O queue of the file's device, for reads that may block. */
+  readonly queueId: number;
 }

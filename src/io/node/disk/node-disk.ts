@@ -14,7 +14,7 @@ import {
 import { callThen, KeyedQueue } from '../../keyed-queue.ts';
 import { LeaseTable } from '../../lease.ts';
 import { DescriptorCache } from './descriptor-cache.ts';
-import { type FileLock, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import { describeLockHolder } from './lock-holder.ts';
 import { NodeFile, type NodeFileOwner } from './node-file.ts';
 import { OpenPaths } from './open-paths.ts';
@@ -46,8 +46,8 @@ export class NodeDisk implements Disk, NodeFileOwner {
   isNonBlocking = false;
   readonly bootId = readBootId();
   readonly #files = new Set<NodeFile>();
-  /** Lane of each device, assigned in order of first use. */
-  readonly #lanes = new Map<number, number>();
+  /** I/O queue of each device, assigned in order of first use. */
+  readonly #queueIds = new Map<number, number>();
   readonly #prioritized = new Set<string>();
   /** Serializes file replacements and directory flushes per path. */
   readonly #tasks = new KeyedQueue();
@@ -202,12 +202,13 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   // --- NodeFileOwner ---
 
-  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number } {
+  inspect(descriptor: number, path: string): { sizeBytes: number; queueId: number } {
     const { size, dev } = fs.fstatSync(descriptor);
-    if (this.#isPrioritized(path)) return { sizeBytes: size, lane: PRIORITY_LANE };
-    let lane = this.#lanes.get(dev);
-    if (lane === undefined) this.#lanes.set(dev, (lane = PRIORITY_LANE + 1 + this.#lanes.size));
-    return { sizeBytes: size, lane };
+    if (this.#isPrioritized(path)) return { sizeBytes: size, queueId: PRIORITY_QUEUE_ID };
+    let queueId = this.#queueIds.get(dev);
+    if (queueId === undefined)
+      this.#queueIds.set(dev, (queueId = PRIORITY_QUEUE_ID + 1 + this.#queueIds.size));
+    return { sizeBytes: size, queueId };
   }
 
   unregister(file: NodeFile): void {
@@ -261,7 +262,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
       return;
     }
     this.descriptors.beginIo();
-    this.operations.sync(descriptor, this.inspect(descriptor, path).lane, (code) => {
+    this.operations.sync(descriptor, this.inspect(descriptor, path).queueId, (code) => {
       this.operations.close(descriptor);
       this.descriptors.endIo();
       done(code === null ? null : new DiskError(code, path, operation));

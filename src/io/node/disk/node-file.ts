@@ -10,7 +10,7 @@ import {
 import { FileWriter, type WriteTarget } from '../../file-writer.ts';
 import { Lease, type LeasedFile, type LeaseTable } from '../../lease.ts';
 import { CachedDescriptor, type DescriptorCache } from './descriptor-cache.ts';
-import { type DescriptorRange, type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import { type DescriptorRange, type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import type { OpenPaths, PathNode } from './open-paths.ts';
 import { systemCode } from '../system-code.ts';
 
@@ -23,8 +23,8 @@ export interface NodeFileOwner {
   readonly descriptors: DescriptorCache;
   readonly leases: LeaseTable;
   readonly paths: OpenPaths<NodeFile>;
-  /** Returns the size of an open file and the lane of its device. */
-  inspect(descriptor: number, path: string): { sizeBytes: number; lane: number };
+  /** Returns the size of an open file and the queue of its device. */
+  inspect(descriptor: number, path: string): { sizeBytes: number; queueId: number };
   /**
    * Renames on disk and updates the paths of affected open files.
    * @throws DiskError
@@ -52,8 +52,8 @@ class NodeRange extends Lease implements DescriptorRange {
     return (this.file as NodeFile).pinnedDescriptor();
   }
 
-  get lane(): number {
-    return (this.file as NodeFile).lane;
+  get queueId(): number {
+    return (this.file as NodeFile).queueId;
   }
 }
 
@@ -86,7 +86,7 @@ class AsyncNodeRange extends NodeRange {
  */
 export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, WriteTarget {
   /** -1 until the file is first opened. */
-  #lane = -1;
+  #queueId = -1;
   /** Whether the current descriptor has been passed to the network, which disables read-ahead on it. */
   #isUsedForSend = false;
   /** Whether the file is only known from a directory listing and has not been opened yet. */
@@ -119,8 +119,8 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
       const descriptor = this.#acquire('open');
       // Reopening after an eviction must not create the file.
       this.#mode = mode === 'read' ? 'read' : 'read-write';
-      const { sizeBytes, lane } = owner.inspect(descriptor, path);
-      this.#lane = lane;
+      const { sizeBytes, queueId } = owner.inspect(descriptor, path);
+      this.#queueId = queueId;
       this.#writer = new FileWriter(this, sizeBytes);
     } else {
       assert(
@@ -133,9 +133,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     this.#pathNode = owner.paths.add(path, this);
   }
 
-  get lane(): number {
-    assert(this.#lane >= 0, 'file has not been opened yet');
-    return this.#lane;
+  get queueId(): number {
+    assert(this.#queueId >= 0, 'file has not been opened yet');
+    return this.#queueId;
   }
 
   get path(): string {
@@ -303,7 +303,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
     this.#owner.descriptors.beginIo();
-    this.#owner.operations.write(descriptor, parts, position, this.lane, (code, writtenBytes) => {
+    this.#owner.operations.write(descriptor, parts, position, this.queueId, (code, writtenBytes) => {
       this.#unpin();
       this.#owner.descriptors.endIo();
       done(code, writtenBytes);
@@ -315,7 +315,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     const descriptor = this.#admitIo(retry) ? this.#tryPin(done, retry) : -1;
     if (descriptor < 0) return;
     this.#owner.descriptors.beginIo();
-    this.#owner.operations.sync(descriptor, this.lane, (code) => {
+    this.#owner.operations.sync(descriptor, this.queueId, (code) => {
       this.#unpin();
       this.#owner.descriptors.endIo();
       done(code);
@@ -323,7 +323,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   }
 
   #admitIo(retry: () => void): boolean {
-    return this.#lane === PRIORITY_LANE || this.#owner.descriptors.admitIo(retry);
+    return this.#queueId === PRIORITY_QUEUE_ID || this.#owner.descriptors.admitIo(retry);
   }
 
   rollbackTo(sizeBytes: number): string | null {
@@ -349,9 +349,9 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * @throws DiskError
    */
   #verifyListedSize(descriptor: number): void {
-    const { sizeBytes, lane } = this.#owner.inspect(descriptor, this.path);
+    const { sizeBytes, queueId } = this.#owner.inspect(descriptor, this.path);
     if (sizeBytes === this.sizeBytes) {
-      this.#lane = lane;
+      this.#queueId = queueId;
       this.#isLazy = false;
       return;
     }
@@ -383,7 +383,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   #warm(position: number, lengthBytes: number, done: () => void): void {
     const descriptor = this.#tryPin(done);
     if (descriptor < 0) return;
-    this.#owner.operations.warm(descriptor, position, lengthBytes, this.lane, () => {
+    this.#owner.operations.warm(descriptor, position, lengthBytes, this.queueId, () => {
       this.#unpin();
       done();
     });

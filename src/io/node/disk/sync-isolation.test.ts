@@ -7,7 +7,7 @@ import type { DiskError } from '../../disk.ts';
 import { AddonFileOperations } from '../addon/file-operations.ts';
 import { addonOrSkip } from '../../testing/network-fixture.ts';
 import { NodeClock } from '../clock.ts';
-import { type FileOperations, PRIORITY_LANE } from './file-operations.ts';
+import { type FileOperations, PRIORITY_QUEUE_ID } from './file-operations.ts';
 import { NodeDisk } from './node-disk.ts';
 import { PortableFileOperations } from '../portable/file-operations.ts';
 
@@ -74,7 +74,7 @@ test('portable flushes and reads together leave one libuv pool thread free', (t)
   t.mock.method(fs, 'fdatasync', () => void started.push('sync'));
   t.mock.method(fs, 'read', () => void started.push('read'));
   const operations = new PortableFileOperations();
-  for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_LANE + 1, () => {});
+  for (let i = 0; i < SEGMENTS; i++) operations.sync(-1, PRIORITY_QUEUE_ID + 1, () => {});
   for (let i = 0; i < SEGMENTS; i++) operations.readAsync(-1, Buffer.alloc(1), 0, () => {});
   assert.deepEqual(started, ['sync', 'sync', 'read']);
 });

@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import type { DirectoryEntry, SubdirectoryListing, OpenMode } from '../../disk.ts';
-import { type FileLock, type FileOperations, PRIORITY_LANE } from '../disk/file-operations.ts';
+import { type FileLock, type FileOperations, PRIORITY_QUEUE_ID } from '../disk/file-operations.ts';
 import { type JobCallback, JobQueue, type StartJob } from '../disk/job-queue.ts';
 import { systemCode } from '../system-code.ts';
 import { lockWithSqlite } from './sqlite-lock.ts';
@@ -23,7 +23,7 @@ const DEFAULT_POOL_THREADS = 4;
  */
 export class PortableFileOperations implements FileOperations {
   readonly name = 'portable';
-  /** Reserves one pool thread for the priority lane. */
+  /** Reserves one pool thread for the prioritized I/O queue. */
   readonly #pool = new JobQueue(Math.max(1, poolThreads() - 1));
   /** Reserves another thread for reads, so that slow syncs do not stall consumers and followers. */
   readonly #syncs = new JobQueue(Math.max(1, poolThreads() - 2));
@@ -142,9 +142,9 @@ export class PortableFileOperations implements FileOperations {
     fs.ftruncateSync(descriptor, sizeBytes);
   }
 
-  sync(descriptor: number, lane: number, done: JobCallback): void {
+  sync(descriptor: number, queueId: number, done: JobCallback): void {
     const start: StartJob = (_slot, onFinished) => syncInPool(descriptor, onFinished);
-    if (lane === PRIORITY_LANE) syncInPool(descriptor, done);
+    if (queueId === PRIORITY_QUEUE_ID) syncInPool(descriptor, done);
     else this.#syncs.run((_slot, onFinished) => this.#pool.run(start, onFinished), done);
   }
 

@@ -9,7 +9,7 @@ import { formatCorruption, allCorruptions, parseCorruption } from './corruptions
 import { SHUTDOWN_MODES, type ShutdownMode, makeSample } from './sample.ts';
 import { verifyStartup } from './verify-startup.ts';
 
-const HELP = `npm run damage -- [options]
+const HELP = `npm run corruption -- [options]
 
   --end E         how the previous run ended: ${SHUTDOWN_MODES.join(', ')} (default: all)
   --file TEXT     corrupt only files whose path contains TEXT

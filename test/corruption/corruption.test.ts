@@ -26,7 +26,7 @@ expectErrors(
   'coordinator.load_failed',
 );
 
-/** Random corruptions per sample. `npm run damage` tries all of them. */
+/** Random corruptions per sample. `npm run corruption` tries all of them. */
 const CASES = rounds(100);
 /** Random corruptions per sample with large batches. */
 const LARGE_CASES = rounds(12);
