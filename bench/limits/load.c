@@ -2,8 +2,8 @@
 // per connection or sends at a fixed rate, until a time or response limit is reached. Prints counts, sizes
 // and latencies as one JSON line.
 //
-// Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [responses=N] [rate=PRODUCES_PER_SECOND]
-// [discard=1] [idle=1]
+// Usage: load port= frames=FILE [connections=1] [depth=1] [seconds=3] [responses=N]
+// [rate=PRODUCES_PER_SECOND] [discard=1] [idle=1]
 //
 // FILE contains size-prefixed frames. Connections start at evenly spaced frames and wrap around.
 //

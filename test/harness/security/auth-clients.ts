@@ -292,7 +292,7 @@ export const PLATFORMATIC: AuthClient = {
   },
   async rejectionMessage(auth) {
     const producer = new Producer(platformaticOptions(auth));
-    const message = { topic: 'refused', value: Buffer.from('x') };
+    const message = { topic: 'rejected', value: Buffer.from('x') };
     return await failureMessage(producer, () => producer.send({ messages: [message] }));
   },
 };
@@ -335,7 +335,7 @@ export async function franzGoClient(allowBuild: boolean): Promise<AuthClient | s
   };
   return programClient('franz-go', AUTH_METHODS, (auth, topic) => [
     program,
-    ...flags(auth, topic ?? 'refused'),
+    ...flags(auth, topic ?? 'rejected'),
   ]);
 }
 

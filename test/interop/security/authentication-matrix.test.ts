@@ -53,11 +53,11 @@ interface AuthBroker {
   /** Returns the broker's log lines. */
   readonly lines: () => readonly string[];
   /** Returns valid or invalid credentials for the user anna. */
-  login(kind: AuthMethod, useTls: boolean, isValid: boolean): AuthOptions;
+  authOptions(kind: AuthMethod, useTls: boolean, isValid: boolean): AuthOptions;
 }
 
 async function startBroker(t: TestContext): Promise<AuthBroker> {
-  const { path: directory, remove } = temporaryDirectory('logins');
+  const { path: directory, remove } = temporaryDirectory('authentication');
   t.after(remove);
   const pathOf = (name: string) => join(directory, name);
   const odradek = (...args: string[]) => run(process.execPath, [ODRADEK_PROGRAM, ...args], RUN_OPTIONS);
@@ -87,9 +87,9 @@ async function startBroker(t: TestContext): Promise<AuthBroker> {
   await broker.start();
 
   const config = pathOf('plain.properties');
-  const login = `${module} username="${ANNA.user}" password="${ANNA.password}";`;
+  const jaasConfig = `${module} username="${ANNA.user}" password="${ANNA.password}";`;
   const properties = [`bootstrap.servers=${addresses.plain}`, 'security.protocol=SASL_PLAINTEXT'];
-  writeFileSync(config, [...properties, 'sasl.mechanism=PLAIN', `sasl.jaas.config=${login}`].join('\n'));
+  writeFileSync(config, [...properties, 'sasl.mechanism=PLAIN', `sasl.jaas.config=${jaasConfig}`].join('\n'));
   writeFileSync(pathOf('password'), ANNA.password);
   const scram = ['--mechanism', 'SCRAM-SHA-256', '--mechanism', 'SCRAM-SHA-512'];
   const file = ['--password-file', pathOf('password'), '--command-config', config];
@@ -99,7 +99,7 @@ async function startBroker(t: TestContext): Promise<AuthBroker> {
     directory,
     mtlsAddress,
     lines: () => broker.lines,
-    login(kind, useTls, isValid) {
+    authOptions(kind, useTls, isValid) {
       const caFile = useTls ? pathOf('ca.crt') : null;
       if (kind === 'client certificate') {
         const identity = isValid ? pathOf('anna.pem') : pathOf('others/stranger.pem');
@@ -144,9 +144,9 @@ test('clients authenticate with every mechanism they support', async (t) => {
         if (!shouldRun(client, kind, useTls)) continue;
         await t.test(`${client.name} with ${kind}${useTls ? ' over TLS' : ''}`, async () => {
           const topic = `lines-${++topics}`;
-          const read = await client.roundTrip(node.login(kind, useTls, true), topic, LINES);
+          const read = await client.roundTrip(node.authOptions(kind, useTls, true), topic, LINES);
           assert.deepEqual(read, LINES);
-          const failure = await client.rejectionMessage(node.login(kind, useTls, false));
+          const failure = await client.rejectionMessage(node.authOptions(kind, useTls, false));
           assert.match(failure, EXPECTED_ERRORS[kind] ?? /authentication|credentials/i);
         });
       }

@@ -108,8 +108,8 @@ test('nodes authenticate to controllers with PLAIN and to brokers with SCRAM', a
   const nodes = await prepareNodes(t);
   await Promise.all(nodes.map((node) => node.start()));
 
-  const login = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=anna'];
-  const options = [...login, 'sasl.password=anna-secret'].flatMap((option) => ['-X', option]);
+  const saslOptions = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=anna'];
+  const options = [...saslOptions, 'sasl.password=anna-secret'].flatMap((option) => ['-X', option]);
   const kcat = (args: readonly string[], input = '') =>
     run(
       findTool('kcat') ?? 'kcat',
@@ -129,11 +129,11 @@ test('nodes authenticate to controllers with PLAIN and to brokers with SCRAM', a
   for (const [i, { bootstrap }] of nodes.entries()) {
     const token = await createToken(bootstrap, 'PLAIN', anna);
     assert.deepEqual([token.errorCode, token.principalName], [ErrorCode.NONE, 'anna']);
-    const login = `${SCRAM} username="${token.tokenId}" password="${token.hmac.toString('base64')}" tokenauth=true;`;
+    const jaasConfig = `${SCRAM} username="${token.tokenId}" password="${token.hmac.toString('base64')}" tokenauth=true;`;
     const other = nodes[(i + 1) % nodes.length]?.bootstrap ?? '';
     const second = await eventually(
       'the token has propagated to the other node',
-      async () => await createToken(other, 'SCRAM-SHA-512', login).catch(() => null),
+      async () => await createToken(other, 'SCRAM-SHA-512', jaasConfig).catch(() => null),
       { timeoutMs: TIMEOUT_MS, intervalMs: 100 },
     );
     assert.equal(second?.errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);

@@ -22,8 +22,8 @@ const RESULT_FIELDS = 3;
  */
 const MAX_INLINE_WRITE_BYTES = 1 << 20;
 /**
- * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. One may
- * be noise.
+ * Two writes this slow within `SLOW_QUEUE_MS` indicate that the kernel is throttling writers. A single
+ * slow write may be noise.
  */
 const SLOW_WRITE_MS = 4;
 /** How long a throttled queue sends its writes to its thread. Extended while the writes remain slow. */

@@ -232,7 +232,7 @@ test('rejects all tokens, in bounded time and memory, if the provider returns no
     [
       'an oversized response',
       (response) => response.end(Buffer.alloc(MAX_RESOURCE_BYTES + 1, 32)),
-      /has more than 1048576 bytes/,
+      /is larger than 1048576 bytes/,
     ],
     ['an endless response', (response) => response.write('{'), /did not respond in time/],
     ['no response', () => undefined, /did not respond in time/],
