@@ -146,7 +146,7 @@ export class MetadataClient {
     this.#send(broker, CREATE_TOPICS, request, (response) => {
       const created = response?.topics[0];
       if (created?.errorCode !== ErrorCode.NONE) return created?.errorCode ?? null;
-      Object.assign(topic, { id: created.topicId, partitions, configs: 0, isGoing: false });
+      Object.assign(topic, { id: created.topicId, partitions, configs: 0, isPendingDeletion: false });
       this.#emitAcknowledged(
         { type: 'create', topicId: created.topicId, name: topic.name, partitions },
         broker,

@@ -26,7 +26,7 @@ function create(harness: ControllerHarness, overrides: Readonly<Record<string, u
     ownerPrincipalName: null,
     renewers: [{ principalType: 'User', principalName: 'ben' }],
     maxLifetimeMs: -1,
-    work: tokenContext(harness, overrides),
+    tokenContext: tokenContext(harness, overrides),
   };
   return harness.send(ApiKey.CREATE_DELEGATION_TOKEN, request).response;
 }
@@ -34,13 +34,13 @@ function create(harness: ControllerHarness, overrides: Readonly<Record<string, u
 const hmac = Buffer.from('h');
 
 function renew(harness: ControllerHarness, renewPeriodMs: number, overrides = {}) {
-  const request = { hmac, renewPeriodMs, work: tokenContext(harness, overrides) };
+  const request = { hmac, renewPeriodMs, tokenContext: tokenContext(harness, overrides) };
   const { errorCode, expiryTimestampMs } = harness.send(ApiKey.RENEW_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }
 
 function expire(harness: ControllerHarness, expiryTimePeriodMs: number, overrides = {}) {
-  const request = { hmac, expiryTimePeriodMs, work: tokenContext(harness, overrides) };
+  const request = { hmac, expiryTimePeriodMs, tokenContext: tokenContext(harness, overrides) };
   const { errorCode, expiryTimestampMs } = harness.send(ApiKey.EXPIRE_DELEGATION_TOKEN, request).response;
   return [errorCode, expiryTimestampMs];
 }

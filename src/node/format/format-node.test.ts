@@ -164,7 +164,7 @@ test("formatted directories are rejected unless ignoreFormatted is set, and anot
     [
       { ignoreFormatted: true, config: { ...machine.config, nodeId: 2 } },
       'DIRECTORY_MISMATCH',
-      /node 1 by its meta.properties, this is node 2/,
+      /node 1 according to its meta.properties, but this is node 2/,
     ],
   ] as const) {
     await assert.rejects(machine.format(options), { code, message });
@@ -188,7 +188,7 @@ test("formatting rejects logs that lack meta.properties, or a sole voter's logs 
   machine.disk.open('/data/b/orders-0/00000000000000000000.log', 'create').close();
   await assert.rejects(machine.format({ voters: VOTERS }), {
     code: 'DIRECTORY_NOT_EMPTY',
-    message: /^\/data\/b holds logs but no meta\.properties: restore/,
+    message: /^\/data\/b contains logs but no meta\.properties: restore/,
   });
   assert.equal(machine.disk.exists('/data/a'), false);
 

@@ -46,7 +46,7 @@ function startProduce() {
       state.waiters.add(waiter);
       return null;
     },
-    giveUp: (waiter: AcknowledgementWaiter) => state.waiters.delete(waiter),
+    cancelAcknowledgement: (waiter: AcknowledgementWaiter) => state.waiters.delete(waiter),
   };
   // A partial stub: the handler under test uses only these services.
   const services = {

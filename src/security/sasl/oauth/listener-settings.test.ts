@@ -64,7 +64,7 @@ test('an invalid OAUTHBEARER listener configuration fails startup with a one-lin
       { [JWKS_ENDPOINT]: 'file:///no/such/keys.json' },
       /^sasl\.oauthbearer\.jwks\.endpoint\.url cannot be read: ENOENT/,
     ],
-    [{ [JWKS_ENDPOINT]: 'file:///' }, /is no file$/],
+    [{ [JWKS_ENDPOINT]: 'file:///' }, /is not a regular file$/],
     [
       { ...JAAS, [HANDLER]: 'com.example.Mine' },
       /^sasl\.server\.callback\.handler\.class names an unsupported class/,
