@@ -15,11 +15,11 @@ const SOURCE = new URL('../../src/', import.meta.url).href;
  * then prints its result.
  */
 const program = (options: string) => `
-import { progress } from '${SOURCE}cli/progress.ts';
-import { exit, lineSink } from '${SOURCE}io/node/process.ts';
+import { showProgress } from '${SOURCE}cli/output/progress.ts';
+import { exit, lineSink } from '${SOURCE}io/process/process.ts';
 const end = performance.now() + 1500;
 for (let count = 0; performance.now() < end || count < 1500; count += 10) {
-  progress(count + ' records written' + '.'.repeat(200), ${options});
+  showProgress(count + ' records written' + '.'.repeat(200), ${options});
   await new Promise((resolve) => setTimeout(resolve, 10));
 }
 lineSink('stderr')('Done.');

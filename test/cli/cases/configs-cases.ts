@@ -36,7 +36,7 @@ export const configsCases: readonly CliCase[] = [
         '-d',
         'segment.bytes',
       ];
-      assert.equal(await cli.text(alter), 'Altered configs for topic tuned.\n');
+      assert.equal(await cli.text(alter), 'Updated configs for topic tuned.\n');
       const described = await cli.text(['configs', 'describe', 'topic', 'tuned']);
       assert.match(described, /^topic tuned\n {2}CONFIG +VALUE +SET BY +INSTEAD OF\n/);
       assert.match(
@@ -110,7 +110,10 @@ export const configsCases: readonly CliCase[] = [
         const { code, stderr } = await cli.failure(['configs', ...args]);
         return `${code} ${stderr}`;
       };
-      assert.match(await failure('describe', 'tpic', 'invalid'), /^2 .* \(did you mean topic\?\)$/m);
+      assert.match(
+        await failure('describe', 'tpic', 'invalid'),
+        /^2 .* \(did you mean topic\?\); expected one of topic, /m,
+      );
       assert.match(await failure('describe', 'topic', 'invald'), /^1 .* \(did you mean invalid\?\)$/m);
       assert.match(
         await failure('describe', 'topic', 'invalid', '-c', 'segmnt.bytes'),
