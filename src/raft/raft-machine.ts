@@ -44,7 +44,62 @@ import { handleVote, handleVoteResponse } from './rpc/votes.ts';
 /** Upper bound on the role transitions that a single event can trigger. */
 const MAX_TRANSITIONS_PER_EVENT = 8;
 
-/** KRaft consensus as a pure state machine (KIP-595, KIP-630, KIP-853, KIP-996). */
+/**
+ * KRaft consensus as a pure state machine (KIP-595, KIP-630, KIP-853, KIP-996). It has no clock, performs no
+ * I/O and never sees record bytes. Each node has one machine, and a driver feeds it events and executes its
+ * effects. The roles and their transitions are described in `role-states.ts`.
+ *
+ * **Events.** The constructor and every method that takes `nowMs` (monotonic time) is an event. After each
+ * event the driver must execute everything returned by `takeEffects()`, in order, and arrange for `tick` to
+ * be called at `nextDeadlineMs`, or immediately if that time has passed.
+ *
+ *     tick                 time has passed
+ *     onRequest            a request arrived; exactly one `respond` effect follows, now or later
+ *     onResponse           a `send` received a response; `batches` are the valid batches of a Fetch response
+ *     onRequestFailed      a `send` received no response: BROKER_NOT_AVAILABLE if the connection failed,
+ *                          REQUEST_TIMED_OUT on a timeout, UNSUPPORTED_VERSION if the peer lacks `minVersion`
+ *     append               the controller appends records; allowed only on the leader
+ *     onFlushed            the `flush` with this ticket is durable
+ *     onElectionPersisted  the `persist-election` with this ticket is durable
+ *     onWriteFailed        an append failed; the log is intact up to `endOffset` and ends there
+ *     onSnapshotFrozen     the `freeze-snapshot` completed; null if the snapshot is unusable
+ *     onSnapshotWritten    this node wrote a snapshot
+ *     onLogStartAdvanced   a log prefix covered by a snapshot was deleted
+ *     resign, shutdown, upgradeKraftVersion
+ *
+ * **Effects.** Effects on the log (appends, including those reserved by `append`, flushes, truncations and
+ * snapshot installs) and on a snapshot download may complete asynchronously, but must be applied in order.
+ * Messages need not wait for them. The machine assumes that these effects succeed, so its view of the log
+ * runs ahead of the disk. It holds back any message that depends on state that is not yet durable.
+ *
+ *     persist-election  durably write `quorum-state`, then call `onElectionPersisted`; a newer state may
+ *                       replace one that is still queued, in which case only the newer ticket is reported
+ *     append-control    append a control batch at `baseOffset` in `epoch`
+ *     append-fetched    append the batches `baseOffset..endOffset` from the response `correlationId`; the
+ *                       driver keeps a response's bytes until it has taken that event's effects
+ *     flush             make all records below `endOffset` durable, then call `onFlushed`; only one flush is
+ *                       in flight at a time, except after a truncation or snapshot install
+ *     truncate          remove all records at or above `endOffset`
+ *     begin-snapshot    create a file for snapshot `id`
+ *     write-snapshot    write the bytes of the response `correlationId` at `position`
+ *     freeze-snapshot   make the file durable and read its header, then call `onSnapshotFrozen`
+ *     install-snapshot  load the snapshot and replace the entire log, which restarts at its end offset
+ *     discard-snapshot  delete the downloaded file
+ *     send              send a request in a mutually supported version of at least `minVersion`, then call
+ *                       `onResponse` or `onRequestFailed`
+ *     respond           send a response, first reading `records` (at least one full batch) or `snapshot`
+ *     high-watermark    all records below `offset` are committed; they may be published once the earlier log
+ *                       effects have completed
+ *     leader            the leader or epoch changed; the leader is -1 if unknown
+ *     lead              this node is the leader and `append` may be called; all earlier records are committed
+ *                       and can be replayed once the high watermark passes `epochStartOffset`
+ *     stop-leading      this node lost leadership; its appends above the high watermark may be lost
+ *     warn              log a warning
+ *     fatal             committed data was or would be lost, and the machine has stopped; stop the node
+ *
+ * After a restart, the driver creates a new machine from the state on disk (`RaftInitialState`). Writes that
+ * were not yet durable may or may not have survived.
+ */
 export class RaftMachine {
   readonly #quorum: Quorum;
 
