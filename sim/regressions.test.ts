@@ -111,7 +111,7 @@ const MUTANT_REGRESSIONS = [
   },
   {
     title: 'a log accepts no records until its topic ID is durable',
-    mutant: 'records-before-identity',
+    mutant: 'records-before-topic-id',
   },
   {
     title: 'the first image after fetching a snapshot includes the records that follow the snapshot',
@@ -119,7 +119,7 @@ const MUTANT_REGRESSIONS = [
   },
   {
     title: 'a transaction completes even if its coordinator temporarily cannot write the completion',
-    mutant: 'transaction-completion-is-not-repeated',
+    mutant: 'transaction-completion-is-not-retried',
   },
 ] as const;
 
