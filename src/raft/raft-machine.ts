@@ -273,6 +273,7 @@ export class RaftMachine {
         if (sent.apiKey === ApiKey.VOTE && quorum.role === sent.role && quorum.role.name === 'prospective') {
           return quorum.becomeCandidate();
         }
+        // This leader predates KIP-853, so retrying would be pointless.
         if (sent.apiKey === ApiKey.UPDATE_RAFT_VOTER && quorum.role.name === 'follower') {
           quorum.role.hasUpdatedLeader = true;
           return;
@@ -280,6 +281,7 @@ export class RaftMachine {
       }
       const { role } = quorum;
       const isUnreachable = errorCode === ErrorCode.BROKER_NOT_AVAILABLE && sent.destination.kind === 'node';
+      // A failed connection suggests that the leader is down, so do not wait for the fetch timeout.
       if (isUnreachable && role === sent.role && role.name === 'follower' && role.canTimeOutEarly)
         role.fetchDeadlineMs = nowMs;
       // A shutdown does not wait to notify a voter that is not running.
@@ -404,6 +406,7 @@ export class RaftMachine {
         // A removed leader resigns once its removal is committed, so respond to the removal request first.
         if (quorum.leaderState !== null) maybeCompleteVoterChange(quorum, quorum.leaderState);
         pollLeader(quorum);
+        // Polling may have advanced the high watermark, which can complete pending requests.
         if (quorum.leaderState !== null) {
           maybeCompleteVoterChange(quorum, quorum.leaderState);
           completeDelayedFetches(quorum, quorum.leaderState);
@@ -489,6 +492,7 @@ export class RaftMachine {
           quorum,
           body as RaftApis[typeof ApiKey.UPDATE_RAFT_VOTER]['response'],
         );
+      // The machine never sends this request.
       case ApiKey.DESCRIBE_QUORUM:
         return 'done';
     }

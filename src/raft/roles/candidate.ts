@@ -4,7 +4,8 @@ import { transitionToLeader } from './leader.ts';
 
 /**
  * A candidate requests votes and becomes leader with a majority. If the election times out, it returns to
- * prospective. It waits for the timeout even if the election is already lost.
+ * prospective. It waits for the timeout even if the election is already lost. During shutdown it continues
+ * the current election but does not start another.
  */
 export function pollCandidate(quorum: Quorum): void {
   const { role, nowMs } = quorum;

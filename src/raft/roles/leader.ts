@@ -40,6 +40,7 @@ export function transitionToLeader(quorum: Quorum): void {
       grantingVoterIds: state.grantingVoterIds,
     },
   ];
+  // A negative offset means that the voter set comes from the bootstrap snapshot, which is never replicated.
   const hasVotersInLog = voterHistory.votersOffset !== null && voterHistory.votersOffset >= 0;
   if (voterHistory.kraftVersion === 0) {
     state.volatileVoters = quorum.voters.withUpdatedById(quorum.localVoter);
@@ -68,6 +69,7 @@ export function pollLeader(quorum: Quorum): void {
   syncReplicaStates(quorum, state);
   maybeAdvanceHighWatermark(quorum, state);
   if (state.beginQuorumDeadlineMs > nowMs) return;
+  // Half the fetch timeout, so that a voter can learn of this leader before it starts an election.
   const intervalMs = Math.ceil(options.timeouts.fetchTimeoutMs / 2);
   for (const [voterId, progress] of state.voters) {
     const isNotFetching = progress.lastFetchMs < 0 || nowMs - progress.lastFetchMs >= intervalMs;
@@ -89,6 +91,7 @@ export function syncReplicaStates(quorum: Quorum, state: LeaderState): void {
     state.observers.delete(formatKey(key));
     voters.set(voter.voterId, progress);
   }
+  // Removed voters become observers and keep their progress.
   for (const [id, progress] of state.voters) {
     if (voters.get(id) === progress || id === quorum.options.nodeId) continue;
     state.observers.set(formatKey(progress.key), progress);
@@ -96,7 +99,9 @@ export function syncReplicaStates(quorum: Quorum, state: LeaderState): void {
   }
   state.voters = voters;
   const localProgress = voters.get(quorum.options.nodeId);
+  // The leader counts toward the majority only with the records that it has flushed.
   if (localProgress !== undefined && quorum.isVoter) localProgress.endOffset = quorum.log.flushedOffset;
+  // A sole voter is its own majority, so check-quorum is suspended until another voter is added.
   if (requiredContacts(quorum) === 0) state.checkQuorumDeadlineMs = Infinity;
   else if (state.checkQuorumDeadlineMs === Infinity) {
     state.checkQuorumDeadlineMs = quorum.nowMs + checkQuorumTimeoutMs(quorum.options.timeouts);
@@ -123,6 +128,7 @@ export function recordFetch(quorum: Quorum, state: LeaderState, key: ReplicaKey,
   if (fetchOffset >= log.endOffset) {
     progress.lastCaughtUpMs = nowMs;
   } else if (progress.lastFetchLeaderEndOffset > 0 && fetchOffset >= progress.lastFetchLeaderEndOffset) {
+    // The replica has reached the log end as of its previous fetch, so it was caught up at that time.
     progress.lastCaughtUpMs = Math.max(progress.lastCaughtUpMs, progress.lastFetchMs);
   }
   progress.lastFetchLeaderEndOffset = log.endOffset;

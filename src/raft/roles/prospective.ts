@@ -2,8 +2,9 @@ import type { Quorum } from '../quorum.ts';
 import { sendVoteRequests } from '../rpc/votes.ts';
 
 /**
- * A prospective node requests pre-votes and becomes a candidate with a majority. Otherwise it returns to
- * follower or unattached.
+ * A prospective node requests pre-votes and becomes a candidate with a majority. If it loses or times out, it
+ * follows the last known leader again, or becomes unattached if that leader or its endpoints are unknown.
+ * During shutdown it makes none of these transitions, so that it cannot start an election.
  */
 export function pollProspective(quorum: Quorum): void {
   const { role, nowMs } = quorum;

@@ -49,6 +49,7 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
     fetchOffset >= 0 &&
     lastFetchedEpoch >= 0 &&
     lastFetchedEpoch <= currentLeaderEpoch;
+  // A node never fetches from itself, so a request with the local node ID is invalid too.
   if (!isValid || replicaId === quorum.options.nodeId) {
     return respond(quorum, requestId, buildFetchResponse(quorum, ErrorCode.INVALID_REQUEST));
   }
@@ -57,6 +58,7 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
   if (errorCode !== ErrorCode.NONE || state === null) {
     respond(quorum, requestId, buildFetchResponse(quorum, errorCode));
     const hasNewerEpoch = errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH && state !== null;
+    // Trust the epoch only if it comes from a replica that has identified itself as part of this cluster.
     if (hasNewerEpoch && replicaId >= 0 && body.clusterId !== null)
       stepDownToEpoch(quorum, currentLeaderEpoch);
     return;
@@ -73,6 +75,8 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
   const validation = quorum.log.validateFetchOffset(fetchOffset, lastFetchedEpoch);
   // A diverged replica must not count toward the high watermark.
   if (validation.kind === 'valid' && replicaId >= 0) recordFetch(quorum, state, pending.replica, fetchOffset);
+  // Wait only if the replica is up to date. One that must truncate or fetch a snapshot can proceed
+  // immediately.
   const respondNow =
     validation.kind !== 'valid' || hasNewData(quorum, state, pending) || body.maxWaitMs === 0;
   if (respondNow || state.delayedFetches.length >= MAX_DELAYED_FETCHES)
@@ -123,6 +127,7 @@ export function reportableHighWatermark(quorum: Quorum): number {
   return quorum.leaderState?.hasHighWatermark === true ? quorum.highWatermark : -1;
 }
 
+/** Whether the leader has records or a high watermark that the replica has not seen. */
 function hasNewData(quorum: Quorum, state: LeaderState, pending: DelayedFetch): boolean {
   if (pending.fetchOffset < quorum.log.endOffset) return true;
   return state.hasHighWatermark && pending.highWatermark < quorum.highWatermark;

@@ -13,6 +13,7 @@ import type { RaftApis, RaftRequest, SnapshotToRead } from '../raft-api.ts';
 import { recordContact } from '../roles/leader.ts';
 import { MAX_FETCH_BYTES } from '../timeouts.ts';
 
+/** A placeholder. The driver reads the chunk into the response when it executes the effect. */
 const NO_BYTES = Buffer.alloc(0);
 
 type FetchSnapshotResponseBody = RaftApis[typeof ApiKey.FETCH_SNAPSHOT]['responseInput'];
@@ -52,6 +53,7 @@ export function handleFetchSnapshot(
   recordContact(quorum, state, { id: body.replicaId, directoryId: partition.replicaDirectoryId });
   const id = { endOffset: partition.snapshotId.endOffset, epoch: partition.snapshotId.epoch };
   const sizeBytes = quorum.log.snapshotSize(id);
+  // The bootstrap snapshot is never replicated; the first leader copies its contents into the log.
   if (sizeBytes === null || isBootstrapSnapshot(id)) {
     return respond(errorResponse(quorum, ErrorCode.SNAPSHOT_NOT_FOUND));
   }

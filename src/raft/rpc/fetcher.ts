@@ -33,8 +33,9 @@ export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Des
 }
 
 /**
- * A voter's fetch offset acknowledges all earlier records as durable, so it must flush first. An observer
- * need not.
+ * Fetching pauses after a failed write. Also, a voter's fetch offset acknowledges all earlier records as
+ * durable, so any node that can become a voter must flush first: it may have been added without knowing it
+ * yet.
  */
 function canFetch(quorum: Quorum): boolean {
   if (quorum.nowMs < quorum.fetchResumeMs) return false;
@@ -98,6 +99,8 @@ export function handleFetchResponse(
     sent.epoch === quorum.epoch &&
     sent.logEndOffset === log.endOffset &&
     sent.logGeneration === log.generation;
+  // Ignore the response if the epoch or log has changed since the request, or a snapshot is replacing the
+  // log.
   if (!isCurrent || role.download !== null) return 'done';
   if (!applyFetchedPartition(quorum, role, partition, { correlationId: sent.correlationId, batches }))
     return 'failed';
@@ -115,6 +118,10 @@ export function recordSuccessfulFetch(quorum: Quorum, role: FollowerState): void
   role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
 }
 
+/**
+ * Truncates, starts a snapshot download or appends, as the leader directs. Returns false if that is not
+ * possible.
+ */
 function applyFetchedPartition(
   quorum: Quorum,
   role: FollowerState,
@@ -124,13 +131,16 @@ function applyFetchedPartition(
   const { divergingEpoch, snapshotId } = partition;
   quorum.leaderHighWatermark = Math.max(quorum.leaderHighWatermark, partition.highWatermark);
   if (divergingEpoch.epoch >= 0) {
+    // The leader lacks committed records, which `truncate` reports as a fatal error.
     if (divergingEpoch.endOffset < quorum.highWatermark) return quorum.truncate(divergingEpoch.endOffset);
     const offset = quorum.log.truncationOffset(divergingEpoch);
     return quorum.truncate(Math.max(offset, quorum.log.startOffset));
   }
   if (snapshotId.epoch >= 0 || snapshotId.endOffset >= 0) {
+    // A snapshot ID with only one field set is malformed.
     if (snapshotId.epoch < 0 || snapshotId.endOffset < 0) return false;
     const id = { endOffset: snapshotId.endOffset, epoch: snapshotId.epoch };
+    // The log already contains everything in this snapshot.
     if (!quorum.log.isBehind(id)) return false;
     role.download = { id, position: 0, isFreezing: false, nextKeepAliveMs: 0 };
     quorum.emit({ type: 'begin-snapshot', id });
