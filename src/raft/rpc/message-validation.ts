@@ -147,6 +147,7 @@ export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boole
     });
     return false;
   }
+  // A node can follow the new leader only if it knows the leader's endpoints.
   if (reported.epoch > quorum.epoch) {
     if (reported.leaderId === NO_NODE) quorum.becomeUnattached(reported.epoch);
     else if (reported.endpoints.length === 0) quorum.becomeUnattached(reported.epoch, reported.leaderId);
@@ -157,6 +158,7 @@ export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boole
   const hasCurrentLeader =
     reported.epoch === quorum.epoch && reported.leaderId !== NO_NODE && reported.endpoints.length > 0;
   if (!hasCurrentLeader || reported.leaderId === quorum.options.nodeId) return true;
+  // In the current epoch, transition only if the report supplies a missing leader or its missing endpoints.
   const isLeaderless = role.name === 'unattached' || role.name === 'candidate';
   const isProspectiveWithoutLeader = role.name === 'prospective' && quorum.leaderId === NO_NODE;
   const lacksLeaderEndpoints = quorum.leaderEndpoints.length === 0 && role.name !== 'leader';
@@ -170,7 +172,7 @@ export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boole
  * The result of handling the fields common to all responses.
  * - `done`: the response has been fully handled
  * - `failed`: back off before retrying this peer
- * - `read`: the response is for the current epoch, and the caller should process its body
+ * - `unhandled`: the response is for the current epoch, and the caller must process its body
  */
 export type CommonResponseResult = 'done' | 'failed' | 'read';
 
@@ -200,6 +202,7 @@ export function handleCommonResponse(
   errorCode: ErrorCode,
   reported: ReportedLeader,
 ): CommonResponseResult {
+  // The peer is in an older epoch, so its response is irrelevant.
   if (reported.epoch < quorum.epoch || errorCode === ErrorCode.UNKNOWN_LEADER_EPOCH) return 'failed';
   const { role } = quorum;
   const isRejected =
@@ -211,6 +214,7 @@ export function handleCommonResponse(
   const couldFollow = reported.leaderId !== NO_NODE && reported.leaderId !== quorum.options.nodeId;
   if (couldFollow && (quorum.leaderId === NO_NODE || role.name === 'unattached')) {
     if (!maybeTransition(quorum, reported)) return 'failed';
+    // Process the body too, so that a single Fetch can both discover the leader and append its records.
     if (errorCode === ErrorCode.NONE) return 'read';
     return quorum.role === role ? 'failed' : 'done';
   }

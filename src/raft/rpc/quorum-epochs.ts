@@ -57,6 +57,8 @@ export function handleEndQuorumEpoch(
       const { nowMs, options } = quorum;
       const successors = successorsOf(partition);
       const rank = successors.findIndex(({ id, directoryId }) => isLocalReplica(quorum, id, directoryId));
+      // Stagger the elections by rank, so that the most up-to-date voter is likely to win without a split
+      // vote.
       role.fetchDeadlineMs = nowMs + successionBackoffMs(rank, successors.length, options.timeouts);
     }
     return ErrorCode.NONE;
@@ -109,6 +111,7 @@ function processEpochRequest<P extends BeginEpochPartition | EndEpochPartition>(
   return buildEpochResponse(quorum, handlePartition(partition));
 }
 
+/** Older request versions carry no leader endpoints, so fall back to the voter set. */
 function endpointsOrDefault(
   quorum: Quorum,
   leaderId: number,

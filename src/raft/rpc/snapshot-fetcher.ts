@@ -15,10 +15,12 @@ import { send } from './send-request.ts';
 import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from '../timeouts.ts';
 
 /**
- * Requests the next chunk of a snapshot (KIP-630). While the snapshot is being frozen, it repeatedly requests
- * the first byte as a keep-alive. Otherwise a leader that needs this voter for its majority would resign, and
- * the next leader would restart the transfer. Apache Kafka's follower sends nothing during this phase, but it
- * only has to flush the file.
+ * Requests the next chunk of a snapshot (KIP-630).
+ *
+ * While the driver freezes the downloaded snapshot, the follower keeps requesting its first byte as a
+ * keep-alive. Otherwise a leader that needs this voter for its majority would resign, and the next leader
+ * would restart the transfer. Freezing can be slow because it reads and validates the entire file. Apache
+ * Kafka's follower needs no keep-alive, because its freeze is only a flush and a rename.
  */
 export function sendFetchSnapshot(quorum: Quorum, download: SnapshotDownload, leader: Destination): void {
   const { options, nowMs } = quorum;
@@ -78,6 +80,8 @@ export function handleFetchSnapshotResponse(
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.SNAPSHOT_NOT_FOUND) resetFetchTimeout();
     return 'done';
   }
+  // The leader no longer has the snapshot. Start over with a Fetch, and reset the timeout because the leader
+  // is still alive.
   if (errorCode === ErrorCode.SNAPSHOT_NOT_FOUND || snapshotId.endOffset < 0 || snapshotId.epoch < 0) {
     abandonDownload(quorum, role);
     resetFetchTimeout();
@@ -121,8 +125,10 @@ export function handleSnapshotFrozen(quorum: Quorum, frozen: FrozenSnapshot | nu
   // Normal fetching resumes now, so give the leader a full fetch timeout.
   role.fetchDeadlineMs = quorum.nowMs + quorum.options.timeouts.fetchTimeoutMs;
   if (frozen === null) return abandonDownload(quorum, role);
+  // The result belongs to an earlier download.
   if (compareSnapshots(frozen.snapshot.id, download.id) !== 0) return;
   role.download = null;
+  // The log has caught up with the snapshot in the meantime.
   if (!quorum.log.isBehind(download.id)) {
     quorum.emit({ type: 'discard-snapshot', id: download.id });
     return;

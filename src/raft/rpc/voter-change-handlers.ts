@@ -14,7 +14,10 @@ import { syncReplicaStates, recordContact } from '../roles/leader.ts';
 import { nodeDestination, send } from './send-request.ts';
 import { formatKey, type Voter, type VoterSet } from '../voter-set.ts';
 
-/** A replica can be added only if it has caught up and has fetched within this time. */
+/**
+ * A replica can be added only if it has caught up at least once and has fetched within this time, as in
+ * Kafka.
+ */
 const CAUGHT_UP_WITHIN_MS = 3_600_000;
 interface VoterChangeResult {
   readonly errorCode: ErrorCode;
@@ -24,7 +27,8 @@ interface VoterChangeResult {
 /**
  * Handles AddRaftVoter (KIP-853). Voter changes happen one at a time, and only after the leader has committed
  * a record in its own epoch. Each change is a KRAFT_VOTERS record that takes effect as soon as it is
- * appended. The response is sent when the record is committed or the request times out.
+ * appended. The response is sent when the record is committed (or appended, if `ackWhenCommitted` is false),
+ * or when the request times out.
  */
 export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKey.ADD_RAFT_VOTER>): void {
   const { body, requestId } = request;
@@ -34,11 +38,13 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKe
   const { nowMs, options } = quorum;
   const voterKey = { id: body.voterId, directoryId: body.voterDirectoryId };
   const destination = nodeDestination(quorum, body.voterId, body.listeners);
+  // Ask the new voter which kraft.version it supports. `handleApiVersionsResponse` continues from there.
   const correlationId =
     destination &&
     send(quorum, destination, {
       apiKey: ApiKey.API_VERSIONS,
       body: { clientSoftwareName: 'odradek', clientSoftwareVersion: 'raft' },
+      // The first version that reports supported features.
       minVersion: 3,
     });
   if (correlationId === null) {
@@ -53,6 +59,7 @@ export function handleAddVoter(quorum: Quorum, request: RaftRequest<typeof ApiKe
     requestId,
     voterKey,
     endpoints: body.listeners,
+    // Version 0 lacks the field and always waits for the commit.
     ackWhenCommitted: request.apiVersion < 1 || body.ackWhenCommitted,
     deadlineMs: nowMs + options.timeouts.requestTimeoutMs,
     correlationId,
@@ -131,6 +138,7 @@ export function handleApiVersionsResponse(
     return completeVoterChange(quorum, state, { errorCode: ErrorCode.DUPLICATE_VOTER, errorMessage: null });
   }
   change.recordOffset = appendVoters(quorum, state, voters);
+  // The change stays pending after the response, so that no other change starts before it is committed.
   if (!change.ackWhenCommitted) {
     change.hasResponded = true;
     respondToVoterChange(quorum, change.requestId, ApiKey.ADD_RAFT_VOTER, {
@@ -236,6 +244,7 @@ function updateVoter(quorum: Quorum, body: RaftApis[typeof ApiKey.UPDATE_RAFT_VO
   if (kraftVersion === 0) {
     const voters = state.volatileVoters?.withUpdatedById(voter) ?? null;
     if (voters === null) return ErrorCode.VOTER_NOT_FOUND;
+    // A static voter set is not in the log. Keep the details in memory for a kraft.version upgrade.
     state.volatileVoters = voters;
   } else {
     if (!hasCommittedVoters(quorum)) return ErrorCode.REQUEST_TIMED_OUT;
@@ -302,6 +311,10 @@ function validateClusterAndLeader(
   return errorCode === ErrorCode.NONE ? null : { errorCode, errorMessage: null };
 }
 
+/**
+ * Checks that a voter change can start now. As in Kafka, temporary obstacles yield the retriable
+ * REQUEST_TIMED_OUT.
+ */
 function validateChangeAllowed(quorum: Quorum): VoterChangeResult | null {
   const state = quorum.leaderState;
   if (state?.pendingVoterChange !== null) {

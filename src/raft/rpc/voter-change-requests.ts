@@ -46,8 +46,11 @@ export function sendAddVoter(quorum: Quorum, role: FollowerState): boolean {
     voterId: options.nodeId,
     voterDirectoryId: options.directoryId,
     listeners: options.endpoints,
+    // Committing the change may require this node to fetch, which it does not do while this request is in
+    // flight.
     ackWhenCommitted: false,
   };
+  // Version 1 added `ackWhenCommitted`.
   return send(quorum, leader, { apiKey: ApiKey.ADD_RAFT_VOTER, body, minVersion: 1 }) !== null;
 }
 
@@ -78,6 +81,7 @@ export function handleUpdateVoterResponse(
     epoch,
     endpoints: host === '' ? quorum.voters.endpointsOf(leaderId) : [{ name, host, port }],
   };
+  // This leader does not support the update, so retrying would be pointless.
   if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return completeUpdate(quorum);
   if (errorCode === ErrorCode.VOTER_NOT_FOUND && quorum.voterHistory.kraftVersion === 0)
     quorum.warn(
@@ -93,6 +97,7 @@ function completeUpdate(quorum: Quorum): CommonResponseResult {
   const { role } = quorum;
   if (role.name !== 'follower') return 'done';
   role.hasUpdatedLeader = true;
+  // The response shows that the leader is alive, just as a Fetch response does.
   recordSuccessfulFetch(quorum, role);
   return 'done';
 }

@@ -39,6 +39,8 @@ function processVoteRequest(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['
   const partition = singleNamedPartition(body.topics);
   if (partition === null) return { errorCode: ErrorCode.INVALID_REQUEST, topics: [] };
   const { replicaEpoch, replicaId, lastOffset, lastOffsetEpoch, preVote } = partition;
+  // A candidate has incremented its epoch, so its log cannot contain that epoch yet. A pre-vote keeps the
+  // epoch.
   const isEpochValid = preVote ? lastOffsetEpoch <= replicaEpoch : lastOffsetEpoch < replicaEpoch;
   if (lastOffset < 0 || lastOffsetEpoch < 0 || !isEpochValid) {
     return buildVoteResponse(quorum, ErrorCode.INVALID_REQUEST, false);
@@ -59,6 +61,7 @@ function processVoteRequest(quorum: Quorum, body: RaftApis[typeof ApiKey.VOTE]['
     ? isUpToDate && canGrantPreVote(quorum)
     : replicaEpoch === quorum.epoch && canGrantVote(quorum, candidate, isUpToDate);
   if (isGranted && !preVote && quorum.vote === null) quorum.voteFor(candidate);
+  // The sender considers this node a voter but cannot get its vote; see `Quorum.canStartElection`.
   if (!isUpToDate && body.voterId !== NO_NODE && canGrantPreVote(quorum)) quorum.markPresumedVoter();
   return buildVoteResponse(quorum, ErrorCode.NONE, isGranted);
 }
@@ -78,6 +81,7 @@ function canGrantVote(quorum: Quorum, candidate: ReplicaKey, isUpToDate: boolean
   const { role, vote } = quorum;
   if (role.name !== 'unattached' && role.name !== 'prospective') return false;
   if (candidate.id === quorum.options.nodeId) return false;
+  // A vote may be repeated for the same candidate. One restored from data version 0 has no directory ID.
   if (vote !== null) {
     return isSameReplica(vote, candidate) || (vote.id === candidate.id && vote.directoryId === ZERO_UUID);
   }
@@ -132,6 +136,7 @@ export function sendVoteRequests(quorum: Quorum): void {
         },
       ],
     };
+    // Version 2 added pre-votes.
     send(quorum, destination, { apiKey: ApiKey.VOTE, body, minVersion: preVote ? 2 : 0 });
   }
 }

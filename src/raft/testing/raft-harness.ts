@@ -120,6 +120,7 @@ export class HarnessNode {
     if (batch === undefined || this.#queue.length > 0) return false;
     const id = { endOffset: batch.endOffset, epoch: batch.epoch };
     if (this.disk.snapshots.some((existing) => compareSnapshots(existing.id, id) >= 0)) return false;
+    // The size is arbitrary, since the harness stores no snapshot bytes.
     const snapshot = { id, sizeBytes: 10 + id.endOffset, quorumInfo: machine.quorumInfoAt(id.endOffset) };
     const deletePrefix = (disk: HarnessDisk): void => {
       disk.snapshots = [snapshot];
