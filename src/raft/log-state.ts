@@ -115,6 +115,7 @@ export class LogState {
     const index = this.#epochs.findLastIndex((entry) => entry.epoch <= epoch);
     const entry = this.#epochs[index];
     if (entry === undefined) {
+      // The epoch precedes the entire log.
       return { epoch: this.earliestSnapshot?.epoch ?? 0, endOffset: this.startOffset };
     }
     return { epoch: entry.epoch, endOffset: this.#epochs[index + 1]?.startOffset ?? this.endOffset };
@@ -133,6 +134,8 @@ export class LogState {
     const latest = this.latestSnapshot;
     const earliest = this.earliestSnapshot;
     if (latest !== null && earliest !== null && !isBootstrapSnapshot(latest)) {
+      // An empty replica catches up faster from a snapshot. In the other cases its log ends before this log
+      // starts, or diverges in the part that only a snapshot covers.
       const needsSnapshot =
         fetchOffset === 0 ||
         fetchOffset < this.startOffset ||

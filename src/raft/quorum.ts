@@ -81,8 +81,13 @@ export class Quorum {
     readonly effect: OutboundRequest | OutboundResponse;
   }[] = [];
   #lastElectionState: ElectionState;
+  /**
+   * The last ticket issued. Tickets identify flushes and election state writes in their completion events.
+   */
   #ticket = 0;
+  /** Ticket of the latest election state that is durable. */
   #durableTicket = 0;
+  /** Ticket of the latest election state, which may not be durable yet. */
   #electionTicket = 0;
   #inFlightFlush: {
     readonly ticket: number;
@@ -105,6 +110,7 @@ export class Quorum {
     for (const { offset, record } of initialState.controlRecords) this.replay(offset, record);
     const election = initialState.election ?? INITIAL_ELECTION_STATE;
     this.#lastElectionState = election;
+    // A placeholder until `#initialize` selects the role.
     this.role = { name: 'unattached', electionDeadlineMs: Infinity };
     this.#initialize(election);
   }
@@ -176,11 +182,14 @@ export class Quorum {
     );
     let electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     if (!this.canStartElection) electionDeadlineMs = Infinity;
+    // Keep a running election timer, so that a candidate that keeps bumping the epoch cannot postpone this
+    // node's own election forever.
     else if (role.name === 'candidate' || role.name === 'unattached' || role.name === 'resigned') {
       electionDeadlineMs = Math.max(role.electionDeadlineMs, this.nowMs);
     } else if (role.name === 'prospective' && !role.votes.isLost) {
       electionDeadlineMs = Math.max(role.electionDeadlineMs, this.nowMs);
     }
+    // The previous role had no timer because this node was an observer then.
     if (electionDeadlineMs === Infinity && this.canStartElection) {
       electionDeadlineMs = this.nowMs + this.#electionTimeoutMs();
     }
@@ -205,6 +214,7 @@ export class Quorum {
         fetchDeadlineMs: this.nowMs + fetchTimeoutMs,
         updateVoterDeadlineMs: this.nowMs + fetchTimeoutMs,
         hasFetched: false,
+        // After a failed pre-vote, another connection failure must not immediately trigger the next one.
         canTimeOutEarly: this.role.name !== 'prospective' || leaderId !== this.leaderId,
         hasUpdatedLeader: false,
         download: null,
@@ -447,6 +457,7 @@ export class Quorum {
 
   // Internals.
 
+  /** Selects the role at startup. A persisted vote and leader are ignored if the log has a newer epoch. */
   #initialize(election: ElectionState): void {
     const { log, options } = this;
     this.epoch = Math.max(election.epoch, log.lastEpoch);
@@ -463,6 +474,7 @@ export class Quorum {
     // The only voter need not wait, since no other leader can have been elected.
     const isOnlyVoter = this.isVoter && this.voters.isOnlyVoter(this.key);
     if (leaderId === options.nodeId) {
+      // Resign rather than resume as leader, since unflushed records of this epoch may have been lost.
       const unacknowledged = new Set(this.voters.ids.filter((id) => id !== options.nodeId));
       this.#transitionTo(
         {

@@ -150,6 +150,8 @@ export class MetadataSnapshots {
     const corruptIds: SnapshotId[] = [];
     let corruptionError: unknown = null;
     for (const id of this.store.ids.toReversed()) {
+      // Skip snapshots that would leave a gap before the log, and the bootstrap snapshot, which covers no
+      // records.
       if (id.endOffset < logStartOffset || id.endOffset === 0) continue;
       const logReachesSnapshot = this.#logReaches(id);
       if (!logReachesSnapshot && !isStartup) continue;
@@ -298,6 +300,7 @@ export class MetadataSnapshots {
     if (clock.monotonicMs() < this.#retryAtMs) return this.#armTimer(this.#retryAtMs);
     const content = this.#content();
     if (content === null) return;
+    // The latest snapshot already contains this image.
     if (content.image.provenance.offset < (this.store.latest?.endOffset ?? 0)) return;
     this.#startSnapshot(content, () => true);
   }
@@ -326,6 +329,7 @@ export class MetadataSnapshots {
       error,
     });
     this.#isDue = true;
+    // The counter was reset when the write started, and `onCommit` does nothing while it is zero.
     this.#bytesSinceSnapshot++;
     this.#retryAtMs = this.#environment.clock.monotonicMs() + CLEAN_INTERVAL_MS;
     this.#armTimer(this.#retryAtMs);

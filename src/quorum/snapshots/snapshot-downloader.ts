@@ -78,6 +78,7 @@ export class SnapshotDownloader {
 
   freeze(): void {
     const download = this.#download;
+    // The download has already failed with a disk error.
     if (download === null) return this.#environment.clock.defer(() => this.#onFrozen(null));
     download.isFreezing = true;
     return this.#advance(download);
@@ -93,6 +94,7 @@ export class SnapshotDownloader {
     } else if (this.#store.has(id)) this.#store.markForDeletion(id)();
   }
 
+  /** Starts the next operation unless one is in flight: abort, write the next chunk, or freeze. */
   #advance(download: Download | null): void {
     if (download === null || download.isWriting) return;
     if (download.isDiscarded) return download.writer.abort();
@@ -131,7 +133,10 @@ export class SnapshotDownloader {
     });
   }
 
-  /** @throws BrokerError, DiskError */
+  /**
+   * Flushes and renames the file, then validates it by reading it in full.
+   * @throws BrokerError, DiskError
+   */
   *#freezeSteps({ id, writer }: Download): Steps<FrozenSnapshot> {
     const error = yield* awaitDisk((done) => writer.freeze(done));
     if (error !== null) throw error;
@@ -148,6 +153,7 @@ export class SnapshotDownloader {
       const voters = preamble.voters === null ? null : new VoterSet(preamble.voters);
       return { snapshot: { id, sizeBytes }, quorumInfo: { kraftVersion: preamble.kraftVersion, voters } };
     } catch (cause) {
+      // Freezing added the snapshot to the store. Remove it, so that it is never loaded or served.
       if (compareSnapshotIds(this.#store.latest ?? id, id) === 0 && this.#store.has(id))
         this.#store.markForDeletion(id)();
       throw cause;

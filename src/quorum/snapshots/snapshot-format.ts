@@ -208,6 +208,7 @@ class SnapshotBatchReader {
       throw this.corruptionError('invalid batch header');
     }
     if (!this.#fill(sizeBytes)) throw this.corruptionError('truncated batch');
+    // `#fill` may have replaced the buffer.
     this.#view.at(this.#buffer, 0);
     if (!isCrcValid(this.#compute, this.#buffer, 0, sizeBytes)) throw this.corruptionError('CRC mismatch');
     if (view.baseOffset !== this.#nextOffset || view.recordCount !== view.lastOffsetDelta + 1) {

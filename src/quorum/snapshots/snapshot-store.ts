@@ -32,6 +32,7 @@ export function parseSnapshotFileName(name: string): SnapshotId | null {
   const match = FILE_NAME_PATTERN.exec(name);
   if (match === null) return null;
   const id = { endOffset: Number(match[1]), epoch: Number(match[2]) };
+  // An epoch is an int32.
   return Number.isSafeInteger(id.endOffset) && id.epoch <= 0x7fffffff ? id : null;
 }
 
