@@ -95,6 +95,7 @@ export function* replayLog(
   while (offset < endOffset) {
     const buffer = readChunk(log, offset, endOffset);
     for (let position = 0; position < buffer.length; position += view.sizeBytes) {
+      // An incomplete batch at the end of the chunk is read again as part of the next chunk.
       if (buffer.length - position < BATCH_HEADER_BYTES) break;
       view.at(buffer, position);
       if (position + view.sizeBytes > buffer.length) break;

@@ -74,6 +74,7 @@ export class NetworkTransport implements RaftTransport {
         else this.#peerMonitor.recordFailure(address, `${address} ${rejection}`, false);
         return done({ body: response });
       }
+      // A peer that lacks the API version is still healthy.
       if (outcome.reason !== 'VERSION_UNSUPPORTED')
         this.#peerMonitor.recordFailure(address, outcome.message, outcome.reason === 'CONNECT_FAILED');
       return done({ body: null, errorCode: errorCodeOf(outcome) });

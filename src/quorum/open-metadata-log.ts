@@ -43,6 +43,7 @@ export function openMetadataLog(
     config,
     trusted: false,
     failOnCorruption: directory.hadCleanShutdown,
+    // Recovery point 0 makes the loader validate every segment.
     checkpointed: { recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleaned: 0 },
     defaultTopicId: METADATA_TOPIC_ID,
   };

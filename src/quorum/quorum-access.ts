@@ -31,6 +31,7 @@ export class QuorumAccess implements QuorumChannel {
     this.#raftClient = raftClient;
   }
 
+  /** The current kraft.version. */
   get level(): number {
     return this.#raftClient()?.machine.kraftVersion ?? 0;
   }

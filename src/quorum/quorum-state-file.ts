@@ -23,6 +23,7 @@ export function formatQuorumState(state: ElectionState): string {
     });
   }
   return JSON.stringify({
+    // `clusterId` and `appliedOffset` are unused, but are part of Kafka's format.
     clusterId: '',
     leaderId: state.leaderId,
     leaderEpoch: state.epoch,

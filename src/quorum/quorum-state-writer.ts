@@ -59,6 +59,7 @@ export class QuorumStateWriter {
         this.#onPersisted(next.ticket);
         return this.#writeNext();
       }
+      // Keep the failed state for a retry unless a newer one has replaced it.
       this.#next ??= next;
       const isTransient = isResourceExhausted(error);
       if (isTransient) {

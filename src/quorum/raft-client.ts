@@ -156,6 +156,7 @@ export class RaftClient {
   /** Starts participating in the quorum. The client is idle until this is called. */
   start(): void {
     this.#transport?.serve((request, done) => this.handle(request, done));
+    // Execute the effects that the machine produced in its constructor.
     this.dispatch(() => undefined);
   }
 
@@ -364,6 +365,7 @@ export class RaftClient {
       effect.apiKey === ApiKey.FETCH && bytes !== null ? parseBatches(bytes, this.#environment.compute) : [];
     this.#currentResponse = { correlationId, bytes };
     this.machine.onResponse(correlationId, reply.body, batches, nowMs);
+    // Drain now, while the effects can still refer to the payload.
     this.#drain();
     this.#currentResponse = null;
   }

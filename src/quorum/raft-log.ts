@@ -92,6 +92,7 @@ export class RaftLog {
       end: buffer.length,
       leaderEpoch: epoch,
       origin,
+      // Unused, because these batches do not come from a Produce request.
       produceVersion: 0,
       nowMs,
     };

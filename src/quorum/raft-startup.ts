@@ -192,6 +192,7 @@ function isImplicitOnlyVoter(options: QuorumOptions, election: ElectionState | n
   // An explicitly formatted directory has a bootstrap file. If it has no voters, the node waits to be added.
   const isNew = !environment.disk.exists(`${directory.path}/${BOOTSTRAP_FILE}`);
   if (isNew && config.get('odradek.auto.format')) return true;
+  // This node was already the only voter before the restart.
   return election?.voterIds.length === 1 && election.voterIds[0] === config.nodeId;
 }
 
@@ -212,6 +213,7 @@ export function buildInitialState(
 ): RaftInitialState {
   const { election, loadedEndOffset, controlRecords } = recovered;
   const snapshots = store.ids
+    // A snapshot beyond the log end was fetched but never installed.
     .filter(({ endOffset }) => endOffset <= log.logEndOffset)
     .map((id) => ({ id, sizeBytes: store.sizeOf(id) }));
   const loaded = snapshots.find(({ id }) => id.endOffset === loadedEndOffset);
