@@ -57,6 +57,7 @@ export function addControllerApis(table: DispatchTable, options: ControllerApisO
       endpointType: EndpointType.CONTROLLER,
       clusterId,
       authorizer,
+      // Kafka requires ALTER rather than DESCRIBE on a controller listener.
       requiredOperation: AclOperation.ALTER,
       controllerId: () => quorum.leaderId,
       nodes: (listener) => controllersOf(view.image, listener),

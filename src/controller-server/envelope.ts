@@ -42,6 +42,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
       const forwarded = decodePrincipal(requestPrincipal);
       if (forwarded === null) return reject(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE);
       const peerHost = decodeAddress(clientHostAddress);
+      // A request header starts with its API key, an int16.
       const apiKey = requestData.length < 2 ? -1 : requestData.readInt16BE(0);
       if (peerHost === null || apiByKey(apiKey)?.forwardable !== true)
         return reject(ErrorCode.INVALID_REQUEST);
@@ -59,6 +60,7 @@ export function envelopeApi(table: DispatchTable, authorizer: Authorizer, logger
       };
       const sink = new EnvelopeSink(table, context, logger);
       const request = table.parse(client, new OwnedFrame().set(requestData), sink);
+      // `parse` returns a string that describes the error if it rejects the request.
       if (typeof request === 'string') return reject(ErrorCode.UNSUPPORTED_VERSION);
       context.onCancelled = () => {
         request.context.cancelled = true;

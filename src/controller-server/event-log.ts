@@ -41,6 +41,7 @@ export class EventLog {
       if (++kind.count <= MAX_LINES_PER_KIND) kind.first.push(event);
     }
     for (const [event, { count, first }] of kinds) {
+      // The first field of an event identifies its subject, such as the partition or broker.
       const examples = first.slice(0, MAX_EXAMPLES).map(({ fields }) => Object.values(fields)[0]);
       const summary = { count, examples: examples.join() };
       const lines = count > MAX_LINES_PER_KIND ? [summary] : first.map(({ fields }) => fields);

@@ -24,7 +24,7 @@ export class IdleRecords {
 
   /**
    * Called after each append.
-   * @param isFollowed whether any other node fetches the log
+   * @param hasFollowers whether any other node fetches the log
    */
   onAppend(isFollowed: boolean): void {
     this.#lastAppendMs = this.#clock.monotonicMs();

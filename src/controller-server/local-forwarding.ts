@@ -42,6 +42,7 @@ export class LocalForwarding {
       onUnblocked: () => undefined,
     };
     const connection = {
+      // There is no network connection.
       id: -1,
       listener: this.#listener,
       peerHost: clientHost,
@@ -56,6 +57,7 @@ export class LocalForwarding {
     };
     const content = new OwnedFrame().set(frame.subarray(SIZE_PREFIX_BYTES));
     const request = this.#table.parse(connection, content, sink);
+    // `parse` returns a string that describes the error if it rejects the request.
     if (typeof request === 'string') fail(request);
     else this.#table.handle(request);
   }

@@ -57,6 +57,7 @@ export function nodeApis(services: NodeApisServices): ApiHandler[] {
       response,
       handle(context, body) {
         const reject = (errorCode: ErrorCode) => context.respond({ throttleTimeMs: 0, errorCode });
+        // The ACLs are not loaded yet. NOT_CONTROLLER makes the sender retry.
         if (services.authorizer.isLoading) return reject(ErrorCode.NOT_CONTROLLER);
         const isAllowed = services.authorizer.authorize(
           context,

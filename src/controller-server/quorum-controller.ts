@@ -285,6 +285,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     done: ControllerCallback<K>,
   ): void {
     const { clock } = this.#environment;
+    // Record the heartbeat on arrival, so that time spent in the queue cannot expire the broker's session.
     if (apiKey === ApiKey.BROKER_HEARTBEAT) {
       const { brokerId, brokerEpoch } = body as ControllerApis[typeof ApiKey.BROKER_HEARTBEAT]['request'];
       this.#controller.onHeartbeatReceived(brokerId, brokerEpoch, clock.monotonicMs());
@@ -344,6 +345,7 @@ export class QuorumController extends RequestChannel implements MetadataSource {
     }
     this.#active.events.observeVoters(machine.epoch, machine.voters);
     if (!this.#controller.isActive) {
+      // Once a record of this epoch is committed, so are all records of earlier epochs.
       if (machine.highWatermark > leadership.epochStartOffset && !this.#following.isReplaying)
         this.#activate(leadership);
       return;

@@ -46,6 +46,7 @@ export interface RaftReceiver {
  */
 export function raftApis(authorizer: Authorizer, receiver: RaftReceiver): ApiHandler[] {
   return APIS.map(([apiKey, request, response]) => {
+    // The machine always fills in `nodeEndpoints`, which older response versions cannot encode.
     const { versions } = response.fields()['nodeEndpoints'] ?? {};
     const minVersionWithEndpoints = versions === undefined ? 0 : parseVersions(versions).low;
     return api({
