@@ -82,12 +82,14 @@ export class CharacterSets {
     const ranges = RANGES.get(name);
     if (ranges !== undefined) return { members: this.#ranges(ranges, ignoresCase), isUnicode: false };
     const bare = name.replace(/^(Is|gc=|general_category=|sc=|script=)/, '');
+    // A one- or two-letter name is a general category; anything else is assumed to be a script.
     const property = PROPERTIES.get(bare) ?? (/^[A-Z][a-z]?$/.test(bare) ? bare : `Script=${bare}`);
     try {
       RegExp(`\\p{${property}}`, 'v');
     } catch (cause) {
       throw new Error(`\\p{${name}} is not supported`, { cause });
     }
+    // When ignoring case, Java matches any cased letter (`LC`) for a case-specific property.
     const isCased = ignoresCase && /^(L[ult]|Lowercase|Uppercase)$/.test(property);
     return { members: `\\p{${isCased ? 'LC' : property}}`, isUnicode: true };
   }

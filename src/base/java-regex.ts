@@ -18,6 +18,7 @@ export interface JavaRegex {
 export function translateJavaRegex(pattern: string): JavaRegex {
   const translator = new Translator(pattern, 'javascript');
   const javascript = translator.translate();
+  // Compiled only to detect syntax errors.
   RegExp(javascript, 'v');
   const re2 = translator.needsBacktracking ? null : new Translator(pattern, 're2').translate();
   return { javascript, re2, groupCount: translator.groupCount, groupNames: translator.groupNames };
@@ -39,6 +40,7 @@ const CONTROL_ESCAPES: Readonly<Record<string, number>> = { t: 9, n: 10, f: 12, 
 class Translator {
   readonly groupNames = new Map<string, number>();
   groupCount = 0;
+  /** Whether the pattern uses a construct that cannot be translated to RE2. */
   needsBacktracking = false;
   readonly #dialect: Dialect;
   readonly #sets: CharacterSets;
@@ -50,6 +52,7 @@ class Translator {
   constructor(pattern: string, dialect: Dialect) {
     this.#dialect = dialect;
     this.#sets = new CharacterSets(dialect);
+    // Expand `\Q...\E` quotes into hex escapes, so that the parser need not handle them.
     this.#rest = pattern.replace(/\\Q(.*?)(?:\\E|$)|\\./gs, (escape, quoted?: string) =>
       quoted === undefined
         ? escape
@@ -115,9 +118,11 @@ class Translator {
     if (/[bB]/.test(anchor)) return anchor;
     if (!this.#flags.includes('m') || anchor.length > 1) return /[\^A]/.test(anchor) ? '^' : '$';
     this.needsBacktracking = true;
+    // In multiline mode, an anchor matches where the adjacent character, if any, is a line terminator.
     return `(?${anchor === '^' ? '<' : ''}!${this.#sets.dot(false)})`;
   }
 
+  /** As in Java, further digits are part of the group number only while such a group exists. */
   #backreference(digit: string | undefined, name: string | undefined): string {
     let group = digit === undefined ? this.groupNames.get(name ?? '') : Number(digit);
     if (group === undefined) throw new Error(`there is no group named ${name}`);
@@ -138,6 +143,7 @@ class Translator {
     const unsupported = /[^ims]/.exec(on)?.[0];
     if (unsupported !== undefined) throw new Error(`the flag (?${unsupported}) is not supported`);
     this.#flags = (outer + on).replace(/./g, (flag) => (off.includes(flag) ? '' : flag));
+    // `(?flags)` has no body and applies to the rest of the enclosing group.
     if (end === ')') return '';
     const kind = end === ':' ? '?:' : this.#consume(/^\?(?:<?[=!]|>)/)?.[0];
     const opening = kind ?? this.#capture();

@@ -11,8 +11,10 @@ export class Random {
   /** @param seed up to three 32-bit words */
   constructor(...seed: number[]) {
     this.#a = (seed[0] ?? 0) | 0;
+    // The defaults are arbitrary nonzero constants: the fractional bits of the golden ratio and of pi.
     this.#b = (seed[1] ?? 0x9e3779b9) | 0;
     this.#c = (seed[2] ?? 0x243f6a88) | 0;
+    // Discard the first outputs, so that similar seeds yield unrelated sequences.
     for (let i = 0; i < 12; i++) this.uint32();
   }
 

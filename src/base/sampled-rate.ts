@@ -12,7 +12,7 @@ class SampleWindow {
   readonly windowMs: number;
   /** Oldest first. May hold one extra sample, because the oldest can straddle the start of the window. */
   readonly list: Sample[] = [];
-  /** Running total of `list`, maintained incrementally because rates are read on every request. */
+  /** Running total of `samples`, maintained incrementally because rates are read on every request. */
   sum = 0;
 
   constructor(sampleCount: number, sampleMs: number) {
@@ -115,6 +115,7 @@ export class SteadyRate {
     let fromMs = nowMs;
     // The rate decays over time, and also drops each time the oldest sample expires.
     for (const sample of list) {
+      // The time span over which `sum` would be exactly at the limit.
       const neededMs = (sum * 1000) / perSecond;
       const reachedMs = neededMs <= sampleMs ? fromMs : Math.max(fromMs, sample.startMs + neededMs);
       const expiryMs = sample.lastMs + windowMs;

@@ -218,6 +218,7 @@ function mergePairs(a: Insertion, b: Insertion, shift: number): TrieNode {
   if (bitOfA === bitOfB) {
     return new Branch(0, bitOfA, EMPTY_ARRAY, [mergePairs(a, b, shift + BITS_PER_LEVEL)], b.owner);
   }
+  // Compare as unsigned, since bit 31 is negative as an int32.
   const [low, high] = bitOfA >>> 0 < bitOfB >>> 0 ? [a, b] : [b, a];
   return new Branch(bitOfA | bitOfB, 0, [low.key, low.value, high.key, high.value], EMPTY_ARRAY, b.owner);
 }
@@ -267,6 +268,7 @@ function deleteInNode(
     updatedChild.pairs.length === 2 &&
     (updatedChild instanceof Collision || updatedChild.children.length === 0)
   ) {
+    // The child has a single pair left. Inline it to keep the trie canonical.
     target.children = target.children.toSpliced(index, 1);
     target.childMap &= ~bit;
     target.pairs = target.pairs.toSpliced(

@@ -30,6 +30,7 @@ function hashString(text: string): number {
 
 function hashNumber(value: number): number {
   if (value >>> 0 === value) return value;
+  // Fold the high 32 bits into the low 32 bits.
   if (Number.isSafeInteger(value)) {
     return (value ^ Math.imul(Math.floor(value / 0x1_0000_0000), 0x9e3779b1)) >>> 0;
   }
