@@ -1,6 +1,8 @@
 import type { CloseReason } from '../io/network.ts';
 
+/** Greater than every API key. */
 const API_SLOTS = 128;
+const ITERATION_BUDGET_MS = 5;
 
 /**
  * Per-API counters. Durations run from the arrival of the frame until the response is passed to the network.
@@ -90,6 +92,6 @@ export class Counters {
 
   recordIteration(durationMs: number): void {
     if (durationMs > this.longestIterationMs) this.longestIterationMs = durationMs;
-    if (durationMs > 5) this.longIterations++;
+    if (durationMs > ITERATION_BUDGET_MS) this.longIterations++;
   }
 }

@@ -26,6 +26,8 @@ import { ResponseSender, type ResponseSenderOptions } from './response-sender.ts
 const CREDITS = 8;
 /** Maximum pending requests per connection for APIs that overlap. */
 const MAX_OVERLAPPING = 32;
+const SIZE_PREFIX_BYTES = 4;
+const API_KEY_BYTES = 2;
 
 export interface RequestPipelineOptions
   extends Omit<RequestMemoryOptions, 'onAvailable'>,
@@ -106,7 +108,7 @@ export class RequestPipeline implements ResponseSink {
         connection.lastActiveMs = startedMs;
         connection.lastRequestWasLarge = frames.end(i) - frames.start(i) > SMALL_FRAME_BYTES;
         this.#counters.framesReceived++;
-        this.#counters.bytesReceived += frames.end(i) - frames.start(i) + 4;
+        this.#counters.bytesReceived += frames.end(i) - frames.start(i) + SIZE_PREFIX_BYTES;
         this.scheduler.markDirty(connection);
         const frame = this.#frame.set(frames, i);
         if (connection.queuedFrames === null && this.#canStart(connection, frame))
@@ -169,7 +171,7 @@ export class RequestPipeline implements ResponseSink {
     const isSmall = frame.end - frame.start <= SMALL_FRAME_BYTES;
     if (!isSmall && !this.#memory.admitLargeRequest(connection)) return false;
     if (connection.pendingCount === 0) return true;
-    if (connection.pendingCount >= MAX_OVERLAPPING || frame.end - frame.start < 2) return false;
+    if (connection.pendingCount >= MAX_OVERLAPPING || frame.end - frame.start < API_KEY_BYTES) return false;
     return connection.dispatcher.overlaps(frame.buffer.readInt16BE(frame.start));
   }
 

@@ -26,8 +26,8 @@ const SETTINGS = {
 const MISSING: ResourceNames = {
   topic: 'missing',
   topicId: 'AAAAAAAAAAAAAAAAAAA7AA',
-  group: 'nobody',
-  transaction: 'nothing',
+  group: 'missing-group',
+  transaction: 'missing-transaction',
 };
 /** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
 const BY_ID = /by id$/;
@@ -62,9 +62,9 @@ async function setUp() {
     return await world.wait(client.call(api, version, body));
   };
   const [allowed, viewer, unauthorized] = [
-    await connectFrom('office'),
+    await connectFrom('trusted'),
     await connectFrom('viewer'),
-    await connectFrom('street'),
+    await connectFrom('untrusted'),
   ];
   const topicDefaults = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] };
   const created = (await send(allowed, [
@@ -77,7 +77,7 @@ async function setUp() {
   for (const keyType of [0, 1])
     await send(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
   // The broker sends transaction requests to itself, so its own host needs ACLs too.
-  for (const host of ['office', 'broker']) await send(allowed, createAclsRequest(host, 'viewer'));
+  for (const host of ['trusted', 'broker']) await send(allowed, createAclsRequest(host, 'viewer'));
   const topicId = created.topics[0]?.topicId ?? '';
   const existing: ResourceNames = {
     topic: 'topic-a',
@@ -147,7 +147,10 @@ test('a restarted broker loads its ACLs before serving the first client', async 
   assert.match(normalizeResponse(deniedResponse, existing), /TOPIC_AUTHORIZATION_FAILED/);
   await world.wait(broker.close());
   const restarted = await world.start(SETTINGS);
-  const client = new TestClient(world.internet.host('alley'), { host: 'broker', port: portOf(restarted) });
+  const client = new TestClient(world.internet.host('untrusted-2'), {
+    host: 'broker',
+    port: portOf(restarted),
+  });
   await world.wait(client.open());
   assert.deepEqual(await send(client, request('ListOffsets', existing)), deniedResponse);
   await world.end();

@@ -10,6 +10,7 @@ import type { ApiKey } from '../../protocol/api-keys.ts';
 
 const MAX_PARTITIONS_PER_REQUEST = 4096;
 const RETRY_BACKOFF_MS = 50;
+const LEADER_RECOVERED = 0;
 /** Errors that mean the controller rejected the proposal and left the partition unchanged. */
 const REJECTION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.INELIGIBLE_REPLICA,
@@ -149,7 +150,7 @@ function groupByTopic(proposals: readonly IsrProposal[]): Request['topics'] {
       leaderEpoch,
       newIsr: [],
       newIsrWithEpochs: isr.map((member) => ({ ...member })),
-      leaderRecoveryState: 0,
+      leaderRecoveryState: LEADER_RECOVERED,
       partitionEpoch,
     });
   }

@@ -35,6 +35,7 @@ import { splitPrincipal } from '../../protocol/principal-bytes.ts';
 
 const FIRST_VERSION_WITH_REQUESTER = 3;
 const NO_TIMESTAMP = -1;
+const TOKEN_ID_BYTES = 16;
 const ANONYMOUS = 'User:ANONYMOUS';
 
 export function delegationTokenApis(services: AdminServices): ApiHandler[] {
@@ -130,7 +131,7 @@ function withTokenContext<R extends object>(
 }
 
 function newTokenId(secrets: Secrets): string {
-  return secrets.random(16).toString('base64url');
+  return secrets.random(TOKEN_ID_BYTES).toString('base64url');
 }
 
 function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
@@ -224,7 +225,7 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
         tokens.checkRequestAllowed(context) ??
         (keys === null ? ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED : null);
       if (errorCode !== null || keys === null)
-        return context.respond({ errorCode: errorCode ?? 0, tokens: [], throttleTimeMs: 0 });
+        return context.respond({ errorCode: errorCode ?? ErrorCode.NONE, tokens: [], throttleTimeMs: 0 });
       const requestedOwners =
         owners === null
           ? null

@@ -30,9 +30,9 @@ import { SaslSession } from './sasl-session.ts';
 const HANDSHAKE = defineCall(SaslHandshakeRequest, SaslHandshakeResponse);
 const AUTHENTICATE = defineCall(SaslAuthenticateRequest, SaslAuthenticateResponse);
 const DELAY_MS = 100;
-const ANNA = { authBytes: Buffer.from('\0anna\0geheim') };
-const BEN = { authBytes: Buffer.from('\0ben\0geheim') };
-const USERS = new Map(['anna', 'ben'].map((user) => [user, 'geheim']));
+const ANNA = { authBytes: Buffer.from('\0anna\0secret') };
+const BEN = { authBytes: Buffer.from('\0ben\0secret') };
+const USERS = new Map(['anna', 'ben'].map((user) => [user, 'secret']));
 
 /** A connection to a listener with the PLAIN and PLAIN2 mechanisms, driven by a manual clock. */
 class Client {

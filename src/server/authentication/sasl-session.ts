@@ -35,6 +35,7 @@ type HandshakeContext = RequestContext<InputOf<typeof SaslHandshakeResponse>>;
 type AuthenticateContext = RequestContext<InputOf<typeof SaslAuthenticateResponse>>;
 
 const SIZE_BYTES = 4;
+const API_KEY_BYTES = 2;
 const EMPTY_BYTES = Buffer.alloc(0);
 /** Minimum session age before re-authentication is allowed. */
 const MIN_SESSION_MS = 1000;
@@ -78,7 +79,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     if (lengthBytes > maxTokenBytes)
       return `frame of ${lengthBytes} bytes exceeds the limit of ${maxTokenBytes} bytes before SASL authentication`;
     if (this.#state === 'raw-token') return this.#parseRawToken(frame, sink);
-    const apiKey = lengthBytes < 2 ? -1 : frame.buffer.readInt16BE(frame.start);
+    const apiKey = lengthBytes < API_KEY_BYTES ? -1 : frame.buffer.readInt16BE(frame.start);
     if (this.#state === 'handshake' && apiKey !== ApiKey.SASL_HANDSHAKE && apiKey !== ApiKey.API_VERSIONS)
       return `unexpected API ${apiKey} before SASL authentication; the client may not be configured for SASL`;
     return table.parse(connection, frame, sink);

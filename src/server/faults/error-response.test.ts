@@ -77,12 +77,12 @@ test('a partition-level error is set on each requested partition', () => {
   const partitions = [{ partition: 3 }, { partition: 5 }];
   const request = { topics: [{ topic: 'a', partitions }], forgottenTopicsData: [] };
   const failed = [3, 5].map((partitionIndex) => ({ partitionIndex, errorCode: CODE }));
-  assert.deepEqual(summarizeErrorResponse(1, 12, request, CODE), {
+  assert.deepEqual(summarizeErrorResponse(ApiKey.FETCH, 12, request, CODE), {
     errorCode: 0,
     responses: [{ topic: 'a', partitions: failed }],
   });
   const dirs = [{ path: '/a', topics: [{ name: 't', partitions: [0] }] }];
-  assert.deepEqual(summarizeErrorResponse(34, 2, { dirs }, CODE), {
+  assert.deepEqual(summarizeErrorResponse(ApiKey.ALTER_REPLICA_LOG_DIRS, 2, { dirs }, CODE), {
     results: [{ topicName: 't', partitions: [{ partitionIndex: 0, errorCode: CODE }] }],
   });
 });
@@ -91,17 +91,22 @@ test('a group-level error is set on the group as well as on its partitions', () 
   const code = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   const topics = [{ name: 't', partitionIndexes: [4] }];
   const expectedTopics = [{ name: 't', partitions: [{ partitionIndex: 4, errorCode: code }] }];
-  assert.deepEqual(summarizeErrorResponse(9, 8, { groups: [{ groupId: 'g', topics }] }, code), {
-    groups: [{ groupId: 'g', topics: expectedTopics, errorCode: code }],
-  });
-  assert.deepEqual(summarizeErrorResponse(9, 7, { groupId: 'g', topics }, code), {
+  assert.deepEqual(
+    summarizeErrorResponse(ApiKey.OFFSET_FETCH, 8, { groups: [{ groupId: 'g', topics }] }, code),
+    {
+      groups: [{ groupId: 'g', topics: expectedTopics, errorCode: code }],
+    },
+  );
+  assert.deepEqual(summarizeErrorResponse(ApiKey.OFFSET_FETCH, 7, { groupId: 'g', topics }, code), {
     topics: expectedTopics,
     errorCode: code,
   });
-  assert.deepEqual(summarizeErrorResponse(42, 2, { groupsNames: ['g'] }, code), {
+  assert.deepEqual(summarizeErrorResponse(ApiKey.DELETE_GROUPS, 2, { groupsNames: ['g'] }, code), {
     results: [{ groupId: 'g', errorCode: code }],
   });
-  assert.deepEqual(summarizeErrorResponse(9, 7, { groupId: 'g', topics: null }, CODE), { errorCode: CODE });
+  assert.deepEqual(summarizeErrorResponse(ApiKey.OFFSET_FETCH, 7, { groupId: 'g', topics: null }, CODE), {
+    errorCode: CODE,
+  });
 });
 
 test('mentionsTopic matches a topic by name or id', () => {

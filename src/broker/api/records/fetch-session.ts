@@ -24,6 +24,7 @@ import type { Counters } from '../../../server/counters.ts';
 const FINAL_EPOCH = -1;
 const INITIAL_EPOCH = 0;
 const MAX_EPOCH = 0x7fffffff;
+const MAX_SESSION_ID = 0x7fffffff;
 /** The first version that identifies topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 /**
@@ -298,7 +299,7 @@ export class FetchSessionCache {
   #create(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
     if (!this.#ensureCapacity(fetchPlan, nowMs)) return null;
     let id = 0;
-    do id = this.#random.between(1, MAX_EPOCH);
+    do id = this.#random.between(1, MAX_SESSION_ID);
     while (this.#byId.has(id));
     const { usesTopicIds, privileged } = fetchPlan;
     const session = new FetchSession({ id, usesTopicIds, privileged, nowMs });

@@ -35,6 +35,7 @@ import type { DelayedOperation } from '../../replicas/wake-queue.ts';
 
 /** The first version in which consumers can be redirected to followers and fetch from them. */
 const FIRST_VERSION_WITH_READ_REPLICAS = 11;
+const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 const FIRST_VERSION_WITH_LEADER_HINTS = 16;
 const READ_COMMITTED = 1;
 /** Maximum rounds of background disk reads for a fetch that has no data yet. */
@@ -425,7 +426,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     if (throttleMs > 0) {
       this.#releaseAll();
       const sessionId = this.#plan.session?.id ?? 0;
-      context.respond({ throttleTimeMs: throttleMs, errorCode: 0, sessionId, responses: [] });
+      context.respond({ throttleTimeMs: throttleMs, errorCode: ErrorCode.NONE, sessionId, responses: [] });
       return;
     }
     // The time is needed only when a session is created.
@@ -501,7 +502,7 @@ function isolationOf(isReplica: boolean, readCommitted: boolean): ReadIsolation 
 }
 
 function replicaIdOf(request: FetchRequest, version: number): number {
-  return version >= 15 ? request.replicaState.replicaId : request.replicaId;
+  return version >= FIRST_VERSION_WITH_REPLICA_STATE ? request.replicaState.replicaId : request.replicaId;
 }
 
 /** Whether the client has CLUSTER_ACTION, which followers need. */

@@ -37,6 +37,7 @@ const MIN_VERSION_BY_SENTINEL: ReadonlyMap<number, number> = new Map([
 const MAX_INLINE_PARTITIONS = 32;
 /** Maximum concurrent timestamp searches per request. Each may issue reads on the thread pool. */
 const MAX_CONCURRENT_SEARCHES = 16;
+const FIRST_VERSION_WITH_LEADER_EPOCH = 4;
 const FIRST_VERSION_WITH_OFFSET_NOT_AVAILABLE = 5;
 const CONSUMER_REPLICA_ID = -1;
 const READ_COMMITTED = 1;
@@ -210,6 +211,6 @@ class ListOffsetsCall {
   }
 
   #setEpoch(result: Result, leaderEpoch: number): void {
-    if (this.#context.apiVersion >= 4) result.leaderEpoch = leaderEpoch;
+    if (this.#context.apiVersion >= FIRST_VERSION_WITH_LEADER_EPOCH) result.leaderEpoch = leaderEpoch;
   }
 }

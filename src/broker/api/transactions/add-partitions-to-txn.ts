@@ -23,6 +23,8 @@ import { downgradeFencedError } from './fenced-error.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 const FIRST_BROKER_VERSION = 4;
+/** Leaders add partitions, rather than verify them, only for producers that use transaction version 2. */
+const TRANSACTION_V2 = 2;
 
 type Topics = AddPartitionsToTxnRequest['v3AndBelowTopics'];
 type Response = InputOf<typeof AddPartitionsToTxnResponse>;
@@ -125,7 +127,8 @@ function addForBroker(
     else
       transactions.write(
         transactionalId,
-        (shard) => shard.addPartitions(transactionalId, producer, toTransactionPartitions(topics), 2),
+        (shard) =>
+          shard.addPartitions(transactionalId, producer, toTransactionPartitions(topics), TRANSACTION_V2),
         (errorCode, added) => done(() => added ?? errorCode),
       );
   }

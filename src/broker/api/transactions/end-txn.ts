@@ -14,6 +14,8 @@ import { downgradeFencedError } from './fenced-error.ts';
 const NONE = -1;
 const FIRST_VERSION_WITH_FENCED = 2;
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
+const TRANSACTION_V0 = 0;
+const TRANSACTION_V2 = 2;
 
 export function endTxnApi({ authorizer }: Services, transactions: TransactionCoordinator): ApiHandler {
   return api({
@@ -32,7 +34,7 @@ export function endTxnApi({ authorizer }: Services, transactions: TransactionCoo
       if (!authorizer.authorize(context, AclOperation.WRITE, ResourceType.TRANSACTIONAL_ID, transactionalId))
         return reject(ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
       if (transactionalId === '') return reject(ErrorCode.INVALID_REQUEST);
-      const version = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? 2 : 0;
+      const version = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? TRANSACTION_V2 : TRANSACTION_V0;
       return transactions.writeWithProducerId(
         transactionalId,
         (shard, newProducerId) =>
