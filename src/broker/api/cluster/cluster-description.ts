@@ -1,4 +1,4 @@
-/** The broker's view of the cluster for DescribeCluster. */
+/** The broker's data source for DescribeCluster. */
 import {
   type ClusterDescription,
   type ClusterNode,

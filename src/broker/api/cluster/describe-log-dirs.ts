@@ -50,7 +50,8 @@ export function describeLogDirsApi(services: Services, logs: LogManager): ApiHan
           errorCode: ErrorCode.NONE,
           results: logs.directories.map((directory) => describeLogDir(directory, logs, isRequested)),
         });
-      // Shortly after startup many logs are not open yet.
+      // Wait for the partitions to load: shortly after startup, many logs are not open yet and would be
+      // omitted.
       services.partitions.whenSettled(() => {
         if (!context.cancelled) context.guard(respond);
       });
@@ -94,6 +95,7 @@ function describeLogDir(
       const { topic, partition: partitionIndex, sizeBytes, logEndOffset } = future;
       const partitions = topics.get(topic) ?? [];
       topics.set(topic, partitions);
+      // The lag of a future log is its distance from the end of the current log.
       const offsetLag = (logs.get(topic, partitionIndex)?.logEndOffset ?? logEndOffset) - logEndOffset;
       partitions.push({ partitionIndex, partitionSize: sizeBytes, offsetLag, isFutureKey: true });
     }

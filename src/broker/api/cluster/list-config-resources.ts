@@ -19,7 +19,7 @@ import { type ApiHandler, api } from '../../../server/dispatch-table.ts';
 import type { Services } from '../services.ts';
 
 const { TOPIC, BROKER, BROKER_LOGGER, CLIENT_METRICS, GROUP } = ConfigResourceType;
-/** In response order. */
+/** The resource types, in response order. */
 const ALL_TYPES: readonly number[] = [GROUP, CLIENT_METRICS, BROKER_LOGGER, BROKER, TOPIC];
 
 export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandler {
@@ -36,6 +36,7 @@ export function listConfigResourcesApi({ authorizer, view }: Services): ApiHandl
         !authorizer.authorize(context, AclOperation.DESCRIBE_CONFIGS, ResourceType.CLUSTER, CLUSTER_RESOURCE)
       )
         return reject(ErrorCode.CLUSTER_AUTHORIZATION_FAILED);
+      // Kafka also reports an unknown resource type as UNSUPPORTED_VERSION.
       if (resourceTypes.some((type) => !ALL_TYPES.includes(type)))
         return reject(ErrorCode.UNSUPPORTED_VERSION);
       const requestedTypes = resourceTypes.length === 0 ? ALL_TYPES : resourceTypes;

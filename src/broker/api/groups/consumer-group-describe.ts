@@ -35,6 +35,7 @@ export function consumerGroupDescribeApi(services: Services, groups: GroupCoordi
           described.push(describeGroupError(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
         } else if (groupId === '') described.push(describeGroupError('', ErrorCode.INVALID_GROUP_ID));
         else {
+          // Reads complete synchronously.
           groups.read(
             groupId,
             (shard) => shard.describeConsumer(groupId),

@@ -91,6 +91,7 @@ function deleteAll(
         for (const result of progress?.results ??
           groupIds.map((groupId) => ({ groupId, errorCode: responseError })))
           results.push(result);
+        // The shard may delete only some of the groups in one write.
         const remaining = progress?.remaining ?? [];
         clock.defer(() => (remaining.length === 0 ? next() : step(partition, remaining)));
       },

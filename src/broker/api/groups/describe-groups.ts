@@ -49,6 +49,7 @@ function* describe(
       rejected.push(errorDescription(groupId, ErrorCode.GROUP_AUTHORIZATION_FAILED));
       continue;
     }
+    // Reads complete synchronously.
     groups.read(
       groupId,
       (shard) => shard.describe(groupId, context.apiVersion),

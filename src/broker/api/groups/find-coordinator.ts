@@ -109,6 +109,7 @@ export function findCoordinatorApi(
       };
       const topic = stateTopics.get(keyType);
       const topicExists = topic === undefined || services.view.image.topics.byName(topic.name) !== undefined;
+      // Only a request with a valid, authorized key may trigger the creation of the internal topic.
       if (topicExists || !keyErrors.includes(ErrorCode.NONE)) return respond();
       return createInternalTopic(creationServices, topic, () => {
         if (!context.cancelled) context.guard(respond);

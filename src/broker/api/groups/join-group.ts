@@ -38,6 +38,7 @@ export function joinGroupApi(services: Services, groups: GroupCoordinator): ApiH
       const caller = { clientId, clientHost: connection.peerHost, apiVersion };
       return groups.write(
         groupId,
+        // The shard calls `respond` itself, possibly only when the rebalance completes.
         (shard) => shard.join(caller, request, respond),
         (errorCode) => {
           if (errorCode !== ErrorCode.NONE) fail(appendErrorToResponseError(errorCode));

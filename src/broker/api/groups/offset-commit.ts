@@ -74,6 +74,7 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
         view.hasPartition(name, partitionIndex),
       );
       if (existing.length > 0) allowed.push({ ...topic, partitions: existing });
+      // A topic without any partitions still gets an entry in the response.
       if (missing.length > 0 || existing.length === 0) {
         rejected.push(topicError({ ...topic, partitions: missing }, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
       }

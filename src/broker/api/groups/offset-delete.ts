@@ -45,6 +45,7 @@ export function offsetDeleteApi(services: Services, groups: GroupCoordinator): A
   });
 }
 
+/** Splits the request into partitions whose offsets may be deleted and error responses for the rest. */
 function validateTopics(services: Services, context: RequestContext, topics: readonly Topic[]) {
   const { view, authorizer } = services;
   const allowed: Topic[] = [];
@@ -52,6 +53,7 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
   for (const { name, partitions } of topics) {
     const mayRead = authorizer.authorize(context, AclOperation.READ, ResourceType.TOPIC, name);
     const code = mayRead ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    // All partitions of an unauthorized topic are treated as missing, so that they are rejected.
     const { existing, missing } = splitByExistence(
       partitions,
       ({ partitionIndex }) => mayRead && view.hasPartition(name, partitionIndex),
@@ -66,6 +68,7 @@ function validateTopics(services: Services, context: RequestContext, topics: rea
   return { allowed, rejected };
 }
 
+/** Merges the two lists into one entry per topic, with the rejected partitions first. */
 function merge(rejected: readonly TopicResponse[], responses: readonly TopicResponse[]): TopicResponse[] {
   const merged = new Map<string, TopicResponse>();
   for (const topic of [...rejected, ...responses]) {

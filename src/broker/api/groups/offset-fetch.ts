@@ -143,6 +143,7 @@ class OffsetFetchCall {
       done(this.#groupError(group, ErrorCode.GROUP_AUTHORIZATION_FAILED));
       return;
     }
+    // A deposed coordinator could return offsets that its successor has already overwritten.
     this.#groups.confirmLeadership(group.groupId, (errorCode) => {
       if (errorCode === ErrorCode.NONE) this.#fetch(group, done);
       else done(this.#groupError(group, toRetriableError(errorCode)));
@@ -162,6 +163,8 @@ class OffsetFetchCall {
     group: OffsetFetchGroupRequest,
     done: (errorCode: ErrorCode, result: OffsetFetchGroupResponse | null) => void,
   ): void {
+    // Run as a write, which also sees the records that are not committed yet, such as pending transactional
+    // offsets.
     if (this.#requireStable) {
       this.#groups.write(
         group.groupId,

@@ -27,6 +27,7 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
       const fail = (errorCode: ErrorCode): void => reply({ errorCode, assignment: NO_ASSIGNMENT });
       const { groupId, protocolType, protocolName } = request;
       const hasProtocol = protocolType !== null && protocolName !== null;
+      // The protocol type and name are mandatory from version 5 (KIP-559).
       if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && !hasProtocol) {
         return fail(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
       }
@@ -35,6 +36,7 @@ export function syncGroupApi(services: Services, groups: GroupCoordinator): ApiH
       }
       return groups.write(
         groupId,
+        // The shard calls `reply` itself, possibly only when the leader has sent the assignment.
         (shard) => shard.sync(request, reply),
         (errorCode) => {
           if (errorCode !== ErrorCode.NONE) fail(appendErrorToResponseError(errorCode));

@@ -6,7 +6,7 @@ export interface DelayedFetch {
   onDeadline(): void;
 }
 
-/** Tracks the broker's delayed fetches. */
+/** Tracks the broker's delayed fetches so that shutdown can complete them. */
 export class DelayedFetches {
   /** The most recent fetch responses sent to consumers. */
   readonly lastResponses: LastFetchResponses = new LastFetchResponses();

@@ -37,7 +37,10 @@ class DeleteRecordsCall extends Timer {
   readonly #services: Services;
   readonly #context: RequestContext<Response>;
   #topics: { readonly name: string; readonly partitions: Result[] }[] = [];
-  /** Number of pending partitions, plus one while `start` runs. 0 once the response has been sent. */
+  /**
+   * Number of pending partitions, plus one while `start` runs so that a synchronous deletion cannot trigger
+   * the response early. 0 once the response has been sent.
+   */
   #pendingCount = 1;
 
   constructor(services: Services, context: RequestContext<Response>) {
@@ -73,6 +76,7 @@ class DeleteRecordsCall extends Timer {
     result.errorCode = ErrorCode.REQUEST_TIMED_OUT;
     this.#pendingCount++;
     deleteRecordsBefore(this.#services, topic, partitionIndex, offset, (errorCode, lowWatermark) => {
+      // The request has already timed out.
       if (this.#pendingCount === 0) return;
       result.errorCode = errorCode;
       result.lowWatermark = lowWatermark;

@@ -25,11 +25,10 @@ const FINAL_EPOCH = -1;
 const INITIAL_EPOCH = 0;
 const MAX_EPOCH = 0x7fffffff;
 const MAX_SESSION_ID = 0x7fffffff;
-/** The first version that identifies topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 /**
- * A session idle for this long may be evicted by any new session
- * (`MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
+ * A session idle for this long may be evicted by any new session, and an active session this old by a larger
+ * one (Kafka's `MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS`).
  */
 const EVICTION_MS = 120_000;
 
@@ -60,6 +59,7 @@ export class FetchPartition implements PartitionRead {
   logStartOffset = -1;
   range: FileRange | null = null;
   lengthBytes = 0;
+  /** The disk read that must complete before this partition can be read without blocking, if any. */
   cold: ColdRead | null = null;
   divergingEpoch: EpochEnd | null = null;
   /** The preferred read replica to redirect the client to, or -1 for none. */
@@ -262,6 +262,7 @@ export class FetchSessionCache {
       return plan({ errorCode: ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR });
     }
     session.update(request);
+    // As in Kafka, removing the last partition closes the session.
     if (session.order.length === 0) {
       this.#byId.delete(session.id);
       return plan({ usesTopicIds, privileged });
@@ -324,6 +325,11 @@ export class FetchSessionCache {
     return true;
   }
 
+  /**
+   * Returns the least recently used session if it has been idle too long, otherwise the smallest session that
+   * the new one outranks. A follower outranks any consumer; among equals, a larger session outranks an old
+   * one.
+   */
   #evictionCandidate(fetchPlan: FetchPlan, nowMs: number): FetchSession | null {
     let stalest: FetchSession | null = null;
     let smallest: FetchSession | null = null;
