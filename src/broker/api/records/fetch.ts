@@ -38,7 +38,10 @@ const FIRST_VERSION_WITH_READ_REPLICAS = 11;
 const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 const FIRST_VERSION_WITH_LEADER_HINTS = 16;
 const READ_COMMITTED = 1;
-/** Maximum rounds of background disk reads for a fetch that has no data yet. */
+/**
+ * Maximum rounds of background disk reads for a fetch that has no data yet. A partition is "cold" if its
+ * offset lookup needs data that is not in memory.
+ */
 const MAX_COLD_READS = 8;
 /**
  * Maximum partitions per round of background reads, which bounds the thread pool work that one client can
@@ -161,6 +164,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
    * Reads the partitions, then responds or waits: first for background disk reads, then for new records.
    * After the first round of disk reads, available data is returned without waiting for partitions that are
    * still cold.
+   * @param coldReads the number of rounds of background disk reads so far.
    */
   start(nowMs: number, coldReads = 0): void {
     if (coldReads === 0 && !this.#isReplica)
@@ -241,6 +245,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
 
   /** Rereads the partitions that advanced and completes the fetch if it is now satisfied. */
   onWake(): void {
+    // The fetch completed or was cancelled after it had been woken.
     if (this.#links.length === 0) return;
     try {
       let mustRespond = false;
@@ -267,6 +272,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     const nowMs = this.#services.clock.monotonicMs();
     if (this.#replicationThrottleMs === 0 || nowMs >= this.#deadlineMs || this.#delayedFetches.stopped)
       return this.#forceComplete();
+    // Only the throttle time has elapsed, so read again.
     this.#stopWaiting();
     try {
       return this.start(nowMs);
@@ -294,8 +300,8 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
 
   /**
    * Reads all partitions within the size limits. Returns true if the fetch must complete now because of an
-   * error, a diverging epoch, or no partition to wait for. If `nonBlocking` is false, reads block on the disk
-   * until some records are found.
+   * error, a diverging epoch, a redirect, a new high watermark for a follower, or no partition to wait for.
+   * If `nonBlocking` is false, reads block on the disk until some records are found.
    */
   #readAll(nonBlocking: boolean): boolean {
     let mustRespond = false;
@@ -423,6 +429,7 @@ class FetchCall extends Timer implements ProgressWatcher, DelayedOperation {
     const context = this.#context;
     const throttleMs = quotas.fetchThrottleMs(context, this.#availableBytes);
     context.throttleMs = throttleMs;
+    // As in Kafka, a throttled client gets an empty response and fetches the same records again later.
     if (throttleMs > 0) {
       this.#releaseAll();
       const sessionId = this.#plan.session?.id ?? 0;

@@ -43,6 +43,7 @@ export class LastFetchResponses {
   /** Reports the partitions that the consumer is fetching again from the same offset. */
   onRequest(connection: ConnectionInfo, { session, partitions }: FetchPlan): void {
     for (const { replica, fetchOffset, fetchPartition } of this.#sentByConnection.get(connection) ?? []) {
+      // Without a session, every request has new partition entries.
       const current =
         session === null
           ? partitions.find((candidate) => isSamePartition(candidate, fetchPartition))

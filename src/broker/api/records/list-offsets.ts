@@ -20,6 +20,7 @@ import { distinctPartitions } from './distinct-partitions.ts';
 
 const LATEST = -1;
 const EARLIEST = -2;
+/** Finds the record with the largest timestamp. */
 const MAX_TIMESTAMP = -3;
 const EARLIEST_LOCAL = -4;
 const LATEST_TIERED = -5;
@@ -201,6 +202,7 @@ class ListOffsetsCall {
   ): void {
     result.errorCode = errorCode;
     if (errorCode !== ErrorCode.NONE) return;
+    // An offset that the client may not read yet is treated as not found.
     if (found === null || found.offset >= this.#lastFetchableOffset(partition)) {
       if (this.#isHighWatermarkLagging(partition)) this.#setOffsetNotAvailable(result);
       return;

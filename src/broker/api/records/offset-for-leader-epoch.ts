@@ -26,6 +26,8 @@ export function offsetForLeaderEpochApi(services: Services): ApiHandler {
     handle(context, request) {
       const { authorizer } = services;
       const { CLUSTER, TOPIC } = ResourceType;
+      // Followers have CLUSTER_ACTION and need no topic ACLs. `permits` avoids auditing a denial for ordinary
+      // clients.
       const isBroker = authorizer.permits(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE);
       const topics = request.topics.map(({ topic, partitions }) => {
         const allowed = isBroker || authorizer.authorize(context, AclOperation.DESCRIBE, TOPIC, topic);

@@ -62,6 +62,7 @@ export class VerificationResult {
   /** Returns `NONE` if a transactional batch may be appended, using `guardOf(partition)` as its guard. */
   errorFor(partition: Partition): ErrorCode {
     const verification = this.#verifications.get(partition);
+    // This broker was not the leader when verification began, or leadership has changed since.
     if (verification === undefined || !verification.isCurrent) return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     if (!verification.needsCoordinator || this.#codes === null) return ErrorCode.NONE;
     const code = this.#codes(partition.topic, partition.partition);
@@ -69,6 +70,7 @@ export class VerificationResult {
       case ErrorCode.TRANSACTION_ABORTABLE:
         return this.#apiVersion < FIRST_VERSION_WITH_ABORTABLE ? ErrorCode.INVALID_TXN_STATE : code;
       case ErrorCode.CONCURRENT_TRANSACTIONS:
+        // Older producers do not expect this error from Produce, but they retry on NOT_ENOUGH_REPLICAS.
         return this.#apiVersion < FIRST_VERSION_WITH_IMPLICIT_ADD ? ErrorCode.NOT_ENOUGH_REPLICAS : code;
       // Not all producers retry a Produce request that fails with a coordinator error.
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:

@@ -78,6 +78,8 @@ export function produceApi(services: Services, verification: ProduceVerification
         const { name, errorCode } = call.resolveTopic(topic);
         return errorCode === ErrorCode.NONE ? name : '';
       };
+      // The callback may run synchronously. If it does not, later requests are blocked so that they cannot
+      // overtake this one.
       let isWaiting = false;
       verifyTransaction(
         verification,
@@ -114,7 +116,9 @@ class ProduceCall extends Timer {
   readonly #ackWaiters: PartitionAppend[] = [];
   readonly #hints: LeaderHints | null;
   readonly #requestError: ErrorCode;
+  /** Starts at 1 so that the request cannot complete while `start` is still submitting batches. */
   #pendingAppends = 1;
+  /** Resumes the submission of batches when an append completes. */
   #resume: (() => void) | null = null;
   #pendingAcks = 0;
   #failed = false;
@@ -335,6 +339,7 @@ class ProduceCall extends Timer {
     const nowMs = this.services.clock.monotonicMs();
     const { deadlineMs, receivedMs } = this.context;
     if (nowMs >= deadlineMs || !this.#ackWaiters.some((append) => append.isFlushing)) return false;
+    // Each extension doubles the total wait.
     const waitMs = Math.max(MIN_FLUSH_CHECK_INTERVAL_MS, nowMs - receivedMs);
     this.services.wheel.schedule(this, Math.min(deadlineMs, nowMs + waitMs));
     return true;
@@ -367,6 +372,7 @@ class ProduceCall extends Timer {
     if (this.#failed) services.counters.api(context.apiKey).errors++;
     context.throttleMs = services.quotas.produceThrottleMs(context);
     if (this.acks === 0) {
+      // With acks=0, closing the connection is the only way to make the producer refresh its metadata.
       if (this.#failed) context.closeConnection();
       else context.completeWithoutResponse();
       return;

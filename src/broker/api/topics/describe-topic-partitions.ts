@@ -77,6 +77,7 @@ class Page {
     this.#context = context;
     this.#reachability = new Reachability(services.view, context.connection.listener);
     this.#cursor = cursor;
+    // A page holds at least one partition so that the client always makes progress.
     this.#remaining = Math.max(
       1,
       Math.min(request.responsePartitionLimit, services.limits.maxPartitionsPerResponse),
@@ -90,6 +91,7 @@ class Page {
       ? authorizer.permits(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name)
       : authorizer.authorize(this.#context, AclOperation.DESCRIBE, ResourceType.TOPIC, name);
     if (!mayDescribe) {
+      // A listing of all topics omits unauthorized ones so that their names are not revealed.
       if (!isAllTopics) this.topics.push(topicError(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED));
       return true;
     }

@@ -30,6 +30,7 @@ import { controllerIdFor, Reachability } from './topic-description.ts';
 const MAX_CREATION_WAIT_MS = 3000;
 const FIRST_VERSION_WITH_TOPIC_IDS = 12;
 const FIRST_VERSION_WITH_LISTENER_ERROR = 6;
+/** The protocol's value for authorized operations that were not requested. */
 const NO_OPERATIONS = -2147483648;
 
 type Response = InputOf<typeof MetadataResponse>;
@@ -103,12 +104,13 @@ class MetadataCall {
     else this.#createAndRespond(topics, missing);
   }
 
-  /** Returns null if all topics are requested. */
+  /** Returns null if all topics are requested, which version 0 expresses as an empty list. */
   #requestedTopics(): readonly RequestTopic[] | null {
     const { topics } = this.#request;
     return topics === null || (this.#context.apiVersion === 0 && topics.length === 0) ? null : topics;
   }
 
+  /** Versions 10 and 11 have a topic id and a nullable name, but Kafka supports neither until version 12. */
   #isInvalid({ name, topicId }: RequestTopic): boolean {
     return (
       this.#context.apiVersion < FIRST_VERSION_WITH_TOPIC_IDS && (name === null || topicId !== ZERO_UUID)
@@ -217,6 +219,7 @@ class MetadataCall {
         partitions: [],
       };
     }
+    // The name of an unauthorized topic is not revealed.
     if (this.#mayDescribe(topic.name)) return topic;
     return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, name: null, topicId, partitions: [] };
   }
@@ -258,7 +261,7 @@ class MetadataCall {
     };
   };
 
-  /** Responds immediately, or in steps if the response is large. */
+  /** Responds in one step, or in several if the response is large. */
   #respondWithTopics(items: readonly TopicOrError[]): void {
     let partitions = items.length;
     for (const item of items) if (item instanceof TopicImage) partitions += item.partitionCount;
