@@ -7,6 +7,7 @@ function setup(maxMessages?: number) {
   const lines: string[] = [];
   let nowMs = 0;
   const target = createLogger({
+    // Drop the timestamp.
     sink: (line) => lines.push(line.slice(25)),
     wallMs: () => 0,
     format: 'human',

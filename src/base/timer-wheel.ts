@@ -6,8 +6,8 @@
  * is parked in the farthest slot and reinserted when that slot expires. A higher-level slot cascades into the
  * lower levels just before its first tick.
  *
- * Invariants: every timer whose tick is at or below `#current` has fired. Every timer is 1 to 64 slots of its
- * level ahead of `#current`, so a slot never mixes timers from different revolutions.
+ * Invariants: every timer whose tick is at or below `#currentTick` has fired. Every timer is 1 to 64 slots of
+ * its level ahead of `#currentTick`, so a slot never mixes timers from different revolutions.
  */
 
 const SLOT_BITS = 6;
@@ -103,7 +103,8 @@ export class TimerWheel {
   }
 
   /**
-   * `#current` does not advance while the wheel is idle. Catch up so that near deadlines land in low levels.
+   * `#currentTick` does not advance while the wheel is idle. Catch up so that near deadlines land in low
+   * levels.
    */
   #catchUp(): void {
     const nowTick = Math.floor(this.#clock.monotonicMs());
@@ -191,6 +192,7 @@ export class TimerWheel {
     }
   }
 
+  /** Moves the timers of a higher-level slot into the lower levels. */
   #cascade(slot: number, tick: number): void {
     this.#current = tick - 1;
     let timer = this.#heads[slot] ?? null;
@@ -204,6 +206,7 @@ export class TimerWheel {
     }
   }
 
+  /** Reused to avoid an allocation per call. */
   readonly #nextSlotResult = { slot: -1, tick: 0 };
 
   /**

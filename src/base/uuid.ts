@@ -70,6 +70,7 @@ function readWord(buffer: Buffer, position: number): number {
 
 function slotOf(a: number, b: number, c: number, d: number): number {
   const mixed = Math.imul(a ^ Math.imul(b, 31) ^ Math.imul(c, 961) ^ Math.imul(d, 29791), 0x9e3779b1);
+  // The top 10 bits select one of the 1024 slots.
   return mixed >>> 22;
 }
 
@@ -81,6 +82,7 @@ export function writeUuid(buffer: Buffer, position: number, text: Uuid): number 
   if (text.length !== TEXT_LENGTH) throw invalidUuidError(text);
   let bits = 0;
   let bad = 0;
+  // Five groups of four digits yield 15 bytes. The last two digits hold one byte and four padding bits.
   for (let i = 0; i < 20; i += 4) {
     const w = digit(text, i);
     const x = digit(text, i + 1);
@@ -95,6 +97,7 @@ export function writeUuid(buffer: Buffer, position: number, text: Uuid): number 
   const y = digit(text, 20);
   const z = digit(text, 21);
   bad |= y | z;
+  // An invalid character maps to 0xff, which sets the high bits of the union.
   if (bad > 63 || (z & 0x0f) !== 0) throw invalidUuidError(text);
   buffer[position++] = (y << 2) | (z >>> 4);
   return position;

@@ -43,6 +43,7 @@ export function readVarint(buffer: Uint8Array, position: number, end: number): n
  * `readVarlongWide` for the full range.
  */
 export function readVarlong(buffer: Uint8Array, position: number, end: number): number {
+  // Accumulate in two 28-bit halves, because JavaScript's bit operators are limited to 32 bits.
   let low = 0;
   let high = 0;
   for (let shift = 0; shift < 70; shift += 7) {
@@ -101,6 +102,7 @@ export function varintSize(value: number): number {
 export function varlongSize(value: number): number {
   let groups = value < 0 ? -(value + 1) : value;
   let size = 1;
+  // The first byte holds the sign and six bits; every further byte holds seven.
   for (groups = Math.floor(groups / 64); groups > 0; groups = Math.floor(groups / 128)) size++;
   return size;
 }

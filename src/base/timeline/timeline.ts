@@ -52,6 +52,7 @@ export class Timeline {
   /** Releases all snapshots below `position`. */
   releaseBelow(position: number): void {
     while (this.#first < this.#snapshots.length && this.#positionAt(this.#first) < position) this.#first++;
+    // Compact only when more than half of the array is released, so that releasing takes amortized O(1) time.
     if (this.#first > 32 && this.#first * 2 > this.#snapshots.length) {
       this.#snapshots = this.#snapshots.slice(this.#first);
       this.#first = 0;
