@@ -2,11 +2,13 @@
  * Manages a broker's cluster membership: registration, heartbeats and controlled shutdown (KIP-631). See
  * docs/formats.md §27.
  *
- *     state          next state
- *     starting       registered, when the controller accepts the registration
- *     registered     active, when a heartbeat response reports the broker as unfenced
- *     active         registered, when the broker is fenced; shutting-down, on `beginControlledShutdown`
- *     shutting-down  gone, when the controller approves the shutdown or cannot be reached
+ *   state          next state
+ *   starting       registered, when the controller accepts the registration; stopped, if registration fails
+ *   registered     active, when a heartbeat response reports the broker as unfenced
+ *   active         registered, when the broker is fenced
+ *   shutting-down  stopped, when the controller approves the shutdown or cannot be reached
+ *
+ * `beginControlledShutdown` moves a registered or active broker to shutting-down.
  */
 import { BrokerError } from '../../base/broker-error.ts';
 import { ErrorCode, errorName } from '../../base/errors.ts';
@@ -116,6 +118,7 @@ export class BrokerLifecycle implements MetadataPublisher {
 
   /** Whether the local metadata includes this broker's registration. */
   get hasRegistrationInMetadata(): boolean {
+    // The broker epoch is the offset of the registration record.
     return this.#brokerEpoch >= 0 && this.#options.metadataOffset() >= this.#brokerEpoch;
   }
 
@@ -331,10 +334,13 @@ export class BrokerLifecycle implements MetadataPublisher {
             error: errorName(code),
           });
         this.#lastError = code;
+        // A timeout has already taken longer than the backoff.
         this.#scheduleTick(code === ErrorCode.REQUEST_TIMED_OUT ? 0 : RETRY_MS);
         return;
       }
       this.#lastError = ErrorCode.NONE;
+      // Heartbeats have resumed after a gap, during which the controller may have moved this broker's
+      // partitions.
       if (this.#onActive === null && !this.#hasRecentHeartbeat)
         this.#catchingUpUntilMs = this.#options.monotonicMs() + this.#options.heartbeatIntervalMs;
       this.#lastHeartbeatMs = sentMs;

@@ -127,6 +127,7 @@ const SESSION_APIS: ReadonlySet<ControllerApiKey> = new Set([
 ]);
 /** Maximum time to wait for the local metadata to reflect a controller response. */
 const CATCH_UP_MS = 5_000;
+/** Interval between queries for the quorum's high watermark. */
 const CATCH_UP_RETRY_MS = 50;
 
 /** Separate connections to the controller, one per kind of traffic. */
@@ -201,6 +202,8 @@ export class ControllerLink extends RequestChannel {
         deadlineMs: context?.deadlineMs,
       },
       (errorCode, response, source) => {
+        // A forwarded request and the creation of an internal topic have callers that use the result
+        // immediately.
         const needsCatchUp = context !== null || apiKey === ApiKey.CREATE_TOPICS;
         if (!needsCatchUp || response === null) done(errorCode, response);
         else this.#catchUp(requests, source, () => done(errorCode, response));
@@ -228,6 +231,7 @@ export class ControllerLink extends RequestChannel {
       if (isDone) return;
       this.#describeQuorum(requests, (response) => {
         const partition = response?.topics[0]?.partitions[0];
+        // Catching up is best effort, so an error only ends the wait.
         if (isDone || partition?.errorCode !== ErrorCode.NONE) finish();
         else if (partition.highWatermark >= 0) whenPublished(partition.highWatermark, finish);
         // A new leader has no high watermark until it has committed a record in its own epoch.

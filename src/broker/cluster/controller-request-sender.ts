@@ -27,8 +27,7 @@ export type ControllerLocation = 'local' | PeerAddress | null;
 export interface ControllerRequestSenderOptions {
   readonly leader: () => ControllerLocation;
   /**
-   * Must not be shared. The links' request timeout bounds a single attempt and closes the connection on
-   * expiry.
+   * Must not be shared. Their request timeout bounds a single attempt and closes the connection on expiry.
    */
   readonly links: PeerConnections;
   readonly clock: Clock;
@@ -65,9 +64,9 @@ interface PendingRequest {
 }
 
 /**
- * Sends requests to the active controller over a single connection. A request that reaches no controller, or
- * one that has lost leadership, is retried until its deadline. As in Apache Kafka, a retried request may be
- * executed twice.
+ * Sends requests to the active controller over a single connection. If a retriable request reaches no
+ * controller, or a controller that has lost leadership, it is retried until its deadline. As in Apache Kafka,
+ * a retried request may be executed twice.
  */
 export class ControllerRequestSender {
   readonly #options: ControllerRequestSenderOptions;

@@ -26,6 +26,7 @@ export class IneffectiveConfigWarner implements MetadataPublisher {
 
   onMetadata(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.configs === null) return;
+    // The empty resource name holds the cluster-wide defaults.
     for (const resource of ['', String(this.#nodeId)])
       for (const name of image.configs.of(ConfigResourceType.BROKER, resource).keys()) this.#check(name);
   }

@@ -73,6 +73,8 @@ export class Reachability {
   }
 
   #leaderError(leader: number, supportsListenerError: boolean): ErrorCode {
+    // The leader is unreachable. LISTENER_NOT_FOUND tells the client that the broker exists but is not
+    // available on this listener.
     const registered = this.#view.image.cluster.broker(leader) !== undefined;
     return registered && supportsListenerError
       ? ErrorCode.LISTENER_NOT_FOUND

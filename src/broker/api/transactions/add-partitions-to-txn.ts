@@ -103,6 +103,7 @@ function addForBroker(
       resultsByTopicV3AndBelow: [],
     });
   const results: NonNullable<Response['resultsByTransaction']>[number][] = [];
+  // The extra count keeps synchronous completions from sending the response before the loop ends.
   let pending = requested.length + 1;
   const finish = (): void => {
     if (--pending === 0 && !context.cancelled)

@@ -69,7 +69,9 @@ function describePartition(
     const errorCode =
       partition === null
         ? partitions.missingPartitionError(topic, partitionIndex)
-        : partition.checkLeader(-1);
+        : // The replica has no usable log; the leader check yields the matching error (-1 skips the epoch
+          // check).
+          partition.checkLeader(-1);
     return { partitionIndex, errorCode, activeProducers: [] };
   }
   const activeProducers = Array.from(log.producers(), toProducerState);

@@ -37,6 +37,7 @@ export function describeTransactionsApi(
           return errorDescription(transactionalId, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
         if (transactionalId === '') return errorDescription(transactionalId, ErrorCode.INVALID_REQUEST);
         let description = errorDescription(transactionalId, ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
+        // Reads complete synchronously.
         transactions.read(transactionalId, (errorCode, transaction) => {
           if (errorCode !== ErrorCode.NONE) description = errorDescription(transactionalId, errorCode);
           else if (transaction !== null) description = toDescription(transactionalId, transaction);

@@ -85,5 +85,6 @@ function checkRequest(
     !authorizer.authorize(context, AclOperation.IDEMPOTENT_WRITE, ResourceType.CLUSTER, CLUSTER_RESOURCE)
   )
     return ErrorCode.CLUSTER_AUTHORIZATION_FAILED;
+  // The producer id and epoch must be either both set or both absent.
   return (producerId === NONE) === (producerEpoch === NONE) ? ErrorCode.NONE : ErrorCode.INVALID_REQUEST;
 }

@@ -96,6 +96,7 @@ function buildFilter(request: ListTransactionsRequest, nowMs: number): Filter | 
   const compiled = transactionalIdPattern
     ? compileBoundedPattern(transactionalIdPattern, PATTERN_BOUNDS)
     : null;
+  // A string is the reason that the pattern is invalid.
   if (typeof compiled === 'string') return null;
   const pattern: RE2JS | null = compiled;
   const matches: Filter['matches'] = (transactionalId, { state, producerId, startMs }) => {

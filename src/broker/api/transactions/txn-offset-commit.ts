@@ -98,12 +98,13 @@ function verify(
   const partition = services.partitions.find(GROUP_METADATA_TOPIC, index);
   if (partition === null || !partition.isLeader) return done(ErrorCode.NOT_COORDINATOR);
   const addsPartitions = context.apiVersion >= FIRST_VERSION_WITH_IMPLICIT_ADD;
-  // As in Kafka, an error from the transaction coordinator takes precedence over this one.
+  // As in Kafka, an error from the transaction coordinator takes precedence over an invalid epoch.
   const epochError = producerEpoch < 0 ? ErrorCode.INVALID_PRODUCER_EPOCH : ErrorCode.NONE;
   if (!addsPartitions && !verification.isEnabled()) return done(epochError);
   const producer = { producerId, producerEpoch };
   const partitionVerification = new PartitionVerification(partition, producer, addsPartitions);
-  // A batch that the log rejects would roll back the writes of other clients that are queued behind it.
+  // Check before writing: a batch that the log rejects would roll back the writes of other clients that are
+  // queued behind it.
   const admit = (): void => {
     if (epochError !== ErrorCode.NONE) done(epochError);
     else if (groups.hasUnwrittenMarker(index, producerId)) done(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);

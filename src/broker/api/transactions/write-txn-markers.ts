@@ -51,9 +51,12 @@ export function writeTxnMarkersApi(
     handle(context, { markers }) {
       const { authorizer, clock, partitions } = services;
       const { CLUSTER } = ResourceType;
+      // ALTER lets an administrator abort a hanging transaction (KIP-664); coordinators have CLUSTER_ACTION.
       const isAllowed =
         authorizer.permits(context, AclOperation.ALTER, CLUSTER, CLUSTER_RESOURCE) ||
         authorizer.authorize(context, AclOperation.CLUSTER_ACTION, CLUSTER, CLUSTER_RESOURCE);
+      // Starts at 1 so that synchronous completions cannot send the response before all markers have been
+      // submitted.
       let pending = 1;
       const completeOne = (): void => {
         if (--pending === 0 && !context.cancelled) context.respond({ markers: results });
