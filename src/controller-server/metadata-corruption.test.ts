@@ -56,6 +56,7 @@ test('a corrupt metadata log after a clean shutdown fails startup, is left untou
   const original = machine.disk.readFile(path);
   write(machine, marker, Buffer.from('{"version":0,"brokerEpoch":7}'));
   for (const start of batchPositions(original)) {
+    // Byte 70 is in the records, just after the 61-byte batch header.
     const corrupt = withFlippedBit(original, start + 70);
     write(machine, path, corrupt);
     for (const attempt of [1, 2]) {
@@ -77,6 +78,7 @@ test('without a clean shutdown marker, the log is truncated at the first invalid
   const path = `${machine.logPath}/${SEGMENT}`;
   const original = machine.disk.readFile(path);
   const last = batchPositions(original).at(-1) as number;
+  // Corrupt the records of the last batch, which created the fifth topic.
   write(machine, path, withFlippedBit(original, last + 70));
   assert.equal(machine.start().image.topics.size, 4);
 });

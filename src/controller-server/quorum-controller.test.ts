@@ -89,6 +89,7 @@ test('a response is sent only after its records are flushed and published', () =
   const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
   assert.equal(driver.image.topics.size, 1, 'the next request must see the uncommitted topic');
   while (outcome.errorCode === null) {
+    // The topic's records start at offset 12, after those of the bootstrap and the broker registration.
     assert.equal(machine.subscriber.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
   }
@@ -142,6 +143,7 @@ test('an idle controller fences a broker whose session expires', () => {
   machine.joinBroker();
   machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
   assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
+  // The default session timeout is 9 seconds.
   machine.clock.runFor(8900);
   assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
   machine.clock.runFor(200);

@@ -46,6 +46,7 @@ function injectFault(quorum: QuorumHarness, random: Random): void {
 
 /** Returns the number of acknowledged topics. */
 function runSeed(seed: number): number {
+  // Three voters and one observer.
   const quorum = new QuorumHarness(seed, 4, 3, SMALL_LIMITS);
   const random = new Random(seed, 5);
   const acknowledged = new Set<string>();

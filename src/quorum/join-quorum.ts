@@ -40,6 +40,7 @@ export interface JoinQuorumResult {
 export function* joinQuorum(joinOptions: JoinQuorumOptions): Steps<JoinQuorumResult | null> {
   const { options, log, snapshots, state, listener, isStopped } = joinOptions;
   const { environment, directory, quorum } = options;
+  // Wait for any disk operations that loading the log started.
   yield (resume) => log.whenIdle(resume);
   if (isStopped()) return null;
   const election = readElectionState(environment.disk, log, options);
