@@ -53,6 +53,7 @@ export class MetadataCache implements MetadataPublisher {
    */
   notifyWaiters(): void {
     if (this.#waiters.length === 0) return;
+    // A waiter may register new waiters while it runs.
     const waiters = this.#waiters;
     this.#waiters = [];
     const remaining = waiters.filter((waiter) => !waiter());

@@ -13,8 +13,8 @@ const TRANSACTION_MIN_ISR = 'transaction.state.log.min.isr';
 
 /**
  * Warns once about each static config that is overridden by a different value in the metadata. The controller
- * stores `min.insync.replicas` automatically, so a later edit of the config file would otherwise be silently
- * ignored.
+ * stores `min.insync.replicas` automatically, so without a warning a later edit of the config file would be
+ * silently ignored.
  */
 export class OverriddenConfigWarner implements MetadataPublisher {
   readonly #config: BrokerConfig;
@@ -50,7 +50,10 @@ export class OverriddenConfigWarner implements MetadataPublisher {
     this.#warn(setting, effective, `odradek configs alter broker ${resource} -c ${name}=VALUE`);
   }
 
-  /** The topic keeps the `min.insync.replicas` it was created with. */
+  /**
+   * The transaction log keeps the `min.insync.replicas` it was created with. Warns if the configured value is
+   * higher and the topic has enough replicas for it.
+   */
   #checkTransactionLog({ topics, configs }: MetadataImage): void {
     const configured = this.#config.get(TRANSACTION_MIN_ISR);
     const first = topics.byName(TRANSACTION_STATE_TOPIC)?.partition(0);

@@ -6,6 +6,7 @@ import type { Counters } from '../../server/counters.ts';
 import type { RequestContext } from '../../server/request-context.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 
+/** Timeout of the CreateTopics requests that this broker sends. */
 const TIMEOUT_MS = 30_000;
 /** Version of the CreateTopics requests that this broker sends. */
 const CREATE_TOPICS_VERSION = 7;
@@ -71,6 +72,7 @@ export function createMissingTopics(
     }
     for (const topic of response?.topics ?? []) {
       if (topic.errorCode === ErrorCode.NONE) services.counters.topicsAutoCreated++;
+      // Another client may have created the topic concurrently, which is not an error.
       else if (topic.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) {
         errors.set(
           topic.name,

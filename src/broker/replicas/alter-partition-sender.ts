@@ -67,6 +67,7 @@ export class AlterPartitionSender {
     if (this.#retryTimer !== null) this.#options.clock.cancel(this.#retryTimer);
   }
 
+  /** Defers the request so that the proposals of one event loop iteration are batched. */
   #flush(): void {
     if (this.#scheduled || this.#closed || this.#pending.size === 0) return;
     this.#scheduled = true;
@@ -108,6 +109,7 @@ export class AlterPartitionSender {
         isComplete = false;
         continue;
       }
+      // Keep a newer proposal that was queued while the request was in flight.
       if (this.#pending.get(key) === proposal) this.#pending.delete(key);
       if (result.errorCode !== ErrorCode.NONE) this.#options.counters.failedIsrUpdates++;
       if (REJECTION_ERRORS.has(result.errorCode)) proposal.onResult({ kind: 'rejected' });
@@ -148,6 +150,7 @@ function groupByTopic(proposals: readonly IsrProposal[]): Request['topics'] {
     partitions.push({
       partitionIndex: partition,
       leaderEpoch,
+      // Replaced by `newIsrWithEpochs` (KIP-903).
       newIsr: [],
       newIsrWithEpochs: isr.map((member) => ({ ...member })),
       leaderRecoveryState: LEADER_RECOVERED,

@@ -94,6 +94,7 @@ export class DirectoryAssignments {
 
   #onError(errorCode: number): void {
     const { clock, logger } = this.#options;
+    // The metadata version has no directory assignments. All directories are reported again after an upgrade.
     if (errorCode === ErrorCode.UNSUPPORTED_VERSION) return this.#pending.clear();
     logger.warn('Failed to report replica directory assignments to the controller; retrying', {
       event: 'replica.directory_assignment_failed',

@@ -24,7 +24,9 @@ export interface SessionRequestFields {
  */
 export class FollowerSession {
   readonly #maxBytes: number;
+  /** 0 while there is no session. */
   #id = 0;
+  /** 0 if the next request must be a full fetch. */
   #epoch = 0;
   /** The positions cached by the leader. */
   readonly #sent = new Map<Follower, FollowerPosition>();
@@ -126,6 +128,7 @@ export class FollowerSession {
       this.#epoch = 0;
       return false;
     }
+    // The leader did not create a session, or has closed it.
     if (sessionId === 0) {
       this.#id = 0;
       this.#epoch = 0;

@@ -25,6 +25,7 @@ export class FollowerThrottle {
   /** Partitions that are subject to the quota but not currently excluded. */
   readonly #covered = new Set<ThrottleableState>();
   readonly #excluded = new Set<ThrottleableState>();
+  /** The version of the quota's throttled replicas at the last rebuild. */
   #quotaVersion = -1;
 
   constructor(
@@ -94,6 +95,7 @@ export class FollowerThrottle {
   }
 }
 
+/** Before the first response, falls back to whether the replica was in the ISR when it started following. */
 function isInSync({ follower, highWatermark }: ThrottleableState): boolean {
   return highWatermark < 0 ? follower.beganInSync : follower.position.fetchOffset >= highWatermark;
 }

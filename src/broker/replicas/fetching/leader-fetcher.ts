@@ -13,8 +13,8 @@ import { FollowerSession } from './follower-session.ts';
 import { FollowerThrottle } from './follower-throttle.ts';
 
 /**
- * How long the next request waits for pending writes. After that it excludes the slow partitions and uses
- * this value as its `maxWaitMs`, so that they are fetched again soon.
+ * How long the next request waits for pending writes. After that, the request excludes the slow partitions
+ * and uses this value as its `maxWaitMs`, so that they are fetched again soon.
  */
 const WRITE_WAIT_MS = 10;
 /** Doubles with each consecutive failure, up to `replica.fetch.backoff.ms`. */
@@ -188,6 +188,7 @@ export class LeaderFetcher {
     const key = keyOf(follower.topicId, follower.partition);
     const fetchState = this.#fetchStates.get(key);
     this.#session.exclude(follower);
+    // The follower has already been removed, or replaced by the follower of a later leader epoch.
     if (fetchState?.follower !== follower) return;
     if (fetchState.timer !== null) this.#options.clock.cancel(fetchState.timer);
     this.#fetchStates.delete(key);
@@ -347,6 +348,7 @@ export class LeaderFetcher {
     round.pendingWrites--;
     if (round.pendingWrites === 0 && round.records !== null && !round.hasFailed)
       this.#options.links.recycle(round.records);
+    // If the round has already timed out, this was one of the slow writes.
     if (this.#round !== round) this.#slowWrites--;
     else if (round.pendingWrites === 0) this.#finishRound();
   }
@@ -361,6 +363,8 @@ export class LeaderFetcher {
 
   #processPartition(topicId: Uuid, data: PartitionData, round: WriteRound): void {
     const fetchState = this.#fetchStates.get(keyOf(topicId, data.partitionIndex));
+    // Ignore data for a partition that has been removed, is still writing or is backing off; it is fetched
+    // again later if needed.
     if (fetchState === undefined || fetchState.isWriting || fetchState.timer !== null) return;
     if (!this.#session.isPositionSent(fetchState.follower)) return this.#session.include(fetchState.follower);
     const { errorCode, divergingEpoch } = data;
@@ -481,6 +485,7 @@ export class LeaderFetcher {
 }
 
 function backoffMs(failures: number, maxMs: number): number {
+  // The exponent is capped to keep the product finite.
   return Math.min(maxMs, INITIAL_BACKOFF_MS * 2 ** Math.min(failures, 16));
 }
 

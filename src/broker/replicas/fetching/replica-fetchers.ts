@@ -54,6 +54,7 @@ export class ReplicaFetchers {
     follower.onEnded = () => {
       pair.remove(follower);
       if (pair.size > 0) return;
+      // Close the empty pair, whether it is current or retired, unless it has already been closed.
       if (this.#pairs.get(key) === pair) this.#pairs.delete(key);
       else if (!this.#retired.delete(pair)) return;
       pair.close();
@@ -97,8 +98,9 @@ export class ReplicaFetchers {
 
 /**
  * A main and an interim fetcher for one leader. The leader delays a fetch until records arrive, so the main
- * fetcher cannot add partitions while its request is in flight. The interim fetcher covers them until then,
- * because producers are waiting for those partitions after topic creation or a leader change.
+ * fetcher cannot add partitions while its request is in flight. The interim fetcher covers new partitions
+ * until that request completes, because producers are waiting for them after topic creation or a leader
+ * change.
  */
 class FetcherPair {
   readonly #main: LeaderFetcher;

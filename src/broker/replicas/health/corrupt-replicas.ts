@@ -61,9 +61,11 @@ export class CorruptReplicas {
     if (partition === null) return;
     const { brokerId, counters, image, logger } = this.#options;
     const { log, topic, partition: index, topicId } = partition;
+    // Corruption that is already known to be unrepairable is not reported again.
     for (const [start, end] of this.#unrepairableRanges.get(partition) ?? [])
       if (offset >= start && offset < end) return;
     const existing = this.#corrupt.get(partition);
+    // A repair in progress must go back to cover the new offset.
     if (existing !== undefined) existing.task.verifiedOffset = Math.min(existing.task.verifiedOffset, offset);
     if (log === null || existing !== undefined) return;
     counters.corruptReplicas++;
@@ -107,6 +109,7 @@ export class CorruptReplicas {
       this.#onMissingTail(partition, log, registration);
       return true;
     }
+    // A LOST replica with a corruption marker was still being repaired when the broker last stopped.
     const isSuspect = !isKnown && isLost(directoryOf(registration, this.#options.brokerId));
     const offset = isSuspect ? (partition.log?.corruption.markedOffset ?? null) : null;
     if (offset !== null) this.#add(partition, offset, true).isPersisted = true;
@@ -120,6 +123,7 @@ export class CorruptReplicas {
    */
   #onMissingTail(partition: Partition, log: PartitionLog, registration: PartitionRegistration): void {
     const canReport = hasDirectoryAssignment(this.#options.image().features.metadataVersion);
+    // The records cannot be recovered from another replica, so continue with the shorter log.
     if (!canReport || registration.replicas.length === 1) {
       log.corruption.acceptLogEnd();
       return partition.retryRoleChange();
@@ -161,6 +165,10 @@ export class CorruptReplicas {
     if (registration !== undefined) this.#advance(partition, registration);
   }
 
+  /**
+   * Performs the replica's next repair step (see `nextCorruptionStep`), once its corruption marker has been
+   * persisted.
+   */
   #advance(partition: Partition, registration: PartitionRegistration): void {
     const corrupt = this.#corrupt.get(partition);
     if (corrupt?.isPersisted !== true || partition.stopped || partition.log?.offline === true) return;
@@ -189,7 +197,10 @@ export class CorruptReplicas {
     if (directoryId !== undefined) this.#options.assign({ topicId, partition, directoryId });
   }
 
-  /** No other replica has all records, so keep serving the intact ones. */
+  /**
+   * Keeps serving the intact records of a replica that cannot be repaired, because no other replica has all
+   * records or the metadata version cannot report it as LOST.
+   */
   #serveWithoutRepair(
     partition: Partition,
     corrupt: CorruptionState,
