@@ -13,6 +13,7 @@ test('a former single-node leader does not start an election after losing the co
     const machine = new RaftMachine(optionsOf(1, new Random(1), { overrides: { canBecomeVoter } }), start, 0);
     for (let nowMs = 0; nowMs < 20_000; nowMs += 500) machine.tick(nowMs);
     machine.checkInvariants();
+    // With the controller role it stays a candidate, because this test never persists its vote.
     assert.equal(machine.role, canBecomeVoter ? 'candidate' : 'unattached');
   }
 });

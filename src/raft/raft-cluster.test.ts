@@ -223,6 +223,7 @@ class Cluster {
     if (this.#blockedLinks.has(`${from}-${to}`) || random.chance(this.dropChance)) return;
     const delayMs = random.chance(0.05) ? random.between(0, 3000) : random.between(0, 20);
     this.#schedule(delayMs, run);
+    // Occasionally deliver a duplicate.
     if (this.dropChance > 0 && random.chance(0.03)) this.#schedule(random.between(0, 3000), run);
   }
 

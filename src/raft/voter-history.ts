@@ -49,6 +49,7 @@ export class VoterHistory {
   }
 
   addVoters(offset: number, voters: VoterSet): void {
+    // The lowest valid offset is -1, for the bootstrap snapshot.
     assert(offset > (this.#voters.at(-1)?.offset ?? -2), 'voter sets must be added in offset order');
     this.#voters.push({ offset, value: voters });
   }

@@ -290,6 +290,7 @@ function formatRequest(effect: OutboundRequest): string {
 
 function formatResponse(effect: OutboundResponse): string {
   const parts = [`respond to request ${effect.requestId}:`];
+  // Voter change responses always show their top-level error code; the others show it only on failure.
   const { body } = effect;
   if (
     effect.apiKey < ApiKey.ADD_RAFT_VOTER &&
