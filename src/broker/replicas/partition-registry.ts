@@ -38,6 +38,7 @@ export class PartitionRegistry {
     topic.partitions.delete(partition);
     if (topic.partitions.size > 0) return;
     this.#byId.delete(topic.id);
+    // The name may already belong to a re-created topic.
     if (this.#byName.get(topic.name) === topic) this.#byName.delete(topic.name);
   }
 

@@ -109,6 +109,7 @@ export class PartitionWorkQueue {
     const batch = this.#work.slice(this.#nextIndex, this.#nextIndex + MAX_PREPARED);
     const firstOther = batch.findIndex(({ kind }) => kind !== 'assign');
     const assignments = (firstOther < 0 ? batch : batch.slice(0, firstOther)) as readonly Assignment[];
+    // Work other than assignments needs no preparation and forms a batch of one.
     this.#preparedEnd = this.#nextIndex + Math.max(assignments.length, 1);
     // The extra count keeps synchronous completions from resuming the queue.
     let remaining = assignments.length + 1;

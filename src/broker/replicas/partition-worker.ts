@@ -125,6 +125,7 @@ export class PartitionWorker {
     const isObsolete =
       work.kind === 'assign' && (work.partition.stopped || this.#pending.get(work.partition) !== work);
     if (isObsolete || !logs.isLazy(topic, partition)) return true;
+    // `load` calls back synchronously unless the log needs recovery.
     let isLoaded = false;
     let isAsync = false;
     logs.load(topic, partition, () => {
@@ -139,7 +140,7 @@ export class PartitionWorker {
 
   #assign(work: Assignment): void {
     const { topic, partition, registration } = work;
-    // Already expedited, or canceled.
+    // The assignment has already been expedited or cancelled.
     if (this.#pending.get(partition) !== work) return;
     this.#pending.delete(partition);
     if (partition.stopped) return this.#options.logs.factory.cancelPrepare(topic.name, partition.partition);
@@ -175,6 +176,7 @@ export class PartitionWorker {
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       const isRetriable = error.cause instanceof DiskError && isResourceExhausted(error.cause);
+      // Log only the first failure.
       if (work.isRetry !== true) {
         const { partition: index } = partition;
         logger.error('Failed to open or create the log; partition is offline', {

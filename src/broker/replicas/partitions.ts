@@ -153,6 +153,7 @@ export class Partitions implements MetadataPublisher {
    * Stops every replica and fails its pending requests. Calls `done` once no follower append is in flight.
    */
   stopAll(done: () => void): void {
+    // Starts at 1 so that `done` is not called before all partitions have been asked to stop.
     let remaining = 1;
     const onStopped = (): void => {
       if (--remaining === 0) done();

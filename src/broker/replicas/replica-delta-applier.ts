@@ -49,6 +49,7 @@ export class ReplicaDeltaApplier {
 
   /** Records `image` as the latest one immediately, and returns the steps that apply `delta`. */
   accept(delta: MetadataDelta, image: MetadataImage): Steps<void> {
+    // The first delta holds the metadata that was loaded at startup.
     const existedAtStartup = this.#latestImage === null;
     this.#latestImage = image;
     return this.#apply(delta, image, existedAtStartup);
@@ -90,7 +91,8 @@ export class ReplicaDeltaApplier {
         continue;
       }
       const pending = this.#worker.pendingAssignment(partition);
-      // A partition whose log could not be opened is still in its startup state.
+      // A known partition that still has no log is treated like one from startup, since its log may exist in
+      // an offline directory.
       const isStartupPartition = existedAtStartup || existing?.log === null;
       if (pending !== undefined) pending.registration = registration;
       else
@@ -139,6 +141,7 @@ export class ReplicaDeltaApplier {
         const topic = this.#registry.topicByName(resource.name);
         if (topic !== undefined) this.#applyTopicConfig(topic, image);
       } else if (resource.type === ConfigResourceType.BROKER) {
+        // Broker configs provide the defaults of every topic.
         for (const topic of this.#registry.topics()) {
           this.#applyTopicConfig(topic, image);
           yield;
@@ -176,6 +179,7 @@ export class ReplicaDeltaApplier {
     this.#worker.cancelAssignment(partition);
     partition.markOffline();
     partition.log?.takeOffline(new Error(`remote.storage.enable was set: ${reason}`));
+    // Report the replica so that another one can take over.
     if (registration.replicas.length > 1) this.#worker.notifyAssigned(partition, registration);
   }
 }

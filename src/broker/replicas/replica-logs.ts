@@ -105,6 +105,7 @@ export class ReplicaLogs {
   /** Deletes the log of a removed replica, if it still exists. A lazy log must have been loaded first. */
   delete(topic: string, partition: number, topicId: Uuid): void {
     const log = this.#logs.get(topic, partition);
+    // A log with another topic id belongs to a different topic with the same name.
     if (log === null || (log.topicId !== topicId && log.topicId !== ZERO_UUID)) return;
     try {
       this.#logs.delete(topic, partition);

@@ -17,7 +17,9 @@ const FINISH_BYTES = STEP_BYTES;
 const MAX_CONCURRENT_MOVES = 2;
 /** File system limit on the length of a directory name. */
 const MAX_NAME_LENGTH = 255;
-/** `-2147483647.` + 32 digits + `-future`. */
+/**
+ * Length of the longest suffix of a future log's directory name: `-2147483647.`, 32 hex digits and `-future`.
+ */
 const FUTURE_SUFFIX_LENGTH = 51;
 const UNREADABLE = 'KAFKA_STORAGE_ERROR: cannot read the source log';
 
@@ -81,6 +83,7 @@ export class ReplicaMoves {
     if (directory.offline) return ErrorCode.KAFKA_STORAGE_ERROR;
     const partition = find(topic, index);
     if (partition === null) {
+      // As in Kafka, the directory is remembered in case the replica is assigned to this broker later.
       logs.factory.setPreferredDirectory(topic, index, directory);
       return ErrorCode.REPLICA_NOT_AVAILABLE;
     }
@@ -112,6 +115,7 @@ export class ReplicaMoves {
       const baseOffset = firstBatchOffset(log);
       if (baseOffset === null) return ErrorCode.KAFKA_STORAGE_ERROR;
       const future = logs.futures.create(log, directory, baseOffset);
+      // Discard truncations from before the move.
       log.takeTruncationOffset();
       logger.info('Moving replica to another log directory', {
         event: 'replica.move_started',
@@ -253,6 +257,7 @@ export class ReplicaMoves {
     const { logs, logger, onMoved } = this.#options;
     const { partition, log, future } = move;
     future.updateConfig(log.config);
+    // An epoch without records was not copied with the batches.
     if (log.latestEpoch > future.latestEpoch) future.assignEpoch(log.latestEpoch, log.logEndOffset);
     future.advanceLogStart(log.logStartOffset);
     future.flush((error) => {
@@ -271,6 +276,8 @@ export class ReplicaMoves {
           to: future.path,
         });
         done(future);
+        // If the replica was removed during the swap, its new log must be deleted. At shutdown, the log is
+        // kept.
         if (!partition.stopped) onMoved(partition, future.directoryId);
         else if (!this.#closed) logs.delete(log.topic, log.partition);
         return this.#runNext();
@@ -344,6 +351,7 @@ function firstBatchOffset(log: PartitionLog): number | null {
   });
   if (range === null) return null;
   try {
+    // A batch starts with its 8-byte base offset.
     const head = Buffer.allocUnsafe(8);
     range.read(head, 0, 0, head.length);
     // The header offset can exceed the log start offset: a legacy wrapper stores the offset of its last

@@ -167,6 +167,7 @@ export class Replication implements MetadataPublisher {
 
   #scheduleIsrCheck(): void {
     const { clock } = this.#options;
+    // As in Kafka, a lagging follower leaves the ISR after at most 1.5 times `replica.lag.time.max.ms`.
     this.#timer = clock.schedule(clock.monotonicMs() + Math.max(1, this.host.maxLagMs / 2), () => {
       this.#checkIsrs();
       this.#scheduleIsrCheck();

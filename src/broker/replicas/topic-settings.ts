@@ -40,6 +40,7 @@ export class TopicSettingsCache {
     const entries = image.configs.of(ConfigResourceType.TOPIC, topic);
     if (entries.size === 0) return this.#defaults;
     const cached = this.#byTopic.get(topic);
+    // Images are immutable, so the same entries object means that the configs are unchanged.
     if (cached?.entries === entries) return cached.settings;
     if (this.#byTopic.size >= MAX_CACHED) this.#byTopic.clear();
     const settings = resolve(this.#config, new Map(entries));

@@ -27,7 +27,7 @@ export class WakeQueue {
 
   /**
    * @param scheduleIteration arranges for `startIteration` and `run` to be called in a later iteration
-   * @param inIteration whether `run` will be called anyway at the end of the current iteration
+   * @param isInIteration whether `run` will be called anyway at the end of the current iteration
    */
   constructor(scheduleIteration: () => void, inIteration: () => boolean) {
     this.#scheduleIteration = scheduleIteration;

@@ -144,11 +144,13 @@ export class FailedReplicas {
     if (nowMs - history.failedAtMs > BACKOFF_RESET_MS) history.backoffMs = 0;
     history.failedAtMs = nowMs;
     const { isr, elr } = registration;
-    // A replica without a log can neither serve reads nor help an ELR member rejoin the ISR, so ELR members
-    // also qualify as successors.
+    // A replica without a log can neither serve reads nor help an ELR member rejoin the ISR, so in that case
+    // ELR members also qualify as successors.
     const successors = partition.log === null ? [...isr, ...elr] : isr;
     const hasSuccessor = successors.some((id) => id !== brokerId && !isLost(directoryOf(registration, id)));
+    // Withdrawing helps only if this replica is in the ISR and another one can take over.
     if (!isr.includes(brokerId) || !hasSuccessor) return;
+    // If a report clears the ELR, only leaders withdraw; see the top of the file.
     if (registration.leader !== brokerId && !this.#isLost(registration) && this.#reportClearsElr) return;
     if (!this.#withdrawn.has(partition)) {
       history.backoffMs = Math.min(Math.max(2 * history.backoffMs, INITIAL_BACKOFF_MS), MAX_BACKOFF_MS);
