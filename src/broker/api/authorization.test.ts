@@ -74,6 +74,7 @@ async function setUp() {
   ])) as {
     topics: { topicId: string }[];
   };
+  // Looking up a group and a transaction coordinator creates the internal topics.
   for (const keyType of [0, 1])
     await send(allowed, [ApiKey.FIND_COORDINATOR, 4, { keyType, coordinatorKeys: ['any'] }]);
   // The broker sends transaction requests to itself, so its own host needs ACLs too.
@@ -110,6 +111,7 @@ test('every API denies unauthorized clients without revealing which resources ex
     const missingResourceResponse = normalizeResponse(await send(unauthorized, request(MISSING)), MISSING);
     if (!NO_AUTHORIZATION_ERROR.has(name)) assert.match(unauthorizedResponse, /AUTHORIZATION_FAILED/, name);
     if (!BY_ID.test(name)) assert.equal(unauthorizedResponse, missingResourceResponse, name);
+    // DESCRIBE is enough for the read-only APIs, except those that need DESCRIBE_CONFIGS or READ.
     const viewerResponse = normalizeResponse(await send(viewer, request(existing)), existing);
     if (
       /^(Describe(?!Configs|Producers|ClientQuotas)|List(?!Config)|FindCoordinator|OffsetFetch|Metadata)/.test(
@@ -117,7 +119,7 @@ test('every API denies unauthorized clients without revealing which resources ex
       )
     )
       assert.doesNotMatch(viewerResponse, /AUTHORIZATION_FAILED/, name);
-    // The other requests need the topic.
+    // Do not delete the topic, which the remaining cases need.
     if (name.startsWith('DeleteTopics')) continue;
     const allowedResponse = normalizeResponse(await send(allowed, request(existing)), existing);
     assert.doesNotMatch(allowedResponse, /AUTHORIZATION_FAILED/, name);
@@ -128,6 +130,7 @@ test('every API denies unauthorized clients without revealing which resources ex
 test('an unauthorized client cannot fetch as a follower or add partitions to a transaction', async () => {
   const { world, send, unauthorized, allowed, existing } = await setUp();
   const response = JSON.stringify(await send(unauthorized, request('Fetch by a follower', existing)));
+  // 29 is TOPIC_AUTHORIZATION_FAILED.
   assert.match(response, /"errorCode":29/);
   const init: AclRequest = [
     ApiKey.INIT_PRODUCER_ID,

@@ -65,6 +65,7 @@ class FollowerFixture {
     const sizeBytes = this.random.chance(0.05) ? 1_000_000 : 100 + this.random.below(60_000);
     const records = this.harness.batchOf(sizeBytes);
     const { logEndOffset } = this.log;
+    // Set the base offset and the partition leader epoch, as the leader would.
     records.writeBigInt64BE(BigInt(logEndOffset), 0);
     records.writeInt32BE(this.#epoch, 12);
     if (

@@ -7,7 +7,10 @@ import { applyMutationQuota } from '../../security/quota/apply-mutation-quota.ts
 import type { RequestContext } from '../request-context.ts';
 import type { AdminServices } from './admin-services.ts';
 
-/** Forwards a request and calls `done` once this broker has applied the resulting metadata. */
+/**
+ * Forwards a request and calls `done` once this node has applied the resulting metadata. Topics over the
+ * mutation quota are removed from the request, and their errors are merged into the response.
+ */
 export function forwardAdminRequest<K extends ControllerApiKey>(
   services: AdminServices,
   apiKey: K,

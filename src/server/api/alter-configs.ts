@@ -198,6 +198,7 @@ function merge(
   return resources.map(({ resourceType, resourceName }, i) => {
     const rejection = rejections[i];
     if (rejection) return { ...rejection, resourceType, resourceName };
+    // Used if forwarding failed or the controller's response omits the resource.
     const failure = results === undefined ? errorCode : ErrorCode.UNKNOWN_SERVER_ERROR;
     return (
       byKey.get(keyOf(resourceType, resourceName)) ?? {

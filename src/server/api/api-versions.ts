@@ -12,6 +12,7 @@ import type { MetadataImage } from '../../metadata/metadata-image.ts';
 
 const MAX_VERSION = 4;
 const FIRST_VERSION_WITH_SOFTWARE = 3;
+/** Older clients fail on a supported feature whose minimum level is 0. */
 const FIRST_VERSION_WITH_ZERO_FEATURES = 4;
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
@@ -49,6 +50,7 @@ export function apiVersionsApi(sources: ApiVersionsSources): ApiHandler {
         context.closeConnection();
         return;
       }
+      // Built on first use, because other handlers are registered after this one.
       apiKeys ??= sources.handlers().map((handler) => ({
         apiKey: handler.apiKey,
         minVersion: handler.advertisedMinVersion,

@@ -88,7 +88,8 @@ function alterApi(services: AdminServices): ApiHandler {
 
 /**
  * Rejects entries that set a quota for an unresolvable host; this happens here because the controller does no
- * I/O. Removals are always accepted, since the host may no longer exist. Lookups run one at a time.
+ * I/O. Hosts that appear only in removals are not looked up, since they may no longer exist. Lookups run one
+ * at a time.
  */
 function rejectUnresolvable(
   { network }: AdminServices,
@@ -176,6 +177,7 @@ function matchingEntries({ clientQuotas }: MetadataImage, { namesByType, strict 
       return component !== undefined && (name === undefined || component.entityName === name);
     });
     if (!isMatch) continue;
+    // With an empty quota key, this identifies the entity alone.
     const id = clientQuotaKey({ entity, key: '' });
     const entry = entries.get(id);
     if (entry === undefined) entries.set(id, { entity, values: [{ key, value }] });

@@ -66,7 +66,7 @@ export function delegationTokenApis(services: AdminServices): ApiHandler[] {
   ];
 }
 
-/** The node's delegation token configs and keys. */
+/** Holds the node's delegation token configs and keys, and the checks that all token APIs share. */
 class TokenSettings {
   readonly #services: AdminServices;
   #config: BrokerConfig | null = null;
@@ -77,6 +77,7 @@ class TokenSettings {
   }
 
   readonly configure = (config: BrokerConfig): void => {
+    // Each of the four handlers calls this.
     if (this.#config !== null) return;
     this.#config = config;
     const secretKey = config.get('delegation.token.secret.key');
@@ -180,7 +181,8 @@ function createApi(services: AdminServices, tokens: TokenSettings): ApiHandler {
         forwarded,
         (errorCode, response) => {
           if (response === null) return reject(errorCode);
-          // The controller state machine has no keys. A response from a remote node already has the HMAC.
+          // The controller state machine has no keys, so the HMAC is added here. A response from a remote
+          // node already has it.
           const isNew = response.errorCode === ErrorCode.NONE && response.hmac.length === 0;
           const hmac = isNew ? tokens.keys?.hmacOf(response.tokenId) : undefined;
           return respond({ ...response, hmac: hmac ?? response.hmac });
@@ -204,6 +206,7 @@ function renewOrExpire<
     context.respond({ errorCode, expiryTimestampMs: NO_TIMESTAMP, throttleTimeMs: 0 });
   const requestError = tokens.checkRequestAllowed(context);
   if (requestError !== null) return reject(requestError);
+  // Copy the HMAC, because the request's frame is reused after the handler returns.
   const hmac = Buffer.from(request.hmac);
   const forwarded = withTokenContext({ ...request, hmac }, tokens.tokenContextFor(context, hmac));
   return forwardAdminRequest(services, apiKey, context, forwarded, (errorCode, response) =>
@@ -231,6 +234,8 @@ function describeApi({ authorizer, view }: AdminServices, tokens: TokenSettings)
           ? null
           : new Set(owners.map(({ principalType, principalName }) => `${principalType}:${principalName}`));
       const { principal } = context.connection;
+      // A client sees the tokens that it owns, requested or may renew, and those that an ACL lets it
+      // describe.
       const visibleTokens = [...view.image.delegationTokens.records.values()]
         .map(({ value }) => value)
         .filter(

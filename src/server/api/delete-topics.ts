@@ -67,6 +67,10 @@ export function deleteTopicsApi(services: AdminServices): ApiHandler {
   });
 }
 
+/**
+ * Returns the topic to authorize, or undefined if the entry is invalid, has an unknown id, or names a topic
+ * that the client may not describe.
+ */
 function topicOf(services: AdminServices, context: RequestContext, entry: TopicDeletion): string | undefined {
   if (validateTopicDeletion(entry, 1) !== null) return undefined;
   const { name, topicId } = entry;
@@ -96,6 +100,7 @@ function rejections(
   });
 }
 
+/** Reveals a topic's name, and whether that name exists, only if the client may describe the topic. */
 function deniedResult(services: AdminServices, context: RequestContext, entry: TopicDeletion): Result {
   const name = entry.name ?? nameOf(services, entry.topicId);
   if (name === undefined) return failure(entry, ErrorCode.UNKNOWN_TOPIC_ID);

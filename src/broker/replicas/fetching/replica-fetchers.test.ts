@@ -51,6 +51,7 @@ test('a silent connection for new partitions does not stall the main fetcher', (
   broker.injectFault = ({ apiKey, body }) => {
     if (apiKey !== ApiKey.FETCH) return null;
     const { maxWaitMs, topics } = body as FetchRequest;
+    // Only the interim fetcher uses a shorter wait.
     if (maxWaitMs < LIMITS.maxWaitMs) return 'silence';
     if (++mainFetches === 1) fetchers.follow(follower(1));
     isHandedOver ||= topics.some(({ partitions }) => partitions.some(({ partition }) => partition === 1));
