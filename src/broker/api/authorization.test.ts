@@ -89,7 +89,7 @@ async function setUp() {
   return { world, broker, send, allowed, viewer, unauthorized, existing };
 }
 
-test('every API denies unauthorized clients without revealing which resources exist', async () => {
+test('every API denies unauthorized clients without revealing which resource names exist', async () => {
   const { world, send, allowed, viewer, unauthorized, existing } = await setUp();
   const { apiKeys } = (await send(allowed, [
     ApiKey.API_VERSIONS,
