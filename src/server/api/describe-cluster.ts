@@ -72,6 +72,7 @@ function endpointMismatch(actual: number, requested: number, apiVersion: number)
   const isKnown = requested === EndpointType.BROKER || requested === EndpointType.CONTROLLER;
   const code = isKnown ? ErrorCode.MISMATCHED_ENDPOINT_TYPE : ErrorCode.UNSUPPORTED_ENDPOINT_TYPE;
   return {
+    // Version 0 predates the endpoint type errors.
     errorCode: apiVersion === 0 ? ErrorCode.INVALID_REQUEST : code,
     errorMessage: isKnown
       ? `The request is for endpoint type ${typeName(requested)}, but this endpoint is of type ` +

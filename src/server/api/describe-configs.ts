@@ -122,6 +122,7 @@ class ConfigDescriber {
     const overrides = new Map(configs.of(ConfigResourceType.TOPIC, resourceName));
     return this.#buildResult(resource, Object.keys(topicConfigs), (name) => {
       const definition: TopicConfigDefinition = topicConfigs[name as TopicConfigName];
+      // Internal configs are listed only if they are set.
       if (definition.internal && !overrides.has(name)) return null;
       const value = topicConfigValue(this.#config, overrides, name as TopicConfigName).text;
       const [serverDefault] = definition.serverDefaults;

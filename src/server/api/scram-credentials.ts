@@ -66,6 +66,7 @@ function describe({ scram }: MetadataImage, names: readonly string[]): UserResul
   });
   const requested = new Set(names.length === 0 ? [...infos.keys()].sort() : names);
   const seen = new Set<string>();
+  // Adding a name that was already seen leaves the size unchanged.
   const duplicates = new Set(names.filter((name) => seen.size === seen.add(name).size));
   return Array.from(requested, (user) => {
     if (duplicates.has(user))

@@ -1,6 +1,6 @@
 /**
  * UpdateFeatures, versions 0–2 (KIP-584, KIP-1022): asks the active controller to upgrade or downgrade
- * feature levels. The response is sent once this broker has applied the new levels.
+ * feature levels. The response is sent once this node has applied the new levels.
  */
 import { ErrorCode } from '../../base/errors.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';

@@ -91,6 +91,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     const { apiKey, apiVersion } = context;
     if (this.#state === 'raw-token')
       return this.#handleRawToken(context, (body as { readonly authBytes: Buffer }).authBytes);
+    // An expired session may only re-authenticate.
     if (this.#state === 'complete' && apiKey !== ApiKey.SASL_HANDSHAKE && monotonicMs() > this.#expiresMs)
       return context.closeConnection();
     if (this.#state === 'authenticate' && apiKey !== ApiKey.SASL_AUTHENTICATE)
@@ -132,6 +133,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
         : `SASL mechanism '${name}' requested by client is not supported for re-authentication of mechanism '${current}'`;
     this.#attempt = { name, mechanism, server: mechanism.createServer(), handshakeError };
     this.#state = context.apiVersion === 0 ? 'raw-token' : 'authenticate';
+    // Intercept the connection's frames until the exchange completes.
     this.#connection.dispatcher = this;
     return context.respond({ errorCode: ErrorCode.NONE, mechanisms: enabled });
   }
@@ -228,6 +230,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
     if (identity.expiresAtMs !== null) lifetimes.push(Math.max(0, identity.expiresAtMs - nowMs()));
     const lifetimeMs = Math.min(...lifetimes, Number.MAX_SAFE_INTEGER);
     this.#expiresMs = this.#sessionStartMs + lifetimeMs;
+    // A session that expires stays the dispatcher so that it can check the expiry on every request.
     connection.dispatcher = lifetimes.length === 0 ? table : this;
     return lifetimes.length === 0 ? 0 : lifetimeMs;
   }
@@ -278,6 +281,7 @@ export class SaslSession implements Dispatcher, SaslExchange {
   }
 }
 
+/** Formats a principal as in Kafka's error message: `User.name`. */
 function formatPrincipal(principal: string): string {
   return principal.replace(':', '.');
 }

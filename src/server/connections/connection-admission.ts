@@ -91,6 +91,7 @@ export class ConnectionAdmission {
   #enqueue(connection: Candidate): void {
     const queue = this.#queueFor(connection.listener);
     queue.waiting.push(connection);
+    // A longer queue is already waiting for its timer or for a free slot.
     if (queue.waiting.length === 1) this.#processQueue(connection.listener, queue);
   }
 
@@ -102,6 +103,7 @@ export class ConnectionAdmission {
     const queue = this.#queueFor(connection.listener);
     const index = queue.waiting.indexOf(connection);
     if (index > 0) queue.waiting.splice(index, 1);
+    // The delay was computed for this connection, so the next one needs its own.
     if (index === 0) {
       queue.waiting.shift();
       queue.readyMs = null;
@@ -157,6 +159,7 @@ export class ConnectionAdmission {
         this.#closeAfter(throttleMs, first);
         continue;
       }
+      // `add` counts the connection even if it is over the limit, so `onClosed` must remove it.
       first.counted = true;
       if (!quotas.add(listener, first.peerHost)) this.#reject(first);
       else if ('handshake' in first) first.handshake.start();

@@ -167,6 +167,7 @@ export class ConnectionManager {
     const connection = this.#byId.get(id);
     if (connection === undefined) return;
     this.#counters.connectionClosed(reason);
+    // Ordinary disconnects are not logged. 'range' means that a file range could not be sent in full.
     if (reason === 'frame-size' || reason === 'frame-timeout' || reason === 'range')
       logClosed(this.#options.peerLogger, connection, { reason, detail });
     this.#abandon(connection);

@@ -146,6 +146,7 @@ export class ConnectionQuotas {
 
   #recordAndGetDelayMs(rate: SampledRate, maxRate: number, nowMs: number): number {
     rate.record(1, nowMs);
+    // As in Kafka, the delay is capped at one quota window.
     return Math.min(rate.delayMs(maxRate, nowMs), this.#options.sampleMs);
   }
 }

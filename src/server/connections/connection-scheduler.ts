@@ -16,6 +16,7 @@ export class ConnectionScheduler {
   readonly #steps: IterationEndSteps;
   readonly #dirty: Connection[] = [];
   readonly #endListeners: (() => void)[] = [];
+  /** Nesting depth of the active iteration; 0 outside an iteration. */
   #depth = 0;
 
   constructor(steps: IterationEndSteps) {
@@ -77,6 +78,8 @@ export class ConnectionScheduler {
         this.#steps.advance(connection);
         connection.dirty = false;
         this.#steps.finish(connection);
+        // Advancing may have started requests that give the listeners more work, which may mark more
+        // connections dirty.
         if (this.#dirty.length === 0) for (const listener of this.#endListeners) listener();
       }
     } finally {
