@@ -80,7 +80,7 @@ export function api<Q extends MessageSpec, R extends MessageSpec>(
 
 /** Maps API keys to their handlers. */
 export class DispatchTable implements Dispatcher {
-  /** Client quotas. */
+  /** The client quotas; unlimited unless the owner replaces them. */
   quotas: Quotas = unlimited;
   readonly #entries: (ApiHandler | undefined)[] = [];
   readonly #codecs: (Codec<MessageSpec> | undefined)[][] = [];
@@ -89,7 +89,10 @@ export class DispatchTable implements Dispatcher {
   readonly #requestTimeoutMs: number;
   readonly #config: BrokerConfig | undefined;
 
-  /** @param options.deadlineMs how long a client is assumed to wait for a response (`request.timeout.ms`). */
+  /**
+   * @param options.requestTimeoutMs how long a client is assumed to wait for a response
+   * (`request.timeout.ms`).
+   */
   constructor(options: {
     counters: Counters;
     monotonicMs: () => number;
@@ -187,12 +190,16 @@ export class DispatchTable implements Dispatcher {
     return { context, body, keepsFrame };
   }
 
-  /** A ProtocolError thrown by a handler is a broker bug, not a malformed request. */
+  /**
+   * Catches the handler's exceptions: even a ProtocolError thrown by a handler is a broker bug, not a
+   * malformed request.
+   */
   handle({ context, body }: ParsedRequest): void {
     const handler = this.#entries[context.apiKey] as ApiHandler;
     if (body === null) return handler.handleUnsupported?.(context);
     try {
       const throttleMs = this.quotas.requestThrottleMs(context);
+      // No request quota applies, so the handler need not be timed.
       if (throttleMs === null) return handler.handle(context, body);
       context.throttleMs = throttleMs;
       const startedMs = this.#monotonicMs();

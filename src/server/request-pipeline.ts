@@ -166,6 +166,7 @@ export class RequestPipeline implements ResponseSink {
     if (!context.cancelled) this.scheduler.resume(context.connection as Connection);
   }
 
+  /** Whether the request in `frame` may start now; see the invariants at the top of the file. */
   #canStart(connection: Connection, frame: Frame): boolean {
     if (connection.isPaused || connection.isSerialized || this.#isDraining) return false;
     const isSmall = frame.end - frame.start <= SMALL_FRAME_BYTES;
@@ -234,6 +235,7 @@ export class RequestPipeline implements ResponseSink {
       this.#isDraining;
     if (isBlocked) {
       if (connection.credits > 0) this.revokeCredits(connection);
+      // Otherwise renew only once half the credits are used, to avoid a network call per request.
     } else if (connection.credits < CREDITS / 2) {
       this.grantCredits(connection);
     }

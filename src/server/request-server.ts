@@ -124,6 +124,7 @@ export class RequestServer {
     // Applied only if set explicitly: Kafka's default of 50 would reject bursts of new connections.
     const isSet = config.isSet('socket.listen.backlog.size');
     const backlogOption = isSet ? { backlog: config.get('socket.listen.backlog.size') } : {};
+    // `addListener` configures every listener and returns true for those that use SASL.
     const saslEndpoints = endpoints.filter((endpoint) => this.#authenticator.addListener(endpoint));
     for (const endpoint of endpoints) {
       const { listenerName, host, port } = endpoint;

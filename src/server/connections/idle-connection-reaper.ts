@@ -49,6 +49,7 @@ export class IdleConnectionReaper {
   #scheduleSweep(oldestMs: number): void {
     const { maxIdleMs, wheel, monotonicMs } = this.#options;
     if (maxIdleMs < 0) return;
+    // A short timeout is checked more often, so that it is exceeded by at most about a quarter.
     const earliestMs = monotonicMs() + Math.min(IDLE_SWEEP_MS, maxIdleMs / 4 + 1);
     wheel.schedule(this.#idleTimer, Math.max(earliestMs, oldestMs + maxIdleMs));
   }
@@ -64,6 +65,7 @@ export class IdleConnectionReaper {
     for (const connection of connections.values()) {
       if (connection.closing) continue;
       const expired = nowMs - connection.lastActiveMs >= maxIdleMs;
+      // `lastActiveMs` covers only complete requests, so ask the network before closing.
       if (expired) connection.lastActiveMs = nowMs - network.idleMs(connection.id);
       const idle = expired && nowMs - connection.lastActiveMs >= maxIdleMs;
       if (idle && connection.pendingCount === 0) this.#options.close(connection);

@@ -25,6 +25,7 @@ export class IpConnectionRates {
   applyDelta(delta: MetadataDelta, image: MetadataImage): void {
     for (const key of delta.clientQuotas?.changedKeys ?? []) {
       const current = image.clientQuotas.records.get(key);
+      // A removed quota is found only in the previous image.
       const host = hostOf(current ?? delta.image.clientQuotas.records.get(key));
       const rate = current?.value.value ?? null;
       if (host === null) this.#default = rate;
@@ -50,6 +51,7 @@ export class IpConnectionRates {
       const added = { rate, address: null as string | null };
       this.#byHost.set(host, added);
       this.#addressOf(host, (address) => {
+        // The quota was removed during the lookup.
         if (this.#byHost.get(host) !== added) return;
         added.address = address;
         this.#bind(host, address, added.rate);

@@ -41,8 +41,8 @@ interface DelayedRequest {
 }
 
 /**
- * Read-only APIs are executed normally and the error code is then set in the real response. Clients ignore a
- * Metadata response that lists no brokers.
+ * Read-only APIs are executed normally and the error code is then set in the real response, because clients
+ * ignore a Metadata response that lists no brokers.
  */
 const READ_ONLY_APIS = /^(Metadata|Describe|List)/;
 
