@@ -204,6 +204,7 @@ for (const prefer of ['addon', 'portable'] as const)
       client.socket.destroy();
     }
     assert.ok(
+      // The budget is a soft limit; allow an overshoot of 128 KiB per peer.
       unauthenticatedBudget.usedBytes <= unauthenticatedBudget.maxBytes + peers.length * 131_072,
       `${unauthenticatedBudget.usedBytes} bytes are retained`,
     );

@@ -72,6 +72,7 @@ test('per-listener limits apply to every listener, including the inter-broker li
 
 test('listener and broker rate limits delay new connections by at most one second', () => {
   const quotas = createQuotas({ maxRate: 2, listeners: twoListeners(UNLIMITED, 1) });
+  // The rate is averaged over ten seconds, so a limit of one per second allows a burst of ten.
   for (let i = 0; i < 10; i++) assert.equal(quotas.recordConnection('PUBLIC', 0), 0);
   assert.equal(quotas.recordConnection('PUBLIC', 0), 1000);
   for (let i = 0; i < 10; i++)
