@@ -63,7 +63,7 @@ export class Connection implements ConnectionInfo {
    */
   counted = false;
   /** Per-connection cache owned by the quota layer; see `MeteredRequest`. */
-  quotaLimits: unknown = null;
+  quotaCache: unknown = null;
   lastActiveMs = 0;
 
   constructor(
