@@ -148,6 +148,7 @@ export class PartitionWorker {
     if (this.#deferredRoles === null) applyRole(work);
     else {
       this.#deferredRoles.set(partition, work);
+      // Start flushing recovered records now, since a leader's high watermark may have to wait for them.
       partition.log?.flush(() => undefined);
     }
     this.notifyAssigned(partition, registration);
