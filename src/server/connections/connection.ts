@@ -44,19 +44,27 @@ export class Connection implements ConnectionInfo {
    * idle connections small.
    */
   queuedFrames: Buffer[] | null = null;
+  /** Number of frames that the network may still deliver. */
   credits = 0;
   /** Responses produced in the current event loop iteration, or null if there are none. */
   outbox: SendPart[] | null = null;
+  /** Whether `ConnectionScheduler` has queued the connection for the end of the iteration. */
   dirty = false;
+  /** Guards against reentry while queued frames are being started. */
   isAdvancing = false;
+  /** Whether too many response bytes are waiting to be sent. */
   isBackpressured = false;
+  /** Set while the connection is throttled by a quota. */
   muteTimer: CallbackTimer | null = null;
   onClosed: (() => void) | null = null;
   isReplica = false;
   /** Whether the network has been asked to prioritize this replica connection. */
   isPrioritized = false;
   closing = false;
-  /** Whether the last request was large. */
+  /**
+   * Whether the last request exceeded `SMALL_FRAME_BYTES`. If so, new credits depend on the request memory
+   * limit.
+   */
   lastRequestWasLarge = false;
   /**
    * Whether the quotas count this connection, which happens on admission or on rejection by the per-IP limit.
