@@ -82,7 +82,9 @@ test('reassign fails if the reassignment it is waiting for is canceled', async (
     '5s',
   ];
   const pendingResult = cli.failure(reassignArgs);
-  await untilHolds(async () => assert.match(await cli.text(['topics', 'reassign', '--status']), /^orders/m));
+  // Without --dry-run, --status removes a throttle that is set but whose reassignment is not yet submitted.
+  const status = ['topics', 'reassign', '--status', '--dry-run'];
+  await untilHolds(async () => assert.match(await cli.text(status), /^orders/m));
   await cli.text(['topics', 'reassign', '--cancel']);
   const { code, stderr } = await pendingResult;
   assert.match(stderr, /the reassignment of orders:0 was canceled or replaced/);
