@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createTopics } from '../controller/testing/controller-harness.ts';
 import { BatchView } from '../records/batch.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { ControllerMachine } from './testing/controller-machine.ts';
+import { ControllerMachine, CREATE_TOPICS_VERSION } from './testing/controller-machine.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const SEGMENT = '00000000000000000000.log';
@@ -17,7 +17,7 @@ function stoppedMachine(): ControllerMachine {
     machine.call(
       ApiKey.CREATE_TOPICS,
       createTopics([{ name: `t${i}`, numPartitions: 1, replicationFactor: 1 }]),
-      7,
+      CREATE_TOPICS_VERSION,
     );
   }
   machine.stop();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { rounds } from '../../test/harness/rounds.ts';
+import { ErrorCode } from '../base/errors.ts';
 import { nullLogger } from '../base/logger.ts';
 import { Random } from '../base/random.ts';
 import { createTopics } from '../controller/testing/controller-harness.ts';
@@ -32,7 +33,12 @@ import {
 } from '../quorum/snapshots/metadata-snapshots.ts';
 import { metadataLogConfig } from '../quorum/raft-startup.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
-import { contentOf, ControllerMachine } from './testing/controller-machine.ts';
+import {
+  contentOf,
+  ControllerMachine,
+  CREATE_TOPICS_VERSION,
+  DELETE_TOPICS_VERSION,
+} from './testing/controller-machine.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const compute = new PortableCompute();
@@ -158,7 +164,7 @@ test('snapshots are written as the log grows, old segments are deleted, and star
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
+  for (let i = 0; i < 60; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(200_000);
   const endOffsets = snapshots(machine);
   assert.ok(
@@ -176,7 +182,10 @@ test('snapshots are written as the log grows, old segments are deleted, and star
   assert.equal(machine.subscriber.first?.provenance.offset, (snapshots(machine).at(-1) as number) - 1);
   assert.deepEqual(recordsOf(machine.subscriber.image), before);
   machine.driver?.checkInvariants();
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   machine.stop();
 });
 
@@ -184,7 +193,7 @@ test('a time-based snapshot is written only if there are new records', () => {
   const machine = new ControllerMachine({ configs: { 'metadata.log.max.snapshot.interval.ms': '60000' } });
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   // The broker's session soon expires, which is the last metadata change.
   machine.clock.runFor(200_000);
   const first = snapshots(machine);
@@ -192,7 +201,10 @@ test('a time-based snapshot is written only if there are new records', () => {
   machine.clock.runFor(600_000);
   assert.deepEqual(snapshots(machine), first);
   machine.joinBroker();
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).response?.topics[0]?.errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).response?.topics[0]?.errorCode,
+    ErrorCode.NONE,
+  );
   machine.clock.runFor(61_000);
   assert.ok(snapshots(machine).length > first.length);
   machine.stop();
@@ -203,18 +215,24 @@ test('shutdown writes a snapshot only if it clearly shortens the next replay, an
   machine.start();
   machine.joinBroker();
   const largeTopic = (name: string) => createTopics([{ name, numPartitions: 900, replicationFactor: 1 }]);
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, largeTopic('kept'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, largeTopic('kept'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   machine.writeFinalSnapshot();
   assert.deepEqual(snapshots(machine), [], 'the snapshot would be as large as the log');
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, largeTopic('gone'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, largeTopic('gone'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   const topicId = machine.subscriber.image.topics.byName('gone')?.id as string;
   assert.equal(
     machine.call(
       ApiKey.DELETE_TOPICS,
       { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 },
-      6,
+      DELETE_TOPICS_VERSION,
     ).errorCode,
-    0,
+    ErrorCode.NONE,
   );
   machine.writeFinalSnapshot();
   const { offset } = machine.subscriber.image.provenance;
@@ -240,13 +258,13 @@ test('a power failure at any point of the shutdown snapshot loses no metadata', 
       machine.call(
         ApiKey.CREATE_TOPICS,
         createTopics([{ name, numPartitions: 600, replicationFactor: 1 }]),
-        7,
+        CREATE_TOPICS_VERSION,
       );
     const topicId = machine.subscriber.image.topics.byName('gone')?.id as string;
     machine.call(
       ApiKey.DELETE_TOPICS,
       { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: 1000 },
-      6,
+      DELETE_TOPICS_VERSION,
     );
     const before = recordsOf(machine.subscriber.image);
     machine.driver?.writeFinalSnapshot(() => undefined);
@@ -272,7 +290,7 @@ function stoppedWithSnapshots(): { readonly machine: ControllerMachine; readonly
   });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   const before = recordsOf(machine.subscriber.image);
   machine.stop();
@@ -309,7 +327,7 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   machine.stop();
   const newest = snapshots(machine).at(-1) as number;
@@ -320,7 +338,10 @@ test("a log that ends before the latest snapshot restarts at the snapshot's end 
   machine.start();
   assert.equal(machine.subscriber.first?.provenance.offset, newest - 1);
   assert.ok(machine.subscriber.image.topics.size > 0);
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('one-more'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   machine.stop();
   machine.start();
   assert.ok(machine.subscriber.image.topics.byName('one-more') !== undefined);
@@ -331,7 +352,7 @@ test('a fetched snapshot that has not been installed replaces the log only at st
   const machine = new ControllerMachine({ configs: SMALL_LIMITS });
   machine.start();
   machine.joinBroker();
-  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7);
+  for (let i = 0; i < 30; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION);
   machine.clock.runFor(1000);
   machine.stop();
   const { clock, disk, config } = machine;
@@ -389,7 +410,10 @@ test('a failed snapshot write is harmless and is retried', () => {
     code: 'ENOSPC',
   });
   for (let i = 0; i < 30; i++)
-    assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7).errorCode, 0);
+    assert.equal(
+      machine.call(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION).errorCode,
+      ErrorCode.NONE,
+    );
   assert.deepEqual(snapshots(machine), []);
   removeFault();
   machine.clock.runFor(61_000);

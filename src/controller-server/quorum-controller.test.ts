@@ -17,7 +17,12 @@ import { readRecords } from '../records/reader.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import { RECLAIM_DELAY_MS } from './quorum-controller.ts';
 import { encodeSnapshotBatches } from '../quorum/snapshots/snapshot-format.ts';
-import { contentOf, ControllerMachine } from './testing/controller-machine.ts';
+import {
+  BROKER_HEARTBEAT_VERSION,
+  contentOf,
+  ControllerMachine,
+  CREATE_TOPICS_VERSION,
+} from './testing/controller-machine.ts';
 import { expectErrors } from '../../test/harness/error-guard.ts';
 
 const topic = (name: string) => createTopics([{ name, numPartitions: 1, replicationFactor: 1 }]);
@@ -60,7 +65,7 @@ test('every startup begins a new epoch, and a late subscriber receives the full 
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   const before = contentOf(machine.subscriber.image);
   machine.stop();
   const driver = machine.start();
@@ -68,7 +73,7 @@ test('every startup begins a new epoch, and a late subscriber receives the full 
   assert.match(batches(machine).at(-1) as string, /^\d+\+1 e2 .*LEADER_CHANGE/);
   const { records } = before as { records: unknown };
   assert.deepEqual([...machine.subscriber.image.toRecords()], records);
-  for (let i = 0; i < 10; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`b${i}`), 7);
+  for (let i = 0; i < 10; i++) machine.call(ApiKey.CREATE_TOPICS, topic(`b${i}`), CREATE_TOPICS_VERSION);
   let lateImage: unknown = null;
   driver.subscribe({
     onMetadata: (delta, image) => {
@@ -86,14 +91,14 @@ test('a response is sent only after its records are flushed and published', () =
   const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   assert.equal(driver.image.topics.size, 1, 'the next request must see the uncommitted topic');
   while (outcome.errorCode === null) {
     // The topic's records start at offset 12, after those of the bootstrap and the broker registration.
     assert.equal(machine.subscriber.image.topics.size, driver.committedEndOffset > 12 ? 1 : 0);
     assert.ok(machine.clock.step());
   }
-  assert.equal(outcome.errorCode, 0);
+  assert.equal(outcome.errorCode, ErrorCode.NONE);
   assert.equal(machine.subscriber.image.topics.size, 1);
 });
 
@@ -107,7 +112,7 @@ test('requests that arrive in the same iteration or during a flush share a flush
   const before = machine.subscriber.calls;
   let committed = driver.committedEndOffset;
   const outcomes = Array.from({ length: 20 }, (_, i) =>
-    machine.send(ApiKey.CREATE_TOPICS, topic(`t${i}`), 7),
+    machine.send(ApiKey.CREATE_TOPICS, topic(`t${i}`), CREATE_TOPICS_VERSION),
   );
   machine.clock.runUntilTrue(() => {
     if (driver.committedEndOffset !== committed) flushes++;
@@ -124,8 +129,8 @@ test('a request that changes nothing waits until the state it read is committed'
   const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  const created = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
-  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const created = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   const order: string[] = [];
   machine.clock.runUntilTrue(() => {
     if (created.errorCode !== null && !order.includes('created')) order.push('created');
@@ -133,7 +138,7 @@ test('a request that changes nothing waits until the state it read is committed'
     return order.length === 2;
   });
   assert.deepEqual(order, ['created', 'again']);
-  assert.equal(duplicate.response?.topics[0]?.errorCode, 36);
+  assert.equal(duplicate.response?.topics[0]?.errorCode, ErrorCode.TOPIC_ALREADY_EXISTS);
   assert.equal(driver.committedEndOffset, driver.image.provenance.offset + 1);
 });
 
@@ -141,7 +146,7 @@ test('an idle controller fences a broker whose session expires', () => {
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   assert.equal(machine.subscriber.image.cluster.isUnfenced(1), true);
   // The default session timeout is 9 seconds.
   machine.clock.runFor(8900);
@@ -160,10 +165,14 @@ test('a heartbeat queued after a large request still extends the session', () =>
   // Queue order: the large request, the session expiry check, the heartbeat.
   const expiryMs = clock.monotonicMs() + 3000;
   const large = createTopics([{ name: 'large', numPartitions: 5000, replicationFactor: 1 }]);
-  clock.schedule(expiryMs, () => machine.send(ApiKey.CREATE_TOPICS, large, 7));
+  clock.schedule(expiryMs, () => machine.send(ApiKey.CREATE_TOPICS, large, CREATE_TOPICS_VERSION));
   driver.onBrokerLost(1, brokerEpoch);
   clock.schedule(expiryMs, () =>
-    machine.send(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, wantFence: false, wantShutDown: false }, 1),
+    machine.send(
+      ApiKey.BROKER_HEARTBEAT,
+      { ...heartbeat, wantFence: false, wantShutDown: false },
+      BROKER_HEARTBEAT_VERSION,
+    ),
   );
   clock.runFor(4000);
   assert.equal(driver.timedOutHeartbeats, 0);
@@ -184,25 +193,31 @@ test('on a full disk the controller rolls back, returns NOT_CONTROLLER, and lead
   const machine = new ControllerMachine();
   const driver = machine.start();
   machine.joinBroker();
-  machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   const committed = contentOf(driver.image);
   machine.disk.capacityBytes = 0;
   const [first, second] = [
-    machine.send(ApiKey.CREATE_TOPICS, topic('b'), 7),
-    machine.send(ApiKey.CREATE_TOPICS, topic('c'), 7),
+    machine.send(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION),
+    machine.send(ApiKey.CREATE_TOPICS, topic('c'), CREATE_TOPICS_VERSION),
   ];
   machine.clock.runUntilTrue(() => first.errorCode !== null && second.errorCode !== null);
-  assert.deepEqual([first.errorCode, second.errorCode], [41, 41]);
+  assert.deepEqual([first.errorCode, second.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);
   assert.equal(driver.state, 'resigned');
   assert.deepEqual(contentOf(driver.image), committed);
   driver.checkInvariants();
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('d'), 7).errorCode, 41);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('d'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NOT_CONTROLLER,
+  );
   machine.clock.runFor(5 * RECLAIM_DELAY_MS);
   assert.notEqual(driver.state, 'leading');
   machine.disk.capacityBytes = Number.MAX_SAFE_INTEGER;
   assert.ok(machine.clock.runUntilTrue(() => driver.state === 'leading', 3 * RECLAIM_DELAY_MS));
   assert.ok(driver.epoch > 1);
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   assert.deepEqual([...machine.subscriber.image.topics.all()].map(({ name }) => name).sort(), ['a', 'b']);
   assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image));
 });
@@ -213,13 +228,19 @@ test('a failed flush takes the controller offline permanently', () => {
   const driver = machine.start();
   machine.joinBroker();
   const removeFault = machine.disk.faults.add({ operation: 'flush', pathPrefix: machine.logPath });
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7).errorCode, 56);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+  );
   removeFault();
   assert.equal(driver.state, 'offline');
   assert.equal(driver.image.topics.size, 0);
   machine.clock.runFor(60_000);
   assert.equal(driver.state, 'offline');
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('b'), 7).errorCode, 56);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('b'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.KAFKA_STORAGE_ERROR,
+  );
   machine.stop();
 });
 
@@ -294,7 +315,10 @@ test('a node formatted as the sole dynamic voter becomes the leader only if its 
     `{"leaderId":1,"leaderEpoch":${driver.epoch},"votedId":1,"votedDirectoryId":"${directoryId}","data_version":1}`,
   );
   machine.joinBroker();
-  assert.equal(machine.call(ApiKey.CREATE_TOPICS, topic('a'), 7).errorCode, 0);
+  assert.equal(
+    machine.call(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION).errorCode,
+    ErrorCode.NONE,
+  );
   const { epoch } = driver;
   machine.stop();
   assert.equal(machine.start().epoch, epoch + 1);
@@ -305,9 +329,9 @@ test('a request that is pending when the controller closes gets NOT_CONTROLLER',
   const machine = new ControllerMachine();
   machine.start();
   machine.joinBroker();
-  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), 7);
+  const outcome = machine.send(ApiKey.CREATE_TOPICS, topic('a'), CREATE_TOPICS_VERSION);
   machine.stop();
-  assert.equal(outcome.errorCode, 41);
+  assert.equal(outcome.errorCode, ErrorCode.NOT_CONTROLLER);
 });
 
 /** Returns the ids of the topics that a request may delete. */
@@ -320,10 +344,14 @@ function topicsDeletedBy(request: AnyControllerRequest, image: MetadataImage): U
 
 /** Returns the ids of the topics that a response reports as created. */
 function topicsCreatedBy({ request, outcome }: SentRequest): Uuid[] {
-  if (request.apiKey !== ApiKey.CREATE_TOPICS || request.body.validateOnly || outcome.errorCode !== 0)
+  if (
+    request.apiKey !== ApiKey.CREATE_TOPICS ||
+    request.body.validateOnly ||
+    outcome.errorCode !== ErrorCode.NONE
+  )
     return [];
   const { topics } = outcome.response as ControllerApis[typeof ApiKey.CREATE_TOPICS]['response'];
-  return topics.filter(({ errorCode }) => errorCode === 0).map(({ topicId }) => topicId as Uuid);
+  return topics.filter(({ errorCode }) => errorCode === ErrorCode.NONE).map(({ topicId }) => topicId as Uuid);
 }
 
 interface SentRequest {
@@ -410,7 +438,10 @@ test('acknowledged changes survive write failures, and the state, the published 
     resignations += driver.epoch - 1;
     assert.deepEqual(contentOf(machine.subscriber.image), contentOf(driver.image), `seed ${seed}`);
     for (const { outcome } of sent)
-      assert.ok(outcome.errorCode === 0 || outcome.errorCode === 41, `seed ${seed}`);
+      assert.ok(
+        outcome.errorCode === ErrorCode.NONE || outcome.errorCode === ErrorCode.NOT_CONTROLLER,
+        `seed ${seed}`,
+      );
     for (const id of sent.flatMap(topicsCreatedBy)) {
       assert.ok(
         driver.image.topics.byId(id) !== undefined || maybeDeleted.has(id),
@@ -447,8 +478,8 @@ test('a large topic is created in steps: queued requests see the result, and all
   machine.start();
   machine.joinBroker();
   const largeTopic = (name: string) => createTopics([{ name, numPartitions: 5_000, replicationFactor: 1 }]);
-  const created = machine.send(ApiKey.CREATE_TOPICS, largeTopic('many'), 7);
-  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('many'), 7);
+  const created = machine.send(ApiKey.CREATE_TOPICS, largeTopic('many'), CREATE_TOPICS_VERSION);
+  const duplicate = machine.send(ApiKey.CREATE_TOPICS, topic('many'), CREATE_TOPICS_VERSION);
   assert.equal(machine.driver?.image.topics.size, 0, 'the creation must not complete synchronously');
   assert.ok(machine.clock.runUntilTrue(() => duplicate.errorCode !== null));
   assert.equal(created.response?.topics[0]?.errorCode, ErrorCode.NONE);
@@ -459,8 +490,8 @@ test('a large topic is created in steps: queued requests see the result, and all
     /^\d+\+5001 e1$/,
     'the topic must be created in a single atomic batch',
   );
-  const lost = machine.send(ApiKey.CREATE_TOPICS, largeTopic('lost'), 7);
-  const waiting = machine.send(ApiKey.CREATE_TOPICS, topic('waiting'), 7);
+  const lost = machine.send(ApiKey.CREATE_TOPICS, largeTopic('lost'), CREATE_TOPICS_VERSION);
+  const waiting = machine.send(ApiKey.CREATE_TOPICS, topic('waiting'), CREATE_TOPICS_VERSION);
   machine.stop();
   assert.ok(machine.clock.runUntilTrue(() => waiting.errorCode !== null));
   assert.deepEqual([lost.errorCode, waiting.errorCode], [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]);

@@ -6,6 +6,7 @@ import { ErrorCode } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
 import { createTopics } from '../controller/testing/controller-harness.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
+import { CREATE_TOPICS_VERSION } from './testing/controller-machine.ts';
 import { ANONYMOUS, type Member, QuorumHarness } from './testing/quorum-harness.ts';
 
 /**
@@ -26,7 +27,7 @@ const SMALL_LIMITS = {
 /** Asks the current leader to create a topic, and adds it to `acknowledged` if that succeeds. */
 function requestTopic(quorum: QuorumHarness, name: string, acknowledged: Set<string>): void {
   const topics = createTopics([{ name, numPartitions: 2, replicationFactor: 1 }]);
-  quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, topics, ANONYMOUS, (code, response) => {
+  quorum.leader?.forward(ApiKey.CREATE_TOPICS, CREATE_TOPICS_VERSION, topics, ANONYMOUS, (code, response) => {
     if (code === ErrorCode.NONE && response?.topics[0]?.errorCode === ErrorCode.NONE) acknowledged.add(name);
   });
 }

@@ -7,6 +7,7 @@ import { createTopics } from '../controller/testing/controller-harness.ts';
 import type { RaftApis } from '../raft/raft-api.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { QuorumController } from './quorum-controller.ts';
+import { CREATE_TOPICS_VERSION } from './testing/controller-machine.ts';
 import { ANONYMOUS, type Member, QuorumHarness } from './testing/quorum-harness.ts';
 
 test('three controllers elect a leader, and its changes reach every member, including an observer', () => {
@@ -25,7 +26,7 @@ test('the quorum survives the loss of its leader, and the old leader discards it
     quorum.isolated.add(oldLeaderId);
     let errorCode: ErrorCode | null = null;
     const lost = createTopics([{ name: 'lost', numPartitions: 1, replicationFactor: 1 }]);
-    quorum.leader?.forward(ApiKey.CREATE_TOPICS, 7, lost, ANONYMOUS, (code) => {
+    quorum.leader?.forward(ApiKey.CREATE_TOPICS, CREATE_TOPICS_VERSION, lost, ANONYMOUS, (code) => {
       errorCode = code;
     });
     assert.ok(quorum.clock.runUntilTrue(() => errorCode !== null, 60_000));

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { rounds } from '../../test/harness/rounds.ts';
 import { ErrorCode } from '../base/errors.ts';
 import { Random } from '../base/random.ts';
+import { ZERO_UUID } from '../base/uuid.ts';
 import { ApiKey } from '../protocol/api-keys.ts';
 import type { OutboundResponse, RaftEffect, RaftOptions, OutboundRequest, ServedApiKey } from './raft-api.ts';
 import {
@@ -71,7 +72,7 @@ class Cluster {
       ? []
       : this.#initialVoterIds.map((voterId) => ({
           ...voterOf(voterId),
-          voterDirectoryId: 'AAAAAAAAAAAAAAAAAAAAAA',
+          voterDirectoryId: ZERO_UUID,
         }));
     const options = optionsOf(id, this.#random.fork(), { configured, overrides });
     const node = new HarnessNode(options, disk, this.nowMs, (source, effect) =>

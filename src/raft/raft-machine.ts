@@ -251,6 +251,7 @@ export class RaftMachine {
   ): void {
     this.#processEvent(nowMs, () => {
       const sent = this.#quorum.requests.complete(correlationId);
+      // The request was abandoned by a role transition, or replaced after a timeout.
       if (sent === null) return;
       this.#quorum.requests.setUnresponsive(sent.destination, false);
       if (body.errorCode === ErrorCode.INCONSISTENT_CLUSTER_ID) this.#warnClusterIdMismatch(sent);

@@ -17,8 +17,7 @@ import type { VoteTally } from './vote-tally.ts';
  *     candidate     leader        a majority votes for it (its own vote counts only once durable)
  *     candidate     prospective   the election timeout expires
  *     follower      prospective   the fetch timeout expires (voters only)
- *     leader        resigned      check-quorum fails, it is removed as a voter, a write fails, or it shuts
- *     down
+ *     leader        resigned      check-quorum or a write fails, it is removed as a voter, or it shuts down
  *     resigned      unattached    the election timeout expires; it moves to the next epoch
  *     resigned      candidate     as above, if it is the only voter
  *

@@ -18,6 +18,7 @@ const TRANSITIONS = [
   'candidate to prospective',
   'follower to prospective',
   'leader to resigned',
+  // Passes through unattached within a single event.
   'resigned to prospective',
 ];
 

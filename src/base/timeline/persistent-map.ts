@@ -143,6 +143,7 @@ export class MutableMap<K extends TimelineKey, V> extends TrieMap<K, V> {
   /** Returns an immutable snapshot of the current contents in O(1). */
   freeze(): PersistentMap<K, V> {
     if (this.#frozen === null) {
+      // A new owner token makes all existing nodes copy-on-write.
       this.#owner = {};
       this.#frozen = new PersistentMap<K, V>(this.root, this.size, this.hash);
     }

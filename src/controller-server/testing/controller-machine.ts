@@ -18,6 +18,12 @@ import type { MetadataPublisher } from '../../metadata/metadata-publisher.ts';
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { QuorumController } from '../quorum-controller.ts';
 
+/** The API versions of the requests that the tests send. */
+export const BROKER_HEARTBEAT_VERSION = 1;
+export const BROKER_REGISTRATION_VERSION = 4;
+export const CREATE_TOPICS_VERSION = 7;
+export const DELETE_TOPICS_VERSION = 6;
+
 const ANONYMOUS = { principal: 'User:ANONYMOUS', clientHost: '127.0.0.1' };
 const compute = new PortableCompute();
 
@@ -185,7 +191,8 @@ export class ControllerMachine {
   /** Registers and unfences broker 1, and returns its broker epoch. */
   joinBroker(incarnation = 1): number {
     const brokerEpoch =
-      this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), 4).response?.brokerEpoch ?? -1;
+      this.call(ApiKey.BROKER_REGISTRATION, registration(1, { incarnation }), BROKER_REGISTRATION_VERSION)
+        .response?.brokerEpoch ?? -1;
     const currentMetadataOffset = this.subscriber.image.provenance.offset;
     const heartbeat = {
       brokerId: 1,
@@ -194,7 +201,7 @@ export class ControllerMachine {
       wantFence: false,
       wantShutDown: false,
     };
-    this.call(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, offlineLogDirs: [] }, 1);
+    this.call(ApiKey.BROKER_HEARTBEAT, { ...heartbeat, offlineLogDirs: [] }, BROKER_HEARTBEAT_VERSION);
     return brokerEpoch;
   }
 }

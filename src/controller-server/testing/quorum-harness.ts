@@ -23,7 +23,12 @@ import {
 import { ApiKey } from '../../protocol/api-keys.ts';
 import { QuorumController } from '../quorum-controller.ts';
 import type { PeerResponseCallback, PeerRequest, RaftSendResult } from '../../quorum/raft-transport.ts';
-import { contentOf } from './controller-machine.ts';
+import {
+  BROKER_HEARTBEAT_VERSION,
+  BROKER_REGISTRATION_VERSION,
+  contentOf,
+  CREATE_TOPICS_VERSION,
+} from './controller-machine.ts';
 
 const compute = new PortableCompute();
 /** The client identity used for all requests. */
@@ -183,11 +188,15 @@ export class QuorumHarness {
   joinBroker(): void {
     if (this.#brokerEpoch < 0) {
       this.#brokerEpoch =
-        this.call(ApiKey.BROKER_REGISTRATION, 4, registration(1, { incarnation: 1 }))?.brokerEpoch ?? -1;
+        this.call(
+          ApiKey.BROKER_REGISTRATION,
+          BROKER_REGISTRATION_VERSION,
+          registration(1, { incarnation: 1 }),
+        )?.brokerEpoch ?? -1;
     }
     const currentMetadataOffset = this.leader?.committedEndOffset ?? 0;
     const heartbeat = { brokerId: 1, brokerEpoch: this.#brokerEpoch, currentMetadataOffset };
-    this.call(ApiKey.BROKER_HEARTBEAT, 1, {
+    this.call(ApiKey.BROKER_HEARTBEAT, BROKER_HEARTBEAT_VERSION, {
       ...heartbeat,
       wantFence: false,
       wantShutDown: false,
@@ -197,7 +206,11 @@ export class QuorumHarness {
 
   createTopic(name: string, numPartitions = 3): void {
     this.joinBroker();
-    this.call(ApiKey.CREATE_TOPICS, 7, createTopics([{ name, numPartitions, replicationFactor: 1 }]));
+    this.call(
+      ApiKey.CREATE_TOPICS,
+      CREATE_TOPICS_VERSION,
+      createTopics([{ name, numPartitions, replicationFactor: 1 }]),
+    );
   }
 
   /** Sends a request to the current leader, retrying until it succeeds. */

@@ -17,6 +17,8 @@ import { MAX_FETCH_BYTES } from '../timeouts.ts';
 
 /** Maximum delayed fetches on a leader. Further fetches get an immediate response. */
 const MAX_DELAYED_FETCHES = 10_000;
+const FIRST_VERSION_WITH_TOPIC_IDS = 13;
+const FIRST_VERSION_WITH_REPLICA_STATE = 15;
 
 type FetchResponseBody = RaftApis[typeof ApiKey.FETCH]['responseInput'];
 type FetchPartition = RaftApis[typeof ApiKey.FETCH]['request']['topics'][number]['partitions'][number];
@@ -33,7 +35,7 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
       responses: [],
     });
   }
-  const hasTopicIds = request.apiVersion >= 13;
+  const hasTopicIds = request.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS;
   const partition = singlePartition<FetchPartition>(
     body.topics,
     (i) => (hasTopicIds ? body.topics[i]?.topicId : body.topics[i]?.topic) ?? '',
@@ -43,7 +45,8 @@ export function handleFetch(quorum: Quorum, request: RaftRequest<typeof ApiKey.F
     return respond(quorum, requestId, { errorCode: ErrorCode.INVALID_REQUEST, responses: [] });
   }
   const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch } = partition;
-  const replicaId = request.apiVersion >= 15 ? body.replicaState.replicaId : body.replicaId;
+  const replicaId =
+    request.apiVersion >= FIRST_VERSION_WITH_REPLICA_STATE ? body.replicaState.replicaId : body.replicaId;
   const isValid =
     body.maxWaitMs >= 0 &&
     fetchOffset >= 0 &&

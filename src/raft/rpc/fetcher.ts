@@ -17,11 +17,18 @@ import { FETCH_MAX_WAIT_MS, MAX_FETCH_BYTES } from '../timeouts.ts';
 
 type FetchedPartition = RaftApis[typeof ApiKey.FETCH]['response']['responses'][number]['partitions'][number];
 
+/** The first version with `replicaState`, which carries this node's ID. */
+const MIN_FETCH_VERSION = 15;
+
 /** Fetches from a bootstrap server in order to discover the leader. */
 export function fetchFromBootstrap(quorum: Quorum): void {
   for (const server of readyBootstrapServers(quorum)) {
     if (canFetch(quorum))
-      send(quorum, server, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
+      send(quorum, server, {
+        apiKey: ApiKey.FETCH,
+        body: fetchRequest(quorum),
+        minVersion: MIN_FETCH_VERSION,
+      });
   }
 }
 
@@ -29,7 +36,7 @@ export function fetchFromBootstrap(quorum: Quorum): void {
 export function fetchFromLeader(quorum: Quorum, role: FollowerState, leader: Destination): void {
   if (role.download !== null) return sendFetchSnapshot(quorum, role.download, leader);
   if (canFetch(quorum))
-    send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: 15 });
+    send(quorum, leader, { apiKey: ApiKey.FETCH, body: fetchRequest(quorum), minVersion: MIN_FETCH_VERSION });
 }
 
 /**
@@ -91,7 +98,7 @@ export function handleFetchResponse(
   if (partition === null) return 'failed';
   const { errorCode, currentLeader } = partition;
   const result = handlePartitionResponse(quorum, errorCode, currentLeader, body.nodeEndpoints);
-  if (result !== 'read') return result;
+  if (result !== 'unhandled') return result;
   const { role, log } = quorum;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   if (role.name !== 'follower') return 'done';

@@ -174,7 +174,7 @@ export function maybeTransition(quorum: Quorum, reported: ReportedLeader): boole
  * - `failed`: back off before retrying this peer
  * - `unhandled`: the response is for the current epoch, and the caller must process its body
  */
-export type CommonResponseResult = 'done' | 'failed' | 'read';
+export type CommonResponseResult = 'done' | 'failed' | 'unhandled';
 
 /**
  * `handleCommonResponse` for a response with a per-partition leader and a top-level list of node endpoints.
@@ -215,7 +215,7 @@ export function handleCommonResponse(
   if (couldFollow && (quorum.leaderId === NO_NODE || role.name === 'unattached')) {
     if (!maybeTransition(quorum, reported)) return 'failed';
     // Process the body too, so that a single Fetch can both discover the leader and append its records.
-    if (errorCode === ErrorCode.NONE) return 'read';
+    if (errorCode === ErrorCode.NONE) return 'unhandled';
     return quorum.role === role ? 'failed' : 'done';
   }
   if (errorCode === ErrorCode.BROKER_NOT_AVAILABLE || errorCode === ErrorCode.INVALID_VOTER_KEY)
@@ -224,5 +224,5 @@ export function handleCommonResponse(
     quorum.warn('Peer rejected a Raft request with INVALID_REQUEST', { event: 'raft.invalid_request' });
     return 'failed';
   }
-  return 'read';
+  return 'unhandled';
 }

@@ -206,7 +206,7 @@ export function handleEpochResponse(
   if (partition === null) return 'failed';
   const { errorCode } = partition;
   const result = handlePartitionResponse(quorum, errorCode, partition, body.nodeEndpoints);
-  if (result !== 'read') return result;
+  if (result !== 'unhandled') return result;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
   if (role.name === 'leader' && sent.apiKey === ApiKey.BEGIN_QUORUM_EPOCH) {

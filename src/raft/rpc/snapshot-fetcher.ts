@@ -66,7 +66,7 @@ export function handleFetchSnapshotResponse(
   if (partition === null) return 'failed';
   const { errorCode, currentLeader } = partition;
   const result = handlePartitionResponse(quorum, errorCode, currentLeader, body.nodeEndpoints);
-  if (result !== 'read') return result;
+  if (result !== 'unhandled') return result;
   const { role, nowMs } = quorum;
   if (role.name !== 'follower' || role.download === null) return 'done';
   const { download } = role;

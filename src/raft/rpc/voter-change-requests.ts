@@ -89,7 +89,7 @@ export function handleUpdateVoterResponse(
       { event: 'raft.voter_set_mismatch', leaderId: quorum.leaderId, localVoters: quorum.voters.ids.join() },
     );
   const result = handleCommonResponse(quorum, errorCode, reported);
-  if (result !== 'read') return result;
+  if (result !== 'unhandled') return result;
   return errorCode === ErrorCode.NONE ? completeUpdate(quorum) : 'failed';
 }
 

@@ -151,7 +151,7 @@ export function handleVoteResponse(
   if (partition === null) return 'failed';
   const { errorCode } = partition;
   const result = handlePartitionResponse(quorum, errorCode, partition, body.nodeEndpoints);
-  if (result !== 'read') return result;
+  if (result !== 'unhandled') return result;
   if (errorCode !== ErrorCode.NONE) return 'failed';
   const { role } = quorum;
   // A vote applies only to the election in which it was requested.

@@ -296,7 +296,7 @@ function formatResponse(effect: OutboundResponse): string {
     effect.apiKey < ApiKey.ADD_RAFT_VOTER &&
     'errorCode' in body &&
     body.errorCode !== undefined &&
-    body.errorCode !== 0
+    body.errorCode !== ErrorCode.NONE
   )
     parts.push(errorName(body.errorCode));
   if (effect.apiKey >= ApiKey.ADD_RAFT_VOTER)
@@ -360,7 +360,7 @@ function formatResponse(effect: OutboundResponse): string {
 }
 
 function formatLeader(errorCode: number, leaderId: number, epoch: number): string {
-  const error = errorCode === 0 ? '' : `error=${errorName(errorCode)} `;
+  const error = errorCode === ErrorCode.NONE ? '' : `error=${errorName(errorCode)} `;
   return `${error}leader=${leaderId} epoch=${epoch}`;
 }
 
@@ -507,10 +507,18 @@ function buildResponse(command: string, args: CommandArgs): [ServedApiKey, objec
     case 'granted':
     case 'rejected': {
       const partition = { ...common, voteGranted: command === 'granted' };
-      return [ApiKey.VOTE, { errorCode: 0, topics: topics(partition), nodeEndpoints: nodes }, []];
+      return [
+        ApiKey.VOTE,
+        { errorCode: ErrorCode.NONE, topics: topics(partition), nodeEndpoints: nodes },
+        [],
+      ];
     }
     case 'done':
-      return [ApiKey.BEGIN_QUORUM_EPOCH, { errorCode: 0, topics: topics(common), nodeEndpoints: nodes }, []];
+      return [
+        ApiKey.BEGIN_QUORUM_EPOCH,
+        { errorCode: ErrorCode.NONE, topics: topics(common), nodeEndpoints: nodes },
+        [],
+      ];
     case 'chunk': {
       const snapshotId = pair('id') ?? { endOffset: 0, epoch: 0 };
       const partition = {
@@ -522,7 +530,10 @@ function buildResponse(command: string, args: CommandArgs): [ServedApiKey, objec
         position: Number(args.get('position') ?? 0),
         unalignedRecords: Buffer.alloc(Number(args.get('bytes') ?? 0)),
       };
-      const body = { errorCode: 0, topics: [{ name: METADATA_TOPIC_NAME, partitions: [partition] }] };
+      const body = {
+        errorCode: ErrorCode.NONE,
+        topics: [{ name: METADATA_TOPIC_NAME, partitions: [partition] }],
+      };
       return [ApiKey.FETCH_SNAPSHOT, { ...body, nodeEndpoints: nodes }, []];
     }
     default: {
@@ -540,7 +551,11 @@ function buildResponse(command: string, args: CommandArgs): [ServedApiKey, objec
       };
       const responses = [{ topicId: METADATA_TOPIC_ID, partitions: [partition] }];
       const nodeEndpoints = nodes.map((node) => ({ ...node, rack: null }));
-      return [ApiKey.FETCH, { errorCode: 0, responses, nodeEndpoints }, parseBatches(args.get('records'))];
+      return [
+        ApiKey.FETCH,
+        { errorCode: ErrorCode.NONE, responses, nodeEndpoints },
+        parseBatches(args.get('records')),
+      ];
     }
   }
 }
