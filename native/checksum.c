@@ -67,6 +67,7 @@ static bool has_hardware(void) { return __builtin_cpu_supports("sse4.2"); }
 #else
 #define CRC_WORD(crc, data) __crc32cd(crc, read_u64(data))
 #define CRC_BYTE(crc, byte) __crc32cb(crc, byte)
+// Bit 7 is HWCAP_CRC32.
 static bool has_hardware(void) { return (getauxval(AT_HWCAP) & (1 << 7)) != 0; }
 #endif
 

@@ -1,6 +1,6 @@
 // Runs file operations that may block on the device: syncs, reads into the page cache and, on slow disks,
-// writes. Each I/O queue has one lazily started thread per kind of work. JS must keep write buffers alive
-// and unmodified until it completes. Results are delivered to JS in one call per wakeup.
+// writes. Each I/O queue has one lazily started thread per kind of work. JS must keep write buffers alive and
+// unmodified until the write completes. Results are delivered to JS in batches of up to RESULT_ROWS.
 #include "files.h"
 #include "hub.h"
 #include "threads.h"
@@ -91,6 +91,7 @@ static void threads_shutdown(struct file_threads *threads) {
 
 static void on_teardown(struct hub *hub) { threads_shutdown(CONTAINER_OF(hub, struct file_threads, hub)); }
 
+// The event loop and the JS handle both point to this memory, so the last one to release it frees it.
 static void on_closed(struct hub *hub) {
   struct file_threads *threads = CONTAINER_OF(hub, struct file_threads, hub);
   threads->released_by_loop = true;

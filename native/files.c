@@ -85,6 +85,7 @@ static int64_t read_cached(int fd, struct iovec target, int64_t position) {
   while (total < target.iov_len) {
     struct iovec rest = {(uint8_t *)target.iov_base + total, target.iov_len - total};
     ssize_t bytes_read = file_read_nowait(fd, &rest, position + (int64_t)total);
+    // Without RWF_NOWAIT support a cache miss cannot be detected, so fall back to a read that may block.
     if (bytes_read < 0 && (errno == EOPNOTSUPP || errno == ENOSYS))
       bytes_read = preadv(fd, &rest, 1, position + (int64_t)total);
     if (bytes_read < 0 && errno != EINTR) return -errno;
@@ -172,6 +173,7 @@ static napi_value file_lock(napi_env env, napi_callback_info info) {
   int fd = open_retrying(path, O_RDWR | O_CREAT);
   int error = fd < 0 ? fd : lock_descriptor(fd);
   if (error < 0 && fd >= 0) close(fd);
+  // fcntl may report a lock conflict as EACCES. The same error from open is a real permission problem.
   return addon_make_number(env, error == -EACCES && fd >= 0 ? -EAGAIN : error < 0 ? error : fd);
 }
 

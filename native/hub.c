@@ -128,6 +128,7 @@ void hub_drain(struct hub *hub) {
 }
 
 void hub_set_timer(struct hub *hub, uint64_t delay_ms) {
+  // A zero value would disarm the timerfd.
   if (delay_ms == 0) delay_ms = 1;
   struct itimerspec spec = {
       .it_value = {.tv_sec = (time_t)(delay_ms / 1000), .tv_nsec = (long)(delay_ms % 1000) * 1000000}};

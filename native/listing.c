@@ -14,7 +14,7 @@ enum {
   ENTRY_METADATA_BYTES = 64,
 };
 
-// Directory entry kinds. Must match KINDS in directory-text.ts.
+// Directory entry kinds. Must match KINDS in directory-listing.ts.
 enum { KIND_FILE, KIND_DIRECTORY, KIND_OTHER };
 
 struct text {
@@ -43,6 +43,7 @@ static int text_reserve(struct text *text, size_t extra_bytes) {
 static int text_append_entry(struct text *text, int directory, const char *name) {
   struct stat status;
   if (fstatat(directory, name, &status, AT_SYMLINK_NOFOLLOW) < 0)
+    // The entry was deleted after readdir. Any kind but KIND_DIRECTORY makes the caller move on.
     return errno == ENOENT ? KIND_OTHER : -errno;
   size_t max_length = strlen(name) + ENTRY_METADATA_BYTES;
   if (text_reserve(text, max_length) < 0) return -ENOMEM;
