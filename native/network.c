@@ -7,6 +7,7 @@
 
 #include "reactor.h"
 
+// The event loop and the JS handle both point to the reactor, so the last one to release it frees it.
 static void finalize(napi_env env, void *data, void *hint) {
   (void)env, (void)hint;
   struct reactor *reactor = data;
@@ -229,6 +230,7 @@ static napi_value network_peer(napi_env env, napi_callback_info info) {
     const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)&address;
     bool is_v6 = address.ss_family == AF_INET6, mapped = is_v6 && IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr);
     port = ntohs(is_v6 ? v6->sin6_port : v4->sin_port);
+    // Report an IPv4 client of a dual-stack listener by its IPv4 address, which is the last four bytes.
     if (mapped) inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, host, sizeof host);
     else
       inet_ntop(address.ss_family, is_v6 ? (const void *)&v6->sin6_addr : (const void *)&v4->sin_addr, host,

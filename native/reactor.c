@@ -135,6 +135,8 @@ bool event_add(struct reactor *reactor, enum event_kind kind, uint32_t slot, dou
   return true;
 }
 
+// Reserves a row in the result table during a flush, and in the event table otherwise. Returns NULL if the
+// table is full.
 static double *progress_row(struct reactor *reactor) {
   if (!reactor->flushing)
     return events_full(reactor) ? NULL : reactor->events + (size_t)reactor->event_count++ * EVENT_FIELDS;
@@ -168,6 +170,7 @@ static void tick(struct reactor *reactor) {
     if (connection->deadline_ms > reactor->now_ms) continue;
     connection_close(reactor, connection, connection->reason, ETIMEDOUT);
   }
+  // Bitwise OR, because both functions must run.
   bool waiting = budgets_reclaim(reactor) | pool_trim(reactor);
   if (link_empty(&reactor->deadlines) && !reactor->accept_paused && !waiting) reactor->tick_ms = TICK_MAX_MS;
   else reactor_tick_within(reactor, TICK_MAX_MS * 10);
@@ -203,9 +206,11 @@ static void poll_events(struct reactor *reactor) {
       if (data == HUB_TIMER) {
         tick(reactor);
       } else if (data & LISTENER_TAG) {
+        // HUB_WAKE also has the LISTENER_TAG bit set. It only triggers this iteration and needs no handling.
         if (data != HUB_WAKE) listener_accept(reactor, &reactor->listeners[data & 0xff]);
       } else if ((uint32_t)data < reactor->slot_count) {
         struct connection *connection = reactor->slots[(uint32_t)data];
+        // An earlier event in this batch may have closed the connection.
         if (connection && connection->state != CONNECTION_CLOSED &&
             (connection->generation & GENERATION_MASK) == data >> 32)
           on_connection_event(reactor, connection, events[i].events);
@@ -235,6 +240,7 @@ static void run_connection(struct reactor *reactor, struct connection *connectio
 
 // Services each connection in the list once.
 static void run_list(struct reactor *reactor, const struct link *list) {
+  // Count first, because a connection with more work is appended to the list again.
   uint32_t count = 0;
   for (struct link *link = list->next; link != list; link = link->next) count++;
   while (count-- > 0 && !link_empty(list)) {

@@ -101,8 +101,8 @@ enum event_kind {
 };
 enum { EVENT_FIELDS = 4, FRAME_FIELDS = 4 };
 
-// Values of the buffer column in the frame table. 0 is the shared buffer, 1 + i is pool buffer i, and
-// -(1 + i) is pool buffer i after JS has taken ownership of it.
+// Values of the buffer column in the frame table: 0 for the shared buffer, 1 + i for pool buffer i, and the
+// negation of that once JS has taken ownership of the buffer.
 enum { FRAME_SHARED = 0 };
 
 enum connection_state { CONNECTION_CONNECTING, CONNECTION_OPEN, CONNECTION_DRAINING, CONNECTION_CLOSED };
@@ -288,6 +288,7 @@ struct reactor {
 };
 
 // reactor.c
+// Returns NULL if the connection has closed or its slot has been reused.
 struct connection *connection_at(struct reactor *reactor, double slot, double generation);
 struct connection *connection_new(struct reactor *reactor, int fd, const struct limits *limits,
                                   int32_t listener);
@@ -308,11 +309,14 @@ static inline bool reactor_has_interactive(const struct reactor *reactor) {
 void connection_wake(struct reactor *reactor, struct connection *connection);
 // Sets the deadline of a draining connection if it does not have one yet.
 void connection_set_deadline(struct reactor *reactor, struct connection *connection, uint32_t delay_ms);
+// Appends an event for JS; see `enum event_kind` for `a` and `b`. Returns false if the table is full.
 bool event_add(struct reactor *reactor, enum event_kind kind, uint32_t slot, double a, double b);
 // Reports changes in unsent bytes and completed ranges to JS, as a flush result during a flush and as an
 // event otherwise.
 void connection_report_progress(struct reactor *reactor, struct connection *connection);
 bool events_full(const struct reactor *reactor);
+// Ensures that the timer ticks about ten times within `delay_ms`, so that a deadline is enforced with about
+// 10% precision. Pass `10 * interval` to request a tick interval. The interval never exceeds TICK_MAX_MS.
 void reactor_tick_within(struct reactor *reactor, uint32_t delay_ms);
 // Requests another iteration if work is pending.
 void reactor_rearm(struct reactor *reactor);
@@ -321,6 +325,7 @@ void reactor_free(struct reactor *reactor);
 extern const struct hub_events reactor_events;
 
 // sockets.c
+// Returns the listener's index or a negative errno.
 int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog,
                   const struct limits *limits, uint16_t *bound_port);
 void listener_close(struct reactor *reactor, struct listener *listener);
