@@ -164,6 +164,7 @@ static struct prefetcher *prefetcher_for(struct reactor *reactor, int fd) {
   if (fstat(fd, &status) < 0) return NULL;
   for (uint32_t i = 0; i < reactor->prefetcher_count; i++)
     if (reactor->prefetchers[i].device == (uint64_t)status.st_dev) return &reactor->prefetchers[i];
+  // Further devices share the first thread.
   if (reactor->prefetcher_count == MAX_PREFETCHERS) return &reactor->prefetchers[0];
   struct prefetcher prefetcher = {.device = (uint64_t)status.st_dev, .streams = streams_new()};
   if (prefetcher.streams)
@@ -223,6 +224,7 @@ void connection_prefetch_done(struct reactor *reactor, struct job *job) {
     struct part *part = connection->first;
     connection->awaiting_prefetch = false;
     part->cached_end = prefetch->position + prefetch->length;
+    // The window was just loaded. If cachestat still reports a miss, use probing from now on.
     if (file_cache_state(part->fd, prefetch->position, prefetch->length, reactor->cachestat_unreliable) ==
         CACHE_MISS)
       reactor->cachestat_unreliable = true;
@@ -413,6 +415,7 @@ static bool queue_parts(struct reactor *reactor, struct connection *connection, 
       part_free(reactor, part);
       return false;
     }
+    // A copied range no longer needs its file, so JS can release the lease before the bytes are sent.
     if (part->kind == PART_RANGE && copy_range(reactor, part)) connection->ranges_done++;
     part_append(connection, part);
   }

@@ -60,6 +60,7 @@ static uint16_t port_of(int fd) {
 
 int listener_open(struct reactor *reactor, const char *host, uint16_t port, int backlog,
                   const struct limits *limits, uint16_t *bound_port) {
+  // The index of a closed listener stays reserved while its connections still refer to it.
   int index = 0;
   while (index < MAX_LISTENERS &&
          (reactor->listeners[index].fd >= 0 || reactor->listeners[index].open_count > 0))
@@ -139,6 +140,7 @@ static void pause_for_shortage(struct reactor *reactor, struct listener *listene
 }
 
 void listener_accept(struct reactor *reactor, struct listener *listener) {
+  // Leave half of the event table for the events of existing connections.
   for (int i = 0; i < ACCEPTS_PER_ITERATION && reactor->event_count < reactor->event_capacity / 2; i++) {
     if (listener->fd < 0 || listener->accept_disabled) return;
     if (descriptors_exhausted(reactor)) {
@@ -204,6 +206,7 @@ void connection_finish_connect(struct reactor *reactor, struct connection *conne
 
 void socket_close(int fd, enum close_reason reason) {
   if (reason == CLOSE_RANGE) {
+    // A zero linger time makes close() send a reset and discard unsent data.
     struct linger linger = {.l_onoff = 1, .l_linger = 0};
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
   } else if (reason != CLOSE_PEER) {

@@ -33,6 +33,7 @@ struct job *completions_take(struct completions *completions) {
 static void complete(struct job *job) {
   struct completions *completions = job->completions;
   pthread_mutex_lock(&completions->mutex);
+  // If the list is not empty, a wakeup is already pending.
   bool wake = completions->first == NULL;
   append(&completions->first, &completions->last, job);
   // Wake under the lock, so that a thread that later finds the list empty can safely close the hub.

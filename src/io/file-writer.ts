@@ -43,6 +43,7 @@ export class FileWriter {
   #headBytes = 0;
   #appends: Append[] = [];
   #writing = false;
+  /** Set while `#pump` or a write callback is running, so that synchronous completions do not recurse. */
   #pumping = false;
   /** The write error that could not be rolled back, if any. Once set, the end of the file is unknown. */
   #fatalError: DiskError | null = null;
@@ -133,6 +134,7 @@ export class FileWriter {
     const append = this.#appends[0];
     assert(this.#writing && append !== undefined, 'write completed more than once');
     this.#writing = false;
+    // True if the write completed synchronously, inside `#pump`.
     const inline = this.#pumping;
     // Appends issued from a callback are queued instead of being written reentrantly.
     this.#pumping = true;
