@@ -22,7 +22,10 @@ export class Liveness {
   }
 }
 
-/** The disk of `KillablePorts`. Killing the node suppresses further writes and callbacks. */
+/**
+ * The disk of `KillablePorts`. Once the node is killed, appends, flushes and file replacements are dropped
+ * and no callback reaches the node. Synchronous calls are passed through.
+ */
 export class KillableDisk implements Disk {
   readonly #disk: Disk;
   readonly #liveness: Liveness;

@@ -54,6 +54,7 @@ export class KillablePorts implements NodePorts {
     this.#liveness.isAlive = false;
     for (const timer of this.#timers) clock.cancel(timer);
     this.#timers.clear();
+    // Wait for every HTTP listener, the network and the disk.
     let remaining = this.#httpListeners.size + 2;
     const closed = (): void => {
       if (--remaining > 0) return;
@@ -160,6 +161,7 @@ export class KillablePorts implements NodePorts {
       listen: (options, done) =>
         http.listen(options, (error, listener) => {
           if (listener === null) return this.#liveness.guard(done)(error, null);
+          // The node was killed while the listener was binding, so `kill` could not close it.
           if (!this.#liveness.isAlive) return listener.close(() => undefined);
           this.#httpListeners.add(listener);
           const close = (closed: () => void): void => {

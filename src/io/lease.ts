@@ -136,6 +136,7 @@ export class LeaseTable {
 
   /** Called when a lease is revoked or released. Idempotent. */
   remove(lease: Lease): void {
+    // Already removed: a revoked lease gets here again on its last release.
     if (lease.older === null && this.#oldest !== lease) return;
     if (lease.older === null) this.#oldest = lease.newer;
     else lease.older.newer = lease.newer;

@@ -120,7 +120,7 @@ export interface FilesBinding {
   fileListInside(path: string, maxBytes: number, done: (text: string) => void): number;
   /** Grows the process's descriptor table on a worker thread. */
   fileReserve(descriptors: number): void;
-  /** Returns a descriptor that holds the lock, or `EAGAIN` if another process holds it. */
+  /** Returns a descriptor that holds the lock, or `-EAGAIN` if another process holds it. */
   fileLock(path: string): number;
   /**
    * Whether a range is in the page cache: 0 no, 1 yes, 2 unknown. `probe` forces the fallback that avoids
