@@ -37,6 +37,7 @@ export async function canonicalHostName(name: string, resolver = SYSTEM_RESOLVER
 async function resolveCanonical(name: string, resolver: DnsResolver): Promise<string> {
   const address = await resolver.lookup(name);
   const canonicalName = await resolver.reverseLookup(address);
+  // Names such as `localhost` and `ip6-loopback` are useless to remote clients.
   if (canonicalName === address || /^(localhost|ip6-)/.test(canonicalName)) return name;
   return (await resolver.lookup(canonicalName)) === address ? canonicalName : name;
 }

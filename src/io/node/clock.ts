@@ -8,7 +8,7 @@ const MAX_DELAY_MS = 0x7fff_ffff;
 export class NodeClock implements Clock {
   readonly #background: boolean;
 
-  /** @param options see `PortsOptions.background` */
+  /** @param options if `background` is set, timers do not keep the process alive */
   constructor(options: { readonly background?: boolean } = {}) {
     this.#background = options.background === true;
   }

@@ -51,6 +51,7 @@ export function decompress(
   done: ComputeCallback,
 ): void {
   const codec = CODECS[id];
+  // A raw snappy block cannot be split into steps, so a large one goes to the thread pool.
   if (id === SNAPPY && input.length > INLINE_INPUT_BYTES && isRaw(input)) {
     runLargeJob(done, (finish) => decompressRaw(input, maxOutputBytes, finish));
     return;
@@ -64,6 +65,7 @@ export function decompress(
       catchComputeError(() => decompressSync(id, input, maxOutputBytes)),
       done,
     );
+  // Try a small input inline first, and start over on the thread pool if it exceeds the inline limits.
   if (input.length <= INLINE_INPUT_BYTES) {
     const limitBytes = Math.min(maxOutputBytes, INLINE_OUTPUT_BYTES);
     const result = catchComputeError(() => codec.zlib.decompressSync(input, limitBytes, INLINE_FRAMES));

@@ -50,7 +50,7 @@ export interface AddonNetworkOptions {
    */
   readonly poison?: boolean;
   readonly resolver?: HostResolver;
-  /** See `PortsOptions.background`. */
+  /** If set, sockets do not keep the process alive. */
   readonly background?: boolean;
   /**
    * Creates the network for TLS connections, which the addon does not support. Called on first use.
@@ -124,6 +124,7 @@ export class AddonNetwork implements Network {
     assert(!this.#isShutDown, 'network has been shut down');
     if (options.tls) return this.#ensureTlsNetwork().listen(options);
     const budget = this.#budgets.acquire(limits.budget);
+    // `::` also accepts IPv4 connections, but is unavailable on hosts without IPv6.
     const hosts = host === '' ? ['::', '0.0.0.0'] : [host];
     let listenResult = 0;
     for (const bindHost of hosts) {
@@ -242,6 +243,7 @@ export class AddonNetwork implements Network {
       return;
     }
     if (connection.state === 'closed') {
+      // An immediate close aborts a drain that is still in progress.
       if (mode === 'now' && connection.slot >= 0) this.#sender.close(connection, CloseMode.NOW);
       return;
     }
@@ -285,6 +287,7 @@ export class AddonNetwork implements Network {
       this.#processEvents(events);
       this.#deliverFrames(frames);
       if (this.#poison) this.#poisonFrames(frames, receivedBytes);
+      // Closes come last, so that a connection's final frames are delivered before its `onClose`.
       this.#processCloseEvents(events);
     } finally {
       this.#sender.endWakeup();
@@ -359,6 +362,7 @@ export class AddonNetwork implements Network {
     limits: ConnectionLimits,
     handler: NetworkHandler,
   ): Listener {
+    // `networkListen` returns `index * 65536 + port`.
     const index = Math.floor(listenResult / 65536);
     const listener: AddonListener = {
       host,
@@ -392,6 +396,7 @@ export class AddonNetwork implements Network {
   }
 
   #onEstablished(connection: Connection): void {
+    // The connection was closed locally while the attempt was in flight.
     if (connection.state !== 'opening') return;
     connection.endAttempt?.(true);
     const preConnect = connection.preConnect;
@@ -444,6 +449,7 @@ export class AddonNetwork implements Network {
     }
     this.#assignSlot(connection, this.#memory.results[0] as number, this.#memory.results[1] as number);
     connection.nextAttempt = (code) => this.#tryConnect(connection, peer, others, code);
+    // An IP literal has no alternative addresses, so its attempt needs no tracking.
     if (address !== peer.host) this.#watchAttempt(connection, peer.host, address, others.length > 0);
   }
 

@@ -66,6 +66,7 @@ export class Sender {
       const trailingZeros =
         isBytes(part) || connection.queue !== null ? 0 : mergeableZeroBytes(part, parts[i + 1]);
       this.#sendPart(connection, part, trailingZeros);
+      // The next part was merged into this range.
       if (trailingZeros > 0) i++;
     }
     if (connection.batchedFlushId === this.#flushId && connection.batchedBytes > MAX_BATCHED_BYTES)
@@ -175,6 +176,7 @@ export class Sender {
    * Closes the connection synchronously when a range is revoked or unreadable, so that no more of it is sent.
    */
   #abort(connection: Connection): void {
+    // The native side has already closed the connection.
     if (connection.slot < 0) return;
     connection.state = 'closed';
     this.#operations.add(Operation.CLOSE, connection, CloseMode.RANGE);

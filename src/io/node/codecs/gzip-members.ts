@@ -19,6 +19,7 @@ const FLAG_COMMENT = 0x10;
  * valid.
  */
 export function findDeflateData(input: Buffer): number | null {
+  // A member starts with the magic number 0x1f8b and compression method 8 (deflate).
   if (input.length < MIN_MEMBER_BYTES || input.readUInt16BE(0) !== 0x1f8b || input[2] !== 8) return null;
   const flags = input[3] as number;
   let position = HEADER_BYTES;

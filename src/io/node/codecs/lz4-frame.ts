@@ -41,6 +41,7 @@ export function* decompressLz4(input: Buffer, maxOutputBytes: number): CodecStep
   let position = header.endPosition;
   for (;;) {
     const word = uint32At(input, position);
+    // A zero size is the end mark.
     if (word === 0) return output.toBuffer();
     const sizeBytes = word & ~STORED;
     const start = position + 4;
@@ -96,9 +97,12 @@ function readHeader(input: Buffer): FrameHeader {
   if ((flags & FLG_DICTIONARY) !== 0)
     throw new ComputeError('unsupported', 'LZ4 dictionaries are not supported');
   const sizeId = descriptor >> 4;
+  // All bits of BD other than the block size are reserved and must be zero.
   if ((descriptor & 0x8f) !== 0 || sizeId < 4) throw corrupt('invalid maximum block size');
+  // HC follows the magic number, FLG, BD and the optional content size.
   const checksumPosition = (flags & FLG_CONTENT_SIZE) === 0 ? 6 : 14;
   if (checksumPosition >= input.length) throw corrupt('header is truncated');
+  // HC is the second byte of the hash of the fields between the magic number and itself.
   const checksum = (xxhash32(input.subarray(4, checksumPosition)) >>> 8) & 0xff;
   if (input[checksumPosition] !== checksum) throw corrupt('header checksum mismatch');
   return {

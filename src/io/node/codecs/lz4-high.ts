@@ -102,6 +102,7 @@ class MatchSearch {
   }
 
   #hash(position: number): number {
+    // Multiplicative (Fibonacci) hashing.
     return Math.imul(this.#uncompressed.readInt32LE(position), 0x9e3779b1) >>> (32 - HASH_BITS);
   }
 }
@@ -114,6 +115,7 @@ class SequenceWriter {
 
   constructor(uncompressed: Buffer) {
     this.#uncompressed = uncompressed;
+    // Worst-case size for incompressible input, as in `LZ4_compressBound`.
     this.#out = Buffer.allocUnsafe(uncompressed.length + Math.ceil(uncompressed.length / 255) + 16);
   }
 

@@ -30,6 +30,7 @@ export function* decompressSnappy(input: Buffer, maxOutputBytes: number): CodecS
   // Like snappy-java, ignore trailing bytes that are too short for a length prefix.
   while (position + LENGTH_BYTES <= input.length) {
     const sizeBytes = input.readInt32BE(position);
+    // The header of a concatenated stream.
     if (sizeBytes === MAGIC_START) {
       position += HEADER_BYTES;
       continue;

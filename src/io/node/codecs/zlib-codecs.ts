@@ -173,6 +173,7 @@ function tooManyFrames(maxFrames: number): ComputeError {
 }
 
 function optionsFor(remainingBytes: number): InflateOptions {
+  // `node:zlib` rejects a limit of 0.
   return { maxOutputLength: Math.max(1, remainingBytes), info: true };
 }
 
