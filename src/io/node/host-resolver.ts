@@ -52,6 +52,7 @@ export class HostResolver {
     const waiting = this.#waiting.get(host);
     if (waiting !== undefined) return void waiting.push(done);
     this.#waiting.set(host, [done]);
+    // Retries share one queue key, so they run one at a time.
     if (this.#failedNames.has(host))
       return this.#retries.run('', (onFinished) => this.#start(host, onFinished));
     return this.#start(host, () => {});
@@ -68,6 +69,7 @@ export class HostResolver {
 
   /** Demotes the addresses that a connecting socket tries without success. */
   watch(host: string, socket: Socket): void {
+    // The address being tried; equal to `host` while there is none to demote.
     let attempted = host;
     const endAttempt = (next: string): void => {
       if (attempted !== host) this.demote(host, attempted);
@@ -96,6 +98,7 @@ export class HostResolver {
     const unreachable = this.#unreachable.get(host)?.filter(isCurrent);
     if (unreachable === undefined) return [...resolved];
     this.#unreachable.set(host, unreachable);
+    // Addresses that never failed have index -1 and sort first.
     return resolved.toSorted((a, b) => unreachable.indexOf(a.address) - unreachable.indexOf(b.address));
   }
 }

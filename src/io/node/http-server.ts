@@ -15,7 +15,7 @@ const MAX_CONNECTIONS = 64;
 export class NodeHttpServer implements HttpServer {
   readonly #background: boolean;
 
-  /** @param options see `PortsOptions.background` */
+  /** @param options if `background` is set, the server does not keep the process alive */
   constructor(options: { readonly background?: boolean } = {}) {
     this.#background = options.background === true;
   }

@@ -183,6 +183,7 @@ export class NodeDisk implements Disk, NodeFileOwner {
 
   close(done: () => void): void {
     const files = [...this.#files];
+    // Wait for every file and for the task queue.
     let waiting = files.length + 1;
     const onIdle = (): void => {
       if (--waiting > 0) return;

@@ -199,6 +199,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
   lease(position: number, lengthBytes: number): NodeRange {
     this.#assertUsable(false);
     assert(position + lengthBytes <= this.sizeBytes, 'lease extends past the end of the file');
+    // Open before pinning, because `#acquire` converts a failure to a `DiskError` and `pin` does not.
     this.#acquire('open');
     this.#owner.descriptors.pin(this);
     const Range = this.#owner.operations.readAsync === undefined ? CacheAwareNodeRange : AsyncNodeRange;
@@ -233,6 +234,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
    * Called when the file is unlinked or replaced by a rename. From then on it is only readable while pinned.
    */
   markUnlinked(): void {
+    // Resolve the path one last time; the getter stops following renames once the file is unlinked.
     this.#path = this.path;
     this.#isLinked = false;
   }
@@ -322,6 +324,7 @@ export class NodeFile extends CachedDescriptor implements DiskFile, LeasedFile, 
     });
   }
 
+  /** Prioritized files bypass the limit on in-flight I/O, so that they never wait for other files. */
   #admitIo(retry: () => void): boolean {
     return this.#queueId === PRIORITY_QUEUE_ID || this.#owner.descriptors.admitIo(retry);
   }

@@ -97,6 +97,7 @@ export class OpenPaths<F> {
 function prune<F>(node: PathNode<F>): void {
   let current = node;
   while (current.parent !== null && current.files.size === 0 && current.children.size === 0) {
+    // A detached node may have been replaced by a new node with the same name.
     if (current.parent.children.get(current.name) === current) current.parent.children.delete(current.name);
     current = current.parent;
   }

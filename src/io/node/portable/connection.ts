@@ -178,6 +178,7 @@ export class PortableConnection implements ReceiveSource {
         const bytes = this.#queue.take(this.#shared.chunks.chunkBytes, this.#acquireChunk);
         if (bytes === null) break;
         sentBytes += bytes.length;
+        // Hold back the latest buffer, so that only the final write of the batch carries a callback.
         if (last !== null) socket.write(last);
         last = bytes;
       }
@@ -212,6 +213,7 @@ export class PortableConnection implements ReceiveSource {
     const { chunkBytes } = this.#shared.chunks;
     const first = this.#queue.take(chunkBytes, this.#acquireChunk);
     if (first === null || this.#queue.unsentBytes === 0 || first.length === chunkBytes) return first;
+    // File data is already at the start of a pooled chunk, which can be filled up in place.
     const isPooledChunk = first.buffer === this.#pendingChunks.at(-1)?.buffer;
     const chunk = isPooledChunk ? (this.#pendingChunks.at(-1) as Buffer) : this.#acquireChunk();
     if (!isPooledChunk) first.copy(chunk);

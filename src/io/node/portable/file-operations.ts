@@ -105,6 +105,7 @@ export class PortableFileOperations implements FileOperations {
     );
   }
 
+  /** Nothing to load: `readCached` never reports a miss. */
   warm(_descriptor: number, _position: number, _lengthBytes: number, _lane: number, done: () => void): void {
     done();
   }
@@ -134,6 +135,7 @@ export class PortableFileOperations implements FileOperations {
     });
   }
 
+  /** This and `disableReadAhead` are optimizations that need the addon. */
   reserveDescriptors(): void {}
 
   disableReadAhead(): void {}

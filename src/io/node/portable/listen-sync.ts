@@ -43,6 +43,7 @@ export function listenSync(server: net.Server, host: string, port: number, backl
     handle.close();
     throw listenError(getSystemErrorName(status));
   }
+  // Node emits listen errors asynchronously, so assume the likeliest cause if none has arrived.
   let code = 'EADDRINUSE';
   server.once('error', (error: NodeJS.ErrnoException) => (code = error.code ?? code));
   server.listen(handle, backlog);
