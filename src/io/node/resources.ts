@@ -62,6 +62,7 @@ async function readFile(url: URL): Promise<Resource> {
   if (!(await stat(path)).isFile()) throw new Error('is not a regular file');
   const file = await open(path);
   try {
+    // The extra byte reveals a file that exceeds the limit.
     const buffer = Buffer.alloc(MAX_RESOURCE_BYTES + 1);
     let length = 0;
     for (;;) {
@@ -96,6 +97,7 @@ async function fetchWithRetries(url: URL, request: ResourceRequest): Promise<Res
 
 function fetchOnce(url: URL, { form, authorization, tls, ...timeouts }: ResourceRequest): Promise<Resource> {
   const isSecure = url.protocol === 'https:';
+  // Strip the brackets of an IPv6 literal.
   const host = url.hostname.replace(/^\[|\]$/g, '');
   const address = { host, port: Number(url.port) || (isSecure ? 443 : 80) };
   const headers = {

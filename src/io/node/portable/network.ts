@@ -35,7 +35,7 @@ export interface PortableNetworkOptions {
    * view of them.
    */
   readonly debugPoison?: boolean;
-  /** See `PortsOptions.background`. */
+  /** If set, sockets do not keep the process alive. */
   readonly background?: boolean;
   readonly resolver?: HostResolver;
   /** First connection ID to assign, if lower IDs belong to another network. */

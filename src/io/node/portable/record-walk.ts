@@ -58,6 +58,7 @@ export class RecordWalker {
     const length = this.#readVarint(limit);
     if (this.#isMalformed || length < 1 || length > limit - this.#position) return false;
     const end = this.#position + length;
+    // Skip the unused attributes byte.
     this.#position++;
     const timestampDelta = this.#readVarlong(end);
     const offsetDelta = this.#readVarint(end);
@@ -103,6 +104,7 @@ export class RecordWalker {
   }
 
   #readVarint(end: number): number {
+    // Fast path for one-byte values. At the end of the range, 0x80 forces the slow path, which fails.
     const first = this.#position < end ? (this.#buffer[this.#position] as number) : 0x80;
     if (first < 0x80) {
       this.#position++;
@@ -130,6 +132,7 @@ export class RecordWalker {
     let unit = 0.5;
     for (let i = 0; i < MAX_VARLONG_BYTES && this.#position < end; i++) {
       const byte = this.#buffer[this.#position++] as number;
+      // Only the lowest bit of the tenth byte fits in 64 bits.
       const bits = i === 0 ? byte & 0x7e : i === MAX_VARLONG_BYTES - 1 ? byte & 1 : byte & 0x7f;
       magnitude += bits * unit;
       unit *= 128;

@@ -19,6 +19,7 @@ const SQLITE_BUSY = 5;
  */
 export function lockWithSqlite(path: string): FileLock | null {
   const { DatabaseSync } = loadSqlite();
+  // Create the file with Kafka's permissions; SQLite would use 0644.
   if (!fs.existsSync(path)) fs.closeSync(fs.openSync(path, 'a', 0o666));
   let database: sqlite.DatabaseSync | null = null;
   try {

@@ -84,6 +84,7 @@ export class TlsAcceptor {
       ...options,
       handshakeTimeout: this.#limits.timeoutMs,
       requestCert: requestsCertificate,
+      // In all other cases `#onSecureConnection` decides whether to accept the certificate.
       rejectUnauthorized: clientAuth === 'required' && trust?.needsRecheck !== true,
       // Disable session tickets, because a resumed session would skip client certificate verification.
       secureOptions:

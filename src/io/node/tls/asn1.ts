@@ -82,6 +82,7 @@ export function objectId(value: Asn1): string {
     arcs.push(arc);
     arc = 0n;
   }
+  // The first two arcs are encoded together as `40 * root + second`, and the root is at most 2.
   const [first = 0n, ...others] = arcs;
   const root = first < 80n ? first / 40n : 2n;
   return [root, first - root * 40n, ...others].join('.');

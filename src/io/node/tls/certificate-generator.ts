@@ -34,6 +34,7 @@ export function createCa(name: string, days: number): KeyPair {
  */
 export function issueCertificate(request: CertificateRequest, ca: KeyPair): KeyPair {
   const { isIP } = process.getBuiltinModule('node:net');
+  // GeneralName types from RFC 5280: 2 is dNSName and 7 is iPAddress.
   const altNames = request.hosts.map((host) =>
     isIP(host) === 0 ? { type: 2, value: host } : { type: 7, ip: host },
   );

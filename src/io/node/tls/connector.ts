@@ -26,6 +26,7 @@ export class TlsConnector {
       ...address,
       secureContext,
       ...(process.getBuiltinModule('node:net').isIP(address.host) === 0 && { servername: address.host }),
+      // If OpenSSL may reject a valid server, `recheckServer` makes the decision instead.
       rejectUnauthorized: trust?.needsRecheck !== true,
       allowHalfOpen: true,
       ...(!settings.checksHostName && { checkServerIdentity: () => undefined }),
@@ -36,6 +37,7 @@ export class TlsConnector {
         const error = recheckServer(socket, trust, settings.checksHostName ? address.host : null);
         if (error !== undefined) socket.destroy(error);
       });
+    // Prepended, so that the caller's listeners see the rewritten message.
     socket.prependListener('error', (error: NodeJS.ErrnoException) => {
       error.message = describeHandshakeError(error, 'server');
     });

@@ -55,6 +55,7 @@ export function readJks(
     if (!sha1(passwordBytes(password), Buffer.from(WHITENER), body).equals(bytes.subarray(-SHA1_BYTES)))
       return null;
   }
+  // Skip the magic number.
   const reader = new Reader(bytes.subarray(4));
   const version = reader.readInt();
   const keys: Buffer[] = [];
@@ -62,6 +63,7 @@ export function readJks(
   const trusted: Buffer[] = [];
   for (let remaining = reader.readInt(); remaining > 0; remaining--) {
     const tag = reader.readInt();
+    // Skip the alias and the creation time.
     reader.readString();
     reader.readBytes(8);
     if (tag === PRIVATE_KEY) {
@@ -80,6 +82,7 @@ export function readJks(
 }
 
 function readCertificate(reader: Reader, version: number): Buffer {
+  // Version 2 stores the certificate type, such as `X.509`, before each certificate.
   if (version === 2) reader.readString();
   return reader.readBytes(reader.readInt());
 }

@@ -75,6 +75,7 @@ function verifyMac(mac: Asn1, content: Buffer, password: string): boolean {
   const digestInfo = childAt(mac, 0);
   const hashId = objectId(childAt(digestInfo, 0, 0));
   const count = childrenOf(mac)[2];
+  // The iteration count is optional and defaults to 1.
   const iterations = count === undefined ? 1 : parseIterations(count);
   const expected = storeMac(hashId, password, contentOf(childAt(mac, 1)), iterations, content);
   return expected.equals(contentOf(childAt(digestInfo, 1)));
