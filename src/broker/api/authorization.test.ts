@@ -26,8 +26,8 @@ const SETTINGS = {
 const MISSING: ResourceNames = {
   topic: 'missing',
   topicId: 'AAAAAAAAAAAAAAAAAAA7AA',
-  group: 'missing-group',
-  transaction: 'missing-transaction',
+  group: 'unknown-group',
+  transaction: 'unknown-transaction',
 };
 /** Topic ids are not secret: as in Apache Kafka, an unauthorized client can tell whether an id exists. */
 const BY_ID = /by id$/;
