@@ -90,6 +90,7 @@ export class BudgetGate {
   #scheduleStallCheck(): void {
     if (this.#timer !== null || this.#waiting.size === 0) return;
     const { stallMs = DEFAULT_STALL_MS } = this.#budget;
+    // Check four times per timeout, so that a stall is detected at most 25% late.
     this.#timer = this.#clock.schedule(this.#clock.monotonicMs() + stallMs / 4, () => {
       this.#timer = null;
       const cutoffMs = this.#clock.monotonicMs() - stallMs;

@@ -180,6 +180,7 @@ export class ReceiveSide implements BudgetUser {
       receiver.grow();
       this.#gate.setHeldBytes(this, receiver.heldBytes);
     }
+    // Time spent paused by this side does not count against the peer's stall timeout.
     if (reading && !this.#reading) this.#progressMs = this.#shared.clock.monotonicMs();
     this.#reading = reading;
     this.#source.setReading(reading);

@@ -79,6 +79,7 @@ export function connectToParent(
     if (typeof message === 'string') onMessage(message);
   });
   process.once('disconnect', onDisconnect);
+  // The parent may have exited before the listener was registered.
   if (!process.connected) setImmediate(onDisconnect);
   return {
     send: (message) => {

@@ -6,6 +6,7 @@ const IDLE_UTILIZATION = 0.05;
 
 /** Detects transitions from busy to idle. */
 export class IdleDetector {
+  /** Startup counts as a busy period. */
   #isBusy = true;
 
   /**

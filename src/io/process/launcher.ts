@@ -68,6 +68,7 @@ function run(path: string): void {
   };
   process.once('exit', save);
   const scheduleSave = (): void => {
+    // This process started from the full cache, so there is nothing to add.
     if (loadedPath === brokerCachePath) return;
     target = brokerCachePath;
     setTimeout(save, SAVE_DELAY_MS).unref();

@@ -10,6 +10,7 @@ const OWNER_ONLY = { directory: 0o700, file: 0o600 } as const;
  */
 export function userDirectory(program: string): string {
   const configured = process.env['XDG_CONFIG_HOME'];
+  // The XDG specification requires a relative path to be ignored.
   const isSet = configured !== undefined && configured.startsWith('/');
   return join(isSet ? configured : join(homedir(), '.config'), program);
 }

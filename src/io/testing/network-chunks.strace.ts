@@ -1,6 +1,6 @@
 /**
- * Runs under strace. A client sends a 1 MB frame in 64 chunks, one per event loop iteration, followed by a
- * four-byte frame.
+ * Runs under strace for network-receive.test.ts, which checks that a large frame takes few reads. A client
+ * sends a 1 MB frame in 64 chunks, yielding to the event loop after each, followed by a small frame.
  */
 import net from 'node:net';
 import { loadAddon } from '../node/addon/loader.ts';

@@ -1,6 +1,7 @@
 /**
- * Runs under strace. One client requests 16 MB of a file while another repeatedly requests four bytes until
- * that transfer completes.
+ * Runs under strace for network-send.test.ts, which checks that small responses are interleaved with a large
+ * transfer. One client requests 16 MB of a file while another repeatedly requests four bytes until that
+ * transfer completes.
  */
 import type { ConnectionId } from '../network.ts';
 import { framed, limits } from './network-fixture.ts';

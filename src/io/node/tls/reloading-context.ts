@@ -58,6 +58,7 @@ export class ReloadingContext<Settings extends TlsSettings> {
   get current(): LoadedContext<Settings> {
     const settings = this.#side.settings();
     const nowMs = Date.now();
+    // The absolute value keeps a backward clock step from suspending the checks.
     if (settings === this.#lastSettings && Math.abs(nowMs - this.#lastCheckMs) < FILE_CHECK_INTERVAL_MS)
       return this.#loaded;
     this.#lastCheckMs = nowMs;
@@ -67,7 +68,10 @@ export class ReloadingContext<Settings extends TlsSettings> {
     return this.#loaded;
   }
 
-  /** A stored dynamic config cannot be corrected while the node is down, so it must not prevent startup. */
+  /**
+   * Loads the current settings, or else the first usable fallback. A stored dynamic config cannot be
+   * corrected while the node is down, so it must not prevent startup.
+   */
   #loadInitial(): LoadedContext<Settings> {
     const first = this.#tryLoad(this.#lastSettings);
     if (!(first instanceof BrokerError)) return first;
@@ -203,6 +207,7 @@ function checkIdentityChange(before: LoadedContext<TlsSettings>, after: LoadedCo
   const [old] = before.identity?.chain ?? [];
   const [next] = after.identity?.chain ?? [];
   const { allowedChanges } = after.settings as Partial<TlsServerSettings>;
+  // Only listeners have `allowedChanges`; a client may change its certificate freely.
   if (old === undefined || allowedChanges === undefined) return;
   if (next === undefined) throw new BrokerError('TLS_INVALID', 'A TLS listener requires a keystore');
   if (!allowedChanges.subject && old.subject !== next.subject) {
@@ -217,12 +222,13 @@ function checkIdentityChange(before: LoadedContext<TlsSettings>, after: LoadedCo
   }
 }
 
-/** Other nodes still use the old stores, so the old and new ones must trust each other. */
+/** Checks that the old and new stores trust each other, because other nodes still use the old ones. */
 function checkMutualTrust(before: LoadedContext<TlsSettings>, after: LoadedContext<TlsSettings>): void {
   const accepts = (
     { trust }: LoadedContext<TlsSettings>,
     { identity }: LoadedContext<TlsSettings>,
   ): boolean => trust === null || identity === null || trust.trustsChain(identity.chain);
+  // If the current truststore does not trust this node's own certificate, it says nothing about the peers.
   if (!accepts(before, before)) return;
   if (!accepts(before, after))
     throw new BrokerError(
