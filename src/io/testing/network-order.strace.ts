@@ -1,6 +1,7 @@
 /**
- * Runs under strace. One client requests 4 MB of a file and another requests four bytes; both responses are
- * queued in the same callback.
+ * Runs under strace for network-send.test.ts, which checks that a small response overtakes a large one. One
+ * client requests 4 MB of a file and another requests four bytes; both responses are queued in the same
+ * callback.
  */
 import type { ConnectionId } from '../network.ts';
 import { framed, limits } from './network-fixture.ts';

@@ -1,6 +1,7 @@
 /**
- * Runs under strace. Sends itself three responses with a file range in the middle, each after the previous
- * one arrives, followed by a small response.
+ * Runs under strace for network-send.test.ts, which checks when the socket is corked. The server sends three
+ * responses with a file range in the middle, each after the previous one has arrived, and then a small
+ * response.
  */
 import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';

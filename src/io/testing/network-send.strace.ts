@@ -1,4 +1,7 @@
-/** Runs under strace. Sends itself ten 4 KB ranges and four 1 MB ranges. */
+/**
+ * Runs under strace for network-send.test.ts, which checks that small ranges are copied and large ones use
+ * sendfile. The server sends ten 4 KB ranges and four 1 MB ranges.
+ */
 import { limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 

@@ -32,6 +32,7 @@ test('hardware and table checksums match the standard test vectors', { skip }, (
 test('checksums match the portable implementation for all lengths and alignments', { skip }, () => {
   assert.ok(binding);
   const bytes = new Random(3).bytes(70_000);
+  // The larger lengths straddle the three-block thresholds in native/checksum.c (768 and 12,288 bytes).
   const lengths = [
     ...Array.from({ length: 900 }, (_, i) => i),
     767,
@@ -139,6 +140,7 @@ function walkBoth(bytes: Buffer, start: number, end: number, count: number): str
   // Call the binding directly, because `AddonCompute` handles small ranges in JavaScript.
   const fields = new Float64Array(7);
   binding.walkRecords(bytes, start, end, count, fields, 0);
+  // The indexes into `fields` are those of `WalkField` in compute.ts.
   const status = ['ok', 'corrupt', 'overflow'][fields[0] as number] as typeof expected.status;
   assert.equal(status, expected.status);
   if (status === 'overflow') return status;

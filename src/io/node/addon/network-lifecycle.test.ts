@@ -110,6 +110,7 @@ test('close, send and setCredits are safe in every callback', { skip }, async (t
     if (i % 3 === 0) network.close(connection, i % 2 === 0 ? 'now' : 'drain');
     network.setCredits(connection, 2);
     network.send(connection, [framed('late')]);
+    // Also close connections other than the one whose frame is being handled.
     for (const other of recorder.opened) if (other % 7 === 0) network.close(other, 'now');
   };
   const onClose = recorder.onClose.bind(recorder);
