@@ -366,6 +366,7 @@ test('while other clients are active, a large range is sent in small chunks inte
   const calls = trace.split('\n');
   // Extracts `bytes` from `sendfile(to, from, [position] => [position], bytes) = sent`.
   const chunks = calls.flatMap((line) => /sendfile\(.*, (\d+)\)/.exec(line)?.[1] ?? []).map(Number);
+  // A chunk is 64 KiB, and the last one may be up to 50% longer.
   assert.ok(Math.max(...chunks) <= 96 * 1024, `a single call sent ${Math.max(...chunks)} bytes`);
   const isLarge = (line: string): boolean => line.includes('sendfile(');
   const between = calls.slice(calls.findIndex(isLarge), calls.findLastIndex(isLarge));
