@@ -126,6 +126,7 @@ test('rejects a key with an excessive iteration count without deriving it', () =
     cipher: 'aes-256-cbc',
     passphrase: 'p',
   });
+  // The default iteration count, 2048, as a DER INTEGER.
   const position = encryptedKey.indexOf(Buffer.from([0x02, 0x02, 0x08, 0x00]));
   assert.ok(position > 0, 'the iteration count is 2048');
   const identity = (der: Buffer) => {
@@ -142,6 +143,7 @@ test('rejects a key with an excessive iteration count without deriving it', () =
     count,
     encryptedKey.subarray(position + 4),
   ]);
+  // The salt is an OCTET STRING (tag 0x04) of 8 or 16 bytes, depending on the OpenSSL version.
   const saltBytes =
     [8, 16].find((bytes) => encryptedKey.readUInt16BE(position - bytes - 2) === 0x0400 + bytes) ?? 0;
   costly.writeUInt8(saltBytes - 2, position - saltBytes - 1);
