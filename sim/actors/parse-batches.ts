@@ -1,8 +1,18 @@
 import type { Compute } from '../../src/io/compute.ts';
-import { BATCH_OVERHEAD_BYTES, BatchView, isCrcValid } from '../../src/records/batch.ts';
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  BatchView,
+  CURRENT_MAGIC,
+  isCrcValid,
+} from '../../src/records/batch.ts';
 import { openRecords, type RecordView } from '../../src/records/reader.ts';
 import { InlineCompute } from '../virtual/compute.ts';
 import { parseRecordKey, type RecordIdentity } from '../core/events.ts';
+
+/** The length field follows the 8-byte base offset. */
+const LENGTH_POSITION = 8;
+const MIN_BATCH_LENGTH = BATCH_HEADER_BYTES - BATCH_OVERHEAD_BYTES;
 
 export interface FetchedRecord {
   readonly offset: number;
@@ -30,12 +40,12 @@ export function parseBatches(bytes: Buffer, fromOffset: number, compute: Compute
   let leaderEpoch = -1;
   const invalid = (problem: string): ParsedBatches => ({ records, nextOffset, leaderEpoch, problem });
   while (bytes.length - position >= BATCH_OVERHEAD_BYTES) {
-    const length = bytes.readInt32BE(position + 8);
-    if (length < 49) return invalid(`invalid batch length ${length} at position ${position}`);
+    const length = bytes.readInt32BE(position + LENGTH_POSITION);
+    if (length < MIN_BATCH_LENGTH) return invalid(`invalid batch length ${length} at position ${position}`);
     const sizeBytes = BATCH_OVERHEAD_BYTES + length;
     if (bytes.length - position < sizeBytes) break;
     view.at(bytes, position);
-    if (view.magic !== 2) return invalid(`invalid magic ${view.magic} at position ${position}`);
+    if (view.magic !== CURRENT_MAGIC) return invalid(`invalid magic ${view.magic} at position ${position}`);
     if (!isCrcValid(compute, bytes, position, sizeBytes))
       return invalid(`invalid CRC in the batch at offset ${view.baseOffset}`);
     const decoded = decodeInline(bytes, position);

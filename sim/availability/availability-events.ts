@@ -2,7 +2,7 @@
 export type AvailabilityEvent =
   /** A fault begins. All other nodes are healthy and include a majority of the controllers. */
   | {
-      readonly kind: 'fault-begins';
+      readonly kind: 'fault-injected';
       readonly fault: string;
       readonly unhealthy: readonly number[];
       /** Longest write outage allowed for a partition with a replica on an unhealthy node. */
@@ -22,7 +22,7 @@ export type AvailabilityEvent =
 /** Formats an event as a trace line. */
 export function describeAvailabilityEvent(event: AvailabilityEvent): string {
   switch (event.kind) {
-    case 'fault-begins':
+    case 'fault-injected':
       return (
         `${event.fault} on ${event.unhealthy.join(' and ') || 'no node'}: must recover within ` +
         `${event.recoveryMs} ms`

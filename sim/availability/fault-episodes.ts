@@ -65,7 +65,7 @@ export class FaultEpisodes {
     const fault = this.#inject(kind, node);
     const affected = fault.peer === undefined ? [node] : [node, fault.peer];
     this.#world.emit({
-      kind: 'fault-begins',
+      kind: 'fault-injected',
       fault: kind,
       // Both ends remain healthy, because they can replace a dead connection.
       unhealthy: kind === 'idle-connections-dropped' ? [] : affected.map(({ id }) => id),

@@ -19,7 +19,7 @@ import { DEFAULT_LOG_CONFIG, type LogConfig } from '../../src/log/log-config.ts'
 import { LogManager, type LogManagerOptions } from '../../src/log/log-manager.ts';
 import { openLogDirectories } from '../../src/log/directory/open-directories.ts';
 import type { PartitionLog } from '../../src/log/partition-log.ts';
-import { BatchView } from '../../src/records/batch.ts';
+import { BATCH_OVERHEAD_BYTES, BatchView } from '../../src/records/batch.ts';
 import { buildCompressedBatch, type RecordInput } from '../../src/records/builder.ts';
 import { buildControlBatch } from '../../src/records/control-records.ts';
 import { openRecords } from '../../src/records/reader.ts';
@@ -297,10 +297,10 @@ export class CompactionRun {
       producerEpoch: producerId < 0 ? -1 : 0,
       baseSequence: sequence,
     };
-    const start = this.#restarts;
+    const restartsAtStart = this.#restarts;
     this.#busy = true;
     buildCompressedBatch(input, { codec, level: null }, this.#compute, (_error, batch) => {
-      if (start !== this.#restarts || batch === null || this.#log !== log) return;
+      if (restartsAtStart !== this.#restarts || batch === null || this.#log !== log) return;
       const baseOffset = log.logEndOffset;
       if (producerId >= 0) this.#sequences.set(producerId, sequence + records.length);
       const written = records.map((record, i) => ({
@@ -358,7 +358,7 @@ export class CompactionRun {
     batch: Buffer,
     overrides: Pick<AppendRequest, 'origin' | 'transactionVersion'>,
   ): void {
-    const start = this.#restarts;
+    const restartsAtStart = this.#restarts;
     this.#busy = true;
     const { length } = batch;
     const nowMs = this.#hostClock.wallMs();
@@ -372,7 +372,7 @@ export class CompactionRun {
       ...overrides,
     };
     log.append(request, (outcome) => {
-      if (start !== this.#restarts) return;
+      if (restartsAtStart !== this.#restarts) return;
       this.#busy = false;
       if (outcome.errorCode !== ErrorCode.NONE)
         this.#world.fail(new Error(`append failed with error ${outcome.errorCode}: ${outcome.errorMessage}`));
@@ -381,11 +381,11 @@ export class CompactionRun {
 
   /** Flushes the log and treats all flushed records as replicated. */
   #advanceHighWatermark(log: PartitionLog): void {
-    const start = this.#restarts;
+    const restartsAtStart = this.#restarts;
     this.#pendingFlushes++;
     log.flush((error) => {
-      if (start === this.#restarts) this.#pendingFlushes--;
-      if (error !== null || start !== this.#restarts || this.#log !== log) return;
+      if (restartsAtStart === this.#restarts) this.#pendingFlushes--;
+      if (error !== null || restartsAtStart !== this.#restarts || this.#log !== log) return;
       log.highWatermark = Math.max(log.highWatermark, log.flushedEndOffset);
       this.#replicatedOffset = Math.max(this.#replicatedOffset, log.highWatermark);
     });
@@ -394,7 +394,7 @@ export class CompactionRun {
   #truncate(log: PartitionLog): void {
     const baseOffsets = this.#history.baseOffsetsFrom(this.#replicatedOffset);
     if (baseOffsets.length === 0 || this.#pendingFlushes > 0) return;
-    const start = this.#restarts;
+    const restartsAtStart = this.#restarts;
     this.#busy = true;
     // A crash before the next flush could restore the truncated records, which the history does not model.
     this.#disk.faults.disarm();
@@ -403,7 +403,7 @@ export class CompactionRun {
       this.#syncWithLog(log);
       return log.flush((flushError) => {
         if (flushError !== null) this.#world.fail(flushError);
-        if (start === this.#restarts) this.#busy = false;
+        if (restartsAtStart === this.#restarts) this.#busy = false;
       });
     });
   }
@@ -468,10 +468,7 @@ function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
     // The last segment may be empty and follow an offset gap.
     if (read.range === null && log.segments.at(-1)?.sizeBytes === 0) break;
     const fetchOffset = next;
-    for (
-      let position = 0;
-      position + 12 <= bytes.length && position + bytes.readInt32BE(position + 8) + 12 <= bytes.length;
-    ) {
+    for (let position = 0; hasCompleteBatch(bytes, position); ) {
       const view = new BatchView().at(bytes, position);
       if (view.endOffset <= next)
         throw new Violation(
@@ -491,6 +488,12 @@ function readAll(log: PartitionLog, compute: VirtualCompute): ReadRecord[] {
       );
   }
   return result;
+}
+
+function hasCompleteBatch(bytes: Buffer, position: number): boolean {
+  const lengthEnd = position + BATCH_OVERHEAD_BYTES;
+  // The batch length is the int32 that ends at `lengthEnd`.
+  return lengthEnd <= bytes.length && lengthEnd + bytes.readInt32BE(lengthEnd - 4) <= bytes.length;
 }
 
 function collectRecords(batch: Buffer, from: number, compute: VirtualCompute, result: ReadRecord[]): void {

@@ -20,7 +20,7 @@ export type ClusterEvent =
   /** A broker acknowledged the change. */
   | { readonly kind: 'change-acknowledged'; readonly change: MetadataChange; readonly broker: string }
   /** A node begins startup. */
-  | { readonly kind: 'node-starts'; readonly node: string; readonly atMs: number }
+  | { readonly kind: 'node-starting'; readonly node: string; readonly atMs: number }
   /** A node has published a metadata image. */
   | {
       readonly kind: 'image';
@@ -31,7 +31,7 @@ export type ClusterEvent =
   /** All faults have been lifted and the cluster has recovered. */
   | { readonly kind: 'healed' }
   /** A node became the active controller in this epoch. */
-  | { readonly kind: 'controller-leads'; readonly node: string; readonly epoch: number };
+  | { readonly kind: 'controller-activated'; readonly node: string; readonly epoch: number };
 
 /** Formats an event as a trace line. */
 export function describeClusterEvent(event: ClusterEvent): string {
@@ -40,13 +40,13 @@ export function describeClusterEvent(event: ClusterEvent): string {
       return `request to ${event.broker}: ${describeChange(event.change)}`;
     case 'change-acknowledged':
       return `${event.broker} acknowledged: ${describeChange(event.change)}`;
-    case 'node-starts':
+    case 'node-starting':
       return `${event.node} starts`;
     case 'image':
       return `${event.node} is at offset ${event.image.provenance.offset}, epoch ${event.image.provenance.epoch}`;
     case 'healed':
       return 'healed';
-    case 'controller-leads':
+    case 'controller-activated':
       return `${event.node} is the active controller in epoch ${event.epoch}`;
   }
 }

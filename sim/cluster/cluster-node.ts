@@ -146,7 +146,7 @@ export class ClusterNode {
   /** See `SimulatedNode.start`. */
   start(done: (error: Error | null) => void): void {
     this.image = null;
-    this.#world.emit({ kind: 'node-starts', node: this.host, atMs: this.#world.clock.monotonicMs() });
+    this.#world.emit({ kind: 'node-starting', node: this.host, atMs: this.#world.clock.monotonicMs() });
     this.machine.start(done);
   }
 
@@ -164,7 +164,7 @@ export class ClusterNode {
     if (!hasEvent(line, 'controller.activated')) return;
     const { epoch } = JSON.parse(line) as { readonly epoch: number };
     this.controllerEpoch = epoch;
-    this.#world.emit({ kind: 'controller-leads', node: this.host, epoch });
+    this.#world.emit({ kind: 'controller-activated', node: this.host, epoch });
   }
 }
 

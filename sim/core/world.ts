@@ -144,12 +144,12 @@ function describeEvent(event: SimulationEvent): string {
       return describeGroupEvent(event);
     case 'change-request':
     case 'change-acknowledged':
-    case 'node-starts':
+    case 'node-starting':
     case 'image':
-    case 'controller-leads':
+    case 'controller-activated':
     case 'healed':
       return describeClusterEvent(event);
-    case 'fault-begins':
+    case 'fault-injected':
     case 'all-healthy':
     case 'write-pending':
       return describeAvailabilityEvent(event);

@@ -17,6 +17,7 @@ const RETRY_MS = 30;
 /** Delay before a client that the group rejected starts over. */
 const REJECTED_RETRY_MS = 400;
 const FIRST_BATCH_LEAVE_VERSION = 3;
+const FIRST_SYNC_VERSION_WITH_PROTOCOL = 5;
 const DUPLICATE_JOIN_PROBABILITY = 0.05;
 const COMMIT_BEFORE_JOIN_PROBABILITY = 0.5;
 /**
@@ -36,6 +37,8 @@ export class ClassicMember extends Member {
   generation = -1;
   /** Partition counts when this member last computed an assignment as leader. Empty if it never has. */
   #assignedCounts = '';
+  /** The topics that any member subscribed to, as of that assignment. */
+  #subscribed: string[] = [];
   #isLeader = false;
   #heartbeatInFlight = false;
 
@@ -209,8 +212,6 @@ export class ClassicMember extends Member {
     return JSON.stringify([...this.topics.counts(this.#subscribed)]);
   }
 
-  #subscribed: string[] = [];
-
   #assign({ members, protocolName }: JoinGroupResponse): { memberId: string; assignment: Buffer }[] {
     const subscriptions = members.map(({ memberId, metadata }) => decodeSubscription(memberId, metadata));
     this.#subscribed = [...new Set(subscriptions.flatMap(({ topics }) => topics))].sort();
@@ -248,7 +249,9 @@ export class ClassicMember extends Member {
         generationId: generation,
         memberId,
         groupInstanceId: plan.instanceId,
-        ...(version >= 5 ? { protocolType: 'consumer', protocolName: joined.protocolName } : {}),
+        ...(version >= FIRST_SYNC_VERSION_WITH_PROTOCOL
+          ? { protocolType: 'consumer', protocolName: joined.protocolName }
+          : {}),
         assignments,
       }),
       { maxVersion: plan.versions.sync },
@@ -344,10 +347,9 @@ export class ClassicMember extends Member {
         this.deliver(() => {
           this.#heartbeatInFlight = false;
           const errorCode = response?.errorCode ?? null;
-          const alive = errorCode === ErrorCode.NONE || errorCode === ErrorCode.REBALANCE_IN_PROGRESS;
           this.ledger.recordResponse(request, errorCode, {
             generation,
-            guaranteedMembershipMs: alive && errorCode === 0 ? this.#guaranteedMembershipMs : 0,
+            guaranteedMembershipMs: errorCode === ErrorCode.NONE ? this.#guaranteedMembershipMs : 0,
           });
           if (round === this.round && this.state === 'stable' && errorCode !== null)
             this.#handleError(errorCode);

@@ -148,9 +148,11 @@ export class GroupAdmin {
       (response) => {
         const failed = response?.topics
           .flatMap(({ partitions: entries }) => entries)
-          .find(({ errorCode }) => errorCode !== 0);
+          .find(({ errorCode }) => errorCode !== ErrorCode.NONE);
         const errorCode =
-          response?.errorCode === ErrorCode.NONE ? (failed?.errorCode ?? 0) : response?.errorCode;
+          response?.errorCode === ErrorCode.NONE
+            ? (failed?.errorCode ?? ErrorCode.NONE)
+            : response?.errorCode;
         // With several topics the deletion may have partially succeeded, so record the outcome as unknown.
         const maybePartial = failed !== undefined && byTopic.length > 1;
         this.#ledger.recordResponse(request, maybePartial ? null : (errorCode ?? null));

@@ -125,19 +125,19 @@ export class GroupWorkload {
     const plan = random.pick(this.#scenario.members);
     const member = (this.#incarnations.get(plan) ?? []).findLast(({ state }) => state !== 'stopped');
     if (member === undefined) return this.#startMember(plan);
-    switch (random.pick(['leave', 'die', 'die', 'pause', 'pause', 'drop', 'again'] as const)) {
+    switch (random.pick(['leave', 'crash', 'crash', 'pause', 'pause', 'disconnect', 'duplicate'] as const)) {
       case 'leave':
         member.leave();
         return this.#schedule(random.pick(ABSENCES_MS), () => this.#ensureRunning(plan));
-      case 'die':
+      case 'crash':
         member.crash();
         return this.#schedule(random.pick(ABSENCES_MS), () => this.#ensureRunning(plan));
       case 'pause':
         member.pause();
         return this.#schedule(random.pick(PAUSES_MS), () => member.resume());
-      case 'drop':
+      case 'disconnect':
         return member.dropConnection();
-      case 'again':
+      case 'duplicate':
         // A second instance of a static member replaces the first, which keeps running until it is fenced.
         if (plan.instanceId !== null && this.activeMembers.length < 2 * this.#scenario.members.length)
           this.#startMember(plan);
@@ -217,12 +217,21 @@ export class GroupWorkload {
     const { random, admin, topics } = this.#options;
     const group = random.pick(this.groups);
     const partitions = this.partitions().filter(() => random.chance(0.5));
-    switch (random.pick(['delete-group', 'delete-offsets', 'evict', 'commit', 'grow', 'remake'] as const)) {
+    switch (
+      random.pick([
+        'delete-group',
+        'delete-offsets',
+        'remove-static-member',
+        'commit',
+        'add-partition',
+        'recreate-topic',
+      ] as const)
+    ) {
       case 'delete-group':
         return admin.deleteGroup(group, this.partitions());
       case 'delete-offsets':
         return partitions.length === 0 ? undefined : admin.deleteOffsets(group, partitions);
-      case 'evict': {
+      case 'remove-static-member': {
         const { instanceId, group: groupId } = random.pick(this.#scenario.members);
         return instanceId === null ? undefined : admin.removeStaticMember(groupId, instanceId);
       }
@@ -232,7 +241,7 @@ export class GroupWorkload {
           partitions.filter((partition) => this.#exists(partition)),
           random.between(2, 10),
         );
-      case 'grow': {
+      case 'add-partition': {
         const [name, count] = random.pick([...this.#partitionCounts]);
         if (
           this.#topicsAreFrozen ||
@@ -245,7 +254,7 @@ export class GroupWorkload {
         this.#maxPartitionCounts.set(name, Math.max(this.#maxPartitionCounts.get(name) ?? 0, count + 1));
         return admin.addPartitions(name, count + 1);
       }
-      case 'remake':
+      case 'recreate-topic':
         return this.#recreateTopic(random.pick([...this.#partitionCounts.keys()]));
     }
   }

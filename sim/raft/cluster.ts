@@ -37,6 +37,10 @@ import { type ResponsePayload, type SimNode, SimProcess, type SimWorld } from '.
 
 /** Maximum snapshot bytes in one FetchSnapshot response. */
 const SNAPSHOT_CHUNK_BYTES = 16;
+/** An arbitrary random stream ID, distinct from the one that the scenario uses with the same seed. */
+const CLUSTER_STREAM = 4711;
+/** The port that `endpointsOf` assigns. */
+const INITIAL_PORT = 9093;
 
 export interface ClusterPlan {
   /** Nodes 1..voters are the initial voters. */
@@ -94,7 +98,7 @@ export class Cluster implements ClusterState, SimWorld {
   constructor(seed: number, plan: ClusterPlan, trace: Trace) {
     this.plan = plan;
     this.#trace = trace;
-    this.random = new Random(seed, 4711);
+    this.random = new Random(seed, CLUSTER_STREAM);
     this.network = new Network(this.random.fork());
     const isDynamic = plan.kraftVersion === 1;
     const voters = isDynamic ? new VoterSet(this.initialVoterIds.map((id) => voterOf(id))) : null;
@@ -266,7 +270,7 @@ export class Cluster implements ClusterState, SimWorld {
 
   /** Changes the node's listener port, effective from its next startup. */
   moveListener(id: number): void {
-    this.#ports.set(id, (this.#ports.get(id) ?? 9093) + 1);
+    this.#ports.set(id, (this.#ports.get(id) ?? INITIAL_PORT) + 1);
   }
 
   /** Runs `event` on a process immediately, as a separate simulation event. */

@@ -10,6 +10,8 @@ import type { SimProcess } from './node.ts';
 const TOPIC = '__cluster_metadata';
 /** ID of a node that is not part of the cluster. */
 const UNKNOWN_NODE_ID = 99;
+/** More disk replacements than a node goes through in a run. */
+const UNUSED_DISK_INDEX = 77;
 
 interface Request {
   readonly apiKey: ServedApiKey;
@@ -62,7 +64,7 @@ function wrongDirectoryId(member: SimProcess): Request {
   return voteRequest(member, {
     clusterId: CLUSTER_ID,
     epoch: member.machine.epoch,
-    voter: directoryIdOf(member.id, 77),
+    voter: directoryIdOf(member.id, UNUSED_DISK_INDEX),
   });
 }
 

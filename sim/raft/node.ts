@@ -143,7 +143,10 @@ export class SimProcess {
   readonly #log: LogWriter;
   readonly #elections: ElectionWriter;
   #payload: ResponsePayload | null = null;
+  /** The snapshot whose chunks are being fetched. */
   #downloaded: Snapshot | null = null;
+  /** The downloaded snapshot, once it is durable and can be installed. */
+  #frozen: Snapshot | null = null;
   /** Incremented whenever a snapshot download begins or is discarded. */
   #downloadGeneration = 0;
   #isWritingSnapshot = false;
@@ -231,7 +234,7 @@ export class SimProcess {
       if (isStale || this.isInstallingSnapshot) return;
       disk.addSnapshot(snapshot);
       this.#world.note(this.id, `wrote snapshot ${endOffset}-${epoch}`);
-      this.#world.notifyInvariants((existing) => existing.snapshotWritten?.(this.node, snapshot));
+      this.#world.notifyInvariants((hooks) => hooks.snapshotWritten?.(this.node, snapshot));
       this.drive((_, nowMs) => machine.onSnapshotWritten({ id, sizeBytes: snapshot.sizeBytes }, nowMs));
     });
     return true;
@@ -344,8 +347,6 @@ export class SimProcess {
       },
     });
   }
-
-  #frozen: Snapshot | null = null;
 
   #install(id: SnapshotId): void {
     const snapshot = this.#frozen;

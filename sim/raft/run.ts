@@ -11,6 +11,10 @@ import { planRaftScenario, RAFT_SCENARIOS, type RaftScenario, type RaftScenarioN
 export const DEFAULT_EVENTS = 2_000;
 /** Virtual time after which the cluster is healed even if the event count has not been reached. */
 const MAX_VIRTUAL_MS = 600_000;
+/** An arbitrary random stream ID, distinct from the one that the cluster uses with the same seed. */
+const SCENARIO_STREAM = 99;
+/** The node ID under which cluster-wide events are traced. */
+const WHOLE_CLUSTER = 0;
 
 export interface RaftRun {
   readonly seed: number;
@@ -46,7 +50,7 @@ export interface RaftResult {
  * liveness.
  */
 export function simulateRaft(run: RaftRun): RaftResult {
-  const random = new Random(run.seed, 99);
+  const random = new Random(run.seed, SCENARIO_STREAM);
   // Always draw a scenario, so that a seed behaves the same when its scenario is named explicitly.
   const drawn = random.pick(RAFT_SCENARIOS);
   const name = run.scenario ?? drawn;
@@ -95,12 +99,12 @@ function runScenario(cluster: Cluster, scenario: RaftScenario, run: RaftRun, ran
   while (cluster.events < events && cluster.nowMs < MAX_VIRTUAL_MS && cluster.step());
   faultPhase.isActive = false;
   if (random.chance(0.5)) {
-    cluster.note(0, 'healing a majority');
+    cluster.note(WHOLE_CLUSTER, 'healing a majority');
     const minority = drawMinority(cluster);
     heal(cluster, minority);
     checkLiveness(cluster);
   }
-  cluster.note(0, 'healing all nodes');
+  cluster.note(WHOLE_CLUSTER, 'healing all nodes');
   heal(cluster);
   return checkLiveness(cluster);
 }
@@ -123,7 +127,7 @@ function scheduleFaults(cluster: Cluster, scenario: RaftScenario, schedule: Faul
       const faultRandom = random.fork();
       if (drawn !== undefined && !without.has(drawn[0])) {
         cluster.events++;
-        cluster.note(0, drawn[0]);
+        cluster.note(WHOLE_CLUSTER, drawn[0]);
         FAULTS[drawn[0]](cluster, faultRandom);
       }
       next();

@@ -43,13 +43,13 @@ export class Intruder {
         return this.#send(
           PRODUCE,
           request,
-          (r) => r.responses[0]?.partitionResponses,
+          (response) => response.responses[0]?.partitionResponses,
           MAX_PRODUCE_VERSION_BY_NAME,
         );
       }
       case 'describe': {
         const request = { topics: [{ topicId: ZERO_UUID, name }], allowAutoTopicCreation: true };
-        return this.#send(METADATA, request, (r) => r.topics);
+        return this.#send(METADATA, request, (response) => response.topics);
       }
       case 'create': {
         const topic = {
@@ -62,12 +62,17 @@ export class Intruder {
         return this.#send(
           CREATE_TOPICS,
           { topics: [topic], timeoutMs, validateOnly: false },
-          (r) => r.topics,
+          (response) => response.topics,
         );
       }
       case 'delete': {
         const request = { topics: [], topicNames: [name], timeoutMs };
-        return this.#send(DELETE_TOPICS, request, (r) => r.responses, MAX_DELETE_TOPICS_VERSION_BY_NAME);
+        return this.#send(
+          DELETE_TOPICS,
+          request,
+          (response) => response.responses,
+          MAX_DELETE_TOPICS_VERSION_BY_NAME,
+        );
       }
     }
   }

@@ -55,8 +55,8 @@ export class PartitionReassigner {
     const replicas = random.chance(0.5) ? '*' : '';
     const rate = String(random.pick(THROTTLE_RATES));
     void this.#alter(`${topic}: throttle replicas '${replicas}' at ${rate} bytes/s`, [
-      { type: ResourceType.TOPIC, name: topic, throttleChanges: throttleChanges('replicas', replicas) },
-      { type: ResourceType.BROKER, name: '', throttleChanges: throttleChanges('rate', rate) },
+      { type: ResourceType.TOPIC, name: topic, throttleChanges: throttleConfigChanges('replicas', replicas) },
+      { type: ResourceType.BROKER, name: '', throttleChanges: throttleConfigChanges('rate', rate) },
     ]);
   }
 
@@ -67,9 +67,13 @@ export class PartitionReassigner {
   unthrottle(image: MetadataImage): boolean {
     // An earlier change that is still in flight could set the throttle again.
     if (this.#configChangesInFlight > 0) return false;
-    const [{ name: rate }] = throttleChanges('rate', null);
+    const [{ name: rate }] = throttleConfigChanges('rate', null);
     if (!image.configs.of(ConfigResourceType.BROKER, '').has(rate)) return true;
-    const resource = { type: ResourceType.BROKER, name: '', throttleChanges: throttleChanges('rate', null) };
+    const resource = {
+      type: ResourceType.BROKER,
+      name: '',
+      throttleChanges: throttleConfigChanges('rate', null),
+    };
     void this.#alter('remove the replication throttle', [resource]);
     return false;
   }
@@ -113,7 +117,10 @@ export class PartitionReassigner {
 }
 
 /** Returns changes that set a throttle config for both leaders and followers. A null value deletes it. */
-function throttleChanges(suffix: 'replicas' | 'rate', value: string | null): [ConfigChange, ConfigChange] {
+function throttleConfigChanges(
+  suffix: 'replicas' | 'rate',
+  value: string | null,
+): [ConfigChange, ConfigChange] {
   const operation = value === null ? ConfigOperation.DELETE : ConfigOperation.SET;
   return [
     { name: `leader.replication.throttled.${suffix}`, operation, value },

@@ -11,7 +11,9 @@ import { EXPECTED_ERRORS_INVARIANT, isExpectedError } from './client-errors.ts';
 const RETRY_MS = 30;
 /** Default time for which a request is retried. */
 const DEFAULT_RETRY_TIMEOUT_MS = 6_000;
+/** Later FindCoordinator versions take a list of keys. */
 const LAST_SINGLE_KEY_VERSION = 3;
+const COORDINATOR_KEY_TYPES = { group: 0, transaction: 1 } as const;
 
 const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -157,7 +159,7 @@ export class RetryingClient {
       this.#cluster.send(
         'any',
         FIND_COORDINATOR,
-        () => ({ key, keyType: kind === 'group' ? 0 : 1, coordinatorKeys: [] }),
+        () => ({ key, keyType: COORDINATOR_KEY_TYPES[kind], coordinatorKeys: [] }),
         { maxVersion: LAST_SINGLE_KEY_VERSION },
         (outcome) =>
           resolve(

@@ -168,7 +168,7 @@ const MAX_IDLE_WAITS = 32;
 class MicrotaskDelay {
   #remaining = MICROTASK_ROUNDS;
 
-  // oxlint-disable-next-line unicorn/no-thenable -- being awaited is all that it is for
+  // oxlint-disable-next-line unicorn/no-thenable -- this class exists only to be awaited
   then(resolve: (value: unknown) => void): void {
     resolve(--this.#remaining > 0 ? this : undefined);
   }

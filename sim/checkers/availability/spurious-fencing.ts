@@ -15,7 +15,7 @@ export class SpuriousFencingChecker implements Checker {
 
   on(event: SimulationEvent): void {
     if (event.kind === 'all-healthy') this.#unhealthy = [];
-    if (event.kind === 'fault-begins') this.#unhealthy = event.unhealthy;
+    if (event.kind === 'fault-injected') this.#unhealthy = event.unhealthy;
     // Skip old images: a node that is catching up replays the fencing caused by earlier faults.
     if (event.kind !== 'image' || event.image.provenance.offset <= this.#newestOffset) return;
     const { cluster, provenance } = event.image;

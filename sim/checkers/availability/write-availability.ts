@@ -11,11 +11,11 @@ const HEALTHY_WRITE_MS = 1_000;
  */
 export class WriteAvailabilityChecker implements Checker {
   readonly invariant = 'a partition with enough healthy replicas accepts writes in time';
-  #fault: Extract<SimulationEvent, { kind: 'fault-begins' }> | null = null;
+  #fault: Extract<SimulationEvent, { kind: 'fault-injected' }> | null = null;
 
   on(event: SimulationEvent): void {
     if (event.kind === 'all-healthy') this.#fault = null;
-    if (event.kind === 'fault-begins') this.#fault = event;
+    if (event.kind === 'fault-injected') this.#fault = event;
     if (event.kind !== 'write-pending') return;
     const { partition, replicas, minInsyncReplicas, waitedMs } = event;
     const { fault = 'no fault', unhealthy = [], recoveryMs = 0 } = this.#fault ?? {};

@@ -60,7 +60,7 @@ const published = (node: string, image: MetadataImage, atMs = 0): SimulationEven
   image,
   atMs,
 });
-const nodeStarted = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starts', node, atMs });
+const nodeStarted = (node: string, atMs = 0): SimulationEvent => ({ kind: 'node-starting', node, atMs });
 const requested = (change: MetadataChange): SimulationEvent => ({
   kind: 'change-request',
   change,
@@ -72,7 +72,7 @@ const acknowledged = (change: MetadataChange): SimulationEvent => ({
   broker: 'n1',
 });
 const activated = (node: string, epoch: number): SimulationEvent => ({
-  kind: 'controller-leads',
+  kind: 'controller-activated',
   node,
   epoch,
 });

@@ -21,7 +21,7 @@ export class MetadataFreshnessChecker implements Checker {
   }
 
   on(event: SimulationEvent): void {
-    if (event.kind === 'node-starts') {
+    if (event.kind === 'node-starting') {
       const { node, atMs } = event;
       this.#offsets.set(node, -1);
       this.#minOffsets.set(node, this.#highestOffsetAt(atMs - this.#staleMs));

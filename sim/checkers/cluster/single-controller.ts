@@ -7,7 +7,7 @@ export class SingleControllerChecker implements Checker {
   readonly #byEpoch = new Map<number, string>();
 
   on(event: SimulationEvent): void {
-    if (event.kind !== 'controller-leads') return;
+    if (event.kind !== 'controller-activated') return;
     const { node, epoch } = event;
     const other = this.#byEpoch.get(epoch);
     if (other !== undefined)

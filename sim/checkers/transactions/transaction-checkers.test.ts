@@ -31,7 +31,7 @@ function audit(partition: string, ...records: RecordIdentity[]): SimulationEvent
   };
 }
 
-function offsets(...groups: [string, number][]): SimulationEvent {
+function offsetsAudited(...groups: [string, number][]): SimulationEvent {
   return { kind: 'offsets-audited', groups: new Map(groups) };
 }
 
@@ -61,21 +61,21 @@ suite('transaction checkers', () => {
       [audit('a-0', A), audit('b-0', B)],
       [audit('a-0'), audit('b-0')],
     ];
-    assertHolds(new TransactionAtomicityChecker(), commitRequested(1), ...allRecords, offsets());
-    assertHolds(new TransactionAtomicityChecker(), commitRequested(1), ...noRecords, offsets());
+    assertHolds(new TransactionAtomicityChecker(), commitRequested(1), ...allRecords, offsetsAudited());
+    assertHolds(new TransactionAtomicityChecker(), commitRequested(1), ...noRecords, offsetsAudited());
     assertViolated(
       new TransactionAtomicityChecker(),
       commitRequested(1),
       audit('a-0', A),
       audit('b-0'),
-      offsets(),
+      offsetsAudited(),
     );
     assertViolated(
       new TransactionAtomicityChecker(),
       commitRequested(1),
       commitCompleted(1, true),
       ...noRecords,
-      offsets(),
+      offsetsAudited(),
     );
   });
 
@@ -87,11 +87,11 @@ suite('transaction checkers', () => {
     const consumes = (id: number, from: number, to: number): SimulationEvent =>
       commitRequested(id, { group: 'g', from, to });
     const checker = (): Checker => new TransactionAtomicityChecker();
-    assertHolds(checker(), consumes(1, 0, 5), consumes(2, 5, 7), ...allRecords, offsets(['g', 7]));
-    assertHolds(checker(), consumes(1, 0, 5), ...noRecords, offsets(['g', 0]));
-    assertViolated(checker(), consumes(1, 0, 5), consumes(2, 4, 7), ...allRecords, offsets(['g', 7]));
-    assertViolated(checker(), consumes(1, 0, 5), consumes(2, 6, 7), ...allRecords, offsets(['g', 7]));
-    assertViolated(checker(), consumes(1, 0, 5), ...allRecords, offsets(['g', 0]));
-    assertViolated(checker(), consumes(1, 0, 5), ...noRecords, offsets(['g', 5]));
+    assertHolds(checker(), consumes(1, 0, 5), consumes(2, 5, 7), ...allRecords, offsetsAudited(['g', 7]));
+    assertHolds(checker(), consumes(1, 0, 5), ...noRecords, offsetsAudited(['g', 0]));
+    assertViolated(checker(), consumes(1, 0, 5), consumes(2, 4, 7), ...allRecords, offsetsAudited(['g', 7]));
+    assertViolated(checker(), consumes(1, 0, 5), consumes(2, 6, 7), ...allRecords, offsetsAudited(['g', 7]));
+    assertViolated(checker(), consumes(1, 0, 5), ...allRecords, offsetsAudited(['g', 0]));
+    assertViolated(checker(), consumes(1, 0, 5), ...noRecords, offsetsAudited(['g', 5]));
   });
 });

@@ -23,7 +23,8 @@ export class NoPreVoteWithLiveLeader implements Invariant {
       leader.machine.epoch === epoch &&
       member.leaderContact.epoch === epoch &&
       member.localMs - member.leaderContact.atMs < member.options.timeouts.fetchTimeoutMs;
-    if (role !== 'leader' && !(role === 'follower' && hasLiveLeader)) return;
+    const mustReject = role === 'leader' || (role === 'follower' && hasLiveLeader);
+    if (!mustReject) return;
     throw new RaftViolation(
       this,
       `node ${node.id} granted a pre-vote to ${vote.candidateId} as ${role} in epoch ${epoch}`,
