@@ -35,7 +35,7 @@ export class ActorClient {
   #connection: Connection | null = null;
   #stopped = false;
 
-  /** @param onReady called whenever a new connection is ready for requests */
+  /** @param onReady called for each new connection; requests may be sent immediately */
   constructor(name: string, ports: ActorPorts, onReady: () => void) {
     this.name = name;
     this.ports = ports;

@@ -23,6 +23,7 @@ export class AdminActor {
   createTopic(plan: TopicPlan, done: (topicId: string) => void): void {
     const retry = (): void => this.#client.schedule(RETRY_MS, () => this.createTopic(plan, done));
     const configs = Object.entries({
+      // The second value is the default, `Long.MAX_VALUE`, which never forces a flush.
       'flush.messages': plan.durable ? '1' : '9223372036854775807',
       'internal.segment.bytes': String(plan.segmentBytes),
       'index.interval.bytes': String(plan.indexIntervalBytes),
@@ -45,6 +46,7 @@ export class AdminActor {
       {},
       (response) => {
         const errorCode = response?.topics[0]?.errorCode;
+        // An earlier attempt may have succeeded even though its response was lost.
         if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.TOPIC_ALREADY_EXISTS)
           return this.#fetchTopicId(plan, done);
         this.#world.note(
@@ -75,7 +77,7 @@ export class AdminActor {
     if (!sent) retry();
   }
 
-  /** Looks up the high watermark of a partition. Works while the other actors are paused. */
+  /** Looks up the high watermark of a partition. Unlike the other actors, the admin is never paused. */
   endOffset(topic: string, partition: number, done: (endOffset: number) => void): void {
     const retry = (): void => this.#client.schedule(RETRY_MS, () => this.endOffset(topic, partition, done));
     const request = {

@@ -135,6 +135,7 @@ export class CompactionHistory {
           'compaction retains the latest value of each key',
           `${key} at offset ${record.offset} is missing`,
         );
+      // The cleaner may remove a tombstone, but only after all older values of its key.
       const older = this.#written.find(
         (other) => other.key === key && presentOffsets.has(other.offset) && !this.#isAborted(other),
       );

@@ -16,6 +16,7 @@ const INDEXES = [
 export function dropTrailingEmptyBatches(disk: Disk, directory: string): number {
   const logs = disk.list(directory).filter(({ name }) => name.endsWith('.log'));
   let truncatedCount = 0;
+  // Skip the last segment, which is active and therefore never cleaned.
   for (const { name } of logs.slice(0, -1)) {
     const path = `${directory}/${name}`;
     const bytes = disk.readFile(path);

@@ -229,6 +229,7 @@ export class ProducerActor {
     if (!this.#batches.includes(batch)) return;
     if (errorCode === ErrorCode.NONE) {
       this.#batches = this.#batches.filter((other) => other !== batch);
+      // The checkers can only verify an acknowledgement that carries an offset.
       if (baseOffset >= 0) this.#emitAcknowledged(batch, baseOffset);
       return;
     }

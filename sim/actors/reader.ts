@@ -20,6 +20,7 @@ export class ReaderActor {
   readonly #client: ActorClient;
   readonly #topic: TopicInfo;
   #offset = 0;
+  /** ID 0 with epoch 0 requests a new fetch session (KIP-227). */
   #session = { id: 0, epoch: 0 };
   #isRequestInFlight = false;
 
@@ -69,6 +70,7 @@ export class ReaderActor {
         minBytes: 1,
         maxBytes: plan.maxBytes,
         sessionId: plan.session ? this.#session.id : 0,
+        // Epoch -1 selects a sessionless fetch.
         sessionEpoch: plan.session ? this.#session.epoch : -1,
         topics: [
           {
@@ -151,6 +153,7 @@ export class ReaderActor {
     }
     this.#session = { id: response.sessionId, epoch: inSession ? this.#session.epoch + 1 : 1 };
     const partition = response.responses[0]?.partitions[0];
+    // An incremental fetch response omits a partition that has not changed.
     if (partition === undefined) return true;
     if (partition.errorCode !== ErrorCode.NONE) {
       this.#world.note(`reader-${this.plan.id} at offset ${fetchOffset}: ${errorName(partition.errorCode)}`);

@@ -31,6 +31,7 @@ const NO_RANDOM_FAULTS: ClusterFaults = {
  * @param brokers at least `REPLICATION_FACTOR`; chosen at random if undefined
  */
 export function drawAvailabilityScenario(brokers: number | undefined, random: Random): ReplicationScenario {
+  // Either all controllers are dedicated or all are also brokers.
   const dedicated = random.pick([0, 0, CONTROLLERS]);
   const count = dedicated + (brokers ?? random.between(REPLICATION_FACTOR, REPLICATION_FACTOR + 1));
   const hasElr = random.chance(0.7);

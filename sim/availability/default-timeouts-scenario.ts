@@ -21,7 +21,9 @@ export function drawDefaultTimeoutsScenario(
   brokers: number | undefined,
   random: Random,
 ): ReplicationScenario {
+  // Without `episodes`, the run injects `faults` at random times instead of one at a time.
   const { episodes: _, ...base } = drawAvailabilityScenario(brokers, random);
+  // `FaultBudget` allows `min.insync.replicas - 1` unclean shutdowns, which must be at least one.
   const canLoseData = base.topics.every(({ minInsyncReplicas }) => minInsyncReplicas > 1);
   const allowsDataLoss =
     canLoseData && guaranteesDurability({ ...base, losses: 'losses' }, { hasUncleanElections: false });

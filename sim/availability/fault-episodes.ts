@@ -82,7 +82,10 @@ export class FaultEpisodes {
     return injectNodeFault(kind, { world: this.#world, cluster, node, random: this.#random });
   }
 
-  /** A session can still expire just after its fault is lifted, so recovery is confirmed a second time. */
+  /**
+   * Waits until the cluster has recovered. A session can still expire just after its fault is lifted, so
+   * recovery is confirmed again after two heartbeat intervals.
+   */
   async #recover(): Promise<void> {
     const { machines } = this.#cluster;
     await this.#expectRecovered();
@@ -126,7 +129,10 @@ function offsetOf(image: MetadataImage | null): number {
   return image?.provenance.offset ?? -1;
 }
 
-/** A replica that was reported as lost may be back in sync but still ineligible for election. */
+/**
+ * Describes a replica that is still assigned to the lost directory, or returns null if there is none. Such a
+ * replica may be back in sync but is ineligible for election.
+ */
 function findLostReplica(image: MetadataImage | null): string | null {
   for (const { name, partitions } of image?.topics.all() ?? [])
     for (const [index, { directories }] of partitions)

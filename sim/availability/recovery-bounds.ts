@@ -34,6 +34,7 @@ export function recoveryBoundMs(
     case 'graceful-restart':
     case 'data-disk-full':
       return SLACK_MS + (isActiveController ? electionMs : 0);
+    // At worst, the broker's session has to expire before its partitions get new leaders.
     case 'idle-connections-dropped':
     case 'kill':
     case 'power':

@@ -23,7 +23,8 @@ const CRASH_WINDOW_OPERATIONS = 40;
 const RECREATE_OPERATIONS = 80;
 const MAX_RECREATE_DELAY_MS = 100;
 /**
- * Approximate number of disk operations needed to replace the files that wait for a topic's first records.
+ * Approximate number of disk operations in the file replacements that are deferred until a topic's first
+ * records.
  */
 const FIRST_ACK_OPERATIONS = 4;
 /** Probability of a power loss right after a clean shutdown. */
@@ -141,6 +142,7 @@ export class BrokerRun {
       try {
         return await clock.driveUntilTrue(isDone, endMs - clock.monotonicMs());
       } catch (error) {
+        // `MachineDown` only unwinds the broker. `#afterEvent` completes the crash in the next iteration.
         if (!(error instanceof MachineDown)) throw error;
       }
     }
@@ -243,6 +245,7 @@ export class BrokerRun {
   #stopNode(): void {
     const { faults } = this.#scenario;
     const random = this.#random;
+    // Usually let a restart finish, so that the broker makes progress between crashes.
     if (this.#node.state !== 'up' && random.chance(SKIP_STOP_PROBABILITY)) return undefined;
     const roll = random.below(1000) / 1000;
     const kind: StopKind =
