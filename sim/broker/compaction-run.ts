@@ -202,6 +202,7 @@ export class CompactionRun {
     };
     this.#busy = false;
     this.#pendingFlushes = 0;
+    // Sometimes crash again during recovery.
     if (!this.#isSettling && this.#restarts > 0 && this.#random.chance(0.3)) this.#armCrash(30);
     openLogDirectories(
       environment,
@@ -259,6 +260,7 @@ export class CompactionRun {
     const log = this.#log;
     if (log === null || this.#busy) return;
     if (this.#isSettling) return this.#advanceHighWatermark(log);
+    // The thresholds are cumulative percentages.
     const roll = this.#random.below(100);
     if (roll < 45) this.#produce(log, false);
     else if (roll < 58) this.#produce(log, true);
@@ -351,7 +353,8 @@ export class CompactionRun {
   }
 
   /**
-   * The batch is already in the history. If a crash loses it, the history is truncated at the next startup.
+   * Appends a batch that is already in the history. If a crash loses the batch, the history is truncated at
+   * the next startup.
    */
   #append(
     log: PartitionLog,
@@ -393,6 +396,7 @@ export class CompactionRun {
 
   #truncate(log: PartitionLog): void {
     const baseOffsets = this.#history.baseOffsetsFrom(this.#replicatedOffset);
+    // A pending flush could advance the high watermark past the truncation offset.
     if (baseOffsets.length === 0 || this.#pendingFlushes > 0) return;
     const restartsAtStart = this.#restarts;
     this.#busy = true;
@@ -420,6 +424,7 @@ export class CompactionRun {
   #check(): void {
     const log = this.#log;
     if (log === null || this.#busy) return;
+    // Do not let an armed crash interrupt the check.
     this.#disk.faults.disarm();
     const cleanedOffset = log.offsets.cleaned;
     const { logStartOffset, logEndOffset } = log;
@@ -438,8 +443,8 @@ export class CompactionRun {
 }
 
 /**
- * Only sealed segments are compacted, so the active segment must roll in time.
- * @throws Violation if it spans more than `max.compaction.lag.ms`
+ * Checks that the active segment rolls in time, because only sealed segments are compacted.
+ * @throws Violation if the active segment spans more than `max.compaction.lag.ms`
  */
 function checkActiveSegment(log: PartitionLog, records: readonly ReadRecord[], lagMs: number): void {
   const { baseOffset } = log.segments.at(-1) ?? { baseOffset: 0 };

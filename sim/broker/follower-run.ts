@@ -203,6 +203,7 @@ export class FollowerRun {
       upperBoundOffset: log.logEndOffset,
       minOneBatch: true,
     });
+    // The frame size, followed by the log generation.
     const header = Buffer.alloc(8);
     header.writeInt32BE(4 + read.lengthBytes);
     header.writeInt32BE(this.#generations.length - 1, 4);
@@ -265,6 +266,7 @@ export class FollowerRun {
     }
     this.#responsesChecked++;
     this.#world.note(`reader ${reader} received ${parsed.records.length} records at offset ${fromOffset}`);
+    // At the log end, start over at a random offset so that reads keep overlapping truncations.
     return parsed.records.length === 0
       ? this.#random.between(0, endOffsetOf(this.#content))
       : parsed.nextOffset;

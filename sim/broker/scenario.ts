@@ -245,6 +245,7 @@ function drawTopic(name: string, scenario: ScenarioName, random: Random): TopicP
 function drawProducer(id: number, topic: TopicPlan, partition: number, random: Random): ProducerPlan {
   const hasSmallSegments = topic.segmentBytes < 8_000;
   const idempotent = random.chance(0.6);
+  // Only the `sizes` scenario has such segments. Its large batches must be uncompressed (codec 0).
   const codec = topic.segmentBytes > 1_000_000 ? 0 : random.pick([0, 0, 0, 1, 2, 3, 4] as const);
   return {
     id,
@@ -257,6 +258,7 @@ function drawProducer(id: number, topic: TopicPlan, partition: number, random: R
     valueBytes: random.pick(hasSmallSegments ? [0, 10, 100] : [0, 10, 100, 900]),
     codec,
     pauseMs: random.pick([1, 5, 40]),
+    // Codec 4 is zstd, which requires Produce v7.
     produceVersion: random.between(codec === 4 ? 7 : 3, 13),
     largeShare: 0,
     maxBatchBytes: 0,
@@ -272,6 +274,7 @@ function drawReader(id: number, topic: TopicPlan, partition: number, random: Ran
     session,
     maxBytes: random.pick([1, 500, 4_000, 1_000_000]),
     maxWaitMs: random.pick([0, 20, 200]),
+    // Fetch sessions require Fetch v7.
     fetchVersion: random.between(session ? 7 : 4, 18),
   };
 }

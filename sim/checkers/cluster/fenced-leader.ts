@@ -10,7 +10,7 @@ export class FencedLeaderChecker implements Checker {
   on(event: SimulationEvent): void {
     if (event.kind !== 'image') return;
     const { image, node } = event;
-    // Older images were already checked on another node.
+    // Older images were already checked on another node, and a single broker is exempt.
     if (image.provenance.offset <= this.#newestOffset || image.cluster.brokers.size < 2) return;
     this.#newestOffset = image.provenance.offset;
     this.#checkImage(image, node);

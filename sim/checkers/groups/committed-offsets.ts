@@ -77,6 +77,7 @@ export class CommittedOffsetsChecker implements Checker {
     value: CommittedValue | null,
   ): void {
     const writes = this.#writesFor(request.group, partition);
+    // Of the writes that completed before the fetch was sent, find the one that was sent last.
     let latestCompleted: Write | null = null;
     for (const write of writes)
       if (write.completedSeq < request.seq && write.requestSeq > (latestCompleted?.requestSeq ?? -1))
@@ -88,7 +89,9 @@ export class CommittedOffsetsChecker implements Checker {
     const notRejected = candidates.filter(({ rejected }) => !rejected);
     if (notRejected.length === 0 && value !== null)
       throw new Violation(this.invariant, `${context}, but that commit was rejected`);
+    // The read is valid unless every write of this value completed before `latestCompleted` was sent.
     if (notRejected.some(({ completedSeq }) => completedSeq >= (latestCompleted?.requestSeq ?? -1))) {
+      // A commit that has been read has taken effect, even if it was never acknowledged.
       if (value !== null)
         for (const write of notRejected) write.completedSeq = Math.min(write.completedSeq, seq);
       return;
@@ -109,6 +112,7 @@ export class CommittedOffsetsChecker implements Checker {
     const key = `${group} ${partition}`;
     let writes = this.#writes.get(key);
     if (writes === undefined) {
+      // Model the initial absence of an offset as a deletion that completed before all requests.
       writes = [{ value: null, requestSeq: -1, requestedMs: 0, completedSeq: -1, rejected: false }];
       this.#writes.set(key, writes);
     }

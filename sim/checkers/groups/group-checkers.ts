@@ -20,6 +20,7 @@ export function groupCheckers({ retentionMs, onAccepted }: GroupCheckerOptions):
     new GroupMembershipChecker(),
     new CommittedOffsetsChecker(retentionMs),
     {
+      // Not a real invariant. This checker only feeds the run's statistics.
       invariant: 'accepted requests are counted',
       on: (event) => {
         if (event.kind === 'group-response' && event.outcome === 'accepted') onAccepted(event.request.api);

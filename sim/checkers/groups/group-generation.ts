@@ -39,6 +39,7 @@ export class GroupGenerationChecker implements Checker {
       this.#stateOf(event.request).hasClassicMembers = true;
     if (event.kind === 'group-request' && event.request.api === 'delete-group')
       this.#stateOf(event.request).pendingDeletions++;
+    // Expiration resets a generation without any client noticing, so nothing can be checked.
     if (event.kind !== 'group-response' || this.#groupsExpire) return;
     const { request, seq, atMs, outcome, generation } = event;
     const state = this.#stateOf(request);
@@ -52,6 +53,7 @@ export class GroupGenerationChecker implements Checker {
       return;
     }
     if (
+      // Skip failed requests and those that may have raced with a deletion of the group.
       outcome !== 'accepted' ||
       state.pendingDeletions > 0 ||
       request.seq < state.deletedSeq ||

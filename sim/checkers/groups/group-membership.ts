@@ -38,6 +38,7 @@ export class GroupMembershipChecker implements Checker {
     if (event.kind === 'group-request' && event.request.api === 'join') this.#onJoinRequest(event.request);
     if (event.kind !== 'group-response') return;
     const { request, seq, outcome } = event;
+    // Requests sent before the last broker startup prove nothing about the current membership.
     if (outcome !== 'accepted' || request.seq < this.#startedSeq) return;
     if (request.api === 'leave') {
       if (request.memberId !== '') this.#formerMembers.set(`${request.group} ${request.memberId}`, seq);
