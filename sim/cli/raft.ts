@@ -135,6 +135,7 @@ function runInProcess(): Totals {
       const smaller = shrink(run, result, (line) => console.log(`       ${line}`));
       report(simulateRaft({ ...smaller, print }), smaller);
     }
+    // Without `--until`, search for a NUL character, which no message contains.
     if (values.bail || result.failure.message.includes(values.until ?? '\0')) break;
   }
   return totals;
@@ -198,6 +199,7 @@ const seedCount = parseNonNegativeInt('seeds', values.seeds);
 const jobs = Math.min(parseNonNegativeInt('jobs', values.jobs), seedCount);
 const startedMs = performance.now();
 const totals = jobs > 1 ? await runInJobs(jobs) : runInProcess();
+// A child process reports its totals to the parent instead of printing them.
 if (process.send !== undefined && process.env['SIM_RAFT_JOB'] !== undefined) {
   await new Promise((resolve) => process.send?.(totals, resolve));
 } else if (seedCount > 1) {

@@ -7,6 +7,7 @@ process.on('message', (task: Task) => {
   simulate(task).then(
     (result) => process.send?.(toReport(task, result)),
     (error: unknown) => {
+      // The unhandled rejection ends this process, and the parent then reports the task as failed.
       throw error;
     },
   );

@@ -81,6 +81,7 @@ function assertHolds(checker: Checker, ...events: SimulationEvent[]): void {
   for (const event of events) checker.on(event);
 }
 
+/** Asserts that the last event, and no earlier one, causes a violation. */
 function assertViolated(checker: Checker, ...events: SimulationEvent[]): void {
   const last = events.pop();
   assertHolds(checker, ...events);

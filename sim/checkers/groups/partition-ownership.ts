@@ -74,6 +74,7 @@ export class PartitionOwnershipChecker implements Checker {
         this.#check(owner, earlier, `${partition} in group ${group}, generation ${generation},`);
       this.#assigned.set(generationKey, owner);
       const current = this.#owners.get(key);
+      // This response is late: the partition has already been reassigned in a newer generation.
       if (current !== undefined && current.generation > generation) continue;
       if (this.#isGuaranteedMember(current, atMs))
         this.#check(owner, current, `${partition} in group ${group}`);

@@ -12,6 +12,7 @@ import { ValidReadsChecker } from './valid-reads.ts';
 import { PartitionIsolationChecker } from './partition-isolation.ts';
 
 const partition = 'topic-0';
+/** Records are identified by their number; all come from producer 0. */
 const record = (number: number) => ({ producer: 0, number });
 const acknowledged = (offset: number, number: number, durable = false): SimulationEvent => ({
   kind: 'acknowledged',
@@ -33,6 +34,7 @@ const truncated = (end: number, cause: 'power' | 'truncation' = 'power'): Simula
   end,
   cause,
 });
+/** An audit that finds the records with these numbers at offsets 0, 1, 2 and so on. */
 const audit = (...numbers: number[]): SimulationEvent => ({
   kind: 'audit',
   partition,

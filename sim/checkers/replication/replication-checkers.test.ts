@@ -38,6 +38,7 @@ function replica(
   };
 }
 
+/** A `replicas` event for a partition in leader epoch 1. */
 function replicas(
   isr: readonly number[],
   elr: readonly number[],
@@ -52,6 +53,7 @@ function assertHolds(checker: Checker, ...events: readonly SimulationEvent[]): v
   for (const event of events) checker.on(event);
 }
 
+/** Asserts that the last event, and no earlier one, causes a violation. */
 function assertViolated(checker: Checker, ...events: readonly SimulationEvent[]): void {
   assertHolds(checker, ...events.slice(0, -1));
   assert.throws(

@@ -39,6 +39,7 @@ function assertHolds(checker: Checker, ...events: readonly SimulationEvent[]): v
   for (const event of events) checker.on(event);
 }
 
+/** Asserts that the last event, and no earlier one, causes a violation. */
 function assertViolated(checker: Checker, ...events: readonly SimulationEvent[]): void {
   assertHolds(checker, ...events.slice(0, -1));
   assert.throws(
