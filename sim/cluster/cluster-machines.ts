@@ -99,6 +99,7 @@ export class ClusterMachines {
       try {
         return await clock.driveUntilTrue(isDone, endMs - clock.monotonicMs());
       } catch (error) {
+        // `MachineDown` only unwinds the broker. `#checkNodes` completes the crash in the next iteration.
         if (!(error instanceof MachineDown)) throw error;
       }
     }

@@ -131,6 +131,8 @@ export class ClusterNode {
       hasDynamicQuorum: plan.hasDynamicVoters,
     });
     const { clusterId } = identity;
+    // Without voters, skip directories that are already formatted, such as the one that survives a directory
+    // replacement.
     const ignoreFormatted = voters === null;
     await formatNode({
       ports,

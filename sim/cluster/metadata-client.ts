@@ -158,6 +158,7 @@ export class MetadataClient {
   #delete(topic: OwnedTopic, topicId: Uuid, broker: string): void {
     const change = { type: 'delete', topicId } as const;
     const request = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: this.#timeoutMs };
+    // The deletion may take effect even if its response is lost.
     topic.id = null;
     this.#deletionRequested.add(topicId);
     this.#emitRequested(change, broker);

@@ -34,6 +34,7 @@ export function withNodeFaults<P extends Plan>(plan: P, seed: number, timeScale 
  */
 function isAllowed(kind: NodeFaultKind, { losses, corruptionEveryMs = 0 }: Plan): boolean {
   if (isDestructive(kind)) return losses !== 'kills';
+  // Only faults that fill or fail a disk are restricted further.
   if (!/-(full|eio)$/.test(kind)) return true;
   // These faults can make a node exit, causing an unclean shutdown that `FaultBudget` has not allowed.
   return losses !== 'losses' && corruptionEveryMs === 0;

@@ -160,5 +160,6 @@ function losePartitionDirectory(target: FaultTarget): NodeFault {
 
 /** Simulates an operator restarting the node after a disk repair. */
 function restart({ cluster, node }: FaultTarget): void {
+  // `takeDown` returns the callback that restarts the node.
   if (node.machine.state !== 'down') cluster.takeDown(node, 'kill')();
 }

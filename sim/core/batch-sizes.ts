@@ -24,7 +24,8 @@ const PATTERN_BYTES = 1_021;
 
 /**
  * Picks a value size that puts the batch just below, at or just above one of the thresholds, without
- * exceeding `maxBatchBytes`.
+ * exceeding `maxBatchBytes`. The batch overhead is added to the value, so a value slightly below a threshold
+ * can cross it.
  */
 export function drawLargeValueBytes(random: Random, maxBatchBytes: number): number {
   const thresholds = BATCH_SIZE_THRESHOLDS.filter((threshold) => threshold <= maxBatchBytes);
