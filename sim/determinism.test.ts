@@ -13,6 +13,7 @@ import { TRANSACTION_SCENARIO } from './transactions/transaction-scenario.ts';
 const SUBSET_SCENARIOS = /^(groups-)?(kill|power|disk|broken|network|topics|segments|admin)$/;
 const scenarios: AnyScenarioName[] = [
   ...SCENARIOS,
+  // The first group scenario only picks one of the others.
   ...GROUP_SCENARIOS.slice(1),
   ...CLUSTER_SCENARIOS,
   REPLICATION_SCENARIO,

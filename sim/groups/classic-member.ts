@@ -35,7 +35,10 @@ const STALE_REQUEST_PROBABILITY = 0.1;
  */
 export class ClassicMember extends Member {
   generation = -1;
-  /** Partition counts when this member last computed an assignment as leader. Empty if it never has. */
+  /**
+   * The topics' partition counts when this member last computed an assignment as leader, serialized for
+   * comparison. Empty if it never has.
+   */
   #assignedCounts = '';
   /** The topics that any member subscribed to, as of that assignment. */
   #subscribed: string[] = [];
@@ -119,6 +122,7 @@ export class ClassicMember extends Member {
     if (this.requestInFlight || this.paused) return;
     if (this.state === 'finding') this.findCoordinator();
     else if (this.state === 'joining') this.#join();
+    // As in Kafka, the leader triggers a rebalance when the partition count of a subscribed topic changes.
     else if (this.state === 'stable' && this.#isLeader && this.#currentCounts() !== this.#assignedCounts)
       this.#rejoin();
   }
@@ -189,6 +193,7 @@ export class ClassicMember extends Member {
       return true;
     };
     this.requestInFlight = send();
+    // Occasionally send the request twice, like a client that retries after a timeout.
     if (this.requestInFlight && this.peer.ports.random.chance(DUPLICATE_JOIN_PROBABILITY)) send();
   }
 
@@ -349,6 +354,7 @@ export class ClassicMember extends Member {
           const errorCode = response?.errorCode ?? null;
           this.ledger.recordResponse(request, errorCode, {
             generation,
+            // REBALANCE_IN_PROGRESS guarantees nothing, because the rebalance timeout is already running.
             guaranteedMembershipMs: errorCode === ErrorCode.NONE ? this.#guaranteedMembershipMs : 0,
           });
           if (round === this.round && this.state === 'stable' && errorCode !== null)
@@ -407,6 +413,7 @@ export class ClassicMember extends Member {
   #backOffAfterRejection(): void {
     this.revoke(null);
     this.round++;
+    // Keeps `#tick` from sending anything until the backoff ends.
     this.requestInFlight = true;
     this.state = 'finding';
     this.memberId = '';

@@ -43,6 +43,7 @@ export class ConsumerMember extends Member {
     ports: ActorPorts,
   ) {
     super(plan, incarnation, ledger, topics, ports);
+    // From version 1, the client generates its member ID (KIP-1082).
     if (plan.versions.join >= FIRST_CLIENT_MEMBER_ID_VERSION) this.memberId = `id-${this.actor}`;
   }
 
@@ -200,6 +201,7 @@ export class ConsumerMember extends Member {
         return this.#rejoin();
       case ErrorCode.FENCED_INSTANCE_ID:
         return this.crash();
+      // The next heartbeat is the retry.
       case null:
       case ErrorCode.COORDINATOR_LOAD_IN_PROGRESS:
       case ErrorCode.COORDINATOR_NOT_AVAILABLE:
@@ -207,6 +209,7 @@ export class ConsumerMember extends Member {
         return undefined;
       default: {
         this.#rejoin();
+        // Keeps `#tick` from sending anything until the backoff ends.
         this.requestInFlight = true;
         const round = this.round;
         this.peer.schedule(REJECTED_RETRY_MS, () => {

@@ -12,6 +12,7 @@ export interface Subscription {
   readonly generation: number;
 }
 
+/** Subscriptions and assignments begin with this version as an int16. */
 const VERSION = 3;
 const VERSION_BYTES = 2;
 
@@ -88,6 +89,7 @@ export function assign(
         (assignedCounts.get(b) ?? 0) < (assignedCounts.get(a) ?? 0) ? b : a,
       );
       assignedCounts.set(leastLoaded, (assignedCounts.get(leastLoaded) ?? 0) + 1);
+      // A partition that another member still owns stays unassigned in this generation.
       if (!owners.has(partition) || owners.get(partition) === leastLoaded)
         assigned.get(leastLoaded)?.push(partition);
     }

@@ -24,7 +24,7 @@ const STARTUP_TIMEOUT_MS = 60_000;
 /** How long a group must stay unchanged to be considered converged. */
 const STABLE_MS = 1_000;
 /**
- * Client timeout for a lost response (see `Peer`). It can expire once in each of the two rounds of a
+ * Client timeout for a lost response (see `ActorClient`). It can expire once in each of the two rounds of a
  * cooperative rebalance.
  */
 const LOST_RESPONSE_TIMEOUT_MS = 5_000;
@@ -97,6 +97,7 @@ export class GroupRun {
     if (!this.#failed) await this.#heal();
     if (!this.#failed) await this.#audit();
     if (this.#failed) return;
+    // Crash once more, to check that the groups and their offsets are also recovered from the log.
     this.#workload.killSomeMembers();
     this.#crash(this.#scenario.durable ? 'power' : 'kill');
     if (await this.#awaitConvergence()) await this.#audit();
@@ -133,6 +134,7 @@ export class GroupRun {
       try {
         return await clock.driveUntilTrue(isDone, endMs - clock.monotonicMs());
       } catch (error) {
+        // `MachineDown` only unwinds the broker. `isDone` completes the crash in the next iteration.
         if (!(error instanceof MachineDown)) throw error;
       }
     }
