@@ -495,9 +495,11 @@ function buildResponse(command: string, args: CommandArgs): [ServedApiKey, objec
   const common = { partitionIndex: 0, errorCode, leaderId, leaderEpoch };
   const nodes =
     leaderId < 0 ? [] : endpointsOf(leaderId).map(({ host, port }) => ({ nodeId: leaderId, host, port }));
-  const topics = (partition: object): object[] => [
-    { topicName: METADATA_TOPIC_NAME, partitions: [partition] },
-  ];
+  const bodyOf = (partition: object): object => ({
+    errorCode: ErrorCode.NONE,
+    topics: [{ topicName: METADATA_TOPIC_NAME, partitions: [partition] }],
+    nodeEndpoints: nodes,
+  });
   const pair = (name: string): { endOffset: number; epoch: number } | undefined => {
     if (!args.has(name)) return undefined;
     const [endOffset, epoch] = parsePair(args.get(name));
@@ -507,18 +509,10 @@ function buildResponse(command: string, args: CommandArgs): [ServedApiKey, objec
     case 'granted':
     case 'rejected': {
       const partition = { ...common, voteGranted: command === 'granted' };
-      return [
-        ApiKey.VOTE,
-        { errorCode: ErrorCode.NONE, topics: topics(partition), nodeEndpoints: nodes },
-        [],
-      ];
+      return [ApiKey.VOTE, bodyOf(partition), []];
     }
     case 'done':
-      return [
-        ApiKey.BEGIN_QUORUM_EPOCH,
-        { errorCode: ErrorCode.NONE, topics: topics(common), nodeEndpoints: nodes },
-        [],
-      ];
+      return [ApiKey.BEGIN_QUORUM_EPOCH, bodyOf(common), []];
     case 'chunk': {
       const snapshotId = pair('id') ?? { endOffset: 0, epoch: 0 };
       const partition = {
