@@ -49,6 +49,7 @@ export interface GroupFaults {
   /** Fraction of crashes that are triggered by an upcoming disk operation. */
   readonly atOperationShare: number;
   readonly diskFaultEveryMs: number;
+  /** Whether flushes may fail too, which requires a broker restart. */
   readonly breaksDisk: boolean;
   readonly networkFaultEveryMs: number;
   readonly dropConnectionEveryMs: number;
@@ -122,6 +123,7 @@ const ASSIGNMENT_WORK = [1, 4, undefined, undefined, 15, undefined] as const;
 
 /** Generates a scenario deterministically from the state of `random`. */
 export function drawGroupScenario(requested: GroupScenarioName, random: Random): GroupScenario {
+  // Always draw, so that a seed behaves the same when its scenario is named explicitly.
   const drawn = random.below(1 << 30);
   const others = GROUP_SCENARIOS.slice(1);
   const name = requested === 'groups' ? (others[drawn % others.length] as GroupScenarioName) : requested;
@@ -218,6 +220,7 @@ function drawMembers(
       heartbeatMs: Math.floor(sessionTimeoutMs / random.pick([3, 5, 10])),
       commitEveryMs: random.pick([20, 100, 500]),
       requireStable: random.chance(0.5),
+      // Static members need the versions that carry an instance ID (KIP-345).
       versions: {
         find: random.between(0, 6),
         join: random.between(isStatic ? 5 : 0, 9),
@@ -254,6 +257,7 @@ function asConsumer(
     assignor: random.pick([null, null, 'uniform', 'range']),
     sessionTimeoutMs,
     heartbeatMs: sessionTimeoutMs / 5,
+    // Here `join` is the ConsumerGroupHeartbeat version. Regex subscriptions require version 1.
     versions: { ...member.versions, join: pattern === null ? random.between(0, 1) : 1 },
   };
 }

@@ -12,6 +12,7 @@ import type { Member } from './member.ts';
 
 /** Upper bounds on how long churn pauses a member. */
 const PAUSES_MS = [50, 500, 4_000] as const;
+/** Upper bounds on how long a member stays away after leaving or crashing. */
 const ABSENCES_MS = [1, 100, 2_000] as const;
 const MAX_PARTITIONS = 8;
 /**

@@ -22,7 +22,7 @@ export interface OffsetsCaller {
   readonly generation: number;
 }
 
-/** Commits and fetches offsets over a peer's connection, and reports the results to the checkers. */
+/** Commits and fetches offsets over an actor's connection, and reports the results to the checkers. */
 export class OffsetsClient {
   readonly #ledger: GroupLedger;
   readonly #topics: GroupTopics;

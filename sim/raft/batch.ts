@@ -28,6 +28,7 @@ export const EMPTY_IMAGE = 0x811c9dc5;
  * sequences.
  */
 export function applyBatch(image: number, batch: Batch): number {
+  // The multipliers are the FNV prime and a MurmurHash3 constant.
   let hash = Math.imul(image ^ batch.baseOffset, 0x01000193);
   hash = Math.imul(hash ^ batch.endOffset, 0x01000193) ^ (hash >>> 15);
   hash = Math.imul(hash ^ batch.epoch, 0x01000193) ^ (hash >>> 13);

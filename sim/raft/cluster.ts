@@ -174,6 +174,7 @@ export class Cluster implements ClusterState, SimWorld {
 
   #dispatch(member: SimProcess, run: () => void): void {
     const { node } = member;
+    // Drop the events of a process that has crashed.
     if (node.member !== member) return;
     if (node.isPaused) {
       node.deferred.push(() => this.#dispatch(member, run));
@@ -199,12 +200,14 @@ export class Cluster implements ClusterState, SimWorld {
     const { nextDeadlineMs } = member.machine;
     if (nextDeadlineMs === Infinity) return;
     const atMs = Math.max(member.node.clock.toVirtualMs(nextDeadlineMs), this.nowMs);
+    // A tick that is already scheduled comes early enough.
     if (atMs >= member.nextTickMs) return;
     member.nextTickMs = atMs;
     this.#queue.push(atMs, () => this.#tick(member, atMs));
   }
 
   #tick(member: SimProcess, atMs: number): void {
+    // This tick was superseded by an earlier one.
     if (member.nextTickMs !== atMs) return;
     member.nextTickMs = Infinity;
     if (member.node.member !== member) return;
@@ -228,6 +231,7 @@ export class Cluster implements ClusterState, SimWorld {
       `starts with ${member.disk.directoryId}, log ${member.view.startOffset}..${member.view.endOffset}`,
     );
     this.notifyInvariants((invariant) => invariant.started?.(node));
+    // Execute the effects that the machine queued in its constructor.
     member.drive(() => undefined);
     this.#scheduleTick(member);
   }
@@ -365,6 +369,7 @@ export class Cluster implements ClusterState, SimWorld {
       const first = view.indexAfter(effect.records.fromOffset);
       const { endOffset } = effect.records;
       batches = view.batches
+        // Return a random number of batches, as a size limit would.
         .slice(first, first + this.random.between(1, 6))
         .filter((batch) => batch.endOffset <= endOffset);
     } else if (effect.snapshot !== null && apiKey === ApiKey.FETCH_SNAPSHOT) {
@@ -373,6 +378,7 @@ export class Cluster implements ClusterState, SimWorld {
         server.disk.snapshots.find(
           (candidate) => candidate.id.endOffset === id.endOffset && candidate.id.epoch === id.epoch,
         ) ?? null;
+      // Only the chunk's length matters; the snapshot itself travels in the `ResponsePayload`.
       const unalignedRecords = Buffer.alloc(Math.min(maxBytes, SNAPSHOT_CHUNK_BYTES));
       const topics = effect.body.topics.map((topic) => ({
         ...topic,
@@ -393,6 +399,7 @@ export class Cluster implements ClusterState, SimWorld {
   ): void {
     for (const delayMs of this.network.delays(server.id, from.id)) {
       this.scheduleOn(from, delayMs, () => {
+        // Evaluate this first, because handling the response changes the follower's log and role.
         const isAwaited = from.leaderContact.isAwaited(correlationId, from.view.endOffset, from.localMs);
         from.drive(
           (machine, nowMs) => machine.onResponse(correlationId, body, received?.batches ?? [], nowMs),

@@ -139,6 +139,7 @@ export class LogWriter {
         disk.sync();
         return this.#owner.drive((machine, nowMs) => machine.onFlushed(operation.ticket, nowMs));
       case 'freeze':
+        // One in ten snapshots is unusable even on a healthy disk, so that the download is retried.
         return operation.done(!this.#random.chance(0.1 + node.speed.failureProbability));
       case 'publish':
         return this.#owner.publish(operation.offset);
