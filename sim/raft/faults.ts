@@ -86,6 +86,7 @@ export const FAULTS = {
     cluster.scheduleOn(member, random.between(100, 2500), () => cluster.crash(member.id, false));
   },
   // Clocks
+  /** A node's clock runs at 0.3 to 3.2 times the normal rate. */
   skew: (cluster, random) =>
     randomNode(cluster, random).clock.setRate(cluster.nowMs, 0.3 + random.below(30) / 10),
   jump: (cluster, random) => randomNode(cluster, random).clock.jump(random.below(5000)),
@@ -110,8 +111,10 @@ export const FAULTS = {
   },
   // Log
   snapshot: (cluster, random) => onRandomNode(cluster, random, (member) => void member.beginSnapshot()),
+  /** A node deletes the log before its latest snapshot. */
   'drop-start': (cluster, random) =>
     onRandomNode(cluster, random, (member) => void member.deleteLogBeforeSnapshot()),
+  /** Every process that considers itself the leader appends several batches. */
   burst: (cluster, random) => {
     const count = random.between(3, 12);
     for (const member of cluster.processes) {
@@ -135,6 +138,7 @@ export const FAULTS = {
     cluster.crash(id, false);
     cluster.start(id);
   },
+  /** The leader upgrades to kraft.version 1. */
   upgrade: (cluster) =>
     onLeader(cluster, (leader) =>
       leader.drive((machine, nowMs) => machine.upgradeKraftVersion(1, false, nowMs)),
@@ -265,6 +269,7 @@ function addVoter(cluster: Cluster, random: Random): void {
 function removeVoter(cluster: Cluster, random: Random, targetId?: number): void {
   const { leader } = cluster;
   const voters = leader?.machine.voters?.voters ?? [];
+  // Usually keep at least two voters, but occasionally shrink to one.
   if (leader === null || leader.node.isPaused || voters.length <= (random.chance(0.1) ? 1 : 2)) return;
   const voter = voters.find(({ voterId }) => voterId === targetId) ?? random.pick(voters);
   const key = replicaKeyOf(voter);

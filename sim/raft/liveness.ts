@@ -84,6 +84,7 @@ function commitEverywhere(cluster: Cluster): void {
   runUntil(cluster, 'no new entry was committed, or some nodes did not catch up', () => {
     const leader = establishedLeader(cluster);
     if (leader === null) return false;
+    // Append once per leader, because a new leader may have lost the previous entry.
     if (targetOffset === Infinity || writer !== leader) {
       writer = leader;
       cluster.runOn(leader, () => {
@@ -110,6 +111,7 @@ function changeVoters(cluster: Cluster): void {
     const leader = establishedLeader(cluster);
     if (leader === null || isInFlight) return false;
     isInFlight = true;
+    // Back off before each attempt. The leader may crash in the meantime.
     cluster.schedule(300, () => {
       if (leader.node.member !== leader) {
         isInFlight = false;

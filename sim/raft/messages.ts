@@ -11,6 +11,7 @@ interface MessageBody {
 export function senderEpoch(apiKey: RaftApiKey, body: object): number | null {
   const partition = firstPartition(body);
   if (partition === null) return null;
+  // The name of the epoch field differs between messages.
   if (apiKey === ApiKey.VOTE && 'replicaEpoch' in partition) return asNumber(partition['replicaEpoch']);
   if ('currentLeader' in partition) {
     return asNumber((partition['currentLeader'] as { readonly leaderEpoch: number }).leaderEpoch);

@@ -195,6 +195,7 @@ export class SimProcess {
     const { localMs } = this;
     this.#ticksAtSameTime = localMs === this.#lastTickMs ? this.#ticksAtSameTime + 1 : 0;
     this.#lastTickMs = localMs;
+    // Detect a machine that busy-loops on a deadline in the past.
     assert(this.#ticksAtSameTime < 50, 'a tick must advance the deadline');
     this.drive((machine, nowMs) => machine.tick(nowMs));
   }
@@ -222,6 +223,7 @@ export class SimProcess {
     const id = { endOffset, epoch };
     const snapshot: Snapshot = {
       id,
+      // An arbitrary size that takes several FetchSnapshot chunks.
       sizeBytes: 30 + (endOffset % 30),
       quorumInfo: machine.quorumInfoAt(endOffset),
       image,

@@ -8,7 +8,9 @@ const MAX_LINES = 60;
  * cluster-wide lines are included.
  */
 export function describeFailure({ failure, lastLines }: RaftResult): readonly string[] {
+  // Cluster-wide lines are traced under node ID 0.
   const nodeIds = failure instanceof RaftViolation ? new Set([0, ...failure.nodeIds]) : null;
+  // A trace line starts with the time, followed by `n` and the node ID.
   const lines =
     nodeIds === null
       ? lastLines

@@ -28,6 +28,7 @@ export class DurableOnMajority implements Invariant {
   }
 
   #isDurableOn(voter: Voter, batch: Batch): boolean {
+    // A static voter has no directory ID, so use the node's current disk.
     const disk =
       voter.voterDirectoryId === ZERO_UUID
         ? this.#cluster.nodes.get(voter.voterId)?.disk

@@ -2,7 +2,10 @@ import { describeBatch } from '../batch.ts';
 import type { SimNode } from '../node.ts';
 import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
-/** Leader completeness (Raft, section 5.4). */
+/**
+ * A new leader has every entry that was committed in an earlier epoch (leader completeness; Raft, section
+ * 5.4).
+ */
 export class LeaderCompleteness implements Invariant {
   readonly invariant = "committed records are in every later leader's log";
   readonly #cluster: ClusterState;

@@ -4,11 +4,12 @@ import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts
 
 /**
  * Log matching and state machine safety: all nodes agree on every committed batch. This invariant builds the
- * reference log, so it must run before those that read it.
+ * reference log, so it must run before the invariants that read that log.
  */
 export class LogsMatch implements Invariant {
   readonly invariant = 'logs match up to the smaller high watermark';
   readonly #cluster: ClusterState;
+  /** The offset below which each process's log has been compared with the reference log. */
   readonly #verifiedOffsets = new WeakMap<SimProcess, number>();
 
   constructor(cluster: ClusterState) {
@@ -56,6 +57,7 @@ export class LogsMatch implements Invariant {
     for (let i = view.indexAfter(from); i < view.batches.length; i++) {
       const batch = view.batches[i] as Batch;
       if (batch.endOffset > offset) break;
+      // The first node to commit a batch extends the reference log.
       if (batch.baseOffset === committed.endOffset) committed.add(batch, member.machine.epoch);
       const expected = committed.log.batchAt(batch.baseOffset);
       if (expected === batch) continue;

@@ -2,8 +2,8 @@ import type { CastVote, SimNode } from '../node.ts';
 import { type ClusterState, type Invariant, RaftViolation } from './invariant.ts';
 
 /**
- * Neither a leader nor a follower that has heard from its leader within the fetch timeout grants a pre-vote
- * (KIP-996).
+ * A leader never grants a pre-vote. Nor does a follower whose leader still leads that epoch and has contacted
+ * it within the fetch timeout (KIP-996).
  */
 export class NoPreVoteWithLiveLeader implements Invariant {
   readonly invariant = 'no pre-vote is granted while the leader is alive';

@@ -1,7 +1,7 @@
 import type { SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
-/** Election safety. */
+/** At most one node becomes leader of an epoch (election safety; Raft, section 5.2). */
 export class OneLeaderPerEpoch implements Invariant {
   readonly invariant = 'an epoch has at most one leader';
   readonly #leaders = new Map<number, number>();

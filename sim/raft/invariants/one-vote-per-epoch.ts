@@ -2,12 +2,16 @@ import type { Uuid } from '../../../src/base/uuid.ts';
 import type { CastVote, SimNode } from '../node.ts';
 import { type Invariant, RaftViolation } from './invariant.ts';
 
-/** A directory votes for at most one candidate per epoch, and a vote is on disk before it is sent. */
+/**
+ * A voter, identified by its directory ID, votes for at most one candidate per epoch, and its vote is on disk
+ * before it is sent.
+ */
 export class OneVotePerEpoch implements Invariant {
   readonly invariant = 'a vote is cast once per epoch and survives a restart';
   readonly #last = new Map<Uuid, CastVote>();
 
   voted(node: SimNode, vote: CastVote): void {
+    // Pre-votes are not binding and are not persisted.
     if (vote.preVote) return;
     const { directoryId } = node.disk;
     const last = this.#last.get(directoryId);
