@@ -98,6 +98,7 @@ function runScenario(cluster: Cluster, scenario: RaftScenario, run: RaftRun, ran
   const { events = DEFAULT_EVENTS } = run;
   while (cluster.events < events && cluster.nowMs < MAX_VIRTUAL_MS && cluster.step());
   faultPhase.isActive = false;
+  // In half of the runs, first check that a majority alone makes progress.
   if (random.chance(0.5)) {
     cluster.note(WHOLE_CLUSTER, 'healing a majority');
     const minority = drawMinority(cluster);
@@ -124,6 +125,7 @@ function scheduleFaults(cluster: Cluster, scenario: RaftScenario, schedule: Faul
       if (!faultPhase.isActive) return;
       let roll = random.below(total);
       const drawn = entries.find(([, weight]) => (roll -= weight) < 0);
+      // Fork even if the fault is disabled, so that disabling it does not change which faults follow.
       const faultRandom = random.fork();
       if (drawn !== undefined && !without.has(drawn[0])) {
         cluster.events++;

@@ -299,6 +299,7 @@ export function planRaftScenario(name: RaftScenarioName, random: Random, nodes?:
   };
 }
 
+/** Combines fault weights. A fault that appears more than once gets its highest weight. */
 function merge(...all: readonly Weights[]): Weights {
   const merged: Partial<Record<FaultName, number>> = {};
   for (const weights of all) {

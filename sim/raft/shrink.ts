@@ -32,6 +32,7 @@ export function shrink(
     const without = [...(best.without ?? []), kind];
     if (attempt({ ...best, without })) note(`fails without ${without.join(', ')}`);
   }
+  // Binary search for the smallest event count that still fails.
   let failingEvents = fewestEvents;
   if (attempt({ ...best, events: failingEvents })) {
     let passingEvents = 0;

@@ -21,6 +21,7 @@ test('two of three voters keep a quorum while one takes longer than the check-qu
   const leader = awaitLeader(cluster);
   const [lagging, other] = cluster.processes.filter((member) => member !== leader);
   assert.ok(lagging !== undefined && other !== undefined);
+  // Move the log start past the lagging voter, so that it has to fetch a snapshot.
   cluster.crash(lagging.id, false);
   cluster.runOn(leader, () => leader.append(5));
   runFor(cluster, 1000);
@@ -28,6 +29,7 @@ test('two of three voters keep a quorum while one takes longer than the check-qu
   runFor(cluster, 1000);
   cluster.runOn(leader, () => assert.ok(leader.deleteLogBeforeSnapshot()));
   cluster.start(lagging.id);
+  // The leader now depends on the lagging voter for its quorum.
   cluster.crash(other.id, false);
   lines.length = 0;
   assert.ok(checkLiveness(cluster));

@@ -106,6 +106,7 @@ export class EpochReader {
         const result = outcome instanceof ClientError ? null : outcome.responses[0]?.partitions[0];
         if (result?.errorCode !== ErrorCode.NONE) return this.#onError(result?.errorCode ?? null);
         const { epoch, endOffset } = result.divergingEpoch;
+        // The end offset of `divergingEpoch` is -1 unless the logs diverge.
         if (endOffset >= 0) this.#reportDivergence(epoch, endOffset);
         else this.#onRecords(result.records ?? Buffer.alloc(0), result.highWatermark);
         return this.#schedule(() => this.#next(), pauseMs);

@@ -53,7 +53,8 @@ export class GroupOffsets {
     const isCommitted = await send();
     // A commit that was finally rejected may have succeeded on an earlier attempt whose response was lost.
     this.#ledger.recordResponse(request, isCommitted ? ErrorCode.NONE : null);
-    // The client has retried, and the first attempt may still be in flight to a frozen broker.
+    // The client may have retried, and the first attempt may still be in flight to a frozen broker. Record
+    // that attempt as a request that never completes.
     if (world.clock.monotonicMs() - startedMs >= options.requestTimeoutMs)
       this.#ledger.recordRequest(commitRequest);
     return isCommitted;

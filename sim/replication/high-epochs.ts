@@ -21,6 +21,7 @@ export function topicsWithHighEpochs(plan: ReplicatedClusterPlan, random: Random
     const topicId = randomUuid(random);
     const partitions = Array.from({ length: topic.partitions }, (_, partitionId) => {
       const first = random.below(brokers.length);
+      // Assign consecutive brokers, wrapping around at the end of the list.
       const replicas = [...brokers.slice(first), ...brokers].slice(0, plan.replicationFactor);
       return metadataRecord('PartitionRecord', {
         topicId,
