@@ -24,6 +24,7 @@ function append(file: VirtualFile, ...batches: readonly Buffer[]): void {
 test('tracks a log across segments and truncations, and ignores an incomplete batch', () => {
   const disk = new VirtualDisk();
   const log = new ReplicaLog(disk, [DIRECTORY]);
+  /** Returns the number of retained batches, followed by the base offset of every batch. */
   const refresh = (): readonly [number, ...number[]] => [
     log.refresh(),
     ...log.batches.map(({ offset }) => offset),

@@ -58,11 +58,14 @@ export class ReplicaMonitor {
     for (const { id, machine } of this.#nodes) {
       const shutdown = this.#unregistered.get(id);
       if (shutdown === undefined) continue;
+      // A broker epoch is the offset of its registration record, so a new registration exceeds every offset
+      // seen while the node was down.
       if (machine.state === 'down') shutdown.offset = this.#offset;
       else if ((this.image?.cluster.broker(id)?.epoch ?? -1) > shutdown.offset) reregistered.push(id);
     }
     for (const id of reregistered) this.#unregistered.delete(id);
     for (const topic of this.image?.topics.all() ?? []) {
+      // Each replica is compacted independently, so these logs cannot be compared batch by batch.
       if (topic.name === COMPACTED_TOPIC) continue;
       for (const [id, partition] of topic.partitions) this.#refreshPartition(topic.name, id, partition);
     }

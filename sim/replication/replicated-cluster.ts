@@ -111,7 +111,7 @@ export class ReplicatedCluster {
     this.#startVariantClients();
   }
 
-  /** Some topics may already exist from the bootstrap records. */
+  /** Returns the topics that still have to be created. Some may already exist from the bootstrap records. */
   #missingTopics() {
     const { topics, compaction, replicationFactor } = this.#plan;
     const required = topics.map((topic) => ({
@@ -221,6 +221,7 @@ export class ReplicatedCluster {
   // Fault budget
 
   #canCrash(node: ClusterNode, kind: UncleanStop): boolean {
+    // Only this loss model limits crashes, and only those of brokers.
     if (this.#plan.losses !== 'losses' || !node.plan.isBroker) return true;
     const isAllowed = this.#budget.trySpend(node.id, this.#budgetedPartitions());
     if (isAllowed) this.#world.note(`${node.host} is allowed to crash: ${kind}`);

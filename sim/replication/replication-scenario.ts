@@ -196,6 +196,7 @@ function drawDirectoryScenario(brokers: number | undefined, random: Random): Rep
 function drawCorruptionScenario(brokers: number | undefined, random: Random): ReplicationScenario {
   for (;;) {
     const scenario = drawReplicationScenario(brokers, random);
+    // Redraw until the scenario has no other data loss.
     if (scenario.losses !== 'kills') continue;
     const settings = {
       ...scenario.settings,

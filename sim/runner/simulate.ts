@@ -99,6 +99,7 @@ const REPORTED_TRACE_LINES = 60;
 /** Runs one seed to completion. Failures of the simulated system are returned in `failure`, never thrown. */
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const random = new Random(options.seed);
+  // Always draw a scenario, so that a seed behaves the same when its scenario is named explicitly.
   const drawn = random.pick(SCENARIOS.filter((candidate) => !OPT_IN_SCENARIOS.includes(candidate)));
   const name = options.scenario ?? drawn;
   if (isGroupScenario(name)) return simulateGroups(options, name, random);

@@ -40,7 +40,7 @@ const EXPECTED_ERRORS: Readonly<Record<string, readonly number[]>> = {
 
 /**
  * Returns false if a coordinator's response carries an error that leaked from another layer or from another
- * client's request.
+ * client's request. APIs that are not listed may return any error.
  */
 export function isExpectedError(api: string, errorCode: number): boolean {
   return errorCode === ErrorCode.NONE || (EXPECTED_ERRORS[api]?.includes(errorCode) ?? true);

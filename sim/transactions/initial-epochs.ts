@@ -36,10 +36,11 @@ export async function seedProducerEpochs(
   let producerId = FIRST_PRODUCER_ID;
   for (const [transactionalId, producerEpoch] of epochs) {
     const partition = partitionFor(transactionalId, statePartitions);
+    // Find another transactional ID that maps to the same partition, and so to the same coordinator.
     let neighbor = 0;
     while (partitionFor(`neighbor-${neighbor}`, statePartitions) !== partition) neighbor++;
-    // The first call creates the topic. The second makes the coordinator notice the externally written record
-    // and reload.
+    // This call creates the topic. The identical call below makes the coordinator notice the externally
+    // written record and reload.
     await initProducerId(client, `neighbor-${neighbor}`);
     const records = stateBatch(transactionalId, producerId++, producerEpoch, host.world.clock.wallMs());
     await client.send({
