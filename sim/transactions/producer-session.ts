@@ -210,11 +210,15 @@ export class ProducerSession {
     return (client) => client.send(request);
   }
 
-  /** Partitions that the open transaction has written to. */
+  /** Partitions that the open transaction has written to, excluding those of `__consumer_offsets`. */
   get partitions(): readonly TopicPartition[] {
     return this.#partitions.filter(({ topic }) => topic !== GROUP_METADATA_TOPIC);
   }
 
+  /**
+   * Records that the transaction writes to the partition. With the legacy protocol, also sends
+   * AddPartitionsToTxn.
+   */
   async #enlist(topicPartition: TopicPartition): Promise<void> {
     if (this.#isLegacyProtocol && !this.#added.has(`${topicPartition.topic}-${topicPartition.partition}`))
       await this.#addPartition(topicPartition);
@@ -348,6 +352,7 @@ export class ProducerSession {
   }
 
   #setIdentity({ producerId, producerEpoch }: ProducerIdentity): void {
+    // The maximum epoch is reserved so that the coordinator can always bump the epoch to fence a producer.
     if (producerEpoch === MAX_EPOCH)
       throw new Violation(
         'a producer can always be fenced',

@@ -35,7 +35,9 @@ const RETRIABLE_ERRORS: ReadonlySet<number> = new Set([
 /** A request failed with a non-retriable error, or its retries timed out. */
 export class RequestFailedError extends Error {
   readonly errorCode: ErrorCode | null;
-  /** Whether the first attempt failed, in which case no earlier attempt can have taken effect. */
+  /**
+   * Whether the error came from the first attempt, in which case no earlier attempt can have taken effect.
+   */
   readonly isFirstAttempt: boolean;
 
   /** @param errorCode null if the retries timed out */
@@ -88,8 +90,9 @@ export class RetryingClient {
   }
 
   /**
-   * Sends a request, retrying until it succeeds.
+   * Sends a request, retrying on retriable errors.
    * @throws RequestFailedError on a non-retriable error or a timeout
+   * @throws Violation if the error is not one that the API defines
    */
   async send<Request, Response>(routed: RoutedRequest<Request, Response>): Promise<Response> {
     const { clock } = this.#host.world;
@@ -108,6 +111,7 @@ export class RetryingClient {
           );
         if (code !== null && !RETRIABLE_ERRORS.has(code))
           throw new RequestFailedError(call.name, code, isFirstAttempt);
+        // This error comes from the right node. After any other, look up the destination again.
         if (code !== ErrorCode.CONCURRENT_TRANSACTIONS) this.#invalidate(routed.destination);
         isFirstAttempt = false;
       }

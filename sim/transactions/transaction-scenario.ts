@@ -142,8 +142,8 @@ function withCommitFaults(scenario: TransactionScenario, commitFault: CommitFaul
 }
 
 /**
- * Gray failures: nodes stay up and connected but fall behind. Crashes leave too few transactions running to
- * hit the races between them.
+ * Replaces outages with gray failures, in which nodes stay up and connected but fall behind. Crashes would
+ * leave too few transactions running to hit the races between them.
  */
 function withGrayFaults(faults: ClusterFaults, random: Random): ClusterFaults {
   const nodeFaults = {

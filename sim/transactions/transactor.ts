@@ -226,7 +226,8 @@ export class Transactor {
       if (!(error instanceof RequestFailedError)) throw error;
       this.#host.world.note(`${this.name} aborts: ${error.message}`);
       await session.end(false);
-      // Requests that were already sent may still arrive.
+      // With the legacy protocol, requests that were already sent could land in the next transaction, so
+      // restart with a new epoch.
       if (this.plan.isLegacyProtocol) this.#previousIdentity = session.identity;
       if (this.plan.isLegacyProtocol) throw error;
       return;

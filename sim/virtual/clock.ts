@@ -19,6 +19,7 @@ export class VirtualClock implements Clock {
    * Unix epoch
    */
   constructor(options: { startWallMs?: number } = {}) {
+    // Defaults to 2026-01-01T00:00:00Z.
     this.#startWallMs = options.startWallMs ?? 1_767_225_600_000;
   }
 

@@ -88,6 +88,7 @@ export class FileContent {
     const count = this.#changes.length;
     if (count === 0) return;
     const granuleBytes = random.chance(0.5) ? SECTOR_BYTES : PAGE_BYTES;
+    // Out of 8 cases: lose everything (1), tear a write (4), reorder writes (2) or lose nothing (1).
     const roll = random.below(8);
     if (roll === 0) this.#undoTo(0);
     else if (roll <= 4) this.#tearWrite(random, random.below(count), granuleBytes);
@@ -102,6 +103,7 @@ export class FileContent {
    */
   #tearWrite(random: Random, tornIndex: number, granuleBytes: number): void {
     const change = this.#changes[tornIndex] as Change;
+    // A truncation cannot be torn, so it is lost entirely.
     if (change.sizeAfter < change.sizeBefore) return this.#undoTo(tornIndex);
     const granules = [
       Math.floor(change.position / granuleBytes),
