@@ -28,7 +28,10 @@ export interface FileOwner {
   renameNode(node: TreeNode, from: string, to: string): void;
   /** Simulates kernel writeback of the file's older changes. */
   writeBack(node: FileNode): void;
-  /** Whether a read would block on the disk inside `nonBlocking`. */
+  /**
+   * Whether a read must throw `ColdRead`, because the file is not cached and the caller is inside
+   * `nonBlocking`.
+   */
   isCold(node: FileNode): boolean;
   prefetch(node: FileNode, done: () => void): void;
   /** Called once a handle is closed and has no leases or pending operations. */

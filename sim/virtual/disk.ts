@@ -135,7 +135,10 @@ export class VirtualDisk implements Disk, FileOwner {
     for (const file of this.tree.files()) this.#cold.add(file);
   }
 
-  /** Whether a read would block on the disk inside `nonBlocking`. */
+  /**
+   * Whether a read must throw `ColdRead`, because the file is not cached and the caller is inside
+   * `nonBlocking`. Other reads of an uncached file are counted in `blockingReads`.
+   */
   isCold(file: FileNode): boolean {
     if (!this.#cold.has(file)) return false;
     if (!this.#isNonBlocking) this.blockingReads++;
@@ -293,6 +296,7 @@ export class VirtualDisk implements Disk, FileOwner {
 
   close(done: () => void): void {
     const files = [...this.#files];
+    // One for each file, plus one for the task queue.
     let pending = files.length + 1;
     const onIdle = (): void => {
       if (--pending > 0) return;

@@ -216,11 +216,13 @@ export class Endpoint implements ReceiveSource {
 
   abort(reason: CloseReason, detail: string): void {
     if (this.closed) return;
-    // As in TCP, closing with unread data resets the connection.
+    // As in TCP, closing with unread data resets the connection. So does a failed file range, which leaves a
+    // frame incomplete.
     const sendsReset = this.#receiveBuffer.some((bytes) => bytes !== null) || reason === 'range';
     this.#state = 'closed';
     this.#receive.close();
     this.#queue.close();
+    // A reset is never sent in response to a reset.
     if (reason !== 'reset') {
       this.#outbound?.transmit(
         sendsReset ? { kind: 'reset', detail: 'connection reset by peer' } : { kind: 'end' },
@@ -280,6 +282,7 @@ export class Endpoint implements ReceiveSource {
     if (!this.#hasUsableWindow) return;
     try {
       while (!this.closed && this.#windowUsedBytes < windowBytes) {
+        // Send some tiny packets, so that frame headers get split too.
         const maxBytes = random.chance(0.2) ? random.between(1, 16) : random.between(1, MAX_PACKET_BYTES);
         const bytes = this.#queue.take(
           Math.min(maxBytes, windowBytes - this.#windowUsedBytes),

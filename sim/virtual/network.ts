@@ -350,6 +350,7 @@ export class VirtualNetwork implements Network, EndpointOwner {
     server.attach(client, toClient);
     client.attach(server, network.#createPipe(client, server, this));
     toClient.transmit({ kind: 'open' });
+    // As in TCP, the client sees an open connection even while it waits in the backlog.
     if (!listener.accepting || listener.backlog.length > 0) {
       server.isInBacklog = true;
       listener.backlog.push(server);

@@ -84,6 +84,7 @@ export class Pipe {
     const sinceMs = clock.monotonicMs();
     this.#blockedSinceMs = sinceMs;
     clock.schedule(sinceMs + stallTimeoutMs, () => {
+      // Time out only if the link has been blocked without interruption.
       if (!this.#closed && this.#blockedSinceMs === sinceMs) this.#onTimeout();
     });
   }

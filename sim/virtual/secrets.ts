@@ -4,6 +4,7 @@ import { nodeSecrets } from '../../src/io/node/node-secrets.ts';
 import { ResourceError, type Resources } from '../../src/io/resources.ts';
 import type { Secrets } from '../../src/io/secrets.ts';
 
+/** The PBKDF2 block index. SCRAM needs only the first block (RFC 5802, section 2.2). */
 const FIRST_BLOCK = Buffer.from([0, 0, 0, 1]);
 
 /** The `secrets` and `resources` ports for one process of a simulated host. */
