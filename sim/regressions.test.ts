@@ -107,7 +107,7 @@ const MUTANT_REGRESSIONS = [
   },
   {
     title: 'a recreated log accepts no records until the deleted log is removed from the checkpoints',
-    mutant: 'orphans-forgotten-too-early',
+    mutant: 'orphaned-checkpoint-applies-to-recreated-log',
   },
   {
     title: 'a log accepts no records until its topic ID is durable',
