@@ -129,7 +129,7 @@ crc_function crc32c_hardware(void) {
   return best_function;
 }
 
-crc_function crc32c_by_tables(void) {
+crc_function crc32c_software(void) {
   pthread_once(&once, initialize);
   return crc_by_tables;
 }

@@ -20,7 +20,7 @@ static napi_value crc32c(napi_env env, napi_callback_info info) {
 
 // crc32cByTables(buffer, start, end, seed) -> unsigned number. Forces the software fallback, for tests.
 static napi_value crc32c_with_tables(napi_env env, napi_callback_info info) {
-  return crc_with(env, info, crc32c_by_tables());
+  return crc_with(env, info, crc32c_software());
 }
 
 bool crc32c_define(napi_env env, napi_value exports) {

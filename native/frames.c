@@ -5,10 +5,10 @@
 // frame gets a dedicated buffer, and the rest of it is read directly into that buffer.
 //
 // The budget limits the memory used by incomplete large frames. Small frames never wait for it, and a large
-// frame waits only when its buffer is full. The buffer size depends on how much of the budget is in use:
-// - under 25%: the bytes received plus 1 MiB, so that most frames need no copy;
-// - under 50%: twice the bytes received;
-// - otherwise: the bytes received plus 1 MiB, so that admitted frames complete and release their memory.
+// frame waits only when its buffer is full. A buffer normally grows to twice the bytes received. Between
+// 16 KiB and 1 MiB it instead gets 1 MiB of headroom in two cases:
+// - less than 25% of the budget is in use, so that most frames need no copy;
+// - at least 50% is in use and the frame was already admitted, so that it completes and frees its memory.
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
@@ -140,7 +140,7 @@ static bool pool_set(struct reactor *reactor, uint32_t index, napi_value value) 
 }
 
 static void pool_drop(struct reactor *reactor, uint32_t index) {
-  reactor->pool[index] = (struct large){0};
+  reactor->pool[index] = (struct pool_buffer){0};
   napi_value undefined;
   if (!reactor->shut_down && napi_get_undefined(reactor->hub.env, &undefined) == napi_ok)
     pool_set(reactor, index, undefined);
@@ -158,8 +158,8 @@ bool pool_trim(struct reactor *reactor) {
   if (!reactor->pool_resident) return false;
   if (reactor->now_ms - reactor->pool_used_ms < POOL_TRIM_MS) return true;
   for (uint32_t i = 0; i < reactor->pool_count; i++) {
-    const struct large *large = &reactor->pool[i];
-    if (large->data && !large->busy) release_pages(large->data, large->capacity);
+    const struct pool_buffer *buffer = &reactor->pool[i];
+    if (buffer->data && !buffer->busy) release_pages(buffer->data, buffer->capacity);
   }
   reactor->pool_resident = false;
   return false;
@@ -174,13 +174,13 @@ static void pool_note_idle(struct reactor *reactor) {
 }
 
 static void pool_release(struct reactor *reactor, uint32_t index) {
-  struct large *large = &reactor->pool[index];
-  large->busy = false;
+  struct pool_buffer *buffer = &reactor->pool[index];
+  buffer->busy = false;
   pool_note_idle(reactor);
-  if (large->capacity > POOL_MAX_BUFFER_BYTES ||
-      reactor->pool_idle_bytes + large->capacity > POOL_MAX_IDLE_BYTES)
+  if (buffer->capacity > POOL_MAX_BUFFER_BYTES ||
+      reactor->pool_idle_bytes + buffer->capacity > POOL_MAX_IDLE_BYTES)
     pool_drop(reactor, index);
-  else reactor->pool_idle_bytes += large->capacity;
+  else reactor->pool_idle_bytes += buffer->capacity;
 }
 
 static uint32_t pool_size_class(uint32_t min_bytes) {
@@ -207,7 +207,7 @@ int32_t pool_adopt(struct reactor *reactor, uint8_t *data, size_t capacity) {
               reactor->pool_idle_bytes + capacity <= POOL_MAX_IDLE_BYTES;
   int32_t index = fits ? pool_free_slot(reactor) : -1;
   if (index < 0) return -1;
-  reactor->pool[index] = (struct large){.data = data, .capacity = (uint32_t)capacity};
+  reactor->pool[index] = (struct pool_buffer){.data = data, .capacity = (uint32_t)capacity};
   reactor->pool_idle_bytes += capacity;
   pool_note_idle(reactor);
   return index;
@@ -218,9 +218,9 @@ int32_t pool_adopt(struct reactor *reactor, uint8_t *data, size_t capacity) {
 static int32_t pool_acquire(struct reactor *reactor, uint32_t min_bytes) {
   uint32_t capacity = pool_size_class(min_bytes);
   for (uint32_t i = 0; i < reactor->pool_count; i++) {
-    struct large *large = &reactor->pool[i];
-    if (!large->data || large->busy || large->capacity != capacity) continue;
-    large->busy = true;
+    struct pool_buffer *buffer = &reactor->pool[i];
+    if (!buffer->data || buffer->busy || buffer->capacity != capacity) continue;
+    buffer->busy = true;
     reactor->pool_idle_bytes -= capacity;
     return (int32_t)i;
   }
@@ -234,7 +234,7 @@ static int32_t pool_acquire(struct reactor *reactor, uint32_t min_bytes) {
       napi_get_and_clear_last_exception(reactor->hub.env, &exception);
     return -1;
   }
-  reactor->pool[index] = (struct large){.data = data, .capacity = capacity, .busy = true};
+  reactor->pool[index] = (struct pool_buffer){.data = data, .capacity = capacity, .busy = true};
   return index;
 }
 
@@ -594,7 +594,7 @@ void frames_recycle(struct reactor *reactor) {
     int32_t buffer = reactor->frames[(size_t)i * FRAME_FIELDS + 1];
     if (buffer == FRAME_SHARED) continue;
     if (buffer > 0) pool_release(reactor, (uint32_t)buffer - 1);
-    else reactor->pool[-(buffer + 1)] = (struct large){0};
+    else reactor->pool[-(buffer + 1)] = (struct pool_buffer){0};  // JS took ownership
     reactor->large_frames--;
   }
 }

@@ -128,7 +128,7 @@ struct budget {
 };
 
 // Buffer for a large frame. JS keeps the memory alive at the same index of its pool array.
-struct large {
+struct pool_buffer {
   uint8_t *data;
   uint32_t capacity;
   bool busy;
@@ -260,7 +260,7 @@ struct reactor {
   struct listener listeners[MAX_LISTENERS];
   struct budget **budgets;
   uint32_t budget_count;
-  struct large *pool;
+  struct pool_buffer *pool;
   uint32_t pool_count;
   uint64_t pool_idle_bytes;
   bool pool_resident;  // whether idle buffers still hold pages
