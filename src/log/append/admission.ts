@@ -48,6 +48,7 @@ export function validateReplicatedBatches(
     if (failure !== null) return failure;
     const legacy = view.magic === CURRENT_MAGIC ? null : readLegacyEntry(buffer, position);
     if (legacy === null && isFromLaterEpoch(view, entry.request.leaderEpoch)) {
+      // Append the earlier batches and drop the rest, which the follower will fetch again.
       if (position > entry.start) break;
       return {
         code: ErrorCode.INVALID_RECORD,

@@ -31,8 +31,8 @@ import type { Segment } from '../segment/segment.ts';
 const MAX_WRITE_BYTES = 8 * 1024 * 1024;
 const MAX_WRITE_APPENDS = 256;
 /**
- * Admission pauses while rebuilt batches above this size wait to be written to one log, so that a slow disk
- * cannot exhaust the shared memory budget.
+ * Admission pauses while a log has more than this many bytes of rebuilt (for example, recompressed) batches
+ * waiting to be written, so that a slow disk cannot exhaust the shared memory budget.
  */
 const MAX_REBUILT_BYTES = 8 * 1024 * 1024;
 /** Appends beyond this limit are rejected. Applies per log. */
@@ -52,14 +52,17 @@ export interface AppendHost {
   hasRoom(segment: Segment, pendingBytes: number, entry: PendingAppend): boolean;
   /**
    * Applies a written batch to the indexes, leader epochs, producer state, tail cache and log end offset.
-   * @param reserved false for replicated batches, which have no producer state reservation
+   * @param hasReservation false for replicated batches, which have no producer state reservation
    */
   publishBatch(segment: Segment, batch: BatchView, reserved: boolean): void;
   /** Called after a group of appends has been published. */
   onPublished(): void;
   /** Called when the in-memory state of the log may be inconsistent. */
   takeOffline(error: Error): void;
-  /** Called after a failed write. The write has been rolled back unless the error code is `ECUT`. */
+  /**
+   * Called after a failed write. The write has been rolled back, unless the error code is `ECUT`: then the
+   * partial write could not be truncated.
+   */
   onWriteFailed(error: DiskError): void;
 }
 
@@ -132,6 +135,7 @@ export class AppendPipeline implements GatedPipeline {
     const entries = [...this.#reserved.splice(0), ...this.#waiting.splice(0)];
     this.#rebuiltBytes = 0;
     const last = this.#inFlight.at(-1);
+    // With a write in flight, the reservations are rolled back when that write completes.
     if (last === undefined) this.#undoReservations();
     else this.reservedEndOffset = last.endOffset;
     for (const entry of entries) this.#reject(entry, ErrorCode.KAFKA_STORAGE_ERROR, 'The log is offline');
@@ -151,6 +155,7 @@ export class AppendPipeline implements GatedPipeline {
   rejectIfPaused(message: string): void {
     if (this.#pauseCount === 0) return;
     for (const entry of this.#waiting.splice(0)) {
+      // Record the failure, so that the producer's later batches cannot overtake this one.
       if (entry.sizeBytes >= BATCH_HEADER_BYTES) {
         const view = this.#view.at(entry.buffer, entry.start);
         if (view.magic === CURRENT_MAGIC && view.hasProducerId && !view.isControl)
@@ -232,6 +237,7 @@ export class AppendPipeline implements GatedPipeline {
     const entry = this.#admitting as PendingAppend;
     const validator = this.#validator as ProduceValidator;
     const { errorCode, errorMessage, recordErrors, buffer, start, end } = validator;
+    // The validator may have rebuilt the batch in a new buffer. The entry takes over that memory.
     entry.holdBudget(this.#validation.budget, validator.release());
     entry.buffer = buffer;
     entry.start = start;
@@ -250,8 +256,8 @@ export class AppendPipeline implements GatedPipeline {
   };
 
   /**
-   * Returns true if the producer state accepts the batch. Otherwise completes the entry, or attaches it to
-   * the original append if it is a retry.
+   * Returns true if the batch may be appended. Otherwise the entry is rejected, completed as a duplicate, or
+   * attached to the pending append that it retries.
    */
   #checkProducerState(entry: PendingAppend, view: BatchView, checkSequence: boolean): boolean {
     if (!view.hasProducerId) return true;
@@ -295,7 +301,10 @@ export class AppendPipeline implements GatedPipeline {
     this.#reserved.push(entry);
   }
 
-  /** Admits batches built by this broker. They are not validated, since a malformed one is a bug. */
+  /**
+   * Admits batches built by this broker. Their records are not validated, since a malformed batch is a bug,
+   * but a coordinator's batches are checked against the producer state.
+   */
   #admitTrusted(entry: PendingAppend): void {
     const { buffer, start, end, request } = entry;
     const view = this.#view;
@@ -333,6 +342,7 @@ export class AppendPipeline implements GatedPipeline {
       this.#validation.compute,
     );
     if (failure !== null) return this.#reject(entry, failure.code, failure.message);
+    // The response had no complete batch, so there is nothing to write.
     if (entry.sizeBytes === 0) {
       entry.baseOffset = this.reservedEndOffset;
       entry.endOffset = this.reservedEndOffset;
@@ -399,6 +409,7 @@ export class AppendPipeline implements GatedPipeline {
     try {
       this.#publish(segment);
     } catch (error) {
+      // The group was fully published and a callback threw, so the log is still consistent.
       if (this.#inFlight !== group) throw error;
       this.#host.takeOffline(error as Error);
       this.#failInFlight();

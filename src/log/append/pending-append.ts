@@ -36,7 +36,6 @@ export class PendingAppend {
     return this.end - this.start;
   }
 
-  /** The bytes to write. */
   get bytesToWrite(): Buffer {
     if (this.start === 0 && this.end === this.buffer.length) return this.buffer;
     return this.buffer.subarray(this.start, this.end);

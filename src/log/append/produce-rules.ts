@@ -2,6 +2,7 @@ import type { CompressionCodec } from '../../io/compute.ts';
 import type { ProduceRules } from '../../records/validate.ts';
 import type { LogConfig } from '../log-config.ts';
 
+/** The codec ID for each `compression.type`. Null keeps the producer's codec. */
 const CODECS: Readonly<Record<LogConfig['compressionType'], CompressionCodec | null>> = {
   producer: null,
   uncompressed: 0,

@@ -17,6 +17,7 @@ import { UncleanableLogError } from './cleaning-error.ts';
 
 /** Records processed between yields. */
 const RECORDS_PER_STEP = 64;
+/** A block is the records section of a batch, after its header. */
 const NO_BLOCK = Buffer.alloc(0);
 
 /** Batch-level decisions, made before the records are examined. */
@@ -109,6 +110,7 @@ export function* filterBatch(
   if (needsHorizon) {
     const base = batch.buffer.readBigInt64BE(batch.start + BatchField.baseTimestamp);
     const horizon = BigInt(Math.min(Math.trunc(rules.newHorizonMs), Number.MAX_SAFE_INTEGER));
+    // The horizon replaces the base timestamp, so the records' timestamp deltas must be rewritten.
     header.writeBigInt64BE(horizon, BatchField.baseTimestamp);
     header.writeInt16BE(batch.attributes | BatchAttribute.deleteHorizon, BatchField.attributes);
     block = yield* shiftTimestamps(block, base - horizon);
@@ -128,7 +130,10 @@ interface RetainedRecords {
   readonly parts: Buffer[];
   readonly count: number;
   readonly hasTombstone: boolean;
-  /** Null if unknown. */
+  /**
+   * Null if no record is retained or a timestamp delta is not a safe integer. The batch then keeps its max
+   * timestamp.
+   */
   readonly maxTimestamp: bigint | null;
 }
 
@@ -138,6 +143,7 @@ function* selectRecords(batch: BatchView, rules: FilterRules, compute: Compute):
   const horizonMs = deleteHorizonOf(batch);
   const cursor = new RecordCursor().reset(block.buffer, block.start, block.end);
   const parts: Buffer[] = [];
+  // The current run of adjacent retained records is `[runStart, runEnd)`.
   let from = -1;
   let to = -1;
   let read = 0;
@@ -183,6 +189,7 @@ function emptyBatch(batch: BatchView, compute: Compute): Buffer {
 function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffer>> {
   const out = Buffer.allocUnsafeSlow(block.length + maxGrowthBytes(block));
   const cursor = new RecordCursor().reset(block, 0, block.length);
+  // A varlong takes at most 10 bytes.
   const scratch = Buffer.alloc(10);
   let position = 0;
   let read = 0;
@@ -192,6 +199,7 @@ function* shiftTimestamps(block: Buffer, shift: bigint): Steps<Buffer<ArrayBuffe
     const deltaBytes = isSafeInteger(delta)
       ? writeVarlong(scratch, 0, Number(delta))
       : writeVarlongWide(scratch, 0, BigInt.asIntN(64, delta));
+    // The record length covers the attributes byte, the new delta and the unchanged remainder.
     position = writeVarint(out, position, 1 + deltaBytes + remainingBytes);
     out[position++] = attributesOf(cursor);
     position += scratch.copy(out, position, 0, deltaBytes);

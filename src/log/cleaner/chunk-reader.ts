@@ -33,14 +33,16 @@ export class ChunkReader {
   readonly #defaultBuffer: Buffer;
   readonly #check: () => void;
   #file: DiskFile | null = null;
+  /** File position of the start of the chunk. */
   #position = 0;
+  /** File position at which reading stops. */
   #end = 0;
   #next = 0;
   #filled = 0;
 
   /**
    * @param bufferBytes the chunk size; a larger batch is read into a separate buffer
-   * @param check called before each file access; throws if the file must no longer be used
+   * @param checkUsable called before each file access; throws if the file must no longer be used
    */
   constructor(disk: Disk, bufferBytes: number, check: () => void) {
     this.#disk = disk;
@@ -65,7 +67,7 @@ export class ChunkReader {
 
   /**
    * Reads the next chunk, which holds at least one complete batch. Returns false at the end.
-   * @throws DiskError, UncleanableLogError, or any error from `check`
+   * @throws DiskError, UncleanableLogError, or any error from `checkUsable`
    */
   *fill(): Steps<boolean> {
     this.#position += this.#next;

@@ -73,6 +73,7 @@ export class CleanedSegment {
   addCorruptBytes(bytes: Buffer, lastOffset: number): void {
     if (bytes.length === 0) return;
     const { sizeBytes: position } = this.segment;
+    // The two halves of -1 (no timestamp), since a corrupt header cannot be trusted.
     const timestamps = { maxTimestampHigh: -1, maxTimestampLow: 0xffffffff };
     this.segment.add(
       { lastOffset, position, sizeBytes: bytes.length, ...timestamps },

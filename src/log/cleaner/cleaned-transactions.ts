@@ -62,14 +62,17 @@ export class CleanedTransactions {
     const marker = readTransactionMarker(batch);
     if (marker === null) return false;
     const { producerId } = batch;
+    // The producer is in the set only if a batch of the committed transaction is still in the log.
     if (marker.type === 'COMMIT') return !this.#committed.delete(producerId);
     const ongoing = this.#aborted.get(producerId);
     this.#aborted.delete(producerId);
+    // No batch of the aborted transaction was seen, so it can also be dropped from the transaction index.
     if (ongoing?.isSeen !== true) return true;
     this.#onRetained(ongoing.aborted);
     return false;
   }
 
+  /** Marks the aborted transactions that start at or below `offset` as ongoing. */
   #advanceTo(offset: number): void {
     for (
       let next = this.#upcoming[this.#next];

@@ -36,6 +36,7 @@ export function cleaningRange(core: LogCore, nowMs: number): CleaningRange {
   const firstDirtyOffset = isValid ? offsets.cleaned : offsets.start;
   const firstDirty = Math.max(segments.floor(firstDirtyOffset), 0);
   let end = Math.min(segments.count - 1, Math.max(segments.floor(lastStableOffset), 0));
+  // Stop at the first segment that has a record newer than `min.compaction.lag.ms`.
   for (let i = firstDirty; i < end; i++) {
     if (
       config.minCompactionLagMs > 0 &&
@@ -64,6 +65,7 @@ function largestTimestamp(segment: Segment): number {
   return segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.createdMs;
 }
 
+/** See `CleaningRange.overdueMs`. A segment's age is that of its first batch. */
 function overdueMs({ segments, config, scanner }: LogCore, firstDirty: number, nowMs: number): number {
   const deadlineMs = nowMs - config.maxCompactionLagMs;
   if (deadlineMs < 0) return 0;
