@@ -56,7 +56,7 @@ test('despite failures and short writes, the file contains exactly the successfu
   const step = fc.oneof(
     fc.record({ kind: fc.constant('append' as const), lengthBytes: fc.nat(50) }),
     fc.record({ kind: fc.constant('flush' as const), lengthBytes: fc.constant(0) }),
-    fc.record({ kind: fc.constant('end' as const), lengthBytes: fc.constant(0) }),
+    fc.record({ kind: fc.constant('complete' as const), lengthBytes: fc.constant(0) }),
   );
   const writeOutcomes = fc.array(fc.record({ permille: fc.nat(1000), fails: fc.boolean() }), {
     minLength: 30,
@@ -76,13 +76,13 @@ test('despite failures and short writes, the file contains exactly the successfu
       const submitted: Buffer[] = [];
       let flushes = 0;
       for (const { kind, lengthBytes } of steps) {
-        if (kind === 'end') target.pending.shift()?.();
+        if (kind === 'complete') target.pending.shift()?.();
         if (kind === 'append') {
           const i = submitted.length;
           submitted.push(Buffer.alloc(lengthBytes, i + 1));
           outcomes.push(undefined);
           writer.append([submitted[i] as Buffer], (error) => {
-            assert.equal(outcomes[i], undefined, 'once');
+            assert.equal(outcomes[i], undefined, 'the callback runs once');
             assert.ok(
               outcomes.slice(0, i).every((before) => before !== undefined),
               'appends complete in order',

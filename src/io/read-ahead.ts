@@ -28,7 +28,7 @@ export class ReadAhead {
   #window: Buffer = Buffer.alloc(0);
   #start = 0;
   #end = 0;
-  #state: 'idle' | 'loading' | 'cancelled' = 'idle';
+  #state: 'idle' | 'loading' | 'canceled' = 'idle';
   #error: DiskError | null = null;
 
   /** @param onLoaded called when a `load` completes or fails */
@@ -77,7 +77,7 @@ export class ReadAhead {
 
   /** Stops further reads and suppresses the callback. */
   cancel(): void {
-    this.#state = 'cancelled';
+    this.#state = 'canceled';
   }
 
   #readNext(reads: Iterator<RangeSlice>): void {
@@ -89,7 +89,7 @@ export class ReadAhead {
     }
     const { range, offset, lengthBytes } = next.value;
     range.readAsync(this.#window.subarray(this.#end, this.#end + lengthBytes), offset, (error) => {
-      if (this.#state === 'cancelled') return;
+      if (this.#state === 'canceled') return;
       this.#end += lengthBytes;
       this.#error = error;
       if (error === null) this.#readNext(reads);

@@ -2,6 +2,9 @@ import { ColdRead, type FileRange } from './disk.ts';
 import type { SendPart } from './network.ts';
 import { isAsyncRange, ReadAhead, type RangeSlice } from './read-ahead.ts';
 
+/** The parts array is compacted once it starts with this many sent parts. */
+const COMPACTION_THRESHOLD = 64;
+
 /**
  * The unsent data of one connection, in order. Holds a reference to each file range until its bytes have been
  * taken or the queue is closed.
@@ -143,7 +146,7 @@ export class SendQueue {
       this.#readAhead = null;
       this.#parts.length = 0;
       this.#head = 0;
-    } else if (this.#head >= 64) {
+    } else if (this.#head >= COMPACTION_THRESHOLD) {
       this.#parts.splice(0, this.#head);
       this.#head = 0;
     }

@@ -25,7 +25,7 @@ const portsOptions = { debugPoison: true };
 const FACTORIES: Readonly<Record<string, NetworkFactory>> = {
   preferred: factoryOf(() => createPorts(portsOptions).network),
   portable: factoryOf(() => createPorts({ ...portsOptions, prefer: 'portable' }).network),
-  secured: factoryOf(() => overTls(createPorts(portsOptions).network, tlsServer(), tlsClient())),
+  TLS: factoryOf(() => overTls(createPorts(portsOptions).network, tlsServer(), tlsClient())),
   virtual: virtualNetworkFactory(3),
 };
 const SMALL = { maxFrameBytes: 1000 };

@@ -14,7 +14,7 @@ const network = new AddonNetwork({ binding });
 const server = new Recorder();
 const { port } = network.listen({ host: '127.0.0.1', port: 0, limits: limits(), handler: server });
 const large = pattern(1 << 20, 5);
-const bytes = Buffer.concat([framed(large), framed('some')]);
+const bytes = Buffer.concat([framed(large), framed('small')]);
 server.whenOpen = (connection) => network.setCredits(connection, 100);
 const client = net.connect(port, '127.0.0.1', () => {
   client.setNoDelay(true);
@@ -23,7 +23,7 @@ const client = net.connect(port, '127.0.0.1', () => {
 server.whenFrame = () => {
   if (server.frames.length < 2) return;
   const [first, second] = server.frames;
-  if (first?.bytes.equals(large) !== true || second?.bytes.toString() !== 'some')
+  if (first?.bytes.equals(large) !== true || second?.bytes.toString() !== 'small')
     throw new Error('received unexpected frames');
   client.destroy();
   network.shutdown(() => undefined);

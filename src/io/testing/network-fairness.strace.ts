@@ -8,10 +8,13 @@ import { framed, limits } from './network-fixture.ts';
 import { serveFile } from './strace-fixture.ts';
 
 const RANGE_BYTES = 16 << 20;
+const LARGE_REQUEST = 'large';
+const SMALL_REQUEST = 'small';
+
 const { file, network, port, server, client, shutdown } = await serveFile(RANGE_BYTES);
 server.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
 server.whenFrame = (connection) => {
-  const isLarge = String(server.frames.at(-1)?.bytes) === 'much';
+  const isLarge = String(server.frames.at(-1)?.bytes) === LARGE_REQUEST;
   const prefix = Buffer.alloc(4);
   prefix.writeInt32BE(isLarge ? RANGE_BYTES : 4);
   network.send(connection, [prefix, isLarge ? file.lease(0, RANGE_BYTES) : Buffer.from('done')]);
@@ -21,8 +24,8 @@ const connect = (): ConnectionId =>
 const smallClient = connect();
 client.whenOpen = (connection) => network.setCredits(connection, 1_000_000);
 client.whenFrame = (connection) => {
-  if (connection === smallClient) network.send(smallClient, [framed('some')]);
+  if (connection === smallClient) network.send(smallClient, [framed(SMALL_REQUEST)]);
   else shutdown();
 };
-network.send(smallClient, [framed('some')]);
-network.send(connect(), [framed('much')]);
+network.send(smallClient, [framed(SMALL_REQUEST)]);
+network.send(connect(), [framed(LARGE_REQUEST)]);

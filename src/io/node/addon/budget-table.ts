@@ -2,6 +2,9 @@ import { assert } from '../../../base/assert.ts';
 import { DEFAULT_STALL_MS, type ReceiveBudget } from '../../network.ts';
 import { BUDGET_FIELDS, type SharedMemory } from './layout.ts';
 
+/** Indexes into a budget's cell; must match `enum budget_field` in native/reactor.h. */
+const Field = { MAX_BYTES: 0, USED_BYTES: 1, PRIORITY: 2, STALL_MS: 3, MAX_FRAMES: 4 } as const;
+
 interface Entry {
   readonly index: number;
   readonly cell: Float64Array;
@@ -37,10 +40,10 @@ export class BudgetTable {
       const cell = this.#cells[index] as Float64Array;
       entry = { index, cell, references: 0, usedBytes: 0 };
       this.#entries.set(budget, entry);
-      cell[1] = 0;
-      cell[2] = budget.highPriority === true ? 1 : 0;
-      cell[3] = budget.stallMs ?? DEFAULT_STALL_MS;
-      cell[4] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
+      cell[Field.USED_BYTES] = 0;
+      cell[Field.PRIORITY] = budget.highPriority === true ? 1 : 0;
+      cell[Field.STALL_MS] = budget.stallMs ?? DEFAULT_STALL_MS;
+      cell[Field.MAX_FRAMES] = budget.maxFrames ?? Number.POSITIVE_INFINITY;
       this.#update(budget, entry);
     }
     entry.references++;
@@ -77,9 +80,9 @@ export class BudgetTable {
   }
 
   #update(budget: ReceiveBudget, entry: Entry): void {
-    const usedBytes = entry.cell[1] as number;
+    const usedBytes = entry.cell[Field.USED_BYTES] as number;
     budget.usedBytes += usedBytes - entry.usedBytes;
     entry.usedBytes = usedBytes;
-    entry.cell[0] = budget.maxBytes - (budget.usedBytes - usedBytes);
+    entry.cell[Field.MAX_BYTES] = budget.maxBytes - (budget.usedBytes - usedBytes);
   }
 }

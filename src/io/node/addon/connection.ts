@@ -4,6 +4,8 @@ import { releaseParts, type SendQueue } from '../../send-queue.ts';
 
 /** Maximum capacity of the range array that a connection keeps once it is empty. */
 const MAX_IDLE_RANGE_CAPACITY = 64;
+/** The range array is compacted once it starts with more released entries than this. */
+const MAX_RELEASED_ENTRIES = 1024;
 
 /** A range that can be sent directly from a file descriptor. The leases of `NodeDisk` implement this. */
 export interface SendableRange extends FileRange {
@@ -90,7 +92,7 @@ export class Connection {
       if (ranges.length > MAX_IDLE_RANGE_CAPACITY) this.#ranges = null;
       this.#firstRange = 0;
       this.#endRange = 0;
-    } else if (this.#firstRange > 1024) {
+    } else if (this.#firstRange > MAX_RELEASED_ENTRIES) {
       ranges.splice(0, this.#firstRange);
       this.#endRange -= this.#firstRange;
       this.#firstRange = 0;

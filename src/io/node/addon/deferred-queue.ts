@@ -9,6 +9,6 @@ export class DeferredQueue {
   readonly #run = (): void => {
     const callbacks = this.#callbacks;
     this.#callbacks = [];
-    for (const defer of callbacks) defer();
+    for (const callback of callbacks) callback();
   };
 }

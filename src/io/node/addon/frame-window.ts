@@ -3,6 +3,14 @@ import type { Connection } from './connection.ts';
 import type { FrameCopyPool } from './frame-copy-pool.ts';
 import { FRAME_FIELDS, type SharedMemory } from './layout.ts';
 
+// Columns of the frame table; see `FRAME_FIELDS`.
+const SLOT = 0;
+const BUFFER_ID = 1;
+const START = 2;
+const END = 3;
+/** The shared receive buffer. ID `1 + i` refers to `pool[i]`. */
+const SHARED_BUFFER_ID = 0;
+
 /**
  * A view of rows `[first, first + count)` of the native frame table, which are the frames delivered to one
  * handler. A single instance is repositioned for each `onFrames` call.
@@ -36,32 +44,32 @@ export class FrameWindow implements FrameTable {
   }
 
   connection(i: number): ConnectionId {
-    return (this.#slots[this.#field(i, 0)] as Connection).id;
+    return (this.#slots[this.#field(i, SLOT)] as Connection).id;
   }
 
   buffer(i: number): Buffer {
     const retained = this.#retainedAt(i);
     if (retained !== undefined) return retained;
-    const bufferId = this.#field(i, 1);
-    return bufferId === 0 ? this.#memory.receive : (this.#memory.pool[bufferId - 1] as Buffer);
+    const bufferId = this.#field(i, BUFFER_ID);
+    return bufferId === SHARED_BUFFER_ID ? this.#memory.receive : (this.#memory.pool[bufferId - 1] as Buffer);
   }
 
   start(i: number): number {
-    return this.#retainedAt(i) === undefined ? this.#field(i, 2) : 0;
+    return this.#retainedAt(i) === undefined ? this.#field(i, START) : 0;
   }
 
   end(i: number): number {
-    return this.#retainedAt(i)?.length ?? this.#field(i, 3);
+    return this.#retainedAt(i)?.length ?? this.#field(i, END);
   }
 
   retain(i: number): Buffer {
     const existing = this.#retainedAt(i);
     if (existing !== undefined) return existing;
-    const start = this.#field(i, 2);
-    const end = this.#field(i, 3);
-    const bufferId = this.#field(i, 1);
+    const start = this.#field(i, START);
+    const end = this.#field(i, END);
+    const bufferId = this.#field(i, BUFFER_ID);
     const buffer =
-      bufferId === 0
+      bufferId === SHARED_BUFFER_ID
         ? this.#copies.copy(this.#memory.receive, start, end)
         : this.#detachBuffer(i, bufferId).subarray(start, end);
     this.#retained[i] = buffer;
@@ -75,7 +83,7 @@ export class FrameWindow implements FrameTable {
   #detachBuffer(i: number, bufferId: number): Buffer {
     const buffer = this.#memory.pool[bufferId - 1] as Buffer;
     this.#memory.pool[bufferId - 1] = undefined;
-    this.#memory.frames[(this.#first + i) * FRAME_FIELDS + 1] = -bufferId;
+    this.#memory.frames[(this.#first + i) * FRAME_FIELDS + BUFFER_ID] = -bufferId;
     return buffer;
   }
 

@@ -214,8 +214,11 @@ test('serves a thousand connections and batches their frames', { skip }, async (
     clients.push(...(await Promise.all(Array.from({ length: 50 }, () => connectClient(t, port)))));
   }
   await waitUntil(() => recorder.opened.length === 1000, 'all connections');
-  for (const client of clients) client.socket.write(framed('question'));
-  await waitUntil(() => clients.every((client) => client.receivedBytes === 10), 'all responses');
+  for (const client of clients) client.socket.write(framed('request'));
+  await waitUntil(
+    () => clients.every((client) => client.receivedBytes === framed('response').length),
+    'all responses',
+  );
   assert.ok(recorder.wakeups.length < 900, `${recorder.wakeups.length} calls for 1000 frames`);
   for (const client of clients) client.socket.destroy();
   await waitUntil(() => recorder.closed.length === 1000, 'all connections to close');
@@ -262,7 +265,7 @@ test('accepting pauses without spinning when descriptors run out, and resumes wh
   const usedMs = (Number(lines[2]) - Number(lines[1])) / 1000;
   assert.ok(usedMs < 100, `used ${usedMs} ms of CPU time while idle for 400 ms`);
   const last = clients.at(-1) as Client;
-  last.socket.write(framed('question'));
+  last.socket.write(framed('request'));
   for (const client of clients.slice(0, 95)) client.socket.destroy();
   await waitUntil(() => last.receivedBytes > 0, 'a response on the last connection');
 });
@@ -283,7 +286,7 @@ test('a network can be shut down from a callback with I/O in flight', { skip }, 
   const client = new Recorder();
   const requester = network.connect({ host: '127.0.0.1', port, limits: limits(), handler: client });
   network.connect({ host: 'localhost', port, limits: limits(), handler: client });
-  network.send(requester, [framed('question'), framed(pattern(200_000)), framed('another')]);
+  network.send(requester, [framed('request'), framed(pattern(200_000)), framed('another')]);
   await waitUntil(() => done, 'shutdown');
   const open = recorder.opened.length + client.opened.length;
   assert.ok(recorder.closed.length + client.closed.length >= open, 'onClose is called for every connection');
@@ -299,7 +302,7 @@ test('a worker thread can exit with an open network without crashing the process
     const socket = net.connect(port, '127.0.0.1');
     socket.on('error', () => {});
     await once(socket, 'connect');
-    socket.write(framed('question'));
+    socket.write(framed('request'));
     await once(socket, 'data');
     if (exitMode === 'terminate') await worker.terminate();
     else await once(worker, 'exit');

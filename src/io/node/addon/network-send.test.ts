@@ -109,7 +109,6 @@ test('a slow reader receives everything, with unsent bytes reported and onDrain 
   await sleep(30);
   assert.ok(network.unsentBytes(connection) > 8 << 20);
   assert.equal(recorder.drained.length, 0);
-  large.fill(0, 0, 0);
   client.socket.resume();
   const expected = Buffer.concat(Array.from({ length: 4 }, () => [header, content, large]).flat());
   await waitUntil(() => client.receivedBytes === expected.length, 'all bytes');
@@ -135,9 +134,9 @@ test('sending a long range does not delay responses on other connections', { ski
   for (let i = 0; i < 8; i++) network.send(recorder.opened[0] as number, [file.lease(0, 16 << 20)]);
   let responses = 0;
   while (bulkClient.receivedBytes < 8 * (16 << 20)) {
-    smallClient.socket.write(framed('question'));
+    smallClient.socket.write(framed('request'));
     responses++;
-    await waitUntil(() => smallClient.receivedBytes === responses * 10, 'a response');
+    await waitUntil(() => smallClient.receivedBytes === responses * framed('response').length, 'a response');
     await sleep(0);
   }
   assert.ok(responses >= 10, `only ${responses} responses were sent during the transfer`);

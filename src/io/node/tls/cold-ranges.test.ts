@@ -20,12 +20,16 @@ class ColdOperations extends AddonFileOperations {
   blockingReads = 0;
 
   override read(...args: ReadArguments): number {
-    if (args[4] + args[3] > this.cachedBytes) this.blockingReads++;
+    if (this.#isCold(args)) this.blockingReads++;
     return super.read(...args);
   }
 
   override readCached(...args: ReadArguments): number {
-    return args[4] + args[3] > this.cachedBytes ? -1 : super.read(...args);
+    return this.#isCold(args) ? -1 : super.read(...args);
+  }
+
+  #isCold([, , , lengthBytes, position]: ReadArguments): boolean {
+    return position + lengthBytes > this.cachedBytes;
   }
 
   override warm(_fd: number, position: number, lengthBytes: number, _lane: number, done: () => void): void {

@@ -14,7 +14,7 @@ const factory = nodeNetworkFactory({
   makeNetwork: () => overTls(createPorts({ debugPoison: true }).network, server, client),
   makeOperations: () => new PortableFileOperations(),
 });
-networkFramesSuite('secured', factory);
-networkFlowSuite('secured', factory);
-networkSendSuite('secured', factory);
-networkLifecycleSuite('secured', factory);
+networkFramesSuite('TLS', factory);
+networkFlowSuite('TLS', factory);
+networkSendSuite('TLS', factory);
+networkLifecycleSuite('TLS', factory);
