@@ -29,6 +29,7 @@ export class IoThrottle {
   *acquire(bytes: number): Steps<void> {
     this.#refill();
     this.#requestedBytes += bytes;
+    // Callers are served in order: this one proceeds once all bytes requested up to here are allowed.
     const endBytes = this.#requestedBytes;
     for (;;) {
       const waitMs = ((endBytes - this.#allowedBytes) / this.#bytesPerSecond) * 1000;

@@ -7,6 +7,7 @@ export class KeyHash {
   /** The result of the last `hash` call. */
   readonly out = new Int32Array(4);
   readonly #key: Int32Array;
+  /** The state words v0 to v3 of the paper. */
   readonly #v = new Int32Array(8);
 
   /** @param key 16 bytes; copied */
@@ -19,6 +20,7 @@ export class KeyHash {
   hash(bytes: Uint8Array, start: number, end: number): void {
     const v = this.#v;
     this.#initialize();
+    // Absorb the 8-byte words, then a final word with the remaining bytes and the length in its top byte.
     let position = start;
     for (const last = end - 7; position < last; position += 8) {
       this.#compress(wordAt(bytes, position), wordAt(bytes, position + 4));
@@ -27,6 +29,7 @@ export class KeyHash {
       tailWord(bytes, position, end),
       tailWord(bytes, position + 4, end) | ((end - start) << 24),
     );
+    // Finalization. The constants 0xee and 0xdd are those of the 128-bit variant.
     v[4] = (v[4] as number) ^ 0xee;
     rounds(v, 4);
     this.#writeOutput(0);
@@ -58,6 +61,7 @@ export class KeyHash {
   }
 }
 
+/** SipHash's initialization constants: "somepseudorandomlygeneratedbytes" in ASCII. */
 const INITIAL = new Int32Array([
   0x70736575, 0x736f6d65, 0x6e646f6d, 0x646f7261, 0x6e657261, 0x6c796765, 0x79746573, 0x74656462,
 ]);
@@ -78,6 +82,10 @@ function tailWord(bytes: Uint8Array, at: number, end: number): number {
   return word;
 }
 
+/**
+ * Applies `count` SipRounds. `a` to `d` are the low halves of v0 to v3, and `A` to `D` the high halves.
+ * Swapping the halves of a word rotates it by 32 bits.
+ */
 function rounds(v: Int32Array, count: number): void {
   let a = v[0] as number;
   let A = v[1] as number;

@@ -14,7 +14,7 @@ const MESSAGES_PER_STEP = 64;
 const KEY_POSITION = [18, 26] as const;
 
 interface Message {
-  /** Relative to the first message inside a magic 1 wrapper. */
+  /** Within a magic 1 wrapper, this is relative to the first inner message. */
   readonly offset: number;
   readonly record: RecordInput;
 }

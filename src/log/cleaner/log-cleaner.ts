@@ -98,6 +98,7 @@ export class LogCleaner {
   /** Logs whose last pass failed or made no progress. */
   readonly #retries = new WeakMap<PartitionLog, { readonly atMs: number; readonly backoffMs: number }>();
   readonly #timers = new Set<TimerHandle>();
+  /** Number of cleaners that are currently running rather than backing off. */
   #running = 0;
   #onStopped: (() => void) | null = null;
   #isStarted = false;
@@ -105,6 +106,7 @@ export class LogCleaner {
   #maxDirtyRatio = 0;
   #maxDelayMs = 0;
   #lastRunMs: number;
+  /** The statistics and duration in ms of the last completed pass. */
   #lastPass: readonly [CleaningStats, number] | null = null;
 
   constructor(environment: LogEnvironment, settings: CleanerSettings, logs: CleanableLogs) {
@@ -217,6 +219,7 @@ export class LogCleaner {
           const { firstDirtyOffset } = range;
           yield* this.#clean({ log, range });
           range = log.cleaningRange(clock.wallMs());
+          // `#clean` logs its errors instead of throwing them, so a failure shows as a lack of progress.
           if (range.firstDirtyOffset > firstDirtyOffset) continue;
           throw new BrokerError(
             'CLEANING_FAILED',
@@ -252,6 +255,7 @@ export class LogCleaner {
     let maxRatio = 0;
     let maxDelayMs = 0;
     let examined = 0;
+    // A log that has been repaired since its failure may be cleanable again.
     for (const [log, repairCount] of this.#uncleanable)
       if (log.offline || log.corruption.repairCount > repairCount) this.#uncleanable.delete(log);
     for (const log of this.#logs.all()) {
@@ -268,6 +272,7 @@ export class LogCleaner {
     }
     this.#maxDirtyRatio = maxRatio;
     this.#maxDelayMs = maxDelayMs;
+    // Check again, because another cleaner may have taken the log while this search yielded.
     return best !== null && this.#isEligible(best.log) ? best : null;
   }
 
@@ -301,6 +306,7 @@ export class LogCleaner {
       const endOffset = yield* log.clean(range, {
         mapBytes: Math.floor(dedupeBufferBytes / threads),
         loadFactor,
+        // As in Kafka, half of a cleaner's share of the I/O buffer is for reading.
         bufferBytes: Math.min(Math.floor(ioBufferBytes / threads / 2), MAX_BUFFER_BYTES),
         throttle: this.#throttle,
         stats,

@@ -25,7 +25,7 @@ export class OffsetMap {
   readonly #hash: KeyHash;
 
   /**
-   * @param bytes size of the table
+   * @param sizeBytes size of the table
    * @param loadFactor fraction of the slots that may be used, strictly between 0 and 1
    * @param secret 16 random bytes
    */

@@ -17,6 +17,7 @@ export class DirectoryListing {
     this.#disk = disk;
     this.#path = path;
     disk.listSubdirectories(path, (listed) => {
+      // Ignore the result if the listing was invalidated while the prefetch was running.
       this.#prefetched ??= listed;
       this.#onPrefetched?.();
     });
@@ -41,6 +42,7 @@ export class DirectoryListing {
    * DiskError
    */
   entries(): readonly DirectoryEntry[] {
+    // The empty name denotes the log directory itself.
     const listed = this.#entries ?? this.#prefetched?.('') ?? null;
     // Cached because startup reads them more than once.
     this.#entries = listed;

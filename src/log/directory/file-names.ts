@@ -101,6 +101,7 @@ export function parsePartitionDirectory(name: string): PartitionDirectory | null
   const plain = marked?.[1] ?? name;
   const dash = plain.lastIndexOf('-');
   const digits = plain.slice(dash + 1);
+  // The partition number must fit an int32.
   if (dash <= 0 || !/^\d{1,10}$/.test(digits) || Number(digits) > 0x7fffffff) return null;
   return {
     topic: plain.slice(0, dash),

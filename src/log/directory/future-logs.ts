@@ -98,6 +98,7 @@ export class FutureLogs {
     const checkpoints = current.checkpointsOf(future.directory);
     const finish = (error: DiskError | null): void => {
       this.#promoting.delete(future);
+      // The destination's checkpoints may already list the log that was not promoted.
       if (error !== null && current.get(topic, partition) !== future)
         checkpoints.addOrphan(partitionDirectoryName(topic, partition));
       done(error);
@@ -108,6 +109,7 @@ export class FutureLogs {
       return checkpoints.saveLogStarts((startError) => {
         if (startError !== null) return finish(startError);
         const isCurrent = current.get(topic, partition) === log && this.get(topic, partition) === future;
+        // Either log may have been deleted or gone offline while the checkpoints were written.
         if (!isCurrent || log.offline || future.offline)
           return finish(new DiskError('ENOENT', future.path, 'move'));
         return this.#rename(log, future, finish);
@@ -128,6 +130,7 @@ export class FutureLogs {
       const promotedPath = `${future.directory.path}/${partitionDirectoryName(topic, partition)}`;
       const moveError = tryFileOperation(future.directory, () => disk.rename(future.path, promotedPath));
       if (moveError !== null) {
+        // Roll back the first rename, so that `log` remains the current log.
         if (tryFileOperation(log.directory, () => disk.rename(deletedPath, originalPath)) !== null)
           return done(moveError);
         log.onDirectoryRenamed(originalPath);

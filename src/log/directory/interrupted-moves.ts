@@ -15,8 +15,9 @@ export interface UnfinishedMove {
 
 /**
  * Resolves the future logs left by the previous run, before any log is loaded. If the current log was already
- * renamed to `-delete`, the future log is complete and durable, and is promoted. Otherwise the current log
- * has all the data, so the future log is deleted and the move starts over.
+ * renamed to `-delete`, the future log is complete and durable, and is promoted. If the current log still
+ * exists, it has all the data, so the future log is deleted and the move starts over. A future log with
+ * neither is left in place.
  *
  * Nothing is changed if any directory is offline, because it may hold the current log. A directory that fails
  * here is taken offline, so that a replica stored in it is not recreated empty.
