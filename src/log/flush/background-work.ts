@@ -34,6 +34,7 @@ export class BackgroundWork {
   end(): void {
     assert(this.#running > 0, 'end requires a matching begin');
     this.#running--;
+    // A callback may start new work, in which case the remaining callbacks keep waiting.
     while (this.#running === 0) {
       const callback = this.#idleCallbacks.shift();
       if (callback === undefined) return;

@@ -79,6 +79,7 @@ export class GroupFlusher {
     this.#waiting = [];
     const { logEndOffset } = this.#host;
     const segments = this.#host.unflushedSegments();
+    // One completion per segment, plus one for the auxiliary files.
     let remaining = segments.length + 1;
     let firstError: DiskError | null = null;
     const onPartDone: DiskCallback = (error) => {

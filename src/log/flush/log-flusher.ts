@@ -171,6 +171,7 @@ export class LogFlusher implements FlushHost {
     if (core.parentDirty) paths.push(core.directory.path);
     core.directoryDirty = false;
     core.parentDirty = false;
+    // One completion per directory, plus one for each of the four small files below.
     let remaining = paths.length + 4;
     let firstError: DiskError | null = null;
     const onPartDone: DiskCallback = (error) => {
@@ -179,12 +180,14 @@ export class LogFlusher implements FlushHost {
     };
     for (const path of paths) {
       core.resources.environment.disk.flushDirectory(path, (error) => {
+        // A directory that failed to sync is marked dirty again for the next flush.
         if (error !== null && path === core.directory.path) core.parentDirty = true;
         else if (error !== null) core.directoryDirty = true;
         onPartDone(error);
       });
     }
-    // Apache Kafka treats a log without a topic ID as a stray, even if it is empty.
+    // An empty log defers the write until it closes. It cannot skip it, because Apache Kafka treats a log
+    // without a topic ID as a stray.
     if (core.offsets.end > 0 || this.#isClosing) this.#saveMetadata();
     this.#saveEpochs();
     this.#epochFile.whenSaved(onPartDone);

@@ -67,6 +67,7 @@ export class SmallFileWriter {
       // Callers that arrived during the write wait for the next one if the content has changed since.
       const completed = this.#dirty && error === null ? waiters : [...waiters, ...this.#waiting.splice(0)];
       for (const done of completed) done(error);
+      // Write any newer content. A failed write is not retried here, since that could loop forever.
       if (error === null) this.#write();
     });
   }

@@ -46,9 +46,9 @@ export class EntryTable implements SpillableTable {
   path: string;
   readonly entryBytes: number;
   readonly #disk: Disk;
-  /** The entries from `#first` on. Null if the tail was never loaded or has been released. */
+  /** The entries from `#tailFirst` on. Null if the tail was never loaded or has been released. */
   #tail: Buffer | null;
-  /** Index of the first entry in the tail. Never exceeds `#persisted`. */
+  /** Index of the first entry in the tail. Never exceeds `#persistedCount`. */
   #first = 0;
   #file: DiskFile | null = null;
   /** Number of leading entries that are up to date in the file. */
@@ -91,6 +91,7 @@ export class EntryTable implements SpillableTable {
   /** Creates an empty table for a rebuild. The file is untouched until `persist` or `replace`. */
   static forRebuild(disk: Disk, path: string, entryBytes: number): EntryTable {
     const table = new EntryTable(disk, path, entryBytes, EMPTY_BUFFER);
+    // Treat the table as truncated, so that `persist` discards the file's old entries even if none are added.
     table.#truncationCount = 1;
     return table;
   }
@@ -240,6 +241,7 @@ export class EntryTable implements SpillableTable {
    */
   truncate(count: number): void {
     if (count >= this.count) return;
+    // The first case drops the entire tail.
     if (count <= this.#first && this.#first > 0) {
       // Keep the last entry in memory, because the next append is compared with it.
       const last = count === 0 ? null : this.#copyOf(count - 1);
@@ -411,6 +413,7 @@ export class EntryTable implements SpillableTable {
       if (this.#truncationCount === truncationCount) this.#persisted = end;
       if (this.#persisted === this.count && this.#truncationCount === truncationCount)
         return this.#completeWaiters(null);
+      // The table changed during the write. Write again before completing the waiters.
       return this.persist(() => {});
     });
   }

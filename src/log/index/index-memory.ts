@@ -32,6 +32,7 @@ export class IndexMemory {
   readonly #tails: readonly Set<SpillableTable>[] = Array.from({ length: SIZE_CLASSES }, () => new Set());
   /** Size of each table's cached pages, ordered from the least to the most recent page load. */
   readonly #pages = new Map<SpillableTable, number>();
+  /** The table with the most recent page load, which is already last in `#pages`. */
   #lastReader: SpillableTable | null = null;
 
   constructor(maxBytes = MAX_INDEX_BYTES) {

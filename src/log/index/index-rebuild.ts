@@ -28,6 +28,7 @@ export function* rebuildIndexes(
 ): Steps<boolean> {
   const scanner = newScanner();
   const points: IndexPoint[] = [];
+  // The max timestamp so far, as two 32-bit halves. It starts at -1 (no timestamp).
   const max = { high: -1, low: 0xffffffff, offset: segment.baseOffset };
   let bytesSinceEntry = 0;
   let position = 0;

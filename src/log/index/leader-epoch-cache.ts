@@ -36,6 +36,7 @@ export class LeaderEpochCache {
    * including epochs without records. Reassigning the current epoch keeps its original start offset.
    */
   assign(epoch: number, startOffset: number): void {
+    // Batches without a leader epoch carry -1.
     if (epoch < 0) return;
     const previousCount = this.#entries.length;
     for (let last = this.#entries.at(-1); last !== undefined; last = this.#entries.at(-1)) {
@@ -115,6 +116,7 @@ export class LeaderEpochCache {
     return { epoch: this.#entries[next - 1]?.epoch ?? epoch, endOffset };
   }
 
+  /** Returns the index of the last entry that starts at or below `offset`, or -1 if there is none. */
   #floorOfOffset(offset: number): number {
     let low = -1;
     let high = this.#entries.length - 1;

@@ -81,6 +81,7 @@ export class OffsetIndex {
     let low = -1;
     let high = table.count - 1;
     const { tailFirst, pageFirst, pageEnd } = table;
+    // Narrow the range using the tail and then the current page, neither of which needs a disk read.
     if (tailFirst < table.count) {
       if (this.#field(tailFirst, fieldStart) <= value) low = tailFirst;
       else high = tailFirst - 1;
@@ -118,6 +119,7 @@ export class OffsetIndex {
   #floorByPages(value: number, fieldStart: number, low: number, high: number): number {
     const { table } = this;
     const { tailFirst, pageFirst, pageEnd } = table;
+    // Interpolate from an entry that is already in memory, if there is one.
     let reference = tailFirst < table.count ? tailFirst : pageFirst < pageEnd ? pageEnd - 1 : -1;
     for (let probes = 0; low < high; probes++) {
       let probe = (low + high + 1) >> 1;
@@ -125,6 +127,7 @@ export class OffsetIndex {
         const estimate = Math.floor((value / this.#field(reference, fieldStart)) * (reference + 1));
         if (Number.isSafeInteger(estimate)) probe = Math.min(Math.max(estimate, low + 1), high);
       }
+      // Read only to make the probe's page current.
       this.#field(probe, fieldStart);
       const first = Math.max(table.pageFirst, low + 1);
       const last = Math.min(table.pageEnd - 1, high);

@@ -109,6 +109,7 @@ export class SegmentIndexes {
   /** Replaces the suffix of the file names. No I/O may be in flight. @throws DiskError */
   rename(from: string, to: string): void {
     for (const index of this.#files()) index.renameTo(replaceSuffix(index.path, from, to));
+    // A transaction index without a file was skipped above, but still needs the new path.
     this.#transactions.path = replaceSuffix(this.#transactions.path, from, to);
   }
 

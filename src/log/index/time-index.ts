@@ -38,6 +38,7 @@ export class TimeIndex {
     const last = index.count - 1;
     let isValid = last < 0;
     try {
+      // The last entry must not precede the base offset or have a lower timestamp than the first entry.
       isValid ||=
         index.offsetAt(last) >= baseOffset && index.compareAt(0, index.highAt(last), index.lowAt(last)) <= 0;
     } finally {
@@ -50,6 +51,7 @@ export class TimeIndex {
     return this.table.count;
   }
 
+  /** Timestamps are handled as two 32-bit halves, because a double cannot represent every int64. */
   highAt(i: number): number {
     const at = this.table.locate(i);
     return this.table.bytes().readInt32BE(at);
