@@ -45,9 +45,12 @@ export class LogLifecycle {
       const finish = (): void => {
         this.#flusher.flush((error) => {
           if (error !== null) return this.closeFiles(error, done);
+          // A regular flush does not fsync the active segment's indexes, which the next startup will trust.
           return segments.active.flush(true, (indexError) => this.closeFiles(indexError, done));
         });
       };
+      // Write a snapshot unless there is one at the log end. Errors are ignored, since startup can replay the
+      // log.
       if ((snapshots.offsets.at(-1) ?? 0) >= offsets.end) return finish();
       return snapshots.write(offsets.end, producers, this.#core.resources.environment.clock, finish);
     });

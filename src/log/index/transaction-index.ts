@@ -277,8 +277,8 @@ export class TransactionIndex {
 
   /**
    * Checks that the entries have a known version, are in order within the segment, and start at or above the
-   * previous entry's last stable offset. That offset may exceed the marker's, because Apache Kafka followers
-   * append several batches at a time. @throws DiskError
+   * previous entry's last stable offset. A last stable offset is not checked against its marker's offset: it
+   * may be higher, because Apache Kafka followers append several batches at a time. @throws DiskError
    */
   #isConsistent(baseOffset: number): boolean {
     let lastOffset = baseOffset - 1;

@@ -84,7 +84,7 @@ export class LogFactory {
   }
 
   /**
-   * Creates an empty log in the given directory, or else in the online directory with the fewest logs.
+   * Creates an empty log in the directory selected by `#chooseDirectory`.
    * @throws BrokerError `LOG_DIRECTORY_OFFLINE` if no directory is available, `DISK_FAILED` on a disk error
    */
   create(id: LogIdentity, config: LogConfig, directoryId: Uuid | undefined): PartitionLog {
@@ -127,8 +127,8 @@ export class LogFactory {
   }
 
   /**
-   * Returns the preferred or prepared directory, or else the one with the fewest logs. Null if none is
-   * available.
+   * Returns the preferred directory if it is online. Otherwise returns the prepared directory or the one with
+   * the fewest logs, restricted to `directoryId` if that is set. Returns null if none is available.
    */
   #chooseDirectory(name: string, directoryId: Uuid | undefined): LogDirectory | null {
     const isEligible = (directory: LogDirectory | undefined): directory is LogDirectory =>
@@ -147,6 +147,7 @@ export class LogFactory {
     return best;
   }
 
+  /** Includes prepared directories, so that logs created concurrently are spread evenly. */
   #logCount(directory: LogDirectory): number {
     let prepared = 0;
     for (const candidate of this.#prepared.values()) if (candidate === directory) prepared++;
