@@ -64,7 +64,7 @@ export class PartitionLog extends ReadableLog {
 
   /**
    * Sets the topic ID of a log without `partition.metadata`. Either an old version created the log, or the
-   * process exited before writing the file, which precedes any flush.
+   * process exited before writing the file, in which case no records were flushed.
    */
   adoptTopicId(topicId: Uuid): void {
     this.#topicIdBarrier.assignTopicId(topicId);
@@ -218,7 +218,7 @@ export class PartitionLog extends ReadableLog {
 
   /**
    * Deletes the segments that are past retention (see `countDeletable`). If that includes the active segment,
-   * it is rolled first, or left for the next call if an append is pending.
+   * the log is rolled first; while an append is pending, that segment is left for the next call.
    * @throws DiskError if the new segment cannot be created
    */
   applyRetention(nowMs: number): void {
@@ -315,6 +315,7 @@ export class PartitionLog extends ReadableLog {
     epochs.checkInvariants();
     offsets.checkInvariants();
     this.#pipeline.checkInvariants();
+    // During a rebuild, the producer state may still reflect truncated batches.
     if (this.#truncation?.isRebuilding !== true) producers.checkInvariants(offsets.end);
     assert(
       segments.active.baseOffset <= offsets.end,

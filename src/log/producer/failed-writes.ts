@@ -1,4 +1,7 @@
-/** Batches that may follow a failed one. Idempotent clients keep at most five in flight. */
+/**
+ * Out-of-order batches attributed to one failed write. Idempotent clients keep at most five batches in
+ * flight.
+ */
 const MAX_SUCCESSORS = 8;
 const MAX_PRODUCERS = 10_000;
 
@@ -12,6 +15,7 @@ export class FailedWrites {
 
   /** Called when a batch of the producer fails with KAFKA_STORAGE_ERROR. */
   add(producerId: number, epoch: number): void {
+    // Bound the memory. A producer that is evicted gets the regular out-of-order error.
     if (this.#byProducer.size >= MAX_PRODUCERS) this.#byProducer.clear();
     this.#byProducer.set(producerId, { epoch, successors: 0 });
   }

@@ -2,6 +2,7 @@ import { addToSequence, NONE } from '../../records/batch.ts';
 
 /** Batches retained per producer for duplicate detection. */
 const RETAINED_BATCHES = 5;
+/** Sequence numbers wrap around to 0 after the largest int32. */
 const SEQUENCE_MODULUS = 0x8000_0000;
 
 /** Metadata of one of a producer's most recent batches. */

@@ -49,6 +49,8 @@ export function* replayProducers(
     endOffset,
     Math.max(source.highWatermark, segments[0]?.baseOffset ?? endOffset),
   );
+  // Without a committed snapshot, replay the whole log if the committed offset is in its first segment.
+  // Otherwise fall back to the newest snapshot.
   const isNearStart = committedOffset < (segments[1]?.baseOffset ?? Number.POSITIVE_INFINITY);
   const committedSnapshot = yield* snapshots.newest(committedOffset);
   const snapshot = committedSnapshot ?? (isNearStart ? null : yield* snapshots.newest(endOffset));

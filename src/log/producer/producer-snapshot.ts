@@ -17,6 +17,7 @@ import { finishSteps, type Steps } from '../../base/steps.ts';
 const VERSION = 1;
 const HEADER_BYTES = 10;
 const CRC_POSITION = 2;
+/** The CRC covers everything from the count on. */
 const CRC_START = 6;
 const ENTRY_BYTES = 46;
 
@@ -93,6 +94,7 @@ function decodeEntry(bytes: Buffer, at: number): ProducerEntry {
   const epoch = bytes.readInt16BE(at + 8);
   const lastOffset = readInt64(bytes, at + 14);
   const timestampMs = readInt64(bytes, at + 26);
+  // The last offset is -1 for a producer that has no data batch in its current epoch.
   if (lastOffset >= 0) {
     const lastSequence = bytes.readInt32BE(at + 10);
     entry.addBatch(epoch, { lastSequence, lastOffset, offsetDelta: bytes.readInt32BE(at + 22), timestampMs });

@@ -56,7 +56,7 @@ const FIRST_EPOCH_BUMP_VERSION = 2;
 const EXPIRED_PER_STEP = 512;
 /** Snapshot entries loaded between yields. */
 const LOADED_PER_STEP = 2_048;
-/** Maximum number of producers tracked in `#expected`. */
+/** Maximum number of producers tracked in `#expectedSequences`. */
 const MAX_EXPECTED = 10_000;
 
 /** `producer.id.expiration.ms`, which may change while logs are open. */
@@ -126,6 +126,7 @@ export class ProducerStateManager<Ticket> {
    */
   check(batch: BatchView, checkSequence: boolean, guard?: VerificationGuard): ProducerCheckResult<Ticket> {
     const result = this.#validate(batch, checkSequence, guard);
+    // A gap caused by a failed write gets a retriable error instead; see `FailedWrites`.
     const isOutOfOrder =
       result.kind === 'rejected' && result.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (!isOutOfOrder || this.#failedWrites?.explains(batch.producerId, batch.producerEpoch) !== true)
@@ -361,6 +362,7 @@ export class ProducerStateManager<Ticket> {
     const lastOffset = batch.baseOffset;
     entry.endTransaction(batch.producerEpoch, marker.coordinatorEpoch, batch.maxTimestamp);
     entry.lastMarkerOffset = lastOffset;
+    // The transaction wrote nothing to this log, or the marker is a retry.
     if (firstOffset === NONE) return null;
     const lastStableOffset = this.transactions.complete(firstOffset, lastOffset);
     return marker.type === 'ABORT' ? { producerId, firstOffset, lastOffset, lastStableOffset } : null;
@@ -379,6 +381,7 @@ export class ProducerStateManager<Ticket> {
       if (entry.hasOpenTransaction) open.push(entry);
       if (i % LOADED_PER_STEP === LOADED_PER_STEP - 1) yield;
     }
+    // Transactions must begin in the order of their first offsets.
     open.sort((a, b) => a.currentTxnFirstOffset - b.currentTxnFirstOffset);
     for (const { producerId, currentTxnFirstOffset } of open)
       this.transactions.begin(producerId, currentTxnFirstOffset);
@@ -419,8 +422,8 @@ export class ProducerStateManager<Ticket> {
   }
 
   /**
-   * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so any
-   * producer that has had a marker counts.
+   * Whether truncating to `offset` requires rebuilding the state. Marker offsets are not always known, so
+   * this is true if any producer has had a marker.
    */
   dependsOn(offset: number): boolean {
     if (this.transactions.dependsOn(offset)) return true;
@@ -480,6 +483,7 @@ function checkGuard(
       ErrorCode.INVALID_TXN_STATE,
       `The batch of producer ${batch.producerId} is not part of an ongoing transaction`,
     );
+  // With transaction version 2, every transaction has a new epoch and so starts at sequence 0.
   if (guard.bumpsEpoch && state.epoch === NONE && batch.baseSequence !== 0)
     return outOfOrder(batch, 'no producer state (expected 0)');
   return ACCEPTED;

@@ -81,7 +81,6 @@ export class UnstableTransactions {
     );
   }
 
-  /** Whether a tracked marker is at or above `offset`. */
   dependsOn(offset: number): boolean {
     return (this.#unreplicated.at(-1)?.lastOffset ?? NONE) >= offset;
   }

@@ -35,8 +35,9 @@ export function isVerified(
   epoch: number,
 ): boolean {
   if (continuesTransaction(producer, epoch)) return true;
+  // Verification was skipped because the transaction was open, but it has ended since.
   if (guard.verifiedAtOffset === NONE) return false;
-  // With epoch bumps, a marker with this epoch ended the previous transaction. This transaction's marker
-  // would have fenced the epoch.
+  // Without epoch bumps, a marker appended since the verification has ended the transaction. With them, that
+  // marker would have fenced this epoch, so any marker with this epoch ended the previous transaction.
   return guard.bumpsEpoch || (producer?.lastMarkerOffset ?? NONE) < guard.verifiedAtOffset;
 }

@@ -46,6 +46,7 @@ function abortedTransactionsIn(
   const found: AbortedTransaction[] = [];
   let first = Math.max(segments.floor(fetchOffset), 0);
   if (!hasAbortedTransactions(segments, first)) return found;
+  // The range is in a later segment if the read skipped a gap at the end of this one.
   while (first < segments.count && segments.at(first)?.file.path !== range.path) first++;
   assert(first < segments.count, 'the fetched range must belong to a segment');
   const endOffset = Math.min(upperBoundOffset, endOffsetOf(core, first, range));

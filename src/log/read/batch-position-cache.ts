@@ -12,7 +12,7 @@ const SIZE_BYTES = 4;
 /** The `maxBytes` of the last read from this batch, and the length that it returned. */
 const MAX_BYTES = 5;
 const LENGTH_BYTES = 6;
-/** A read length: positive if zero bytes follow that range, negative if other bytes do. */
+/** The length of a read whose following bytes were checked: positive if they are zeros, negative if not. */
 const TRAILING_ZEROS = 7;
 /** 2^32 divided by the golden ratio. Spreads evenly spaced offsets over the rows (Fibonacci hashing). */
 const HASH_MULTIPLIER = 0x9e3779b1;
@@ -53,6 +53,7 @@ export class BatchPositionCache {
     if (segment.positionCacheId === 0) segment.positionCacheId = ++this.#lastId;
     const fields = this.#fields;
     const row = rowOf(segment.positionCacheId, baseOffset);
+    // `row` counts int32s, so half of it is the index into the doubles.
     this.#offsets[row >> 1] = baseOffset;
     fields[row + SEGMENT] = segment.positionCacheId;
     fields[row + POSITION] = position;
@@ -104,7 +105,10 @@ export class BatchPositionCache {
   }
 }
 
-/** Returns the index of the row's first int32. */
+/**
+ * Returns the index of the row's first int32. The second multiplier spreads equal offsets of different
+ * segments.
+ */
 function rowOf(positionCacheId: number, offset: number): number {
   const hash = Math.imul(offset | 0, HASH_MULTIPLIER) + Math.imul(positionCacheId, 0x3c6ef372);
   return (hash >>> (32 - ROW_BITS)) * (ROW_BYTES / 4);

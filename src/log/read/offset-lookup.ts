@@ -47,6 +47,7 @@ function isAtNextEntry(segment: IndexedSegment, scanner: BatchScanner, offset: n
   if (next >= offsetIndex.count || (next > 0 && offsetIndex.offsetAt(next - 1) === offset)) return false;
   const previousPosition = next === 0 ? 0 : offsetIndex.positionAt(next - 1);
   const position = offsetIndex.positionAt(next);
+  // Not worthwhile if a single read from the previous entry reaches this batch anyway.
   if (position - previousPosition <= LOOKUP_READ_BYTES - BATCH_HEADER_BYTES || position >= segment.sizeBytes)
     return false;
   // Read only the header, to avoid copying record data.
@@ -73,7 +74,7 @@ function seekToFloorEntry(segment: IndexedSegment, scanner: BatchScanner, offset
   }
   scanner.over(segment.file, 0, segment.sizeBytes, LOOKUP_READ_BYTES);
   const isFound = scanner.next();
-  // The batch has a corrupt offset and will be skipped.
+  // The first batch has a corrupt offset, and the lookup will skip it.
   if (isFound && scanner.lastOffset < segment.baseOffset) segment.hasCorruptIndex = true;
   return isFound;
 }
@@ -84,6 +85,7 @@ function seekToFloorEntry(segment: IndexedSegment, scanner: BatchScanner, offset
  */
 export function verifyOffsetIndexEntry(segment: IndexedSegment, scanner: BatchScanner, i: number): boolean {
   const position = segment.offsetIndex.positionAt(i);
+  // The first batch is never indexed, so position 0 is invalid too.
   if (position > 0 && position < segment.sizeBytes) {
     scanner.over(segment.file, position, segment.sizeBytes, LOOKUP_READ_BYTES);
     const { baseOffset } = segment;
