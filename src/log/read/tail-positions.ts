@@ -38,6 +38,7 @@ export class TailPositions {
     let age = 0;
     while (age < this.#count && (this.#endOffsets[this.#slot(age + 1)] as number) > offset) age++;
     if (age === 0 || age < this.#count) return age;
+    // The oldest tracked batch is the result only if no earlier, untracked batch can contain the offset.
     return this.baseOffsetAt(age) <= offset ? age : 0;
   }
 

@@ -68,6 +68,7 @@ function run({ clock }: LogEnvironment, steps: Steps<LookupResult>, done: Lookup
   });
 }
 
+/** Verifies the max timestamps that were loaded from time indexes, and then searches for the largest. */
 function* searchMax(lookup: Lookup): Steps<LookupResult> {
   const { disk } = lookup.environment;
   for (;;) {
@@ -174,6 +175,7 @@ function findBatch(
   timestampMs: number,
 ): 'found' | 'end' | number {
   let below = segment.timeIndex.lastBelow(timestampMs);
+  // If the time index entry is corrupt, scan from the start of the segment.
   if (below >= 0 && !verifyTimeIndexEntry(segment, scanner, below)) below = -1;
   const first = below < 0 ? segment.baseOffset : segment.timeIndex.offsetAt(below) + 1;
   if (!findOffset(segment, scanner, Math.max(first, from))) return 'end';
@@ -190,6 +192,7 @@ function readMatchingBatch(scanner: BatchScanner, timestampMs: number): StepResu
   const loaded = scanner.readBatch();
   if (loaded === null) return { kind: 'done', result: STORAGE_ERROR };
   if (scanner.magic !== CURRENT_MAGIC) {
+    // Legacy entries are not decoded, so the result is the entry's offset and the requested timestamp.
     const found = { offset: scanner.baseOffset, timestampMs, leaderEpoch: -1 };
     return { kind: 'done', result: { errorCode: ErrorCode.NONE, found } };
   }

@@ -38,6 +38,7 @@ export function* completeInterruptedOperations(
   const hasNoTempFiles = !names.some((name) => TEMP_SUFFIX_PATTERN.test(name));
   if (hasNoTempFiles) return removeOrphanedIndexes(disk, path, entries);
   for (const name of names) {
+    // Raft snapshots share the metadata log's directory, but are not managed by the log.
     const isRaftSnapshot = name.endsWith(`.checkpoint${DELETED_SUFFIX}`);
     if ((name.endsWith(DELETED_SUFFIX) && !isRaftSnapshot) || name.endsWith('.tmp'))
       disk.remove(`${path}/${name}`);

@@ -34,6 +34,8 @@ export function findSegmentEnd(
     const isOutOfOrder = scanner.baseOffset < endOffset || scanner.lastOffset < scanner.baseOffset;
     const overflowsIndex = scanner.lastOffset - baseOffset > MAX_RELATIVE;
     const followsGap = scanner.baseOffset > endOffset && scanner.magic === CURRENT_MAGIC;
+    // The scan starts at the last index entry, so that batch is checked against the entry instead of its
+    // predecessor.
     const isPlausible = isFirst
       ? scanner.lastOffset <= offsetIndex.offsetAt(last)
       : !followsGap || scanner.lastOffset < trustedEndOffset;

@@ -87,9 +87,11 @@ function applyToProducerState(
   producers: ProducerStateManager<unknown>,
   { scanner, durableOffset, compute }: RecoveryOptions,
 ): boolean {
+  // `isValidNextBatch` skips the CRC of flushed batches.
   const isUnchecked = scanner.lastOffset < durableOffset && scanner.magic === CURRENT_MAGIC;
   if (isUnchecked && scanner.view.isTransactional && !scanner.isValid(compute)) return false;
   const aborted = applyCurrentBatch(producers, scanner);
+  // The index may already have the transaction, if its flushed entries were kept.
   if (aborted !== null && aborted.lastOffset > segment.txnIndex.lastOffset) segment.addAborted(aborted);
   return true;
 }
