@@ -83,6 +83,7 @@ export function* rebuildTransactionIndex(
     if (aborted !== null) segment.addAborted(aborted);
     yield;
   }
+  // An empty index must have no file, because `TransactionIndex.open` treats an empty file as corrupt.
   if (segment.txnIndex.count > 0) return yield* awaitDisk((done) => segment.txnIndex.replace(done));
   segment.txnIndex.remove();
   return null;

@@ -29,6 +29,8 @@ export function* verifyBatches(core: LogCore, offset: number, maxBytes: number):
   try {
     if (yield* verify(verification)) return;
   } catch (error) {
+    // `ChunkReader` uses the cleaner's errors: this one means that the log changed, and `UncleanableLogError`
+    // that a batch is malformed.
     if (error instanceof CleaningAbortedError) return;
     if (error instanceof DiskError) return core.onReadFailed(verification.offset, error);
     if (!(error instanceof UncleanableLogError)) throw error;

@@ -18,7 +18,7 @@ export class LogCorruption {
 
   /**
    * Whether records were missing from the end of the log despite a clean shutdown. The replica must then not
-   * lead others.
+   * be the leader while other replicas may have them.
    */
   get hasLostRecords(): boolean {
     return this.#core.hasLostRecords;

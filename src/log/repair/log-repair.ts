@@ -155,6 +155,7 @@ export class LogRepair {
     this.#core.isRepairing = true;
     runSteps(this.#core.resources.environment.clock, steps, (error) => {
       if (error === null) return done(ErrorCode.NONE, null);
+      // Keep the partial rewrite, so that the caller can retry or skip the batch.
       if (error instanceof CorruptLeaderBatchError) return done(ErrorCode.CORRUPT_MESSAGE, error.message);
       this.discard();
       // If the log was truncated or closed, or the repair was stopped, the next step starts from the current
@@ -301,6 +302,7 @@ export class LogRepair {
       );
       if (isPartlyReplaced) this.discard();
       else yield* this.#copyCorruptBytes(rewrite);
+      // `discard` clears the flag, but the repair continues.
       this.#core.isRepairing = true;
     }
     yield* this.#advance();
@@ -368,6 +370,8 @@ export class LogRepair {
       const hasHeader = isFullBatch && sizeBytes >= BATCH_HEADER_BYTES && magic === CURRENT_MAGIC;
       isCorrupt = !hasHeader || !isCrcValid(compute, records, at, sizeBytes);
       if (isCorrupt) break;
+      // Take only the batches in the corrupt range. The range is complete once the leader's batches reach its
+      // end.
       isRangeReplaced = baseOffset >= resumeOffset;
       if (!isRangeReplaced && baseOffset >= rewrite.nextOffset) {
         rewrite.output.addBatch(records, at, sizeBytes);
@@ -397,6 +401,7 @@ export class LogRepair {
 
   *#finishRewrite(rewrite: Rewrite): Steps<void> {
     const { source, output } = rewrite;
+    // The repair preserves all offsets, so the transaction index is copied unchanged.
     for (let i = 0; i < source.txnIndex.count; i++) output.segment.addAborted(source.txnIndex.at(i));
     yield* output.finish();
     yield* swapSegments(this.#core, this.#context.deleter, {

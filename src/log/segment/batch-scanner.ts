@@ -151,11 +151,13 @@ export class BatchScanner {
   isValid(compute: Compute): boolean {
     const at = this.loadBatch();
     if (this.magic !== CURRENT_MAGIC) return this.#isLegacyValid(at);
+    // The CRC covers the batch from its attributes on. A batch that fits into the chunk is checked in one go.
     if (at >= 0) return isCrcValid(compute, this.#chunk, at, this.sizeBytes);
     const storedCrc = this.view.crc;
     let crc = 0;
     let position = this.position + BatchField.attributes;
     const end = this.endPosition;
+    // The loop overwrites the chunk, so mark it as empty.
     this.#chunkEnd = this.#chunkStart;
     while (position < end) {
       const bytesToRead = Math.min(this.#chunk.length, end - position);

@@ -2,6 +2,7 @@
 export const IRREGULARITIES_FILE = 'irregularities-checkpoint';
 
 /**
+ * A known deviation from contiguous offsets or increasing epochs:
  * - `epoch-decrease`: imported batches have a higher leader epoch than later batches.
  * - `offset-gap`: the log has offset gaps although its topic is not compacted.
  * - `gap-after N`: the gap after segment N is legal; it stems from a truncation or matches the leader's log.

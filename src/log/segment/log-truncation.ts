@@ -65,6 +65,7 @@ export class LogTruncation {
   truncateFullyAndStartAt(offset: number, done: DiskCallback): void {
     const { offsets, segments, producers, epochs } = this.#core;
     this.#host.whenIdle(() => {
+      // The checkpoints must be valid both for the old log and for the empty one, whichever a crash leaves.
       this.#truncate(Math.min(offset, offsets.start), done, () => {
         this.#core.minTruncationOffset = 0;
         this.#deleteAllSegments(offset);
@@ -157,6 +158,7 @@ export class LogTruncation {
     const { disk, clock } = resources.environment;
     for (const segment of segments.all().toReversed()) segment.discard();
     segments.replaceAll(createSegment(disk, location.path, offset, clock.wallMs()));
+    // Remove all snapshots.
     snapshots.removeAbove(-1);
     producers.clear();
   }

@@ -32,6 +32,7 @@ export function hasCorruptOffsets(
   offset: number,
   endOffset: number,
 ): boolean {
+  // Start one index entry early, so that the batch at the floor entry is also compared with its predecessor.
   const entry = segment.offsetIndex.floorOfOffset(offset) - 1;
   const isIndexed = entry >= 0 && verifyOffsetIndexEntry(segment, scanner, entry);
   const position = isIndexed ? segment.offsetIndex.positionAt(entry) : 0;

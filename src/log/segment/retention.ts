@@ -94,6 +94,7 @@ function retentionView({ segments, offsets, resources, location }: LogCore): Ret
       const name = offsetFileName((segments.at(i) as Segment).baseOffset, LOG_SUFFIX);
       entries ??= resources.environment.disk.list(location.path);
       const entry = entries.find((candidate) => candidate.name === name);
+      // A segment whose file is not listed never expires by time.
       return entry?.modifiedMs ?? Number.POSITIVE_INFINITY;
     },
   };
