@@ -67,7 +67,10 @@ export class Segment {
   positionCacheId = 0;
   /** Subtracted from `segment.ms`. */
   rollJitterMs = 0;
-  /** The max timestamp as two 32-bit halves, and the last offset of the batch that has it. */
+  /**
+   * The max timestamp as two 32-bit halves, initially -1 (no timestamp), and the last offset of the batch
+   * that has it.
+   */
   maxTimestampHigh = -1;
   maxTimestampLow = 0xffffffff;
   offsetOfMaxTimestamp: number;
@@ -80,12 +83,16 @@ export class Segment {
   hasLegalTailGap = false;
   /** Set when records after the last batch are known to have been lost. */
   hasLostTail = false;
+  /** Set once a gap after this segment has been logged, to avoid repeating the warning. */
   isGapLogged = false;
   #isMaxTimestampUnverified = false;
   #timestampScan: TimestampScan | null = null;
   /** Bytes appended since the last index entry. */
   #bytesSinceEntry = 0;
-  /** Change counters for the file and the indexes, and their values at the last successful flush. */
+  /**
+   * Change counters for the file and the indexes, and their values at the last successful flush. The counters
+   * start at 1 so that a segment is dirty until it is flushed or `markFlushed` is called.
+   */
   #fileChanges = 1;
   #fileFlushed = 0;
   #indexChanges = 1;
@@ -291,6 +298,7 @@ export class Segment {
    */
   truncate(position: number, offset: number, scanner: BatchScanner): void {
     this.indexes.truncateTo(offset);
+    // Invalidate the cached positions of the removed batches.
     this.positionCacheId = 0;
     this.file.truncate(position);
     this.restore(position);
@@ -373,6 +381,7 @@ export class Segment {
 
   /** Revokes all leases and deletes the files. No I/O may be in flight. @throws DiskError */
   discard(): void {
+    // Truncating revokes the leases; unlinking alone would leave them readable.
     this.file.truncate(0);
     this.file.unlink();
     this.indexes.remove();
