@@ -46,7 +46,7 @@ function offsetRecord(topic: string, offset: number): CoordinatorRecord {
   );
 }
 
-/** Hosts an `Offsets` coordinator on the internal partition. */
+/** Hosts an `OffsetCoordinator` on the internal partition. */
 class HostFixture extends InternalPartition {
   readonly host: CoordinatorHost<Offsets>;
   readonly outcomes: string[] = [];

@@ -34,6 +34,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
 
   constructor(options: CoordinatorHostOptions<C>) {
     this.#options = options;
+    // Runs now and after every metadata update until the host is closed.
     options.view.wait(() => {
       if (!this.#closed) this.#syncWithMetadata();
       return this.#closed;
@@ -104,6 +105,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
     const { partitions, topic } = this.#options;
     const count = this.partitionCount;
     for (const [index, hosted] of this.#shards) {
+      // Keep the shard unless its leader epoch has ended or the topic was deleted or recreated.
       if (index < count && hosted.isCurrent && partitions.find(topic, index) === hosted.partition) continue;
       hosted.close();
       this.#shards.delete(index);
@@ -141,6 +143,7 @@ export class CoordinatorHost<C extends Coordinator> implements ProgressWatcher {
       this.#awaitLeadership(index, partition);
       return;
     }
+    // The callback reloads the shard, unless the host has closed or replaced it in the meantime.
     const hosted: HostedShard<C> = new HostedShard(this.#options, partition, () => {
       hosted.close();
       if (this.#closed || this.#shards.get(index) !== hosted) return;

@@ -162,6 +162,7 @@ export class GroupCoordinator implements MetadataPublisher {
   #notifyTopicChanges(delta: MetadataDelta, image: MetadataImage): void {
     if (delta.topics === null) return;
     const hasNewTopic = [...delta.topics.changedTopics.values()].some(({ before }) => before === null);
+    // Only a new topic can add a match to a regex subscription.
     const version = hasNewTopic ? image.provenance.offset : null;
     for (const shard of this.#host.active()) shard.onTopicsChanged(version);
   }

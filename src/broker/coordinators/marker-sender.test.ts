@@ -50,5 +50,6 @@ test('a marker is sent even when queued after more than a full request of cancel
   sender.send(1, 0, endedTransaction(10_000));
   sender.cancelPartition(0);
   clock.runUntil(clock.monotonicMs() + 10);
+  // Broker 2 leads the partition.
   assert.deepEqual([...contacted], [2]);
 });

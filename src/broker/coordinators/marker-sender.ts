@@ -16,7 +16,7 @@ import type {
 import type { InputOf, MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
-/** Maximum number of partitions per request. */
+/** Maximum number of markers per request. There is one marker per transaction and partition. */
 const MAX_MARKERS_PER_REQUEST = 10_000;
 const RETRY_BACKOFF_MS = 50;
 /**
@@ -94,6 +94,7 @@ export class MarkerSender {
 
   constructor(options: MarkerSenderOptions) {
     this.#options = options;
+    // Runs now and after every metadata update until the sender is closed.
     options.view.wait(() => {
       this.#rerouteMovedMarkers();
       return this.#closed;
@@ -111,6 +112,7 @@ export class MarkerSender {
       statePartition,
       coordinatorEpoch,
       ended,
+      // Starts at 1 so that the transaction cannot complete while its markers are still being routed.
       remainingMarkers: 1,
       cancelled: false,
       hasWarned: false,
@@ -121,6 +123,7 @@ export class MarkerSender {
         transaction.remainingMarkers++;
         this.#route({ transaction, topic, partition });
       }
+    // Release the initial count.
     this.#onMarkerWritten(transaction);
   }
 
@@ -162,6 +165,7 @@ export class MarkerSender {
     if (leaderId < 0) return this.#retry([pending]);
     const queue = this.#queues.get(leaderId) ?? { pending: [], inFlight: null };
     this.#queues.set(leaderId, queue);
+    // Defer the request so that all markers queued in this event loop iteration share it.
     if (queue.pending.push(pending) === 1 && queue.inFlight === null)
       clock.defer(() => this.#sendNext(leaderId, queue));
     return undefined;
@@ -185,6 +189,7 @@ export class MarkerSender {
     queue.inFlight = request;
     const markers = toMarkerEntries(request.pending);
     return this.#options.links.send(address, WRITE_TXN_MARKERS, { markers }, {}, (outcome) => {
+      // The request was abandoned and its markers were rerouted.
       if (queue.inFlight !== request) return;
       queue.inFlight = null;
       if (outcome instanceof ClientError) this.#retry(request.pending);
@@ -213,6 +218,7 @@ export class MarkerSender {
       request.pending = retainUnmoved(request.pending);
       queue.pending = retainUnmoved(queue.pending);
       if (request.pending.length > 0) continue;
+      // Abandon the request. Disconnect, or the next request would wait behind its response.
       queue.inFlight = null;
       links.disconnect(request.address);
       this.#sendNext(brokerId, queue);

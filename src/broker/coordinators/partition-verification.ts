@@ -22,6 +22,7 @@ export class PartitionVerification {
     this.#producer = producer;
     this.#leaderEpoch = partition.leaderEpoch;
     const isOpen = continuesTransaction(log?.producer(producer.producerId) ?? null, producer.producerEpoch);
+    // A transaction that is already open in the partition needs no verification, which `NONE` indicates.
     this.guard = { verifiedAtOffset: isOpen ? NONE : (log?.logEndOffset ?? NONE), bumpsEpoch };
   }
 

@@ -12,6 +12,7 @@ test('a log whose last records were removed by compaction is read to its end', (
     harness.whenIdle(harness.log());
   }
   harness.close();
+  // Delete the segment that contains offset 1, as if compaction had removed its only record.
   const last = `/data/t-0/${'1'.padStart(20, '0')}`;
   for (const suffix of ['.log', '.index', '.timeindex'])
     if (harness.disk.exists(last + suffix)) harness.disk.remove(last + suffix);

@@ -53,6 +53,8 @@ export class ShardLogReader {
     if (!this.#hasCompleteBatch() || view.sizeBytes < BATCH_HEADER_BYTES)
       throw this.#invalidBatch('is incomplete');
     const { baseOffset, endOffset, sizeBytes } = view;
+    // A read may start in the middle of a batch, so only the first batch in the buffer may begin before
+    // `offset`.
     const isInRange = endOffset > this.offset && endOffset <= log.logEndOffset;
     if (!isInRange || (!isFirstInBuffer && baseOffset < this.offset))
       throw this.#invalidBatch('has an invalid offset');
@@ -63,7 +65,7 @@ export class ShardLogReader {
     return true;
   }
 
-  /** Whether the buffer contains the entire next batch. Also moves `#view` to its header. */
+  /** Whether the buffer contains the entire next batch. Also moves `#batchView` to its header. */
   #hasCompleteBatch(): boolean {
     const remainingBytes = this.buffer.length - this.#nextPosition;
     return (

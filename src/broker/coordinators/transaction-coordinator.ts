@@ -89,9 +89,11 @@ export class TransactionCoordinator {
           writeMarkers: (ended) => this.#markers.send(partition, leaderEpoch, ended),
           stopMarkers: () => this.#markers.cancelPartition(partition),
         }),
+      // Operations in the same event loop iteration share a batch, without further delay.
       lingerMs: -1,
       writeTimeoutMs: config.get('request.timeout.ms'),
       loadBufferBytes: config.get('transaction.state.log.load.buffer.size'),
+      // The transaction log is never compressed.
       compression: 0,
       compute,
       random,
@@ -146,8 +148,8 @@ export class TransactionCoordinator {
   }
 
   /**
-   * Adds partitions to a client's transaction. If the markers of the previous transaction are still in
-   * flight, waits briefly and retries here, because the client's retry backoff would take longer.
+   * Adds partitions to a transaction at the client's request. If the markers of the previous transaction are
+   * still in flight, waits briefly and retries once, because the client's retry backoff would take longer.
    */
   addPartitions(
     transactionalId: string,
@@ -158,6 +160,7 @@ export class TransactionCoordinator {
     const add = (callback: OperationCallback<ErrorCode>): void =>
       this.write(
         transactionalId,
+        // Transaction version 0: version 2 clients do not add partitions themselves (KIP-890).
         (shard) => shard.addPartitions(transactionalId, producer, partitions, 0),
         callback,
       );
@@ -178,6 +181,7 @@ export class TransactionCoordinator {
       transactionalId,
       (shard) => operation(shard, null),
       (errorCode, response) => {
+        // `NEEDS_PRODUCER_ID` is the only result with this error code.
         if (response?.errorCode !== ErrorCode.UNKNOWN_PRODUCER_ID) return done(errorCode, response);
         return this.#producerIds.allocate((idError, producerId) => {
           if (idError !== ErrorCode.NONE) return done(idError, null);

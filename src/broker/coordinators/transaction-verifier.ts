@@ -13,6 +13,7 @@ import type { AddPartitionsToTxnResponse } from '../../protocol/messages/add-par
 import type { MessageOf } from '../../protocol/schema.ts';
 import type { MetadataCache } from '../cluster/metadata-cache.ts';
 
+/** The first AddPartitionsToTxn version that brokers use, and that supports `verifyOnly`. */
 const MIN_INTER_BROKER_VERSION = 4;
 /**
  * Initial retry backoff, doubled after each attempt. It is short because the markers of the previous
@@ -54,11 +55,9 @@ export interface TransactionVerifierOptions {
   /** `request.timeout.ms`. */
   readonly requestTimeoutMs: number;
   readonly clock: Clock;
-  /**
-   * Maximum backoff between retries (`add.partitions.to.txn.retry.backoff.ms`). `maxRetryMs` limits the total
-   * retry time (`add.partitions.to.txn.retry.backoff.max.ms`).
-   */
+  /** Maximum backoff between retries (`add.partitions.to.txn.retry.backoff.ms`). */
   readonly retryMs: number;
+  /** Maximum total time spent retrying (`add.partitions.to.txn.retry.backoff.max.ms`). */
   readonly maxRetryMs: number;
 }
 
@@ -96,6 +95,7 @@ export class TransactionVerifier {
 
   constructor(options: TransactionVerifierOptions) {
     this.#options = options;
+    // Runs after every metadata update; returning false keeps the callback registered.
     options.view.wait(() => {
       this.#resendToNewCoordinators();
       return false;
@@ -144,6 +144,7 @@ export class TransactionVerifier {
       request,
       { timeoutMs: Math.min(requestTimeoutMs, MAX_TIMEOUT_MS) },
       (outcome) => {
+        // The attempt was abandoned and resent in the meantime.
         if (!this.#inFlight.delete(attempt)) return;
         if (outcome instanceof ClientError) done(UNAVAILABLE);
         else this.#onResponse(attempt, outcome);
@@ -182,6 +183,7 @@ export class TransactionVerifier {
 }
 
 function toClientError(code: number): ErrorCode {
+  // Produce and TxnOffsetCommit report a fenced producer as INVALID_PRODUCER_EPOCH.
   if (code === ErrorCode.PRODUCER_FENCED) return ErrorCode.INVALID_PRODUCER_EPOCH;
   // The authorization failure concerns this broker, not the client.
   if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return ErrorCode.INVALID_TXN_STATE;
