@@ -65,7 +65,10 @@ export class ClassicGroup implements Group {
   needsRebalance = false;
   /** True if a member joined during the initial rebalance delay. */
   newMemberAdded = false;
-  /** Subscribed topics as of this generation; null for protocol types other than `consumer`. */
+  /**
+   * Subscribed topics as of this generation; null if the protocol type is not `consumer` or no protocol is
+   * selected.
+   */
   #subscribedTopics: SubscribedTopics | null = null;
   #parseTimer: CallbackTimer | null = null;
   readonly members = new Map<string, ClassicMember>();
@@ -350,6 +353,7 @@ export class ClassicGroup implements Group {
     this.generationId = value.generation;
     this.protocolType = value.protocolType === '' ? null : value.protocolType;
     this.protocolName = value.protocol;
+    // A downgrade writes a record with members but no leader if the group must rebalance.
     const { leader } = value;
     this.needsRebalance = leader === null && this.members.size > 0;
     if (leader !== null && this.members.has(leader)) this.leaderId = leader;
@@ -362,11 +366,14 @@ export class ClassicGroup implements Group {
   validateOffsetCommit(committer: Committer): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId, transactional } = committer;
     if (this.state === 'Dead') return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    // An admin client, or a consumer that does not use group management, may commit to an empty group.
     if (generationId < 0 && this.state === 'Empty') return ErrorCode.NONE;
     if (generationId >= 0 || memberId !== '' || groupInstanceId !== null) {
       const errorCode = this.validateMember(memberId, groupInstanceId);
       if (errorCode !== ErrorCode.NONE) return errorCode;
       if (generationId !== this.generationId) return ErrorCode.ILLEGAL_GENERATION;
+      // Without a member identity, only transactional commits are accepted: older TxnOffsetCommit versions have
+      // none.
     } else if (!transactional && this.state !== 'Empty') {
       return ErrorCode.UNKNOWN_MEMBER_ID;
     }
@@ -396,13 +403,17 @@ export class ClassicGroup implements Group {
   }
 
   isSubscribedTo(topic: string): boolean {
+    // If the consumers' subscriptions are unknown, assume that every topic is in use.
     return this.#subscribedTopics?.topics?.has(topic) ?? this.protocolType === CONSUMER_PROTOCOL_TYPE;
   }
 
   unusedSinceMs(offset: OffsetAndMetadata): number | null {
+    // A simple group only stores offsets, so each offset expires relative to its commit time.
     if (this.protocolType === null) return offset.commitTimestampMs;
     if (this.state === 'Empty')
       return this.stateSinceMs === -1 ? offset.commitTimestampMs : this.stateSinceMs;
+    // With members, offsets expire only for unsubscribed topics, which requires stable and known
+    // subscriptions.
     if (this.protocolType !== CONSUMER_PROTOCOL_TYPE || this.state !== 'Stable') return null;
     const hasKnownSubscriptions = (this.#subscribedTopics?.topics ?? null) !== null;
     return hasKnownSubscriptions ? offset.commitTimestampMs : null;

@@ -121,7 +121,10 @@ export class ClassicGroups {
     this.#state.groups.set(groupId, group);
   }
 
-  /** Starts the session timers. A group that exceeds the maximum size is rebalanced to shrink it. */
+  /**
+   * Starts the session timers. Rebalances a group that exceeds the maximum size, or whose downgrade still
+   * requires a rebalance.
+   */
   onLoaded(): void {
     const { context, config } = this.#state;
     for (const group of this.#classicGroups()) {

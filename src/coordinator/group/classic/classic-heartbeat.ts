@@ -24,6 +24,8 @@ export function handleHeartbeat(
   if (errorCode !== ErrorCode.NONE) return errorResult(errorCode);
   if (request.generationId !== group.generationId) return errorResult(ErrorCode.ILLEGAL_GENERATION);
   group.resetSessionTimeout(group.members.get(request.memberId) as ClassicMember);
+  // In CompletingRebalance the member has already joined the new generation and is waiting for its
+  // assignment, so it does not need to rejoin.
   const rebalancing = group.state === 'PreparingRebalance';
   return responseResult({ errorCode: rebalancing ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE });
 }

@@ -74,6 +74,7 @@ export class ClassicJoin {
       return this.#rejectWithoutMemberId(respond, ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     }
     if (existing === undefined && memberId !== '') return reject(ErrorCode.UNKNOWN_MEMBER_ID);
+    // Retriable, because deleted or expired groups will make room.
     if (existing === undefined && groups.size >= GROUP_LIMITS.groupsPerShard) {
       return reject(ErrorCode.COORDINATOR_NOT_AVAILABLE);
     }
@@ -109,6 +110,7 @@ export class ClassicJoin {
       !this.#hasRoomFor(group, request.memberId) ||
       maxMetadataBytes(request) > GROUP_LIMITS.memberMetadataBytes
     ) {
+      // Evict the member, or discard its issued id, so that the rebalance does not wait for it.
       const member = group.members.get(request.memberId);
       if (member === undefined) group.remove(request.memberId);
       else this.#rebalance.removeMember(group, member);
@@ -178,6 +180,7 @@ export class ClassicJoin {
     });
     member.isNew = true;
     member.awaitingJoin = respond;
+    // A member that joins during the initial rebalance delay extends it.
     if (group.state === 'PreparingRebalance' && group.previousState === 'Empty') group.newMemberAdded = true;
     group.add(member);
     this.#rebalance.initSessionTimer(group, member);
@@ -201,6 +204,8 @@ export class ClassicJoin {
     const member = this.#replaceStaticMember(group, oldMember, memberId);
     group.resetSessionTimeout(member);
     group.update(member, settingsFromRequest(request, client), respond);
+    // The leader may be computing an assignment for the old member id, which the new member would never
+    // receive.
     if (group.state === 'CompletingRebalance') return this.#rebalance.prepareRebalance(group);
     if (group.state !== 'Stable') {
       assert(group.state === 'PreparingRebalance', 'a group with a static member cannot be empty');
@@ -208,6 +213,7 @@ export class ClassicJoin {
     }
     if (group.protocolName !== group.selectProtocol())
       return this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group);
+    // Persist the new member id, or the next coordinator would fence the member.
     const assignments = new Map(
       [...group.members.values()].map((groupMember) => [groupMember.memberId, groupMember.assignment]),
     );
@@ -217,6 +223,7 @@ export class ClassicJoin {
         group.completeJoinRequest(member, staticRejoinResponse(group, member, client, previousLeaderId));
         return;
       }
+      // The write failed, so restore the old member id and settings.
       group.update(member, previousSettings, null);
       const restored = this.#replaceStaticMember(group, member, oldMember.memberId);
       group.resetSessionTimeout(restored);
@@ -280,12 +287,14 @@ export class ClassicJoin {
       case 'PreparingRebalance':
         return rejoin();
       case 'CompletingRebalance':
-        // The member may have missed the response to its first attempt.
+        // With unchanged protocols, the member has probably missed the response to its first attempt, so
+        // resend it.
         if (!member.matches(request.protocols)) return rejoin();
         respond(joinResponse(group, memberId, isLeader));
         return EMPTY_RESULT;
       case 'Stable':
-        // The leader rejoins to compute a new assignment, for example after a topic has changed.
+        // Rebalance if the protocols have changed, or if the leader rejoins, which it does to compute a new
+        // assignment after a topic has changed. Any other member just gets the current generation.
         if (isLeader || !member.matches(request.protocols)) return rejoin();
         respond(joinResponse(group, memberId, false));
         return EMPTY_RESULT;

@@ -47,6 +47,7 @@ function removeLeavingMember(
   rebalance: ClassicRebalance,
   { memberId, groupInstanceId }: MemberIdentity,
 ): ErrorCode {
+  // An admin client is removing a static member by its instance id.
   if (memberId === '') {
     const staticMemberId = group.staticMembers.get(groupInstanceId ?? '');
     if (groupInstanceId === null || staticMemberId === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;

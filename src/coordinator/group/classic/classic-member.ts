@@ -51,7 +51,7 @@ export class ClassicMember {
   isNew = false;
   awaitingJoin: ResponseCallback<JoinGroupResponseData> | null = null;
   awaitingSync: ResponseCallback<SyncGroupResponseData> | null = null;
-  /** Set by the group. */
+  /** Set by `ClassicRebalance.initSessionTimer`. */
   sessionTimer: CallbackTimer | null = null;
 
   constructor(init: MemberInit) {

@@ -66,8 +66,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * Completes the join phase if all members have joined. A group's first rebalance always waits for the
-   * initial rebalance delay.
+   * Completes the join phase if all members have joined. The rebalance of a previously empty group always
+   * waits for the initial rebalance delay.
    */
   maybeCompleteJoin(group: ClassicGroup): ClassicResult {
     if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return EMPTY_RESULT;
@@ -75,8 +75,8 @@ export class ClassicRebalance {
   }
 
   /**
-   * Completes the join phase with the members that have rejoined. Static members are kept until their
-   * sessions expire.
+   * Completes the join phase. Dynamic members that have not rejoined are removed; static members are kept
+   * until their sessions expire.
    */
   completeJoin(group: ClassicGroup): ClassicResult {
     const { context } = this.#state;
@@ -171,6 +171,7 @@ export class ClassicRebalance {
   #onSyncTimeout(group: ClassicGroup): ClassicResult {
     if (group.state !== 'CompletingRebalance' && group.state !== 'Stable') return EMPTY_RESULT;
     if (group.pendingSync.size === 0) return EMPTY_RESULT;
+    // Remove the members that joined but did not send SyncGroup within the rebalance timeout.
     for (const memberId of group.pendingSync) group.remove(memberId);
     return this.prepareRebalance(group);
   }

@@ -34,6 +34,7 @@ export class ClassicSync {
     const member = group.members.get(request.memberId) as ClassicMember;
     if (group.state === 'PreparingRebalance') return reject(ErrorCode.REBALANCE_IN_PROGRESS);
     this.#rebalance.markSynced(group, member.memberId);
+    // The leader's assignment is already committed, so the member does not have to wait.
     if (group.state === 'Stable') {
       respond({
         errorCode: ErrorCode.NONE,
@@ -62,6 +63,7 @@ export class ClassicSync {
         group.transitionTo('Stable');
         return;
       }
+      // The assignment could not be stored, so fail the pending SyncGroup requests and rebalance again.
       this.#rebalance.resetAssignment(group, appendErrorToResponseError(errorCode));
       this.#state.context.perform(() => this.#rebalance.maybePrepareRebalanceOrCompleteJoin(group));
     });

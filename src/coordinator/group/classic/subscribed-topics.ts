@@ -76,7 +76,10 @@ function decodeTopics(bytes: Buffer): readonly string[] | null {
   }
 }
 
-/** Returns the encoded topic list of a valid subscription. */
+/**
+ * Returns the encoded topic list of a valid subscription: an int32 count, then each name with its int16
+ * length.
+ */
 function encodedTopicList(bytes: Buffer): Buffer {
   let end = VERSION_BYTES + 4;
   for (let remaining = bytes.readInt32BE(VERSION_BYTES); remaining > 0; remaining--)
@@ -89,6 +92,7 @@ function hasTopicList(bytes: Buffer, list: Buffer): boolean {
   const userDataPosition = VERSION_BYTES + list.length;
   if (bytes.length < userDataPosition + 4 || !bytes.subarray(VERSION_BYTES, userDataPosition).equals(list))
     return false;
+  // The topics are followed by the user data, which has an int32 length of -1 if it is null.
   const length = bytes.readInt32BE(userDataPosition);
   return length >= -1 && userDataPosition + 4 + Math.max(length, 0) <= bytes.length;
 }

@@ -95,6 +95,7 @@ function computeNextAssignment(
       assigned.filter((partition) => !targetPartitions.has(partition)),
     );
     for (const partition of assigned) targetPartitions.delete(partition);
+    // A partition is free if it has no owner, or if this member itself was revoking it.
     const free = [...targetPartitions].filter(
       (partition) => input.partitionEpoch(topicId, partition) === NO_EPOCH || pending.includes(partition),
     );

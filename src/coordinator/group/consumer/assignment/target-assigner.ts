@@ -23,8 +23,11 @@ interface TargetWrite {
 /** An assignment that is computed incrementally between heartbeats. */
 interface Job {
   readonly timer: CallbackTimer;
-  /** Snapshot of the group's committed state, so it is never rolled back. */
+  /**
+   * Snapshot of the group's committed state, so it is never rolled back. Null until that state is committed.
+   */
   group: ConsumerGroup | null;
+  /** The running computation; null before it starts and after it finishes. */
   changes: Steps<readonly TargetChange[]> | null;
   /** The resulting target assignments, once they are computed. */
   writes: readonly TargetWrite[];
@@ -35,10 +38,10 @@ interface Job {
 const STEP_DELAY_MS = 1;
 
 /**
- * Computes the target assignment for the group epoch. An assignment that fits in one slice of work is
- * computed within the request that needs it, as in Kafka. A larger one is computed incrementally between
- * heartbeats while members keep reconciling toward the previous target; changes made in the meantime are
- * picked up by the next assignment. Each group has at most one assignment in progress.
+ * Computes the target assignment for the group epoch. An assignment that fits in one step is computed within
+ * the request that needs it, as in Kafka. A larger one is computed incrementally between heartbeats while
+ * members keep reconciling toward the previous target; changes made in the meantime are picked up by the next
+ * assignment. Each group has at most one assignment in progress.
  *
  * The records are also written incrementally. Members that lose partitions are written first, so that no
  * partition is ever in two targets. The assignment epoch is written last, so a partially written assignment
@@ -60,7 +63,8 @@ export class TargetAssigner {
     const { groupId } = group;
     if (group.groupEpoch <= group.assignmentEpoch || this.#jobs.has(groupId)) return;
     const slices = this.#computeChanges(group);
-    // The first member of a group needs an assignment epoch immediately.
+    // The first member of a group needs an assignment epoch immediately, so the first assignment runs to
+    // completion.
     const slice =
       group.assignmentEpoch > 0 ? slices.next() : ({ done: true, value: finishSteps(slices) } as const);
     if (slice.done !== true) {
@@ -138,7 +142,7 @@ export class TargetAssigner {
 
   #write(groupId: string, job: Job, snapshot: ConsumerGroup): CoordinatorResult<null> {
     const group = this.#state.groups.get(groupId);
-    // The group was deleted or has changed.
+    // The group was deleted or recreated, or another assignment has been written.
     if (
       !(group instanceof ConsumerGroup) ||
       group.groupEpoch < snapshot.groupEpoch ||

@@ -18,7 +18,10 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map([
 
 export const ASSIGNOR_NAMES: readonly string[] = [...ASSIGNORS.keys()];
 
-/** Cost of writing a member's target assignment, in `WorkBudget` units. */
+/**
+ * Cost of writing a member's target assignment, in `WorkBudget` units: a fixed cost per record plus one per
+ * partition.
+ */
 export function recordCost(target: Partitions): number {
   return 10 + partitionCountOf(target);
 }
@@ -85,6 +88,7 @@ function* buildGroupSpec(group: ConsumerGroup, image: MetadataImage, budget: Wor
   const members: MemberSpec[] = [];
   let shared: ReadonlySet<Uuid> | null = null;
   for (const [memberId, member] of group.members) {
+    // If all members have the same subscription, resolve it only once.
     const topicIds: ReadonlySet<Uuid> = shared ?? subscribedTopicIds(group, member, image);
     if (isHomogeneous) shared = topicIds;
     const assignment = group.data.targetAssignment.get(memberId) ?? NO_PARTITIONS;
