@@ -123,6 +123,7 @@ export class ConsumerGroup implements Group {
   get isHomogeneous(): boolean {
     const { members, subscribedTopics, subscribedRegexes } = this.data;
     const regexCount = subscribedRegexes.values().next().value;
+    // Either all members use one regex and no topic names, or none uses a regex and all name every topic.
     if (regexCount !== undefined && regexCount !== members.size) return false;
     for (const { byName, byRegex } of subscribedTopics.values()) {
       if (regexCount === undefined ? byName !== members.size : byRegex !== 1 || byName > 0) return false;
@@ -134,7 +135,9 @@ export class ConsumerGroup implements Group {
 
   validateOffsetCommit(committer: Committer): ErrorCode {
     const { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch, transactional } = committer;
+    // An admin client, or a consumer that does not use group management, may commit to an empty group.
     if (epoch < 0 && this.isEmpty) return ErrorCode.NONE;
+    // Older TxnOffsetCommit versions have no member identity, so there is nothing to validate.
     if (transactional && epoch === -1 && memberId === '' && groupInstanceId === null) return ErrorCode.NONE;
     const member = this.data.members.get(memberId);
     if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
@@ -144,6 +147,7 @@ export class ConsumerGroup implements Group {
   }
 
   validateOffsetFetch(memberId: string | null, memberEpoch: number): ErrorCode {
+    // Admin clients and older OffsetFetch versions send no member identity.
     if (memberId === null && memberEpoch < 0) return ErrorCode.NONE;
     const member = this.data.members.get(memberId ?? '');
     return member === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : validateMemberEpoch(member, memberEpoch);

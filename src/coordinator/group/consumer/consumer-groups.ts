@@ -82,12 +82,16 @@ export class ConsumerGroups {
     }
     if (!(group instanceof ClassicGroup)) return Rejection.groupNotFound(groupId, true);
     if (!group.isEmpty) return upgrade(this.#state, this.#sessions, group);
+    // An empty classic group is replaced by a new consumer group, which keeps its offsets.
     const records: CoordinatorRecord[] = [];
     group.delete(records);
     return new GroupDraft(ConsumerGroup.empty(groupId), records);
   }
 
-  /** Removes members, and downgrades the group if all remaining members use the classic protocol. */
+  /**
+   * Removes members, and downgrades the group if all remaining members use the classic protocol and the
+   * config allows it.
+   */
   #removeMembers<R>(
     group: ConsumerGroup,
     leaving: { readonly members: readonly ConsumerMember[]; readonly response: R | null },

@@ -165,6 +165,8 @@ export class ConsumerSessions {
       this.#timersByMember.set(key, (timers = { session: null, rebalance: null, join: null, sync: null }));
     }
     const { context } = this.#state;
+    // Every heartbeat restarts the session timer, so it is reused. The other timers capture a new condition
+    // each time.
     const reusable = kind === 'session' ? timers.session : null;
     if (reusable !== null) {
       context.schedule(reusable, delayMs);

@@ -29,6 +29,9 @@ import { groupHash } from './subscription/topic-hash.ts';
 /** How a member's subscription has changed. */
 export interface SubscriptionChange {
   readonly namesChanged: boolean;
+  /**
+   * `updated` if the member's new regex has yet to be resolved; `resolved` if its topics are already known.
+   */
   readonly regex: 'none' | 'updated' | 'resolved';
 }
 

@@ -38,6 +38,8 @@ export class Balancer {
     const count = this.#members.length;
     const minLoad = this.#loadAt(0);
     const maxLoad = this.#loadAt(count - 1);
+    // Both ranges start empty, with loads one beyond the extremes, so that the first pick at each end fills
+    // its range.
     this.#leastLoadedEnd = 0;
     this.#minLoad = minLoad - 1;
     this.#nextLeastLoadedIndex = 0;
@@ -51,6 +53,8 @@ export class Balancer {
   /** Returns the member that should receive the next partition. */
   nextLeastLoaded(): number {
     if (this.#nextLeastLoadedIndex >= this.#leastLoadedEnd) {
+      // Every member of the range has received a partition, so extend the range to the members with the next
+      // load.
       this.#minLoad++;
       while (
         this.#leastLoadedEnd < this.#members.length &&
@@ -66,6 +70,8 @@ export class Balancer {
   /** Returns the member that should give up the next partition, or -1 if there is none. */
   nextMostLoaded(): number {
     if (this.#nextMostLoadedIndex < this.#mostLoadedStart) {
+      // Every member of the range has given up a partition or was excluded, so extend the range to the next
+      // lower load.
       const isRangeEmpty = this.#mostLoadedEnd <= this.#mostLoadedStart && this.#mostLoadedStart > 0;
       this.#maxLoad = isRangeEmpty ? this.#loadAt(this.#mostLoadedStart - 1) : this.#maxLoad - 1;
       while (this.#mostLoadedStart > 0 && this.#loadAt(this.#mostLoadedStart - 1) === this.#maxLoad)

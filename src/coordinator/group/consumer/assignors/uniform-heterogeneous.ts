@@ -110,6 +110,7 @@ function* balance(
   let lastMoved = -1;
   for (let round = 0; round < MAX_ROUNDS; round++) {
     for (const [index, topic] of topics.entries()) {
+      // Stop after cycling through all topics without a move.
       if (index === lastMoved) return;
       if (balanceTopic(topic, balancer, loads) > 0 || lastMoved === -1) lastMoved = index;
       if (budget.shouldYield(workUnits(topic))) yield;
@@ -137,6 +138,7 @@ function balanceTopic(topic: Topic, balancer: Balancer, loads: Int32Array): numb
     const partition = owned.get(mostLoaded)?.pop();
     if (partition === undefined) break;
     const leastLoaded = balancer.nextLeastLoaded();
+    // Picking the two members updates the load bounds, so the move may turn out to be unnecessary.
     if (balancer.isBalanced) break;
     assignPartition(topic, partition, leastLoaded, loads);
     moved++;

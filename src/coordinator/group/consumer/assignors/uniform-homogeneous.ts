@@ -94,6 +94,7 @@ function* findUnassigned(
       unassigned.topicIds.push(topicId);
       unassigned.partitions.push(position);
     }
+    // Scanning flags is much cheaper than processing partitions, so 16 flags count as one unit.
     if (budget.shouldYield(1 + (flags.length >> 4))) yield;
   }
   return unassigned;

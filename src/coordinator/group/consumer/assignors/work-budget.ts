@@ -6,13 +6,13 @@ export class WorkBudget {
   readonly #unitsPerSlice: number;
   #remaining: number;
 
-  /** @param unitsPerSlice work units between yields, at least 1 */
+  /** @param unitsPerStep work units between yields, at least 1 */
   constructor(unitsPerSlice: number) {
     this.#unitsPerSlice = unitsPerSlice;
     this.#remaining = unitsPerSlice;
   }
 
-  /** Records completed work and returns true if the current slice is used up. */
+  /** Records completed work and returns true if the budget for the current step is used up. */
   shouldYield(units: number): boolean {
     this.#remaining -= units;
     if (this.#remaining > 0) return false;

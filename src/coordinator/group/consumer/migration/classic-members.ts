@@ -121,6 +121,7 @@ export class ClassicMembers {
       respond(joinErrorResponse(memberId, ErrorCode.MEMBER_ID_REQUIRED));
       return EMPTY_RESULT;
     }
+    // All of a consumer's protocols carry the same subscription, so the first is enough.
     const subscription = readSubscription(request.protocols[0]?.metadata ?? NO_ASSIGNMENT);
     if (subscription === null) return reject(ErrorCode.UNKNOWN_SERVER_ERROR);
     const joined = this.#join(group, { client, request, subscription, memberId });
@@ -149,6 +150,7 @@ export class ClassicMembers {
     if (change instanceof Rejection) return change;
     const hasChanged = change.namesChanged || change.regex !== 'none';
     this.#membership.maybeBumpGroupEpoch(draft, hasChanged);
+    // After a downgrade the group leader computes the assignment, so no new target is needed.
     if (!shouldDowngrade) this.#membership.maybeUpdateTargetAssignment(draft);
     if (!shouldDowngrade || !hasChanged) {
       const rejection = this.#membership.reconcile(draft, memberId, {
@@ -239,6 +241,8 @@ export class ClassicMembers {
       return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
     if (protocolName !== null && protocolName !== first?.name)
       return reject(ErrorCode.INCONSISTENT_GROUP_PROTOCOL);
+    // The member must rejoin to catch up with the group epoch, unless it first has partitions to revoke,
+    // which it learns from this response.
     if (group.groupEpoch > member.memberEpoch && member.state !== MemberState.UNREVOKED_PARTITIONS) {
       this.#sessions.scheduleJoinTimeout(groupId, member);
       return reject(ErrorCode.REBALANCE_IN_PROGRESS);
@@ -263,6 +267,8 @@ export class ClassicMembers {
     const member = findClassicMember(group, request);
     if (member instanceof Rejection) return errorResult(member.errorCode);
     this.#sessions.resetSessionTimeout(group.groupId, member.memberId, member.classic?.sessionTimeoutMs);
+    // A classic member advances only by rejoining: to reach a new epoch, to confirm a revocation, or to take
+    // over partitions that have been released.
     const mustRejoin =
       member.memberEpoch < group.groupEpoch ||
       member.state === MemberState.UNREVOKED_PARTITIONS ||
@@ -350,8 +356,8 @@ function findClassicMember(
 }
 
 /**
- * Looks up a member by member id or instance id. With `mayOmitId`, the instance id alone is enough, as when
- * an admin client removes a static member.
+ * Looks up a member by member id or instance id. With `allowEmptyMemberId`, the instance id alone is enough,
+ * as when an admin client removes a static member.
  */
 function findMember(
   group: ConsumerGroup,
